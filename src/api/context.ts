@@ -24,6 +24,7 @@ import type { Standing } from './core/standing.ts';
 import { lackOf, type TroubledHost } from './core/status-text.ts';
 import type { Figures } from './figures.ts';
 import type { ImageDesk } from './images.ts';
+import type { Vault } from './vault.ts';
 import type { ViewHub } from './views/hub.ts';
 
 // The connections between this server and the cells.
@@ -159,6 +160,8 @@ export interface ApiContext {
   readonly views?: ViewHub | undefined;
   /** Signs certificates. Absent without TLS. */
   readonly certificates?: CertificateMaker | undefined;
+  /** Encrypts secrets and passwords. */
+  readonly vault?: Vault | undefined;
   /** Absent without a local socket. */
   readonly tickets?: Tickets | undefined;
   readonly clusterId: string;
