@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import { hostTroubleSchema } from './host-trouble.ts';
 import { cellIdSchema } from './ids.ts';
+import { recipientSchema } from './keyring.ts';
 import { resourcesSchema } from './resources.ts';
 
 export const defaultZone = 'default';
@@ -92,5 +93,7 @@ export const serverSchema = z.object({
   startedAt: z.number(),
   /** Kinds of records that its release knows and the first one did not. Absent: its release is older. */
   knows: z.array(z.string()).optional(),
+  /** Other servers wrap the keys of the secrets for it. */
+  recipient: recipientSchema.optional(),
 });
 export type ServerRecord = Readonly<z.infer<typeof serverSchema>>;

@@ -8,7 +8,7 @@ import type { JournalEvent } from '../model/event.ts';
 import { rolloutRecords } from '../model/rollout.ts';
 import { keptFailures } from '../model/task.ts';
 import type { Bbs } from '../store/bbs.ts';
-import { encode } from '../store/core/codec.ts';
+import { decode, encode } from '../store/core/codec.ts';
 import { eventKey, root, serverKey } from '../store/core/keys.ts';
 import type { BaseContext } from './context.ts';
 
@@ -51,6 +51,8 @@ export function announceServer(
     const now = clock.now();
     const apiAddress = withPort(config.address, config.ports.api);
     const knows = [rolloutRecords, keptFailures];
+    const [stored] = (await bbs.read([key], { signal })).records;
+    const before = stored && decode('server', stored.value);
     const record = {
       v: 1,
       server: config.name,
@@ -59,8 +61,9 @@ export function announceServer(
       version,
       startedAt: now,
       knows,
+      recipient: before?.ok ? before.value.recipient : undefined,
     } as const;
-    const revision = (await bbs.read([key], { signal })).records[0]?.revision ?? 0;
+    const revision = stored?.revision ?? 0;
     const puts = [{ key, value: encode(record) }];
     if (revision === 0) {
       const message = `server ${config.name} joined, its API answers at ${apiAddress}`;

@@ -1,7 +1,7 @@
 /**
  * The folder `pki/` with the host's certificates and keys, for its owner only. `host.json` holds everything, and the
  * files for etcd are made from it. `founding.json` holds new authorities until the store has them. `joining.json`
- * holds the keys of a host that still waits for an answer.
+ * holds the keys of a host that still waits for an answer. `secrets-key.json` opens the secrets.
  */
 import { createHash } from 'node:crypto';
 import {
@@ -15,7 +15,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { z } from 'zod';
 import { SkepError } from '../base/core/errors.ts';
 import { certificatesIn } from '../base/node/x509-facts.ts';
@@ -46,6 +46,14 @@ export const hostPkiSchema = z.object({
 export type HostPki = z.infer<typeof hostPkiSchema>;
 
 export const joiningSchema = z.object({ key: z.string(), storeKey: z.string() });
+
+const keySchema = z.string().regex(/^[\w-]{43}$/);
+const secretsKeySchema = z.object({
+  v: z.literal(1),
+  own: z.array(z.object({ epoch: z.number(), privateKey: keySchema })),
+  keys: z.array(keySchema),
+});
+export type SecretsKeyFile = z.infer<typeof secretsKeySchema>;
 
 export interface StoreFiles {
   readonly caFile: string;
@@ -112,11 +120,24 @@ export class PkiFolder {
     this.#write('joining.json', `${JSON.stringify(keys)}\n`);
   }
 
-  forget(name: 'founding.json' | 'joining.json'): void {
+  readSecretsKey() {
+    const hint = 'move this file away; the other servers then send the key again';
+    return this.#read('secrets-key.json', secretsKeySchema, hint);
+  }
+
+  writeSecretsKey(keys: SecretsKeyFile): void {
+    this.#write('secrets-key.json', `${JSON.stringify(keys)}\n`);
+  }
+
+  forget(name: 'founding.json' | 'joining.json' | 'secrets-key.json'): void {
     rmSync(join(this.path, name), { force: true });
   }
 
-  #read<S extends z.ZodType>(name: string, schema: S): z.output<S> | undefined {
+  #read<S extends z.ZodType>(
+    name: string,
+    schema: S,
+    hint = 'restore it from a backup, or move the folder pki away and join again with a token',
+  ): z.output<S> | undefined {
     const file = join(this.path, name);
     if (!existsSync(file)) return undefined;
     let json: unknown;
@@ -127,9 +148,7 @@ export class PkiFolder {
     }
     const parsed = schema.safeParse(json);
     if (parsed.success) return parsed.data;
-    throw new SkepError('InvalidConfig', `${file} cannot be read`, {
-      hint: 'restore it from a backup, or move the folder pki away and join again with a token',
-    });
+    throw new SkepError('InvalidConfig', `${file} cannot be read`, { hint });
   }
 
   /** Replaces the file in one step, and waits until it is on the disk. */
@@ -144,5 +163,16 @@ export class PkiFolder {
       closeSync(descriptor);
     }
     renameSync(`${file}.new`, file);
+    // The names of the file and of a new folder must survive a loss of power too.
+    for (const folder of [this.path, dirname(this.path)]) syncFolder(folder);
+  }
+}
+
+function syncFolder(path: string): void {
+  const descriptor = openSync(path, 'r');
+  try {
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
   }
 }

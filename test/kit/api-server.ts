@@ -32,6 +32,7 @@ import { createReplica } from '../../src/store/follow-replica.ts';
 import { type MemoryBbs, memoryBbs } from '../../src/store/memory/memory-bbs.ts';
 import type { Replica } from '../../src/store/replica.ts';
 import { socketPair } from './socket-pair.ts';
+import { testVault } from './vault.ts';
 
 export interface ApiServer {
   readonly bbs: MemoryBbs;
@@ -106,6 +107,7 @@ export async function startApiServer(
   });
   const api = createApi({
     tickets,
+    vault: testVault(),
     identify: identifier({
       isOpen: true,
       clusterId: 'test-cluster',

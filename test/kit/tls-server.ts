@@ -28,6 +28,7 @@ import { authoritiesKey } from '../../src/store/core/keys.ts';
 import { createReplica } from '../../src/store/follow-replica.ts';
 import { type MemoryBbs, memoryBbs } from '../../src/store/memory/memory-bbs.ts';
 import type { Replica } from '../../src/store/replica.ts';
+import { testVault } from './vault.ts';
 import { type VirtualClock, virtualClock } from './virtual-clock.ts';
 
 export interface Holder extends TlsSource {
@@ -111,7 +112,16 @@ export async function startTlsServer({
   });
   const replica = createReplica({ bbs, clock, log });
   const following = replica.run(abort.signal);
-  const common = { replica, bbs, clusterId, server: 'host-a', clock, rng: systemRng, log };
+  const common = {
+    replica,
+    bbs,
+    clusterId,
+    server: 'host-a',
+    clock,
+    rng: systemRng,
+    log,
+    vault: testVault(),
+  };
   const dispatcher = createDispatcher(common);
   const socketPath = join(folder, 'skep.sock');
   const folderOfProofs = `${socketPath}.proof`;

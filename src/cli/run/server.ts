@@ -42,6 +42,8 @@ import type { HostCertificates } from '../../server/host-certificates.ts';
 import { keepRenewed } from '../../server/renewal.ts';
 import type { RunningServer } from '../../server/role.ts';
 import { keepTrust } from '../../server/trust-keeper.ts';
+import { ServerVault } from '../../server/vault.ts';
+import { keepVault } from '../../server/vault-keeper.ts';
 import type { Bbs } from '../../store/bbs.ts';
 import type { LeaderTerm } from '../../store/election.ts';
 import { createReplica } from '../../store/follow-replica.ts';
@@ -167,6 +169,14 @@ class Server implements RunningServer {
     void this.#guard(keepTrust({ ...keeping, etcd: this.#quorum?.trust }, this.#signal));
   }
 
+  #keepVault(bbs: Bbs, replica: Replica): ServerVault {
+    const { config, clock, rng, log } = this.#context;
+    const vault = new ServerVault({ bbs, server: config.name, dataDir: config.dataDir });
+    // Before the server is ready, the store may still turn out to be that of another cluster.
+    void this.#guard(this.ready.then(() => keepVault({ vault, replica, clock, rng, log }, this.#signal)));
+    return vault;
+  }
+
   /** Opens the API and becomes a candidate for leader, once. */
   async #serve(store: StoreAccess, clusterId: string): Promise<void> {
     if (this.#listening) return;
@@ -176,7 +186,9 @@ class Server implements RunningServer {
     void this.#guard(replica.run(this.#replica.signal));
     this.#keepTrust(store.bbs, replica);
     const figures = new Figures(clock);
-    const common = { replica, bbs: store.bbs, clusterId, server: config.name, figures, clock, rng, log };
+    const vault = this.#keepVault(store.bbs, replica);
+    const basics = { replica, bbs: store.bbs, clock, rng, log };
+    const common = { ...basics, clusterId, server: config.name, figures, vault };
     const hosts = new TroubledHosts({
       replica,
       server: config.name,
@@ -184,12 +196,6 @@ class Server implements RunningServer {
     });
     const dispatcher = createDispatcher({ ...common, onPresence: (presence) => hosts.heard(presence) });
     const { members, memberStatuses } = store;
-    const survival = createSurvivalWatch({ replica, clock, rng, log, signal: this.#replica.signal });
-    const planning = {
-      planner: createPlanner(),
-      explainer: createExplainer(),
-      survives: () => survival.current(),
-    };
     // After the first snapshot, reads work without the store, and say how old they are.
     const ready = (): string | undefined =>
       replica.staleReason === undefined ? store.health() || 'the state is being read' : undefined;
@@ -207,7 +213,7 @@ class Server implements RunningServer {
         members === undefined
           ? undefined
           : ({ signal }: { readonly signal: AbortSignal }) => ownEtcdFigures(config, signal),
-      ...planning,
+      ...this.#planning(replica),
       tickets,
       certificates: isOpen ? undefined : x509Maker,
       identify: identifier({ ...common, isOpen, tickets, socketRoles }),
@@ -237,6 +243,12 @@ class Server implements RunningServer {
       ? undefined
       : { leaving: (name, how) => leavingOf(common, name, how) };
     this.#stand({ store, replica, orders: serverOrders(options), leaving, ear: dispatcher });
+  }
+
+  #planning(replica: Replica) {
+    const { clock, rng, log } = this.#context;
+    const survival = createSurvivalWatch({ replica, clock, rng, log, signal: this.#replica.signal });
+    return { planner: createPlanner(), explainer: createExplainer(), survives: () => survival.current() };
   }
 
   /** Makes this server a candidate for leader. */

@@ -74,6 +74,13 @@ export const trustConfirmationPrefix = `${root}auth/confirmed/`;
 /** The server that restarts its etcd now, under a lease. Only one does so at a time. */
 export const etcdTurnKey = `${root}auth/etcd-turn`;
 
+/** The keys that encrypt secrets, wrapped for each server. */
+export const keyringKey = `${root}auth/keyring`;
+/** Values that the vault has encrypted. `parseKey` does not know these keys, so no replica holds them. */
+export const sealedPrefix = `${root}sealed/`;
+/** @param name may have several parts, such as `NAME/VERSION` */
+export const sealedKey = (kind: 'secret' | 'login', name: string): string => `${sealedPrefix}${kind}/${name}`;
+
 /** Has no content. copy-check.ts writes it so that a change arrives. `parseKey` does not know it. */
 export const markKey = `${root}mark`;
 

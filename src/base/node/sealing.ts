@@ -1,0 +1,87 @@
+/** Encrypts values with AES-256-GCM, and wraps their keys for a public key with X25519. All keys are base64url. */
+import {
+  createCipheriv,
+  createDecipheriv,
+  createHash,
+  createPrivateKey,
+  createPublicKey,
+  diffieHellman,
+  hkdfSync,
+  type KeyObject,
+  randomBytes,
+} from 'node:crypto';
+
+const nonceBytes = 12;
+const tagBytes = 16;
+const bytesOf = (text: string): Buffer => Buffer.from(text, 'base64url');
+
+/** Serves as a key for values, or as a private key. */
+export const randomKey = (): string => randomBytes(32).toString('base64url');
+
+export const idOfKey = (key: string): string =>
+  createHash('sha256').update(`skep key id ${key}`).digest('hex').slice(0, 16);
+
+function encrypt(key: Buffer, boundTo: string, value: Uint8Array): string {
+  const nonce = randomBytes(nonceBytes);
+  const cipher = createCipheriv('aes-256-gcm', key, nonce).setAAD(Buffer.from(boundTo));
+  const body = [cipher.update(value), cipher.final()];
+  return Buffer.concat([nonce, ...body, cipher.getAuthTag()]).toString('base64url');
+}
+
+function decrypt(key: Buffer, boundTo: string, text: string): Buffer {
+  const bytes = bytesOf(text);
+  const cipher = createDecipheriv('aes-256-gcm', key, bytes.subarray(0, nonceBytes), {
+    authTagLength: tagBytes,
+  });
+  cipher.setAAD(Buffer.from(boundTo)).setAuthTag(bytes.subarray(-tagBytes));
+  return Buffer.concat([cipher.update(bytes.subarray(nonceBytes, -tagBytes)), cipher.final()]);
+}
+
+/** The text names its format and its key: `1.ID.BYTES`. */
+export const sealValue = (key: string, boundTo: string, value: Uint8Array): string =>
+  `1.${idOfKey(key)}.${encrypt(bytesOf(key), boundTo, value)}`;
+
+/** Undefined: this is no sealed text. */
+export const keyIdIn = (sealed: string): string | undefined => /^1\.([0-9a-f]{16})\./.exec(sealed)?.[1];
+
+/** Undefined: the text was changed, or belongs to another key or place. */
+export function openValue(key: string, boundTo: string, sealed: string): Buffer | undefined {
+  try {
+    return decrypt(bytesOf(key), boundTo, sealed.split('.')[2] ?? '');
+  } catch {
+    return undefined;
+  }
+}
+
+/** PKCS #8 puts this before the 32 bytes of an X25519 key (RFC 8410). */
+const pkcs8Head = Buffer.from('302e020100300506032b656e04220420', 'hex');
+
+const privateObject = (key: string): KeyObject =>
+  createPrivateKey({ key: Buffer.concat([pkcs8Head, bytesOf(key)]), format: 'der', type: 'pkcs8' });
+
+export const publicKeyOf = (privateKey: string): string =>
+  String(privateObject(privateKey).export({ format: 'jwk' }).x);
+
+function agreedKey(own: string, other: string, salt: string): Buffer {
+  const publicKey = createPublicKey({ key: { kty: 'OKP', crv: 'X25519', x: other }, format: 'jwk' });
+  const shared = diffieHellman({ privateKey: privateObject(own), publicKey });
+  return Buffer.from(hkdfSync('sha256', shared, salt, 'skep wrapped key', 32));
+}
+
+/** As `age` does it: the sender has a key pair for this one message. */
+export function wrapKey(key: string, publicKey: string): string {
+  const once = randomKey();
+  const sender = publicKeyOf(once);
+  return `${sender}.${encrypt(agreedKey(once, publicKey, sender + publicKey), '', bytesOf(key))}`;
+}
+
+/** Undefined: the text was changed, or is for somebody else. */
+export function unwrapKey(wrapped: string, privateKey: string): string | undefined {
+  const [sender = '', text = ''] = wrapped.split('.');
+  try {
+    const agreed = agreedKey(privateKey, sender, sender + publicKeyOf(privateKey));
+    return decrypt(agreed, '', text).toString('base64url');
+  } catch {
+    return undefined;
+  }
+}

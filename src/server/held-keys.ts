@@ -1,0 +1,57 @@
+/** The keys for secrets that this server holds, in memory and in `pki/secrets-key.json`. */
+import { isDeepStrictEqual } from 'node:util';
+import { idOfKey, publicKeyOf, randomKey, unwrapKey } from '../base/node/sealing.ts';
+import type { Trust } from '../model/auth.ts';
+import type { Keyring, Recipient } from '../model/keyring.ts';
+import { wantedEpoch } from './core/keyring.ts';
+import { PkiFolder, type SecretsKeyFile } from './pki-files.ts';
+
+export class HeldKeys {
+  /** The keys that encrypt values, by id. */
+  readonly keys = new Map<string, string>();
+  readonly #folder: PkiFolder;
+  /** The newest is last. The others still unwrap what old backups hold. */
+  #own: SecretsKeyFile['own'];
+
+  constructor(dataDir: string) {
+    this.#folder = new PkiFolder(dataDir);
+    const file = this.#folder.readSecretsKey();
+    this.#own = file?.own ?? [];
+    for (const key of file?.keys ?? []) this.add(key);
+  }
+
+  /** Returns its id. */
+  add(key: string): string {
+    const id = idOfKey(key);
+    this.keys.set(id, key);
+    return id;
+  }
+
+  /** Takes the keys that are wrapped for these private keys. */
+  take(ring: Keyring, privateKeys = this.#own.map((own) => own.privateKey)): void {
+    for (const { wraps } of ring.keys.filter(({ id }) => !this.keys.has(id))) {
+      for (const privateKey of privateKeys) {
+        const key = unwrapKey(wraps[publicKeyOf(privateKey)] ?? '', privateKey);
+        if (key !== undefined) this.add(key);
+      }
+    }
+  }
+
+  /** Makes a new private key when one is due. It is on the disk before anybody learns its public key. */
+  recipient(trust: Trust | undefined): Recipient {
+    let own = this.#own.at(-1);
+    const epoch = wantedEpoch(trust, own?.epoch);
+    if (own?.epoch !== epoch) {
+      own = { epoch, privateKey: randomKey() };
+      this.save([...this.#own, own]);
+    }
+    return { publicKey: publicKeyOf(own.privateKey), epoch };
+  }
+
+  /** Writes only if the file differs. */
+  save(own = this.#own): void {
+    const file: SecretsKeyFile = { v: 1, own, keys: [...this.keys.values()] };
+    if (!isDeepStrictEqual(this.#folder.readSecretsKey(), file)) this.#folder.writeSecretsKey(file);
+    this.#own = own;
+  }
+}
