@@ -138,8 +138,7 @@ export class Workload {
     });
   }
 
-  #retire(guid: ProcessGuid): void {
-    const index = intBetween(this.#rng, 0, 4);
+  #retire(guid: ProcessGuid, index = intBetween(this.#rng, 0, 4)): void {
     this.#call(`stop ${guid}/${index}`, async (context, call) => {
       await operations.retireInstance(context, { params: { guid, index } }, call);
     });
@@ -198,8 +197,21 @@ export class Workload {
   /** Lets every update go on that waits for an operator. */
   continueAll(): void {
     for (const { guid, change } of this.#cluster.checker.rollouts.values()) {
-      if (change?.pause !== undefined) this.#steer(guid, 'continue');
+      if (change?.pause === undefined) continue;
+      if (change.pause.problem?.code === 'no-place') this.#stopForsaken(guid);
+      this.#steer(guid, 'continue');
     }
+  }
+
+  /** Nothing can replace an instance whose neighbour has left its cell. Skep keeps it until an operator stops it. */
+  #stopForsaken(guid: ProcessGuid): void {
+    const { desired, actual } = this.#cluster.checker;
+    const neighbour = desired.get(desiredKey(guid))?.placement.sameCellAs;
+    if (neighbour === undefined) return;
+    const running = [...actual.values()].filter(({ state }) => state === 'RUNNING');
+    const shared = new Set(running.filter((one) => one.guid === neighbour).map(({ cellId }) => cellId));
+    for (const one of running)
+      if (one.guid === guid && !shared.has(one.cellId)) this.#retire(guid, one.index);
   }
 
   #remove(guid: ProcessGuid): void {

@@ -107,16 +107,17 @@ export function withoutPreemption(cell: AuctionCell): AuctionCell {
   return cell.evictable === undefined ? cell : { ...cell, evictable: undefined };
 }
 
-/** Whether the work would fit on the cell of an old instance if that one were gone. */
-export function fitsInPlaceOf(state: ClusterState, old: ActualLrp, work: LrpWork): boolean {
+/** What the cell of an old instance would lack for the work if that one were gone. Undefined: the work fits. */
+export function lackInPlaceOf(state: ClusterState, old: ActualLrp, work: LrpWork): string | undefined {
   const presence = old.cellId === undefined ? undefined : state.cells.get(old.cellId)?.value;
   const lrp = lrpOf(state, old);
-  if (presence === undefined || lrp === undefined) return false;
+  if (presence === undefined || lrp === undefined) return 'room';
   const tally = new Tally();
   claimsOn(state, presence.cellId, (_key, claim) => tally.add(claim));
   const isLeaving = old.presence === 'EVACUATING';
   const cell = withoutInstance(auctionCell(state, presence, tally), lrpWork(lrp, old.index), isLeaving);
-  return auction([cell], [work], settledOptions(state)).placements.length > 0;
+  const { placements, unplaced } = auction([cell], [work], settledOptions(state));
+  return placements.length > 0 ? undefined : (unplaced[0]?.refusal.nearest?.lacks ?? 'room');
 }
 
 /** Whether some cell could take the work if it were empty, and nobody had cordoned or drained it. */

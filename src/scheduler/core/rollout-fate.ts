@@ -14,9 +14,11 @@ import { isOpen } from '../../store/core/claims.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import { hasNoPlace, takesPart } from '../../store/core/rollouts.ts';
 import type { ActualSlots, ClusterState } from '../../store/core/state.ts';
+import { lackInPlaceOf } from './plan-cells.ts';
 import { progressOf } from './replacement.ts';
 import { lacksImage, mayStopFirst, mustStopFirst } from './stop-first.ts';
 import { pausedCells } from './storm.ts';
+import { lrpWork } from './work.ts';
 
 /** What everything about a rollout needs to know. */
 export interface Work {
@@ -107,7 +109,8 @@ function crowdedBy(
 
 function whyKept({ state, rollout, desired }: Work, old: ActualLrp): string {
   if (lacksImage(rollout, old)) return `does not have image ${desired.image}, and no registry gave it`;
-  return isOpen(state, old.cellId) ? 'has no room for its replacement' : 'takes no new instances';
+  if (!isOpen(state, old.cellId)) return 'takes no new instances';
+  return `lacks ${lackInPlaceOf(state, old, lrpWork(desired, old.index)) ?? 'room'}`;
 }
 
 export const problemOf = (code: RolloutProblemCode, text: string, index?: number): RolloutProblem => ({

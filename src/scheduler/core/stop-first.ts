@@ -5,7 +5,7 @@ import type { Rollout } from '../../model/rollout.ts';
 import { isOpen } from '../../store/core/claims.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { fitsInPlaceOf } from './plan-cells.ts';
+import { lackInPlaceOf } from './plan-cells.ts';
 import { lrpWork } from './work.ts';
 
 interface Work {
@@ -37,5 +37,5 @@ export function mayStopFirst({ state, rollout, desired }: Work, old: ActualLrp):
   // Without its only instance the LRP serves nobody, so an operator must allow it.
   const isAlone = wantedInstances(desired) === 1 && old.routable && !isSticky(state, desired, old);
   if (isAlone && !change.stopFirst && change.back === undefined) return false;
-  return fitsInPlaceOf(state, old, lrpWork(desired, old.index));
+  return lackInPlaceOf(state, old, lrpWork(desired, old.index)) === undefined;
 }

@@ -14,7 +14,7 @@ import {
   turns,
   web,
 } from '../../../test/kit/update-play.ts';
-import type { CellId } from '../../model/ids.ts';
+import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { actualKey, cellSpecKey, presenceKey } from '../../store/core/keys.ts';
 
 test('one at a time gets the new definition, and after a minute the update ends', () => {
@@ -219,6 +219,14 @@ describe('where both cannot run at once', () => {
     finish(play, { least: play.desired.instances });
     expect(stops(play)).toEqual([]);
     expect(problem(play)?.text).toMatch(/cell c\d does not have image web:2, and no registry gave it/);
+  });
+
+  test('a sticky one stays when its neighbour has left, and the reason names the neighbour', () => {
+    const play = sticky();
+    play.update({}, {}, { placement: { ...placement, sameCellAs: 'db' as ProcessGuid } });
+    finish(play, { least: 3 });
+    expect(stops(play)).toEqual([]);
+    expect(problem(play)?.text).toBe('web/0 cannot be replaced: cell c1 lacks an instance of "db"');
   });
 
   test('a sticky one stays when its cell could not take the new definition', () => {
