@@ -1,12 +1,10 @@
-/**
- * Refuses names and ports that an LRP cannot have. Two servers that are asked at the same moment may both agree. Then the
- * names of the LRPs decide, the same way on every host.
- */
+/** Refuses names and ports that an LRP cannot have. */
 import { SkepError } from '../base/core/errors.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
-import { applicationZone, type ServiceSettings } from '../model/service.ts';
+import { applicationZone, hasPorts, type ServiceSettings, serviceNames } from '../model/service.ts';
 import { refuseOlderHosts } from '../store/core/older-hosts.ts';
 import type { ClusterState } from '../store/core/state.ts';
+import type { Unique } from './write.ts';
 
 export type Reached = Pick<DesiredLrp, 'guid' | 'domain' | 'fixedPorts' | 'expose' | 'service'>;
 
@@ -21,10 +19,23 @@ export function refuseReached(state: ClusterState, lrp: Reached): void {
   refuseTwice(lrp);
   for (const port of portsOf(lrp)) if (port.isPublished) refuseReserved(port.hostPort);
   if (portsOf(lrp).length === 0 && chosenNames(lrp.service).length === 0) return;
+  const had = chosenNames(state.desired.get(lrp.guid)?.value.service);
+  const names = chosenNames(lrp.service).filter((name) => !had.includes(name));
   for (const { value: other } of state.desired.values()) {
     if (other.guid === lrp.guid || other.removedAt !== undefined) continue;
-    if (other.service !== undefined || other.fixedPorts.length > 0) refuseOther(lrp, other);
+    if (other.service !== undefined || other.fixedPorts.length > 0) refusePorts(lrp, other);
+    const isService = other.service !== undefined || hasPorts(other) || state.services.has(other.guid);
+    if (isService && names.length > 0) refuseNames(lrp, names, other);
   }
+}
+
+/** For `write`: two servers must not give these to two LRPs at the same moment. */
+export const uniquesOf = (lrp: WithPorts): Unique[] =>
+  [...portsOf(lrp).map(({ name }) => name), ...chosenNames(lrp.service)].map((unique) => ({ unique }));
+
+interface WithPorts {
+  readonly service?: Reached['service'];
+  readonly fixedPorts?: Reached['fixedPorts'] | undefined;
 }
 
 interface HostPort {
@@ -35,7 +46,7 @@ interface HostPort {
   readonly isPublished: boolean;
 }
 
-const portsOf = ({ service, fixedPorts }: Reached): HostPort[] => [
+const portsOf = ({ service, fixedPorts = [] }: WithPorts): HostPort[] => [
   ...(service?.publish ?? []).map(({ hostPort, protocol }) => ({
     name: `${hostPort}/${protocol}`,
     hostPort,
@@ -72,7 +83,7 @@ function refuseReserved(port: number): void {
   });
 }
 
-function refuseOther(lrp: Reached, other: DesiredLrp): void {
+function refusePorts(lrp: Reached, other: DesiredLrp): void {
   const theirs = portsOf(other);
   for (const { name, hostPort, isPublished } of portsOf(lrp)) {
     const taken = theirs.find((port) => port.name === name && (port.isPublished || isPublished));
@@ -82,9 +93,12 @@ function refuseOther(lrp: Reached, other: DesiredLrp): void {
     const hint = `choose another port, or change ${other.guid} first`;
     throw new SkepError('ResourceExists', message, { field: 'service.publish', hint });
   }
+}
+
+/** A name that is made from the name of an LRP counts too, because its clients would reach another service. */
+function refuseNames(lrp: Reached, names: readonly string[], other: DesiredLrp): void {
   if (applicationZone(lrp.domain) !== applicationZone(other.domain)) return;
-  const names = chosenNames(other.service);
-  const name = chosenNames(lrp.service).find((one) => names.includes(one));
+  const name = serviceNames(other).find((one) => names.includes(one));
   if (name === undefined) return;
   const message = `"${name}" is taken: ${other.guid} has this name in the application ${other.domain}`;
   const hint = 'choose another name, or put the LRP into another application';

@@ -9,7 +9,7 @@ import { randomName } from '../base/core/rng.ts';
 import type { EventType } from '../model/event.ts';
 import type { Mutation, Put, ReadResult, StoredRecord } from '../store/bbs.ts';
 import { decode, encode, type Noun } from '../store/core/codec.ts';
-import { eventKey, type Key } from '../store/core/keys.ts';
+import { eventKey, type Key, turnKey } from '../store/core/keys.ts';
 import { type ApiContext, type Call, replicaDeadlineMs } from './context.ts';
 import { lackOf } from './core/status-text.ts';
 
@@ -29,6 +29,11 @@ export interface Decision<T> {
   readonly result: T;
 }
 
+/** What only one record of the cluster may have, such as a published port. */
+export interface Unique {
+  readonly unique: string;
+}
+
 export interface Written<T> {
   readonly revision: number;
   readonly result: T;
@@ -40,11 +45,13 @@ export interface Written<T> {
  *
  * Throws what `decide` throws, `ResourceConflict` after the last try, and `Unavailable` when there is no majority.
  * After `Unavailable` the change may have been made, unless the message says that nothing was changed.
+ *
+ * A key may be a `Unique`, after all others. Then `decide` may trust this server's copy about who has that name.
  */
 export async function write<T>(
   context: ApiContext,
   call: Call,
-  keys: readonly string[],
+  keys: readonly (string | Unique)[],
   decide: (records: readonly (StoredRecord | undefined)[]) => Decision<T>,
 ): Promise<Written<T>> {
   await context.replica.untilCurrent();
@@ -61,16 +68,25 @@ export async function write<T>(
 
 async function tryWrite<T>(
   context: ApiContext,
-  keys: readonly string[],
+  wanted: readonly (string | Unique)[],
   decide: (records: readonly (StoredRecord | undefined)[]) => Decision<T>,
   signal: AbortSignal,
 ): Promise<Written<T>> {
+  const own = wanted.filter((key) => typeof key === 'string');
+  const turns = [...new Set(wanted.flatMap((key) => (typeof key === 'string' ? [] : turnKey(key.unique))))];
+  const keys = [...own, ...turns];
   for (let attempt = 1; attempt <= maxTries; attempt++) {
     const { records, revision } = await readForWrite(context, keys, signal);
+    const lastTurn = Math.max(0, ...records.slice(own.length).map((record) => record?.revision ?? 0));
+    if (lastTurn > 0) await context.replica.waitFor(lastTurn, replicaDeadlineMs, signal);
     const { puts = [], deletes = [], result } = decide(records);
     if (puts.length === 0 && deletes.length === 0) return { revision, result };
     const compare = keys.map((key, i) => ({ key, revision: records[i]?.revision ?? 0 }));
-    const mutation: Mutation = { compare, puts, deletes };
+    const mutation: Mutation = {
+      compare,
+      puts: [...puts, ...turns.map((key) => ({ key, value: '{}' }))],
+      deletes,
+    };
     const [outcome] = await context.bbs.commit([mutation], { signal });
     if (outcome?.committed) return { revision: outcome.revision, result };
     context.log.debug('api.write_conflict', { keys, attempt });

@@ -23,7 +23,7 @@ import { usageField } from '../figures.ts';
 import { pinImage } from '../images.ts';
 import { noSuchLrp } from '../lookup.ts';
 import { inOrder, pageOf } from '../paging.ts';
-import { refuseReached } from '../service-refusals.ts';
+import { refuseReached, uniquesOf } from '../service-refusals.ts';
 import { lrpView } from '../views.ts';
 import { journal, nounOf, put, write } from '../write.ts';
 
@@ -60,7 +60,7 @@ export const desireLrp: Handler<'desireLrp'> = async (context, { body }, call) =
   const imageDigest = state.desired.has(body.guid)
     ? undefined
     : await pinImage(context, state, undefined, body.image, call.signal);
-  const written = await write(context, call, [key], ([record]) => {
+  const written = await write(context, call, [key, ...uniquesOf(body)], ([record]) => {
     refuseExisting(body.guid, record);
     refuseReached(context.replica.state, body);
     const fresh = freshLrp(body, context.clock.now(), randomName(context.rng));
@@ -104,7 +104,7 @@ export const updateLrp: Handler<'updateLrp'> = async (context, { params, query, 
   const shown = context.replica.state.desired.get(params.guid)?.value;
   const service = body.service ?? undefined;
   const notes = shown && service && (await admitService(context, { ...shown, service }, shown, call.signal));
-  const written = await write(context, call, [key], ([record]) => {
+  const written = await write(context, call, [key, ...uniquesOf({ service })], ([record]) => {
     const before = livingLrp(context.replica.state, params.guid, record);
     refuseOther(before, query.ifInstances);
     if (body.instances !== undefined) refuseScaling(before);

@@ -12,6 +12,7 @@ import { serviceDifferences } from '../core/service-diff.ts';
 import type { UpdateWish } from '../core/update-shapes.ts';
 import { cellsWithout, pinWished } from '../images.ts';
 import { noSuchLrp } from '../lookup.ts';
+import { uniquesOf } from '../service-refusals.ts';
 import { taskBefore, taskName, unfinishedTask } from '../update-task.ts';
 import { goingOn, type Wished, wishedOf } from '../update-wish.ts';
 import { journal, nounOf, put, write } from '../write.ts';
@@ -37,7 +38,8 @@ export const startUpdate: Handler<'startUpdate'> = async (context, { params: { g
   const number = newNumber(state, shown);
   const task = taskName(state, guid, body.to ?? number);
   const keys = [desiredKey(guid), rolloutKey(guid), definitionKey(guid, number), taskKey(task)];
-  const { revision, result } = await write<Begun>(context, call, keys, (records) => {
+  const uniques = uniquesOf({ service, fixedPorts: body.change?.fixedPorts });
+  const { revision, result } = await write<Begun>(context, call, [...keys, ...uniques], (records) => {
     const [record, rolloutRecord, definitionRecord, taskRecord] = records;
     const desired = livingLrp(state, guid, record);
     const running = goingOn(nounOf('rollout', rolloutRecord));

@@ -44,6 +44,7 @@ describe('refuses', () => {
   test.each<[string, Partial<DesiredLrpInput>, string]>([
     ['a name of another service', { service: { name: 'db' } }, '"db" is taken: postgres has this name'],
     ['an alias of another service', { service: { aliases: ['pg'] } }, '"pg" is taken: postgres has'],
+    ['the name of an LRP with ports', { service: { name: 'edge' } }, '"edge" is taken: edge has'],
     ['a published port', { service: { publish: [tcp(8080)] } }, 'port 8080 is taken: postgres publishes it'],
     [
       'a fixed port that another LRP publishes',
@@ -66,6 +67,24 @@ describe('refuses', () => {
     expect((await refusal(run(fields))).message).toContain(message);
     expect(server.replica.state.desired.has('new' as ProcessGuid)).toBe(false);
   });
+
+  test.each([{ name: 'db' }, { publish: [tcp(80)] }])(
+    'all but one who ask for %j at once',
+    async (service) => {
+      // All have decided before the first one writes.
+      const commit = server.bbs.commit.bind(server.bbs);
+      const spy = vi.spyOn(server.bbs, 'commit');
+      const together = Promise.withResolvers<void>();
+      spy.mockImplementation(async (...args) => {
+        if (spy.mock.calls.length === 3) together.resolve();
+        await together.promise;
+        return commit(...args);
+      });
+      const asked = ['a', 'b', 'c'].map((guid) => run({ guid, service }));
+      const refused = (await Promise.allSettled(asked)).filter(({ status }) => status === 'rejected');
+      expect(refused).toMatchObject(Array(2).fill({ reason: { code: 'ResourceExists' } }));
+    },
+  );
 
   test('names and ports while a host has an older release', async () => {
     await seed({ cells: [buildCell('old')] });

@@ -84,6 +84,16 @@ export const sealedKey = (kind: 'secret' | 'login', name: string): string => `${
 /** Has no content. copy-check.ts writes it so that a change arrives. `parseKey` does not know it. */
 export const markKey = `${root}mark`;
 
+/**
+ * Has no content. Whoever takes a name or a port writes it, so two who take the same one at once conflict. Many names
+ * share one key, so nobody has to delete these. `parseKey` does not know them.
+ */
+export function turnKey(name: string): string {
+  let hash = 0;
+  for (let at = 0; at < name.length; at++) hash = (hash * 31 + name.charCodeAt(at)) % 61;
+  return `${root}turn/${hash}`;
+}
+
 export const eventPrefix = `${root}event/`;
 
 /** Event ids sort by time: 13 digits of milliseconds, then a unique part. */
