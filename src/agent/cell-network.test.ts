@@ -135,6 +135,19 @@ test('a new agent tells nothing before it knows its containers and what they may
   await world.stopAgent();
 });
 
+test('a container that no server assigns any more stays limited under a new agent', async () => {
+  const { router, world, servers, run } = await routedWorld();
+  servers.desire({ guid: 'web', image: 'app', service: { egress: [] } });
+  await run('web', 0);
+  await world.stopAgent();
+  servers.forget('web');
+  router.told.length = 0;
+  world.startAgent();
+  await world.until(() => router.told.length > 0);
+  expect(router.told[0]).toMatchObject([{ egress: [] }]);
+  await world.stopAgent();
+});
+
 test('a port that is published later leads to the running instance, also after a restart of the agent', async () => {
   const { router, world, servers, runtime, run, exposed } = await routedWorld();
   servers.desire({ guid: 'web', image: 'app', expose: [tcp(80)] });

@@ -97,7 +97,8 @@ export class CellNetwork {
     this.#coming.set(instanceGuid, { local, since: clock.monotonic() });
     this.look();
     try {
-      return await create({ ...spec, identity: { ...spec.identity, application }, place, exposed });
+      const identity = { ...spec.identity, application, ...(newcomer.egress && { isLimited: true }) };
+      return await create({ ...spec, identity, place, exposed });
     } catch (error) {
       this.#coming.delete(instanceGuid);
       this.look();
@@ -184,7 +185,7 @@ export class CellNetwork {
     const now: LocalContainer = {
       instanceGuid,
       application,
-      ...rightsOf(work),
+      ...(work === undefined ? rightsLeft(container, known?.local) : rightsOf(work)),
       exposed: this.#exposedOf(held),
       ...instanceOf(container),
       network: container.network ?? defaultNetwork,
@@ -226,10 +227,16 @@ export class CellNetwork {
 
 const isLrp = (work: DesiredLrp | Task): work is DesiredLrp => 'ports' in work;
 
-const rightsOf = (work: DesiredLrp | Task | undefined): Pick<Newcomer, 'egress' | 'mayReach'> =>
-  work === undefined || !isLrp(work)
-    ? {}
-    : { egress: work.service?.egress, mayReach: work.service?.mayReach };
+type Rights = Pick<Newcomer, 'egress' | 'mayReach'>;
+
+const rightsOf = (work: DesiredLrp | Task): Rights =>
+  isLrp(work) ? { egress: work.service?.egress, mayReach: work.service?.mayReach } : {};
+
+/** A container that no server assigns keeps its last rights. If a new agent does not know its limits, it reaches nothing outside. */
+function rightsLeft({ identity }: Container, last: Rights | undefined): Rights {
+  if (last !== undefined) return { egress: last.egress, mayReach: last.mayReach };
+  return identity.isLimited === true ? { egress: [] } : {};
+}
 
 const instanceOf = ({
   identity: { kind, guid, index },

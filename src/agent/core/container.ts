@@ -19,6 +19,8 @@ export interface ContainerIdentity {
   readonly stopGraceMs?: number | undefined;
   /** The domain of its LRP or task. Absent when it was made without service addresses. */
   readonly application?: string | undefined;
+  /** It had egress rules when it was made. */
+  readonly isLimited?: boolean | undefined;
 }
 
 export interface PortMapping {

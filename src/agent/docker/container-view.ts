@@ -14,6 +14,7 @@ const names = {
   definition: 'skep.definition',
   stopGraceMs: 'skep.stop-grace-ms',
   application: 'skep.application',
+  isLimited: 'skep.egress',
 } as const;
 
 /** `30001:80/tcp 30002:53/udp`: ports of the host, and where in the container the rules of the kernel lead. */
@@ -30,6 +31,7 @@ export function labelsOf(identity: ContainerIdentity): Record<string, string> {
     ...(identity.definition === undefined ? {} : { [names.definition]: identity.definition }),
     ...(identity.stopGraceMs === undefined ? {} : { [names.stopGraceMs]: String(identity.stopGraceMs) }),
     ...(identity.application === undefined ? {} : { [names.application]: identity.application }),
+    ...(identity.isLimited === true ? { [names.isLimited]: 'limited' } : {}),
   };
 }
 
@@ -81,6 +83,7 @@ export function identityOf(
     ...(definition ? { definition } : {}),
     ...(/^\d{1,9}$/.test(grace) ? { stopGraceMs: Number(grace) } : {}),
     ...(application ? { application } : {}),
+    ...(labels[names.isLimited] ? { isLimited: true } : {}),
   };
 }
 
