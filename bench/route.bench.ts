@@ -75,10 +75,10 @@ async function compare(bench: Bench): Promise<{ service: Figures; container: Fig
   const found: Record<keyof typeof ways, Way[]> = { service: [], container: [] };
   const samples = options.quick ? 3 : 9;
   for (let round = 0; round < samples; round++) {
-    for (const [name, target] of Object.entries(ways) as [keyof typeof ways, string][]) {
-      const args = ['measure', target, String(port), '1500'];
-      const client = await spots.start({ host, in: 'visitor' }, 'stream-talk', ...args);
-      const way = JSON.parse(await client.stop()) as Way;
+    const args = ['measure', String(port), ways.service, ways.container];
+    const client = await spots.start({ host, in: 'visitor' }, 'stream-talk', ...args);
+    for (const [at, way] of (JSON.parse(await client.stop()) as Way[]).entries()) {
+      const name = at === 0 ? 'service' : 'container';
       found[name].push(way);
       options.say(`${name}: ${way.gbitPerSecond.toFixed(2)} Gbit/s, ${way.connectMs.toFixed(3)} ms`);
     }

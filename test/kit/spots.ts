@@ -85,7 +85,9 @@ exec "$@"`;
 }
 
 function running([program = '', ...args]: readonly string[]): Running<string> {
-  const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'pipe'] });
+  // Node looks up only two names at a time by default. Then one slow answer would hold up many requests.
+  const env = { ...process.env, UV_THREADPOOL_SIZE: '128' };
+  const child = spawn(program, args, { env, stdio: ['pipe', 'pipe', 'pipe'] });
   const ended = outputOf(child);
   // Who stops it hears of a failure.
   ended.catch(() => undefined);

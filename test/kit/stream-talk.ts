@@ -3,10 +3,13 @@
  * its answer. It runs in the network of a container: see spots.ts.
  *
  *     node stream-talk.ts serve PORT              until its standard input ends
- *     node stream-talk.ts measure HOST PORT MS    prints { gbitPerSecond, connectMs } as JSON
+ *     node stream-talk.ts measure PORT HOST...    prints { gbitPerSecond, connectMs } of each as JSON
  */
+
+import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
-import { connect, createServer, type Socket } from 'node:net';
+import { connect, createServer } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 export interface Way {
   readonly gbitPerSecond: number;
@@ -15,7 +18,6 @@ export interface Way {
 }
 
 const chunk = Buffer.alloc(2 ** 20);
-const connections = 300;
 
 /** Answers the first byte: `s` with a stream, anything else with one byte. */
 async function serve(port: number): Promise<void> {
@@ -36,39 +38,56 @@ async function serve(port: number): Promise<void> {
   process.exit();
 }
 
-async function opened(host: string, port: number): Promise<Socket> {
-  const socket = connect({ host, port, noDelay: true });
-  await once(socket, 'connect', { signal: AbortSignal.timeout(10_000) });
-  return socket;
-}
-
-async function measure(host: string, port: number, ms: number): Promise<Way> {
-  const socket = await opened(host, port);
+/** A stream that flows only while it is measured. Returns what measures it for a moment, in Gbit/s. */
+async function streamFrom(host: string, port: number): Promise<() => Promise<number>> {
   let bytes = 0;
-  socket.on('data', (data) => {
-    bytes += data.length;
-  });
-  socket.write('s');
-  // The window of the connection opens first.
-  await new Promise((resolve) => setTimeout(resolve, 200));
-  const before = bytes;
-  const startedAt = performance.now();
-  await new Promise((resolve) => setTimeout(resolve, ms));
-  const gbitPerSecond = ((bytes - before) * 8) / (performance.now() - startedAt) / 1e6;
-  socket.destroy();
-  const times: number[] = [];
-  for (let turn = 0; turn < connections; turn++) {
-    const from = performance.now();
-    const one = await opened(host, port);
-    one.write('p');
-    await once(one, 'data');
-    times.push(performance.now() - from);
-    one.destroy();
-  }
-  times.sort((a, b) => a - b);
-  return { gbitPerSecond, connectMs: times[connections / 2] ?? 0 };
+  const callback = (read: number): boolean => {
+    bytes += read;
+    return true;
+  };
+  const socket = connect({ host, port, onread: { buffer: chunk, callback } });
+  await once(socket, 'connect', { signal: AbortSignal.timeout(10_000) });
+  socket.pause().unref().write('s');
+  return async () => {
+    socket.resume();
+    // What has waited in the buffers does not count.
+    await sleep(20);
+    const [before, startedAt] = [bytes, performance.now()];
+    await sleep(80);
+    socket.pause();
+    return ((bytes - before) * 8) / (performance.now() - startedAt) / 1e6;
+  };
 }
 
-const [verb = '', first = '', second = '', third = ''] = process.argv.slice(2);
-if (verb === 'serve') await serve(Number(first));
-else process.stdout.write(JSON.stringify(await measure(first, Number(second), Number(third))));
+async function connectMs(host: string, port: number): Promise<number> {
+  const from = performance.now();
+  const socket = connect({ host, port, noDelay: true });
+  socket.write('p');
+  await once(socket, 'data', { signal: AbortSignal.timeout(10_000) });
+  const ms = performance.now() - from;
+  socket.destroy();
+  return ms;
+}
+
+/** The median of each. Short turns give all of them the same share of whatever else the machine does. */
+async function inTurns(turns: number, ways: readonly (() => Promise<number>)[]): Promise<number[]> {
+  const found = ways.map((): number[] => []);
+  for (let turn = 0; turn < turns; turn++) {
+    for (const [at, way] of ways.entries()) found[at]?.push(await way());
+  }
+  return found.map((values) => values.sort((a, b) => a - b)[turns / 2] ?? 0);
+}
+
+async function measure(port: number, hosts: readonly string[]): Promise<Way[]> {
+  const addresses = await Promise.all(hosts.map(async (host) => (await lookup(host)).address));
+  const rates = await inTurns(20, await Promise.all(addresses.map((host) => streamFrom(host, port))));
+  const times = await inTurns(
+    300,
+    addresses.map((host) => () => connectMs(host, port)),
+  );
+  return rates.map((gbitPerSecond, at) => ({ gbitPerSecond, connectMs: times[at] ?? 0 }));
+}
+
+const [verb = '', port = '', ...hosts] = process.argv.slice(2);
+if (verb === 'serve') await serve(Number(port));
+else process.stdout.write(JSON.stringify(await measure(Number(port), hosts)));
