@@ -262,14 +262,9 @@ class RunningCell implements Cell {
   }
 
   #startStreams(): Streams {
-    const { config, runtime, dial, installer, doctor, serverRole, router, clock, log, signal } =
-      this.#options;
+    const { config, installer, log } = this.#options;
     return serveStreams({
-      runtime,
-      dial,
-      clock,
-      log,
-      signal,
+      ...this.#options,
       stats: this.#usage,
       consoles: this.#consoles,
       upgrades: new Upgrades({
@@ -280,9 +275,6 @@ class RunningCell implements Cell {
           stayNoLonger: () => this.#presence.stayNoLonger(),
         },
       }),
-      doctor,
-      serverRole,
-      router,
       cellId: config.cellId,
       find: (target, previous) => this.#find(target, previous),
       endOf: (container) => this.#instances.endOf(container),

@@ -1,9 +1,9 @@
-/** Counts the open connections of services. Cells count only when somebody asks, because they read all connections. */
+/** Asks cells about services: their open connections, and where they listen. Cells look only when somebody asks. */
 import { serviceAddresses } from '../model/cell.ts';
 import type { CellId } from '../model/ids.ts';
 import type { ClusterState } from '../store/core/state.ts';
 import { type Asking, askCell } from './ask-cell.ts';
-import { connectionsAnswerSchema } from './core/connection-shapes.ts';
+import { connectionsAnswerSchema, listeningAnswerSchema } from './core/connection-shapes.ts';
 import type { ServiceView } from './core/service-shapes.ts';
 
 const deadlineMs = 2_000;
@@ -35,6 +35,28 @@ export async function withConnections(
     if (known.includes(undefined)) return service;
     return { ...service, connections: known.reduce<number>((sum, count = 0) => sum + count, 0) };
   });
+}
+
+/** Instances of one LRP nearly always listen alike, so the first few tell enough. */
+const listeningMax = 16;
+
+/** Where the ready instances listen, by instance guid. It lacks those whose cells do not tell. */
+export async function listeningOf(
+  asking: Asking,
+  service: ServiceView,
+  signal: AbortSignal,
+): Promise<ReadonlyMap<string, readonly string[]>> {
+  const found = new Map<string, readonly string[]>();
+  const asked = readyOf(service)
+    .slice(0, listeningMax)
+    .map(async ({ cell, instanceGuid }) => {
+      const request = { kind: 'listening', instanceGuid } as const;
+      const { listens } = await askCell(asking, cell, request, listeningAnswerSchema, signal);
+      if (listens !== undefined) found.set(instanceGuid, listens);
+    });
+  await Promise.allSettled(asked);
+  signal.throwIfAborted();
+  return found;
 }
 
 const readyOf = ({ instances }: ServiceView): ServiceView['instances'] =>

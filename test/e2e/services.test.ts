@@ -39,7 +39,7 @@ const lrps = (): DesiredLrpInput[] => [
     guid: 'db',
     domain: 'shop',
     ...webServer(5432),
-    expose: [{ port: 5432 }, { port: 5353, protocol: 'udp' }],
+    expose: [{ port: 5432 }, { port: 5433 }, { port: 5353, protocol: 'udp' }],
   },
   {
     guid: 'web',
@@ -185,11 +185,15 @@ hostTest('an operator sees who is connected, and what is in the way', async () =
   await net.at({ host: 'h1', in: 'visitor' }, '(sleep 30 | nc db 5432) >/dev/null 2>&1 &');
   await eventually('the connection is counted', 20_000, async () => {
     expect(await net.insist(['services', 'shop'])).toMatch(
-      /\ndb +shop +198\.19\.\S+ +1\/1 +1 +5432, 5353\/udp/,
+      /\ndb +shop +198\.19\.\S+ +1\/1 +1 +5432, 5433, 5353\/udp/,
     );
   });
   expect(await net.skep(['why', 'db:5432', '--from', 'shop'])).toMatchObject({ code: 0 });
   expect(await net.skep(['why', 'db:5432', '--from', 'bank'])).toMatchObject({ code: 1 });
+  await eventually('the port without a listener is named', 30_000, async () => {
+    const { stdout } = await net.skep(['why', 'db:5433', '--from', 'shop']);
+    expect(stdout).toMatch(/does not listen on port 5433.*it listens on 5432\n/s);
+  });
   const asking = { client: net.api(), clock: systemClock, signal: never };
   for (const { cellId, checks } of await askCellDoctors(asking, hosts as readonly string[] as CellId[])) {
     const network = checks.filter(({ id }) => id.startsWith('network.'));

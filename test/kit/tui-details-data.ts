@@ -366,6 +366,7 @@ const serviceTrace = traceService(
       },
     ],
     portless: new Set(),
+    listening: new Map(),
     from: 'shop',
     mayReach: new Set(),
     lateCells: ['host-13' as CellId],

@@ -42,7 +42,7 @@ export function parseListening(...tables: readonly string[]): string[] {
   for (const line of tables.flatMap((table) => table.split('\n').slice(1))) {
     const [, local = '', , state] = line.trim().split(/\s+/);
     const [address = '', hex = ''] = local.split(':');
-    if (state !== listening) continue;
+    if (state !== listening || address === dockerResolver) continue;
     const port = Number.parseInt(hex, 16);
     found.set(`${loopbacks[address] ?? ''}${port}`, port);
   }
@@ -50,6 +50,8 @@ export function parseListening(...tables: readonly string[]): string[] {
 }
 
 const listening = '0A';
+/** Docker itself listens at 127.0.0.11 in every container on a network of an application. */
+const dockerResolver = '0B00007F';
 /** In the byte order of the machine, which is little-endian wherever Skep runs. */
 const loopbacks: Readonly<Record<string, string>> = {
   '0100007F': '127.0.0.1:',

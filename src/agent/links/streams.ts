@@ -13,6 +13,7 @@ import type { Log } from '../../base/log.ts';
 import type { Dial, Socket } from '../../base/socket.ts';
 import type { Router } from '../../router/ports.ts';
 import type { Container } from '../core/container.ts';
+import type { Witness } from '../host.ts';
 import type { ProcessStream, Runtime } from '../runtime.ts';
 import { type ServerRole, serveOrder } from '../server-role.ts';
 import { drain, sendControl, sendData, sendError } from './send.ts';
@@ -41,6 +42,7 @@ export interface StreamsOptions {
   readonly doctor?: (() => Promise<readonly Check[]>) | undefined;
   /** Absent: this host has no service addresses. */
   readonly router?: Pick<Router, 'listeners' | 'connections'> | undefined;
+  readonly witness?: Witness | undefined;
   readonly cellId: string;
   find(query: StreamTarget, previous: boolean): Container | undefined;
   /** What the cell knows about the end of a container beside what the engine says. */
@@ -138,6 +140,8 @@ async function serveKind(
       return await serveImage(options.runtime, socket, request, signal);
     case 'listeners':
       return await sendData(socket, await routerOf(options).listeners(request.ports, { signal }));
+    case 'listening':
+      return await serveListening(options, socket, request);
     case 'connections':
       return await sendData(socket, await routerOf(options).connections({ signal }));
     case 'unknown':
@@ -145,6 +149,12 @@ async function serveKind(
         hint: 'the cell has an older release than the server: skep upgrade',
       });
   }
+}
+
+async function serveListening(options: StreamsOptions, socket: Socket, of: StreamTarget): Promise<void> {
+  const container = options.find(of, false);
+  const sight = container && options.witness?.see(container);
+  await sendData(socket, { listens: sight === 'gone' ? undefined : sight?.listens });
 }
 
 async function serveDoctor({ doctor, cellId }: StreamsOptions, socket: Socket): Promise<void> {

@@ -311,6 +311,8 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('listeners'), ports: z.array(wantedPortSchema).max(64) }),
   /** One frame with the number of open connections to each instance of the cell. */
   z.object({ kind: z.literal('connections') }),
+  /** One frame with the ports on which programs of this container listen. */
+  z.object({ kind: z.literal('listening'), instanceGuid: z.string() }),
   /** A request that the cell cannot read, because the server is newer. The cell refuses only this stream. */
   z.object({ kind: z.literal('unknown') }),
 ]);

@@ -1,4 +1,4 @@
-/** What a cell answers when a server asks how many connections its instances have. */
+/** What a cell answers when a server asks how many connections its instances have, and where they listen. */
 import { z } from 'zod';
 
 export const connectionsAnswerSchema = z.object({
@@ -6,3 +6,8 @@ export const connectionsAnswerSchema = z.object({
   instances: z.record(z.string(), z.number().int().min(0)),
 });
 export type ConnectionsAnswer = Readonly<z.infer<typeof connectionsAnswerSchema>>;
+
+export const listeningAnswerSchema = z.object({
+  /** Where programs of a container listen for TCP: `8080`, or `127.0.0.1:8080`. Absent: the cell cannot see it. */
+  listens: z.array(z.string().max(32)).max(4_096).optional(),
+});

@@ -29,6 +29,7 @@ const facts: TraceFacts = {
   mayReach: new Set(),
   lateCells: [],
   withoutAddresses: new Set(),
+  listening: new Map(),
   troubles: new Map(),
 };
 
@@ -54,6 +55,15 @@ test.each(['database', 'DB.shop', 'db.shop.skep.internal', '198.19.1.5'])(
     expect(trace(`${name}:5432`)[0]).toContain('is the service shop-db');
   },
 );
+
+test.each([
+  [['5432', '127.0.0.1:5432'], /^ok shop-db\/0 on host-0 takes new connections/],
+  [['127.0.0.1:5432'], /^no .* listens only at 127.0.0.1:5432, .* listen at 0.0.0.0:5432/],
+  [['15432', '127.0.0.11:40000'], /^no .* does not listen on port 5432 \| it listens on 15432$/],
+  [[], /^no .* does not listen on port 5432 \| .*skep logs shop-db\/0/],
+])('an instance that listens at %j', (listens, said) => {
+  expect(trace('db:5432', { listening: new Map([['i-0', listens]]) })[2]).toMatch(said);
+});
 
 test('the name of one instance means only this one', () => {
   expect(trace('0.db:5432')).toHaveLength(3);

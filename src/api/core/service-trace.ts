@@ -33,6 +33,8 @@ export interface TraceFacts {
   readonly lateCells: readonly CellId[];
   /** Cells whose hosts have no service addresses. Nothing leads to their instances. */
   readonly withoutAddresses: ReadonlySet<CellId>;
+  /** Where instances listen with the dialled protocol, by instance guid, as far as their cells have told. */
+  readonly listening: ReadonlyMap<string, readonly string[]>;
   readonly troubles: ReadonlyMap<CellId, readonly HostTrouble[]>;
 }
 
@@ -64,7 +66,10 @@ interface Found {
 }
 
 /** In the same way as the name servers: a name of the own application, then a full one. */
-function findService(name: string, { services, from }: TraceFacts): Found | undefined {
+export function findService(
+  name: string,
+  { services, from }: Pick<TraceFacts, 'services' | 'from'>,
+): Found | undefined {
   const short = name.endsWith(`.${serviceZone}`) ? name.slice(0, -serviceZone.length - 1) : name;
   for (const service of services) {
     if (service.address === name) return { service };
@@ -130,7 +135,7 @@ function instanceSteps(
   { guid, instances, wanted }: ServiceView,
   index: number | undefined,
   { port, protocol }: Dialled,
-  { withoutAddresses }: TraceFacts,
+  { withoutAddresses, listening }: TraceFacts,
 ): TraceStep[] {
   const asked = instances.filter((one) => index === undefined || one.index === index);
   const serves = (one: ListedInstance): boolean =>
@@ -154,15 +159,34 @@ function instanceSteps(
   }
   const ready = serving.filter((one) => one.ready);
   const waiting = serving.filter((one) => !one.ready);
-  const steps: TraceStep[] = ready.map((one) => ({
-    ok: true,
-    text: `${instanceName(guid, one.index)} on ${one.cell} takes new connections`,
-  }));
+  const steps = ready.map((one) => listenStep(guid, one, port, listening.get(one.instanceGuid)));
   for (const one of waiting) {
     const text = `${instanceName(guid, one.index)} on ${one.cell} runs, but is not ready`;
     steps.push({ ok: ready.length > 0, text, hint: `see why: skep why ${instanceName(guid, one.index)}` });
   }
   return steps;
+}
+
+function listenStep(
+  guid: string,
+  { index, cell }: ListedInstance,
+  port: number,
+  listens: readonly string[] | undefined,
+): TraceStep {
+  const who = `${instanceName(guid, index)} on ${cell}`;
+  if (listens === undefined || listens.includes(String(port)))
+    return { ok: true, text: `${who} takes new connections` };
+  const inside = listens.find((where) => where.endsWith(`:${port}`));
+  if (inside !== undefined) {
+    const text = `${who} listens only at ${inside}, which nobody outside its container reaches`;
+    return { ok: false, text, hint: `let the program listen at 0.0.0.0:${port}` };
+  }
+  const others = listens.filter((where) => !where.includes(':')).slice(0, 8);
+  const hint =
+    others.length === 0
+      ? `see what it says: skep logs ${instanceName(guid, index)}`
+      : `it listens on ${others.join(', ')}`;
+  return { ok: false, text: `${who} does not listen on port ${port}`, hint };
 }
 
 /** What goes wrong on some hosts only. */

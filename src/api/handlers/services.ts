@@ -4,11 +4,11 @@ import { serviceAddresses } from '../../model/cell.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { withConnections } from '../connections.ts';
+import { listeningOf, withConnections } from '../connections.ts';
 import { currentState, type Handler } from '../context.ts';
 import { listedHead, listedInstance } from '../core/listed-service.ts';
 import type { ServiceView } from '../core/service-shapes.ts';
-import { parseDialled, traceService } from '../core/service-trace.ts';
+import { findService, parseDialled, traceService } from '../core/service-trace.ts';
 import { inOrder, pageOf } from '../paging.ts';
 import { recordsOf } from '../views.ts';
 
@@ -52,7 +52,12 @@ export const traceConnection: Handler<'traceConnection'> = async (context, { que
     if (view === undefined) portless.add(guid);
     else services.push(view);
   }
+  const found = findService(dialled.name, { services, from: query.from });
   return traceService(dialled, {
+    listening:
+      found && dialled.protocol === 'tcp'
+        ? await listeningOf(context, found.service, call.signal)
+        : new Map(),
     services,
     portless,
     from: query.from,
