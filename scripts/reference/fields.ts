@@ -12,6 +12,8 @@ interface Shape {
   readonly const?: string | number | boolean;
   readonly enum?: readonly (string | number)[];
   readonly default?: unknown;
+  /** From `describe`, for a field whose name other fields have too. */
+  readonly description?: string;
   readonly minimum?: number;
   readonly maximum?: number;
   readonly maxItems?: number;
@@ -65,7 +67,7 @@ function fieldsIn(shape: Shape, prefix: string, comments: ReadonlyMap<string, st
       path,
       type: typeOf(field),
       byDefault: isRequired ? 'required' : defaultOf(field),
-      meaning: comments.get(name) ?? '',
+      meaning: field.description ?? comments.get(name) ?? '',
     };
     const within = fieldsIn(inner, field.items === undefined ? `${path}.` : `${path}[].`, comments);
     // An object that says nothing itself is told by its fields.

@@ -69,6 +69,7 @@ const workloadFiles = [
   'src/model/placement.ts',
   'src/model/check.ts',
   'src/model/service.ts',
+  'src/model/container-options.ts',
 ];
 
 export function workloadPage(): string {

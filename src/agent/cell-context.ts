@@ -5,6 +5,7 @@ import type { Metrics } from '../base/core/metrics.ts';
 import type { Rng } from '../base/core/rng.ts';
 import type { Log } from '../base/log.ts';
 import type { Dial } from '../base/socket.ts';
+import type { Allowed } from '../model/container-rights.ts';
 import type { CellId } from '../model/ids.ts';
 import type { Router } from '../router/ports.ts';
 import type { CellNetwork } from './cell-network.ts';
@@ -23,7 +24,7 @@ import type { ImageMemory } from './pulled-images.ts';
 import type { Runtime } from './runtime.ts';
 import type { ServerRole } from './server-role.ts';
 
-export interface CellConfig {
+export interface CellConfig extends Allowed {
   /** Undefined until a server has told it. If it is set, the cell refuses servers of other clusters. */
   readonly clusterId?: string | undefined;
   readonly cellId: CellId;
@@ -44,7 +45,6 @@ export interface CellConfig {
   readonly reserveMemoryMb?: number | undefined;
   /** Default: 20,000 to 29,999. */
   readonly portRange?: PortRange | undefined;
-  readonly allowPrivileged: boolean;
   /** How many containers are created and started at the same time. Default: 4. */
   readonly maxCreations?: number | undefined;
 }

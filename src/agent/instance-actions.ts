@@ -4,6 +4,7 @@
  */
 
 import { messageOf, SkepError } from '../base/core/errors.ts';
+import { type AsksRights, howToAllow, isAllowed, rightsOf, rightText } from '../model/container-rights.ts';
 import type { KnownCause } from '../model/crash-cause.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
 import { imageToRun } from '../model/image-name.ts';
@@ -24,11 +25,12 @@ import type { KeptContainers } from './kept-containers.ts';
 import { readLastLines } from './last-lines.ts';
 import { logEndOf } from './log-end.ts';
 
-/** Throws `InvalidRequest` when this cell does not allow privileged containers. */
-export function requirePrivileged({ config }: Pick<CellContext, 'config'>): void {
-  if (config.allowPrivileged) return;
-  const message = `cell ${config.cellId} does not allow privileged containers (its setting allowPrivileged is off)`;
-  throw new SkepError('InvalidRequest', message, { hint: 'allow them there, or run it without privileges' });
+/** Throws `InvalidRequest` when the work asks for more than this cell allows. Its settings count, not what a server says. */
+export function requireRights({ config }: Pick<CellContext, 'config'>, work: AsksRights): void {
+  const denied = rightsOf(work).filter((right) => !isAllowed(right, config));
+  if (denied.length === 0) return;
+  const message = `cell ${config.cellId} does not allow ${denied.map(rightText).join(', ')}`;
+  throw new SkepError('InvalidRequest', message, { hint: `${howToAllow(denied)} there` });
 }
 
 const maxPortTries = 8;
@@ -57,7 +59,7 @@ export class InstanceActions {
     instance.launchedAt = cell.clock.monotonic();
     const unwanted = AbortSignal.any([cell.signal, instance.launch.signal]);
     try {
-      if (desired.privileged) requirePrivileged(cell);
+      requireRights(cell, desired);
       this.#at(instance, 'image');
       await cell.images.ensure(imageToRun(desired), { signal: unwanted });
       this.#at(instance, 'queued');

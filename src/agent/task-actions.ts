@@ -10,7 +10,7 @@ import { exitCause, exitReason } from './core/exit-reason.ts';
 import { causeOf } from './core/start-error.ts';
 import type { TaskStep, TaskView } from './core/task-step.ts';
 import { isNoAnswer } from './engine.ts';
-import { requirePrivileged } from './instance-actions.ts';
+import { requireRights } from './instance-actions.ts';
 import { readLastLines } from './last-lines.ts';
 import { freshUnit, type Unit } from './unit-workers.ts';
 
@@ -127,7 +127,7 @@ export class TaskActions {
   async #prepare(attempt: TaskAttempt, task: Task, unwanted: AbortSignal): Promise<string | undefined> {
     const { images, creations, engine, log } = this.#cell;
     try {
-      if (task.privileged) requirePrivileged(this.#cell);
+      requireRights(this.#cell, task);
       await images.ensure(task.image, { signal: unwanted });
       return await creations.run(() => this.#create(attempt, task, unwanted), unwanted);
     } catch (error) {

@@ -1,6 +1,7 @@
 /** The command that runs once before an update, such as the migration of a database. */
 
 import { SkepError } from '../base/core/errors.ts';
+import { optionsOf } from '../model/container-options.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
 import type { Millis, TaskGuid } from '../model/ids.ts';
 import { imageToRun } from '../model/image-name.ts';
@@ -18,12 +19,12 @@ export function taskName({ tasks }: ClusterState, guid: string, definition: numb
   }
 }
 
-/** It has the new image and the environment of the LRP, but none of its ports or checks. */
+/** It has the new image, environment and options, but no ports or checks. The old instances still hold the devices. */
 export function taskBefore(next: DesiredLrp, guid: TaskGuid, args: readonly string[], now: Millis): Task {
   const { domain, action, env, memoryMb, diskMb, cpuWeight, cpuMilli, maxPids, privileged, placement } = next;
   const [program = '', ...rest] = args;
   const { sticky: _sticky, maxPerCell: _max, sameCellAs: _same, spreadBy: _spread, ...rules } = placement;
-  const limits = { memoryMb, diskMb, cpuWeight, cpuMilli, maxPids, privileged };
+  const limits = { memoryMb, diskMb, cpuWeight, cpuMilli, maxPids, privileged, ...optionsOf(next) };
   const image = imageToRun(next);
   const run = { entrypoint: [program], action: { ...action, args: rest }, env, placement: rules };
   return desireTask(taskSpecSchema.parse({ guid, domain, image, ...run, ...limits }), now);

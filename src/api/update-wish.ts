@@ -150,12 +150,8 @@ function changed(desired: DesiredLrp, change: UpdatedFields, newDigest: string |
   const given = Object.fromEntries(Object.entries(change).filter(([, value]) => value !== undefined));
   const imageDigest = change.image === undefined ? oldDigest : newDigest;
   const next = { ...rest, ...(imageDigest === undefined ? {} : { imageDigest }), ...given };
-  const { entrypoint, expose, ...plain } = next;
-  return {
-    ...plain,
-    ...(entrypoint === null || entrypoint === undefined ? {} : { entrypoint }),
-    ...(expose === null || expose === undefined ? {} : { expose }),
-  };
+  // Null removes a field.
+  return Object.fromEntries(Object.entries(next).filter(([, value]) => value !== null)) as Defined;
 }
 
 /** Whether every instance has the definition that should run. */

@@ -1,6 +1,7 @@
 /** The flags that say what an LRP runs. `skep run` and `skep update` share them. */
 import type { Command } from 'commander';
 import type { Cli } from './cli.ts';
+import { containerFlagFields } from './container-flags.ts';
 import { parseCheck } from './core/check-flag.ts';
 import { parseDurationMs } from './core/quantity.ts';
 import { type LrpPlacementFlags, lrpPlacementOf, withLrpPlacementFlags } from './placement-flags.ts';
@@ -75,6 +76,7 @@ export const flagFields: Readonly<Record<Exclude<keyof LrpFlags, 'allowFrom'>, s
     dir: 'action.dir',
     entrypoint: 'entrypoint',
     privileged: 'privileged',
+    ...containerFlagFields,
     label: 'labels',
     os: 'placement.os',
     arch: 'placement.arch',

@@ -3,11 +3,17 @@ import type { Command } from 'commander';
 import { messageOf, SkepError, violationsText } from '../base/core/errors.ts';
 import type { EnvVar } from '../model/workload.ts';
 import type { Cli } from './cli.ts';
+import {
+  type ContainerFlags,
+  containerFieldsOf,
+  containerFlagOf,
+  withContainerFlags,
+} from './container-flags.ts';
 import { odditiesOf, parseEnvFile, parseEnvVar } from './core/env-file.ts';
 import { escapeText } from './core/escape.ts';
 import { parseCpuMilli, parseLabel, parseMebibytes, parseWhole, wrongValue } from './core/quantity.ts';
 
-export interface SpecFlags {
+export interface SpecFlags extends ContainerFlags {
   readonly env?: readonly string[];
   readonly envFile?: readonly string[];
   readonly memory?: number;
@@ -28,7 +34,7 @@ export function collect(text: string, before: readonly string[] = []): readonly 
 }
 
 export function withSpecFlags(command: Command): Command {
-  return command
+  command
     .option('-e, --env <name=value>', 'set a variable; NAME alone takes the value from your shell', collect)
     .option('--env-file <file>', 'set variables from a file with NAME=VALUE lines', collect)
     .option('-m, --memory <size>', 'memory limit in MiB, or 256M, 1.3G; 0: none (default: 128M)', (text) =>
@@ -55,6 +61,7 @@ export function withSpecFlags(command: Command): Command {
     )
     .option('--privileged', 'give the container all rights on its host')
     .option('--label <name=value>', 'label the container', collect);
+  return withContainerFlags(command);
 }
 
 /** The flag for each field of the API. */
@@ -111,7 +118,8 @@ const fieldFlags: Readonly<Record<string, string>> = {
 /** An update has the fields of the LRP in `change`. */
 function flagOf(field: string): string {
   const name = field.replace(/\.\d+\b/g, '');
-  return fieldFlags[name] ?? fieldFlags[name.replace(/^change\./, '')] ?? field;
+  const own = name.replace(/^change\./, '');
+  return fieldFlags[name] ?? fieldFlags[own] ?? containerFlagOf(own) ?? field;
 }
 
 /** Waits for a call. If the server refuses a field, the error names the flag instead. */
@@ -150,6 +158,7 @@ export function specOf({ io, note }: Pick<Cli, 'io' | 'note'>, flags: SpecFlags,
     ...(flags.cpuWeight === undefined ? {} : { cpuWeight: flags.cpuWeight }),
     ...(flags.pids === undefined ? {} : { maxPids: flags.pids }),
     ...(flags.privileged === true ? { privileged: true } : {}),
+    ...containerFieldsOf(flags),
   };
 }
 

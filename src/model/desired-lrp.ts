@@ -1,5 +1,6 @@
 /** An LRP: a long-running process that somebody wants, and how many instances of it. */
 import { z } from 'zod';
+import { updatedOptionsShape } from './container-options.ts';
 import { defaultDomain, defaults } from './defaults.ts';
 import { type Defined, definedBy, definitionShape, withoutDefinition } from './definition.ts';
 import { type CellId, cellIdSchema, domainNameSchema, maxInstances, processGuidSchema } from './ids.ts';
@@ -58,6 +59,7 @@ export const updatedFieldsSchema = z.strictObject({
   cpuMilli: shape.cpuMilli.unwrap().optional(),
   maxPids: shape.maxPids.unwrap().optional(),
   privileged: shape.privileged.unwrap().optional(),
+  ...updatedOptionsShape,
   labels: shape.labels.unwrap().optional(),
   ports: shape.ports.unwrap().optional(),
   // Null: none.

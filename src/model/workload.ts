@@ -1,5 +1,6 @@
 /** What LRPs and tasks have in common: the image, what runs in it, and its limits. */
 import { z } from 'zod';
+import { containerOptionsShape, devicesShape } from './container-options.ts';
 import { defaults } from './defaults.ts';
 
 const mebibytes = z
@@ -54,6 +55,8 @@ export const workloadShape = {
   maxPids: z.number().int().min(0).max(4_194_304).default(1_024),
   /** `true`: it has full rights on the host. Only cells with the setting `cell.allowPrivileged` run it. */
   privileged: z.boolean().default(false),
+  ...containerOptionsShape,
+  ...devicesShape,
   /** Labels of the container. */
   labels: z.record(z.string().min(1).max(128), z.string().max(1_024)).default({}),
   /** Text of your own, at most 10,240 bytes. Skep keeps it and does nothing else with it. */

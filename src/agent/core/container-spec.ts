@@ -1,6 +1,7 @@
 /** Describes the container for an LRP or a task. */
 
 import { withPort } from '../../model/address.ts';
+import { optionsOf } from '../../model/container-options.ts';
 import { type DesiredLrp, definitionOf } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
 import { imageToRun } from '../../model/image-name.ts';
@@ -102,6 +103,7 @@ function common(
     cpuMilli: work.cpuMilli,
     maxPids: work.maxPids,
     privileged: work.privileged,
+    options: optionsOf(work),
     runtime: work.placement.runtime,
     hostAddress: owner.address,
   };

@@ -1,4 +1,6 @@
 /** The data about containers: what one is made from, and what the engine says about it. */
+
+import type { ContainerOptions } from '../../model/container-options.ts';
 import type { Protocol } from '../../model/service.ts';
 import type { EnvVar } from '../../model/workload.ts';
 
@@ -60,6 +62,7 @@ export interface ContainerSpec {
   readonly cpuMilli: number;
   readonly maxPids: number;
   readonly privileged: boolean;
+  readonly options?: ContainerOptions | undefined;
   /** OCI runtime. Absent: the engine chooses. */
   readonly runtime?: string | undefined;
   /** The cell chooses the host ports, because the workload must find them in its environment. */

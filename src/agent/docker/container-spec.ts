@@ -1,11 +1,12 @@
 /**
  * Turns a container spec into the options of the engine: limits, ports and rights.
  *
- * There is no extra init process. Images with their own init insist on being process 1, and a missing command would no
+ * An init runs only on request. Images with their own init insist on being process 1, and a missing command would no
  * longer be an error of the start. The image's own HEALTHCHECK is off, because the cell does the checks.
  */
 import type Docker from 'dockerode';
 import type { ContainerSpec, PortMapping } from '../runtime.ts';
+import { hostOptions, processOptions } from './container-options.ts';
 import { containerName, exposedLabel, labelsOf, withoutOurs } from './container-view.ts';
 
 /** What the engine can do, as far as it matters here. */
@@ -13,24 +14,6 @@ export interface EngineAbility {
   readonly cpus: number;
   readonly canLimitDisk: boolean;
 }
-
-/**
- * Docker's default rights without NET_RAW (fakes packets in the shared network), MKNOD (creates devices) and
- * AUDIT_WRITE (writes to the host's audit log). Ordinary images need the others to give up root and serve port 80.
- */
-const grantedCapabilities = [
-  'CHOWN',
-  'DAC_OVERRIDE',
-  'FOWNER',
-  'FSETID',
-  'KILL',
-  'NET_BIND_SERVICE',
-  'SETFCAP',
-  'SETGID',
-  'SETPCAP',
-  'SETUID',
-  'SYS_CHROOT',
-];
 
 const bytesPerMb = 1_048_576;
 /** The smallest values that the kernel and the engine accept. */
@@ -50,7 +33,7 @@ export function createOptions(spec: ContainerSpec, ability: EngineAbility): Dock
     Labels: { ...withoutOurs(spec.labels), ...labelsOf(identity), ...exposedLabel(spec.exposed) },
     ExposedPorts: Object.fromEntries(spec.ports.map((port) => [portKey(port), {}])),
     Healthcheck: { Test: ['NONE'] },
-    Tty: false,
+    ...processOptions(spec.options),
     // The input of a task has ended already, as for a cron job. That of an instance stays open for `skep attach`.
     OpenStdin: identity.kind === 'lrp',
     StdinOnce: false,
@@ -69,7 +52,7 @@ function hostConfig(spec: ContainerSpec, ability: EngineAbility): Docker.HostCon
     // 0 means no limit. If the field is missing, Podman uses 2,048. It passes -1 to crun, which then fails.
     PidsLimit: spec.maxPids,
     ...(ability.canLimitDisk && spec.diskMb > 0 ? { StorageOpt: { size: `${spec.diskMb}M` } } : {}),
-    ...privileges(spec.privileged),
+    ...hostOptions(spec),
     ...(spec.runtime === undefined ? {} : { Runtime: spec.runtime }),
     PortBindings: portBindings(spec),
     ...network(spec.place),
@@ -90,11 +73,6 @@ function networking(place: ContainerSpec['place']): Pick<Docker.ContainerCreateO
   if (place === undefined) return {};
   const endpoint = { IPAMConfig: { IPv4Address: place.address } };
   return { NetworkingConfig: { EndpointsConfig: { [place.network]: endpoint } } };
-}
-
-function privileges(privileged: boolean): Docker.HostConfig {
-  if (privileged) return { Privileged: true };
-  return { CapDrop: ['ALL'], CapAdd: grantedCapabilities, SecurityOpt: ['no-new-privileges'] };
 }
 
 /** A limit above the number of processors limits nothing, and the engine would refuse it. */

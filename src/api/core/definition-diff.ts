@@ -3,6 +3,7 @@ import type { Check } from '../../model/check.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { Defined, Definition } from '../../model/definition.ts';
 import type { ExposedPort } from '../../model/service.ts';
+import { optionFacts } from './option-facts.ts';
 import type { Difference } from './plan-shapes.ts';
 
 /**
@@ -61,6 +62,7 @@ function factsOf(defined: Defined): Facts {
     ['CPU weight', `${defined.cpuWeight}`],
     ['processes', maxPids === 0 ? noLimit : `${maxPids}`],
     ['privileged', yesOrNo(defined.privileged)],
+    ...optionFacts(defined).map(([name, text, usual]) => [name, text ?? usual] as const),
     ['ports', listText(defined.ports)],
     ['exposed ports', listText((defined.expose ?? []).map(exposedText))],
     ['host ports', listText(defined.fixedPorts.map((port) => `${port.containerPort}:${port.hostPort}`))],

@@ -1,6 +1,7 @@
 /** Creates, lists, changes and removes LRPs. */
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
+import { hasOptionsOrDevices } from '../../model/container-options.ts';
 import {
   updateLrp as applyUpdate,
   type DesiredLrp,
@@ -52,6 +53,7 @@ function knownView({ figures }: ApiContext, state: ClusterState, desired: Desire
 
 /** Throws `ResourceExists` when the name is in use, also while the instances of a removed LRP still stop. */
 export const desireLrp: Handler<'desireLrp'> = async (context, { body }, call) => {
+  if (hasOptionsOrDevices(body)) refuseOlderHosts(context.replica.state, 'container options and devices');
   if (body.entrypoint !== undefined) refuseOlderHosts(context.replica.state, 'an entrypoint');
   if (body.everyCell === true) await allowEveryCell(context, body, call);
   const notes = await admitService(context, body, undefined, call.signal);

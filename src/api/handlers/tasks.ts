@@ -1,5 +1,6 @@
 /** Creates, lists, cancels and deletes tasks. */
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { hasOptionsOrDevices } from '../../model/container-options.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { TaskGuid } from '../../model/ids.ts';
 import {
@@ -42,6 +43,7 @@ export const getTask: Handler<'getTask'> = async (context, { params }, call) => 
  * name instead, so that its log stays.
  */
 export const desireTask: Handler<'desireTask'> = async (context, { body }, call) => {
+  if (hasOptionsOrDevices(body)) refuseOlderHosts(context.replica.state, 'container options and devices');
   if (body.entrypoint !== undefined) refuseOlderHosts(context.replica.state, 'an entrypoint');
   const key = taskKey(body.guid);
   const now = context.clock.now();

@@ -5,6 +5,8 @@
  */
 import { z } from 'zod';
 import { ipAddress, isLinkLocal, isLoopback, splitPort, withPort } from '../../model/address.ts';
+import { capabilitySchema } from '../../model/container-options.ts';
+import { guardedUlimits } from '../../model/container-rights.ts';
 import { defaultPorts } from '../../model/defaults.ts';
 import { cellIdSchema } from '../../model/ids.ts';
 import { labelNameSchema } from '../../model/placement.ts';
@@ -77,8 +79,22 @@ const cellSchema = z.strictObject({
     .prefault({}),
   /** `false`: services have no names and addresses on this host. See `skep doctor` for what they need. */
   services: z.boolean().default(true),
-  /** `true`: privileged containers may run here. They can do what root can. */
+  /** `true`: privileged containers may run here. They can do what root can, so this includes the next three settings. */
   allowPrivileged: z.boolean().default(false),
+  /** Capabilities that `--cap-add` may add here, such as `[NET_ADMIN]`, or `[ALL]`. */
+  allowCapabilities: z.array(capabilitySchema).max(64).default([]),
+  /** Kernel parameters that `--sysctl` may set here besides the harmless ones, such as `[net.ipv4.*]`. */
+  allowSysctls: z
+    .array(
+      z
+        .string()
+        .max(128)
+        .regex(/^(net|kernel|fs)\.[\w.-]*[\w*]$/, 'must be a name such as net.ipv4.ip_forward or net.ipv4.*'),
+    )
+    .max(64)
+    .default([]),
+  /** Which of the limits `memlock`, `nice` and `rtprio` `--ulimit` may raise here. */
+  allowUlimits: z.array(z.enum(guardedUlimits)).max(64).default([]),
   /** `true`: users with the roles `admin` and `console` may open a root shell on this host. */
   hostShell: z.boolean().default(false),
 });

@@ -4,6 +4,7 @@ import { actualLrpSchema } from '../../model/actual-lrp.ts';
 import { revocationSchema, trustSchema } from '../../model/auth.ts';
 import { cellPresenceSchema, domainSchema, leaderSchema, serverSchema } from '../../model/cell.ts';
 import { brainSettingsSchema, cellSpecSchema } from '../../model/cell-spec.ts';
+import { hasOptionsOrDevices } from '../../model/container-options.ts';
 import { definitionSchema } from '../../model/definition.ts';
 import { type DesiredLrp, desiredLrpSchema } from '../../model/desired-lrp.ts';
 import { journalEventSchema } from '../../model/event.ts';
@@ -60,6 +61,7 @@ function needsFormat2(value: Noun): boolean {
   if ('number' in value) return false;
   if ('serviceRange' in value) return value.serviceRange !== defaultServiceRange;
   if ('definition' in value && value.definition !== undefined) return true;
+  if ('privileged' in value && hasOptionsOrDevices(value)) return true;
   if ('generation' in value) {
     const { generation, everyCell, service, expose } = value;
     if (generation > 1 || everyCell === true || service !== undefined || expose !== undefined) return true;

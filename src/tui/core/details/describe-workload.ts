@@ -1,4 +1,6 @@
 /** Describes LRPs and tasks in words and with units. The raw page has the exact records. */
+
+import { optionFacts } from '../../../api/core/option-facts.ts';
 import type { LrpView } from '../../../api/core/routes.ts';
 import { roughSpan, spanOf } from '../../../api/core/words.ts';
 import type { Check } from '../../../model/check.ts';
@@ -100,20 +102,15 @@ function countsLine(counts: LrpView['counts']): TextLine | undefined {
   return fact('of them', parts.join(', '));
 }
 
-/** The fields that LRPs and tasks share. */
-type Workload = Pick<
-  DesiredLrp,
-  'image' | 'action' | 'cpuWeight' | 'cpuMilli' | 'maxPids' | 'memoryMb' | 'diskMb' | 'privileged'
->;
-
-function workloadLines(work: Workload): readonly (TextLine | undefined)[] {
+function workloadLines(work: DesiredLrp | Task): readonly (TextLine | undefined)[] {
   const { action, cpuWeight, cpuMilli, maxPids, memoryMb, diskMb } = work;
   const cores = cpuMilli === 0 ? 'no limit' : `at most ${cpuMilli / 1_000} cores`;
   return [
     { key: 'image', text: work.image },
+    fact('entrypoint', work.entrypoint?.map(quoted).join(' ')),
     {
       key: 'command',
-      text: action.args.length === 0 ? "the image's own" : action.args.map(quoted).join(' '),
+      text: action.args.map(quoted).join(' ') || (work.entrypoint === undefined ? "the image's own" : 'none'),
     },
     fact('folder', action.dir),
     fact('user', action.user),
@@ -124,6 +121,7 @@ function workloadLines(work: Workload): readonly (TextLine | undefined)[] {
     work.privileged
       ? { key: 'privileged', text: 'yes: it can do what root on the cell can', role: 'warn' }
       : undefined,
+    ...optionFacts(work).map(([name, text]) => fact(name, text)),
   ];
 }
 
@@ -140,7 +138,7 @@ function lrpOnlyLines(desired: DesiredLrp): readonly (TextLine | undefined)[] {
     fact('health checks', checks.map(checkText).join('; ')),
     fact('readiness checks', readinessChecks.map(checkText).join('; ')),
     { key: 'start within', text: startTimeoutMs === 0 ? 'no limit' : spanOf(startTimeoutMs) },
-    { key: 'stop', text: `SIGKILL ${spanOf(stopGraceMs)} after SIGTERM` },
+    { key: 'stop', text: `SIGKILL ${spanOf(stopGraceMs)} after ${desired.stopSignal ?? 'SIGTERM'}` },
     fact('placement', placementText(desired.placement)),
     priority === 0 ? undefined : { key: 'priority', text: String(priority) },
   ];

@@ -1,0 +1,156 @@
+/** The options of a container that people know from Docker, and the devices that it asks for. All may be absent. */
+import { z } from 'zod';
+import { defaultCapabilities } from './container-rights.ts';
+import { gpu } from './devices.ts';
+
+const words = (text: string): readonly string[] => text.split(/\s+/);
+
+const capabilities = [
+  ...defaultCapabilities,
+  ...words(`ALL AUDIT_CONTROL AUDIT_READ AUDIT_WRITE BLOCK_SUSPEND BPF CHECKPOINT_RESTORE DAC_READ_SEARCH IPC_LOCK
+    IPC_OWNER LEASE LINUX_IMMUTABLE MAC_ADMIN MAC_OVERRIDE MKNOD NET_ADMIN NET_BROADCAST NET_RAW PERFMON SYSLOG SYS_ADMIN
+    SYS_BOOT SYS_MODULE SYS_NICE SYS_PACCT SYS_PTRACE SYS_RAWIO SYS_RESOURCE SYS_TIME SYS_TTY_CONFIG WAKE_ALARM`),
+];
+const signals =
+  words(`ABRT ALRM BUS CHLD CONT FPE HUP ILL INT IO KILL PIPE PROF PWR QUIT SEGV STKFLT STOP SYS TERM TRAP
+  TSTP TTIN TTOU URG USR1 USR2 VTALRM WINCH XCPU XFSZ RTMIN(\\+([1-9]|1[0-5]))? RTMAX(-([1-9]|1[0-4]))?`);
+const signal = new RegExp(`^(SIG(${signals.join('|')})|[1-9]|[1-5]\\d|6[0-4])$`);
+const ulimits = words(
+  'core cpu data fsize locks memlock msgqueue nice nofile nproc rss rtprio rttime sigpending stack',
+);
+
+/** Each container has its own copy of these. Any other would change the host, so engines refuse it. */
+const ownSysctl =
+  /^(kernel\.(msgmax|msgmnb|msgmni|sem|shmall|shmmax|shmmni|shm_rmid_forced)|(net|fs\.mqueue)(\.[\w-]+)+)$/;
+const tmpfsOption =
+  /^(r[ow]|(no)?(exec|suid|dev|atime|diratime|relatime)|size=\d+[kmgKMG%]?|nr_(inodes|blocks)=\d+[kmgKMG]?|mode=0?[0-7]{3,4}|[ug]id=\d{1,9})$/;
+const hostname = /^(?=.{1,64}$)[a-z\d][\w-]*(\.[\w-]+)*$/i;
+const folder = /^(?!\/(proc|sys|dev)$|\/proc\/)(\/(?!\.\.?(\/|$))[^/:\p{Cc}]+)+$/u;
+
+/** The message names the value, because a flag may be repeated. */
+const text = (isRight: (value: string) => boolean, expected: string) =>
+  z
+    .string()
+    .max(1_024, { abort: true })
+    .refine(isRight, { error: ({ input }) => `${JSON.stringify(input)} is not ${expected}` });
+
+const areDistinct = (names: readonly string[]): boolean => new Set(names).size === names.length;
+
+export const capabilitySchema = text(
+  (name) => capabilities.includes(name),
+  'a capability such as NET_ADMIN, or ALL',
+);
+
+export const deviceNameSchema = text(
+  (name) => /^[a-z][a-z\d-]{0,62}$/.test(name),
+  'the name of a device, such as zigbee: small letters, digits and "-". The setting cell.devices gives names to paths',
+).refine(
+  (name) => name !== gpu,
+  '"gpu" means the GPUs that cells find by themselves. Ask for one with --gpu 1',
+);
+
+const limit = z.number().int().min(-1, 'must be -1 (unlimited) or more');
+const ulimitSchema = z
+  .strictObject({
+    name: text((name) => ulimits.includes(name), `one of ${ulimits.join(', ')}`).describe(
+      'Name of a limit, such as `nofile`. `memlock`, `nice` and `rtprio` need the setting `cell.allowUlimits`.',
+    ),
+    /** The limit that a process starts with. -1: none. */
+    soft: limit,
+    /** How far a process may raise it. -1: without end. */
+    hard: limit,
+  })
+  .refine(
+    ({ soft, hard }) => hard === -1 || (soft !== -1 && soft <= hard),
+    'the soft limit must not be above the hard limit',
+  );
+
+const sysctlSchema = z.strictObject({
+  name: text(
+    (name) => ownSysctl.test(name),
+    'a parameter of one container (net.*, fs.mqueue.*, kernel.msg*, kernel.sem, kernel.shm*). Set it on the host',
+  ).describe(
+    'Name of a kernel parameter, such as `net.core.somaxconn`. Most need the setting `cell.allowSysctls`.',
+  ),
+  value: text((value) => /^[ -~]+$/.test(value), 'a value such as 1024').describe('Its value.'),
+});
+
+const tmpfsSchema = z.strictObject({
+  path: text((path) => folder.test(path), 'a folder for files, such as /tmp').describe(
+    'Folder of the container that is kept in memory. Its files count for the memory limit.',
+  ),
+  /** Options of the mount, such as `size=64m,exec`. */
+  options: text(
+    (options) => options.split(',').every((option) => tmpfsOption.test(option)),
+    'a list of options such as size=64m,mode=1777,uid=1000,exec',
+  ).optional(),
+});
+
+export const containerOptionsShape = {
+  /** Capabilities to add, such as `NET_ADMIN`, or `ALL`. They need the setting `cell.allowCapabilities`. */
+  capAdd: z.array(capabilitySchema).max(64).optional(),
+  /** Capabilities to take away, or `ALL`. */
+  capDrop: z.array(capabilitySchema).max(64).optional(),
+  /** `true`: it cannot change the files of its image. */
+  readOnly: z.boolean().optional(),
+  /** `true`: process 1 is a small init, which passes signals on and reaps ended processes. */
+  init: z.boolean().optional(),
+  /** `true`: the main process has a terminal. */
+  tty: z.boolean().optional(),
+  /** Signal that asks it to stop, such as `SIGQUIT`. Absent: that of the image, or SIGTERM. */
+  stopSignal: text((name) => signal.test(name), 'a signal such as SIGQUIT').optional(),
+  ulimits: z
+    .array(ulimitSchema)
+    .max(16)
+    .refine((all) => areDistinct(all.map(({ name }) => name)), 'must name each limit once')
+    .optional(),
+  sysctls: z
+    .array(sysctlSchema)
+    .max(64)
+    .refine((all) => areDistinct(all.map(({ name }) => name)), 'must name each parameter once')
+    .optional(),
+  /** Size of `/dev/shm` in MiB. Absent: 64. */
+  shmMb: z
+    .number()
+    .int()
+    .min(1)
+    .max(2 ** 31)
+    .optional(),
+  /** Host name inside the container. Others do not find it by this name. */
+  hostname: text(
+    (name) => hostname.test(name),
+    'a host name of at most 64 characters, such as mail.example.org',
+  ).optional(),
+  tmpfs: z
+    .array(tmpfsSchema)
+    .max(64)
+    .refine((all) => areDistinct(all.map(({ path }) => path)), 'must name each folder once')
+    .optional(),
+};
+export type ContainerOptions = Readonly<z.infer<z.ZodObject<typeof containerOptionsShape>>>;
+
+export const devicesShape = {
+  /** How many GPUs each container gets for itself. */
+  gpus: z.number().int().min(1).max(64).optional(),
+  /** Names from the setting `cell.devices`. Each container gets one device for each entry. */
+  devices: z.array(deviceNameSchema).max(64).optional(),
+};
+
+const shape = { ...containerOptionsShape, ...devicesShape };
+type Shape = typeof shape;
+const fields = Object.keys(shape) as readonly (keyof Shape)[];
+
+/** In an update, null removes the option. */
+export const updatedOptionsShape = Object.fromEntries(
+  fields.map((name) => [name, shape[name].nullable()]),
+) as {
+  [Name in keyof Shape]: z.ZodNullable<Shape[Name]>;
+};
+
+/** The first release knows none of them. */
+export const hasOptionsOrDevices = (work: z.infer<z.ZodObject<Shape>>): boolean =>
+  fields.some((name) => work[name] !== undefined);
+
+/** Only the options of an LRP or a task, without its devices. */
+export const optionsOf = (work: ContainerOptions): ContainerOptions =>
+  Object.fromEntries(Object.entries(work).filter(([name]) => Object.hasOwn(containerOptionsShape, name)));

@@ -1,0 +1,102 @@
+/** What a container may do only where the settings of a cell allow it. The auction and the cell both ask here. */
+
+/**
+ * Docker's default rights without NET_RAW (fakes packets in the shared network), MKNOD (creates devices) and
+ * AUDIT_WRITE (writes to the host's audit log). Ordinary images need the others to give up root and serve port 80.
+ */
+export const defaultCapabilities: readonly string[] = [
+  'CHOWN',
+  'DAC_OVERRIDE',
+  'FOWNER',
+  'FSETID',
+  'KILL',
+  'NET_BIND_SERVICE',
+  'SETFCAP',
+  'SETGID',
+  'SETPCAP',
+  'SETUID',
+  'SYS_CHROOT',
+];
+
+/** These take nothing from the host or from other containers. */
+const harmlessSysctls = [
+  'kernel.shm_rmid_forced',
+  'net.core.somaxconn',
+  'net.ipv4.ip_local_port_range',
+  'net.ipv4.ip_local_reserved_ports',
+  'net.ipv4.ip_unprivileged_port_start',
+  'net.ipv4.ping_group_range',
+  'net.ipv4.tcp_fin_timeout',
+  'net.ipv4.tcp_keepalive_*',
+  'net.ipv4.tcp_syncookies',
+];
+
+/** Above 0, these give a part of what the capabilities IPC_LOCK and SYS_NICE give. */
+export const guardedUlimits = ['memlock', 'nice', 'rtprio'] as const;
+
+/** The settings of a cell. */
+export interface Allowed {
+  /** It includes all other rights. */
+  readonly allowPrivileged: boolean;
+  readonly allowCapabilities?: readonly string[] | undefined;
+  readonly allowSysctls?: readonly string[] | undefined;
+  readonly allowUlimits?: readonly string[] | undefined;
+}
+
+export interface ContainerRight {
+  readonly setting: keyof Allowed;
+  /** What the setting must list. */
+  readonly name: string;
+}
+
+export interface AsksRights {
+  readonly privileged: boolean;
+  readonly capAdd?: readonly string[] | undefined;
+  readonly sysctls?: readonly { readonly name: string }[] | undefined;
+  readonly ulimits?: readonly { readonly name: string; readonly hard: number }[] | undefined;
+}
+
+/** The rights beyond the default that an LRP or a task asks for. */
+export function rightsOf({
+  privileged,
+  capAdd = [],
+  sysctls = [],
+  ulimits = [],
+}: AsksRights): ContainerRight[] {
+  if (privileged) return [{ setting: 'allowPrivileged', name: 'containers' }];
+  const rights: ContainerRight[] = [];
+  for (const name of new Set(capAdd))
+    if (!defaultCapabilities.includes(name)) rights.push({ setting: 'allowCapabilities', name });
+  for (const { name } of sysctls)
+    if (!isListed(name, harmlessSysctls)) rights.push({ setting: 'allowSysctls', name });
+  for (const { name, hard } of ulimits)
+    if (hard !== 0 && isListed(name, guardedUlimits)) rights.push({ setting: 'allowUlimits', name });
+  return rights;
+}
+
+const isListed = (name: string, list: readonly string[] = []): boolean =>
+  list.some(
+    (one) => one === name || one === 'ALL' || (one.endsWith('*') && name.startsWith(one.slice(0, -1))),
+  );
+
+export const isAllowed = ({ setting, name }: ContainerRight, allowed: Allowed): boolean =>
+  allowed.allowPrivileged || (setting !== 'allowPrivileged' && isListed(name, allowed[setting]));
+
+const nouns = {
+  allowPrivileged: 'privileged',
+  allowCapabilities: 'capability',
+  allowSysctls: 'sysctl',
+  allowUlimits: 'ulimit',
+} as const;
+
+/** `capability NET_ADMIN (cell.allowCapabilities)`. */
+export const rightText = ({ setting, name }: ContainerRight): string =>
+  `${nouns[setting]} ${name} (cell.${setting})`;
+
+/** What an operator must change so that a cell allows these rights. */
+export const howToAllow = (rights: readonly ContainerRight[]): string =>
+  rights
+    .map(({ setting, name }) =>
+      setting === 'allowPrivileged' ? `set cell.${setting} to true` : `add ${name} to cell.${setting}`,
+    )
+    .join(' and ');
