@@ -54,7 +54,7 @@ ${table(['right', 'allows to'], rights)}
 
 ## WebSockets
 
-\`${socketPaths.watch}\`, \`${socketPaths.events}\` and \`${socketPaths.view}\` need the right to read. \`${socketPaths.streams}\` takes \`kind\`:
+\`${socketPaths.watch}\`, \`${socketPaths.events}\` and \`${socketPaths.view}\` need the right to read. \`${socketPaths.push}\` takes an image, and needs the right to change. \`${socketPaths.streams}\` takes \`kind\`:
 
 ${table(['kind', 'right'], streams)}
 

@@ -9,6 +9,7 @@ import type { Allowed } from '../model/container-rights.ts';
 import type { CellId } from '../model/ids.ts';
 import type { Router } from '../router/ports.ts';
 import type { CellNetwork } from './cell-network.ts';
+import type { ImageEngine, LayerSpool } from './copies/ports.ts';
 import type { CapacitySettings } from './core/capacity.ts';
 import type { SpecOwner } from './core/container-spec.ts';
 import type { CreateEmulator } from './emulator.ts';
@@ -57,6 +58,8 @@ export interface CellOptions {
   readonly lacks?: HostTroubles | undefined;
   /** Which images Skep has pulled to this host. Absent: nobody remembers after a restart. */
   readonly imageMemory?: ImageMemory | undefined;
+  /** Absent: images come only from registries. */
+  readonly imageCopies?: { readonly engine: ImageEngine; readonly spool: LayerSpool } | undefined;
   readonly dial: Dial;
   readonly prober: Prober;
   readonly meter: Meter;

@@ -13,6 +13,7 @@ import { CellNetwork, type HeldContainer } from './cell-network.ts';
 import { startConfirmer } from './confirmer.ts';
 import { Consoles } from './console/consoles.ts';
 import { type ConsoleJournal, consoleJournal } from './console/journal.ts';
+import { type ImageSupply, imageSupply } from './copies/exchange.ts';
 import { type Assigned, foldAssignments, nothingKnown } from './core/assignments.ts';
 import { capacityOf } from './core/capacity.ts';
 import type { SpecOwner } from './core/container-spec.ts';
@@ -28,7 +29,6 @@ import { limit } from './limit.ts';
 import { type LinkStatus, Links } from './links/links.ts';
 import { type Streams, type StreamTarget, serveStreams } from './links/streams.ts';
 import { keepPresence, type Presence } from './presence.ts';
-import { PulledImages } from './pulled-images.ts';
 import type { Container, RuntimeEvent } from './runtime.ts';
 import { Tasks } from './tasks.ts';
 import { Upgrades } from './upgrades.ts';
@@ -100,13 +100,14 @@ class RunningCell implements Cell {
       onChange: (status) => this.#engineChanged(status),
     });
     this.#links = this.#startLinks();
-    this.#cell = this.#context();
+    const images = imageSupply(this.#options, this.#links);
+    this.#cell = this.#context(images);
     this.#instances = new Instances(this.#cell);
     this.#tasks = new Tasks(this.#cell);
     this.#journal = consoleJournal({ links: this.#links, clock, rng, log, signal });
     this.#consoles = this.#keepConsoles();
     this.#usage = this.#startUsage();
-    this.#streams = this.#startStreams();
+    this.#streams = this.#startStreams(images);
     this.#confirmer = startConfirmer(this.#cell, this.#instances, this.#tasks);
     this.#sweep = this.#startSweep();
     const current = (): CellPresence | undefined => this.#currentPresence();
@@ -188,7 +189,7 @@ class RunningCell implements Cell {
     });
   }
 
-  #context(): CellContext {
+  #context(images: ImageSupply): CellContext {
     const { config, runtime, clock, rng, log, signal, prober, witness, metrics = noMetrics } = this.#options;
     const engine = this.#engine;
     return {
@@ -201,7 +202,7 @@ class RunningCell implements Cell {
       signal,
       links: this.#links,
       engine,
-      images: sharedImages(new PulledImages({ ...this.#options, links: this.#links }), clock),
+      images: sharedImages(images, clock),
       hostPorts: hostPorts(config.portRange ?? defaultPortRange, rng),
       network: new CellNetwork({ ...this.#options, held: () => this.#held() }),
       creations: limit(config.maxCreations ?? defaultMaxCreations),
@@ -261,11 +262,12 @@ class RunningCell implements Cell {
     });
   }
 
-  #startStreams(): Streams {
+  #startStreams(images: ImageSupply): Streams {
     const { config, installer, log } = this.#options;
     return serveStreams({
       ...this.#options,
       stats: this.#usage,
+      images: 'serve' in images ? images : undefined,
       consoles: this.#consoles,
       upgrades: new Upgrades({
         installer,

@@ -1,10 +1,11 @@
 /**
- * Remembers which images Skep has pulled to this host, and removes old ones while the disk is full. core/old-images.ts
+ * Remembers which images Skep has brought to this host, and removes old ones while the disk is full. core/old-images.ts
  * decides which.
  */
 import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/core/errors.ts';
 import type { Log } from '../base/log.ts';
+import { fullImageName } from '../model/image-name.ts';
 import { imagesToRemove, type PulledImage, unusedImages } from './core/old-images.ts';
 import { causeOf } from './core/start-error.ts';
 import type { Links } from './links/links.ts';
@@ -34,6 +35,8 @@ export class PulledImages implements Pick<Runtime, 'ensureImage'> {
   readonly #options: PulledImagesOptions;
   #pulled: readonly PulledImage[];
   #making: Promise<boolean> | undefined;
+  /** The full names of the images that may go now. */
+  #leaving: ReadonlySet<string> = new Set();
 
   constructor(options: PulledImagesOptions) {
     this.#options = options;
@@ -42,13 +45,23 @@ export class PulledImages implements Pick<Runtime, 'ensureImage'> {
 
   /** As the engine does it. If the disk has no room for the image, old ones go first. */
   async ensureImage(image: string, options: Parameters<Runtime['ensureImage']>[1]) {
+    const id = await this.withRoom(() => this.#options.runtime.ensureImage(image, options), options.signal);
+    if (id !== undefined) this.remember(id, image);
+    return id;
+  }
+
+  /** Whether this cell may be about to remove an image. Then other cells must not count on its copy. */
+  isLeaving(image: string): boolean {
+    return this.#leaving.has(fullImageName(image));
+  }
+
+  /** Tries again for as long as the disk is full and old images can go. */
+  async withRoom<T>(work: () => Promise<T>, signal: AbortSignal): Promise<T> {
     for (;;) {
       try {
-        const id = await this.#options.runtime.ensureImage(image, options);
-        if (id !== undefined) this.#remember(id, image);
-        return id;
+        return await work();
       } catch (error) {
-        const isFull = !options.signal.aborted && causeOf(error).code === 'disk-full';
+        const isFull = !signal.aborted && causeOf(error).code === 'disk-full';
         if (!isFull || !(await this.makeRoom())) throw error;
       }
     }
@@ -58,6 +71,7 @@ export class PulledImages implements Pick<Runtime, 'ensureImage'> {
   makeRoom(): Promise<boolean> {
     this.#making ??= this.#removeSome().finally(() => {
       this.#making = undefined;
+      this.#leaving = new Set();
     });
     return this.#making;
   }
@@ -73,12 +87,21 @@ export class PulledImages implements Pick<Runtime, 'ensureImage'> {
       const unused = unusedImages(this.#pulled, stored);
       if (unused.length === 0) return false;
       const images = unused.flatMap(({ names }) => names);
+      this.#leaving = new Set(images.map(fullImageName));
       const how = { signal, deadlineMs: answerDeadlineMs };
-      const { images: needed } = await links.request('confirm', { instances: [], tasks: [], images }, how);
-      for (const id of imagesToRemove(unused, needed && new Set(needed))) {
-        if (!(await runtime.removeImage(id, { signal }))) continue;
-        removed.add(id);
-        log.info('image.removed', { image: this.#pulled.find((one) => one.id === id)?.names.join(), id });
+      const { images: needed, olderImages = [] } = await links.request(
+        'confirm',
+        { instances: [], tasks: [], images },
+        how,
+      );
+      // Those of older definitions go only when no other image does.
+      for (const spared of [olderImages, []]) {
+        for (const id of imagesToRemove(unused, needed && new Set([...needed, ...spared]))) {
+          if (!(await runtime.removeImage(id, { signal }))) continue;
+          removed.add(id);
+          log.info('image.removed', { image: this.#pulled.find((one) => one.id === id)?.names.join(), id });
+        }
+        if (removed.size > 0) break;
       }
     } catch (error) {
       if (!signal.aborted) log.warn('image.no_room_made', { reason: messageOf(error) });
@@ -87,8 +110,10 @@ export class PulledImages implements Pick<Runtime, 'ensureImage'> {
     return removed.size > 0;
   }
 
-  #remember(id: string, image: string): void {
+  /** @param wasHere the image only got another name. If somebody else brought it, it stays theirs */
+  remember(id: string, image: string, { wasHere = false } = {}): void {
     const before = this.#pulled.find((one) => one.id === id);
+    if (wasHere && before === undefined) return;
     const names = [...new Set([...(before?.names ?? []), image])];
     const others = this.#pulled.filter((one) => one !== before);
     this.#write([...others, { id, names, at: this.#options.clock.now() }]);

@@ -51,7 +51,7 @@ test('confirm names the images that an LRP needs, unless this server may not kno
   await s().put(desiredKey(web), encode(buildDesired({ image: 'web:1' })));
   const asked = { instances: [], tasks: [], images: ['web:1', 'old:1'] };
   expect(await answerCellRequest(s().contextOf(), 'confirm', asked)).toEqual({
-    result: { instances: [], tasks: [], images: ['web:1'] },
+    result: { instances: [], tasks: [], images: ['web:1'], olderImages: [] },
   });
   const behind = createReplica({ bbs: s().bbs, clock: s().clock, log: silentLog });
   const answer = answerCellRequest(s().contextOf(cell, behind), 'confirm', asked);

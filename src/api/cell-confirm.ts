@@ -18,6 +18,7 @@ import { neededImages } from '../store/core/needed-images.ts';
 import { keepsStrays as isRestoredLately } from '../store/core/restore-plan.ts';
 import type { CellLine } from './cell-journal.ts';
 import { type CellContext, journalPuts, type Slot, slotOf } from './cell-report.ts';
+import { lastCopies } from './copies/holders.ts';
 import type { CellRequestParams, CellRequestResult } from './core/cell-protocol.ts';
 
 const slots: readonly ActualSlot[] = ['ordinary', 'suspect', 'evacuating'];
@@ -34,7 +35,7 @@ export async function confirmClaims(
   asked: Asked,
 ): Promise<CellRequestResult<'confirm'>> {
   if (asked.images !== undefined) {
-    return { instances: [], tasks: [], images: await confirmImages(context, asked.images) };
+    return { instances: [], tasks: [], ...(await confirmImages(context, asked.images)) };
   }
   const { bbs, replica, clock, cellId, signal } = context;
   const { instances, tasks } = asked;
@@ -75,13 +76,12 @@ export async function confirmClaims(
 }
 
 /** Undefined while this server may not know all LRPs. The cell then removes no image. */
-async function confirmImages(
-  { replica, clock, signal }: CellContext,
-  asked: readonly string[],
-): Promise<string[] | undefined> {
+async function confirmImages(context: CellContext, asked: readonly string[]) {
+  const { replica, clock, cellId, signal } = context;
   await replica.untilCurrent();
   if (replica.staleReason !== '' || isRestoredLately(replica.state, clock.now())) return undefined;
-  return await inSlices(neededImages(replica.state, asked), clock, signal);
+  const { needed, older } = await inSlices(neededImages(replica.state, asked), clock, signal);
+  return { images: [...needed, ...(await lastCopies(context, cellId, older, signal))], olderImages: older };
 }
 
 /**

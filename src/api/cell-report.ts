@@ -13,6 +13,7 @@ import { type Decoded, decode, type Noun } from '../store/core/codec.ts';
 import type { Key } from '../store/core/keys.ts';
 import type { Versioned } from '../store/core/state.ts';
 import type { Replica } from '../store/replica.ts';
+import type { Asking } from './ask-cell.ts';
 import type { CommitQueue } from './cell-commits.ts';
 import type { CellJournal, CellLine } from './cell-journal.ts';
 
@@ -24,6 +25,8 @@ export interface CellContext {
   readonly bbs: Bbs;
   readonly commits: CommitQueue;
   readonly journal: CellJournal;
+  /** To ask other cells. */
+  readonly dispatcher: Asking['dispatcher'];
   /** Receives the presence of the cell before it is written. */
   readonly onPresence?: ((presence: CellPresence) => void) | undefined;
   /** Reports about instances that are being handled, by their text. */

@@ -15,6 +15,7 @@ import { Ticket } from './client/options.ts';
 import { type Endpoint, requestJson } from './client/request.ts';
 import { openWithArguments, queryString, requestLine } from './client/urls.ts';
 import { openViewFeed, type ViewFeed } from './client/view-feed.ts';
+import type { PushQuery } from './core/image-copies.ts';
 import { type backupPath, type metricsPath, paths, socketPaths, ticketHeader } from './core/paths.ts';
 import type {
   RouteInput,
@@ -61,6 +62,8 @@ export interface Client {
    * stream.
    */
   openStream(query: StreamOptions, options: { readonly signal: AbortSignal }): Promise<Socket>;
+  /** Sends an image to cells, with the messages of base/image-wire.ts. */
+  openPush(query: PushQuery, options: { readonly signal: AbortSignal }): Promise<Socket>;
   /**
    * A part of a sorted list that stays current. Throws `Busy` when the server has no room for another view, and
    * `Unavailable` when it cannot be reached. The signal ends it too.
@@ -130,6 +133,7 @@ export function createClient(options: ClientOptions): Client {
     events: (query, { signal }) => eventRows(() => open(socketPaths.events, query, signal), signal),
     openStream: (query, { signal }) =>
       openWithArguments(query, (asked) => open(socketPaths.streams, asked, signal)),
+    openPush: (query, { signal }) => open(socketPaths.push, query, signal),
     view: (query, { signal }) => openViewFeed(() => open(socketPaths.view, {}, signal), query, signal),
     async *download(path, { signal }) {
       const endpoint = await endpoints.reachable(signal);

@@ -113,7 +113,16 @@ class CellDispatcher implements Dispatcher, Hearing {
       this.#routing.heard(cellId, message);
     };
     const services = { follow, routed };
-    const link = new CellLink({ context, socket, clusterId, server, gatherMs, heard, figures, services });
+    const link = new CellLink({
+      context: { ...context, dispatcher: this },
+      socket,
+      clusterId,
+      server,
+      gatherMs,
+      heard,
+      figures,
+      services,
+    });
     this.#links.set(cellId, link);
     this.#hearing.opened(cellId, socket);
     log.info('cell.link_opened');

@@ -56,7 +56,14 @@ function desk(cells: Record<string, FakeCell>, { isOld = false } = {}) {
   const knows = isOld ? {} : { knows: [newFields] };
   const state = (more: Partial<Parameters<typeof buildState>[0]> = {}) =>
     buildState({ cells: Object.keys(cells).map((id) => buildCell(id, knows)), ...more });
-  const context = { clock, dispatcher, images: new ImageDesk({ clock, dispatcher } as never) };
+  const replica = { untilCurrent: async () => undefined };
+  const context = {
+    clock,
+    dispatcher,
+    replica,
+    bbs: { read: async () => ({ records: [] }) },
+    images: new ImageDesk({ clock, dispatcher } as never),
+  };
   /** The digest, and how long the user waited. */
   async function pin(before?: Partial<Defined>, name = image) {
     const since = clock.monotonic();

@@ -16,6 +16,7 @@ import { hasOlderHost } from '../store/core/older-hosts.ts';
 import type { ClusterState } from '../store/core/state.ts';
 import { askCell } from './ask-cell.ts';
 import type { ApiContext } from './context.ts';
+import { pushedId } from './copies/pushed.ts';
 import {
   digestToPin,
   type Held,
@@ -62,6 +63,8 @@ export async function pinImage(
 ): Promise<string | undefined> {
   const { images, clock } = context;
   if (isExact(image)) return undefined;
+  const pushed = await pushedId(context, image, signal);
+  if (pushed !== undefined) return pushed;
   if (images === undefined || hasOlderHost(state)) return digestToPin(image, before, { reason: 'not asked' });
   const since = clock.monotonic();
   const held = await images.held(askable(context, state), image, signal);

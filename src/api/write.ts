@@ -96,6 +96,27 @@ async function tryWrite<T>(
   });
 }
 
+/** Reads a record on which a change depends. Without a majority it fails as soon as the change would. */
+export async function readBeforeWrite(
+  context: ApiContext,
+  key: string,
+  signal: AbortSignal,
+): Promise<StoredRecord | undefined> {
+  const late = (): SkepError =>
+    new SkepError(
+      'Unavailable',
+      `nothing was changed, because no quorum answered within ${storeDeadlineMs / 1_000} s`,
+      {
+        hint: '`skep status` shows which servers are away or cut off',
+      },
+    );
+  await context.replica.untilCurrent();
+  const { records } = await withDeadline(context.clock, storeDeadlineMs, signal, late, (inner) =>
+    readForWrite(context, [key], inner),
+  );
+  return records[0];
+}
+
 function readForWrite(
   { bbs, clock, replica, server, troubledHosts }: ApiContext,
   keys: readonly string[],

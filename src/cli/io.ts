@@ -5,6 +5,7 @@
 import type { Prove } from '../api/client.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Dial } from '../base/socket.ts';
+import type { ImageArchive } from '../model/image-content.ts';
 
 /** An output stream. The optional parts exist only on a terminal. */
 export interface OutStream {
@@ -40,6 +41,9 @@ export interface ContextFiles {
   use(name: string | undefined): void;
 }
 
+/** An image of this machine's engine, or an archive. The file `-` is the input. */
+export type ImageSource = { readonly image: string } | { readonly file: string };
+
 export type SignalName = 'SIGINT' | 'SIGTERM' | 'SIGHUP' | 'SIGQUIT' | 'SIGWINCH' | 'SIGUSR1' | 'SIGUSR2';
 
 export interface Io {
@@ -68,6 +72,8 @@ export interface Io {
    * misplaces what programs draw that mean "one down".
    */
   passNewlines(): void;
+  /** Reads and checks images. The caller closes the archive. */
+  openImages(from: ImageSource, signal: AbortSignal): Promise<ImageArchive>;
   /** `Date.getTimezoneOffset` at a time. */
   offsetMinutes(at: number): number;
 }

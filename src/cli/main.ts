@@ -184,6 +184,7 @@ function processIo(): Io {
       const { spawnSync } = process.getBuiltinModule('node:child_process');
       spawnSync('stty', ['-opost'], { stdio: ['inherit', 'ignore', 'ignore'] });
     },
+    openImages: async (from, signal) => (await import('./run/open-images.ts')).openImages(from, signal),
     offsetMinutes: (at) => new Date(at).getTimezoneOffset(),
   };
 }

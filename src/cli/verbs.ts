@@ -154,6 +154,13 @@ export const clusterVerbs: readonly Verb[] = [
     load: async () => (await import('./commands/cells.ts')).cellsCommand,
   },
   {
+    name: 'image',
+    summary: 'send images to cells without a registry',
+    group: cluster,
+    commands: ['push', 'load'],
+    load: async () => (await import('./commands/image.ts')).imageCommand,
+  },
+  {
     name: 'top',
     summary: 'show what cells or instances use now',
     group: cluster,

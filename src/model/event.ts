@@ -26,6 +26,7 @@ export const eventTypes = [
   'console.closed',
   'console.entered',
   'domain.changed',
+  'image.pushed',
   'cell.joined',
   'cell.lost',
   'cell.changed',

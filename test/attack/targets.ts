@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import { routeRights } from '../../src/api/core/access.ts';
 import { cellLinkPath, cellLinkQuerySchema, cellStreamPath } from '../../src/api/core/cell-protocol.ts';
+import { cellImagePath, copyQuerySchema, pushQuerySchema } from '../../src/api/core/image-copies.ts';
 import { backupPath, metricsPath, socketPaths } from '../../src/api/core/paths.ts';
 import { type RouteName, routes, streamQuerySchema, watchQuerySchema } from '../../src/api/core/routes.ts';
 import { eventStreamQuerySchema } from '../../src/api/watch.ts';
@@ -30,6 +31,7 @@ const socketQueries: Readonly<Record<keyof typeof socketPaths, z.ZodType>> = {
   events: eventStreamQuerySchema,
   streams: streamQuerySchema,
   view: z.strictObject({}),
+  push: pushQuerySchema,
 };
 
 const socket = (name: string, path: string, right: Right, query: z.ZodType, params?: z.ZodType): Target => ({
@@ -57,13 +59,14 @@ export function allTargets(): readonly Target[] {
     return { name, method, path, right: routeRights[name], isSocket: false, params, query, body };
   });
   const sockets = (Object.keys(socketPaths) as (keyof typeof socketPaths)[]).map((name) =>
-    socket(`socket:${name}`, socketPaths[name], 'read', socketQueries[name]),
+    socket(`socket:${name}`, socketPaths[name], name === 'push' ? 'change' : 'read', socketQueries[name]),
   );
   return [
     ...listed,
     ...sockets,
     socket('socket:cell', cellLinkPath, 'cell', cellLinkQuerySchema),
     socket('socket:stream', `${cellStreamPath}:id`, 'cell', z.object({}), z.object({ id: z.string() })),
+    socket('socket:image', cellImagePath, 'cell', copyQuerySchema),
     plain('backup', backupPath, 'admin'),
     plain('metrics', metricsPath, 'read'),
   ];

@@ -62,7 +62,7 @@ export interface ApiServer {
 
 /** @param more what a test composes itself: the keeper of backups, the doctor */
 export async function startApiServer(
-  more: Pick<ApiContext, 'backups' | 'doctor' | 'members' | 'memberStatuses'> = {},
+  more: Partial<Pick<ApiContext, 'backups' | 'doctor' | 'members' | 'memberStatuses' | 'dispatcher'>> = {},
 ): Promise<ApiServer> {
   const folder = mkdtempSync(join(tmpdir(), 'skep-api-'));
   const abort = new AbortController();

@@ -82,6 +82,7 @@ export class CellRequests {
       bbs,
       journal: createCellJournal({ ...common, server: 's-1' }),
       reports: new Map(),
+      dispatcher: { openStream: () => Promise.reject(new Error('no cell is connected')) },
       signal: life.signal,
     };
   }

@@ -107,6 +107,8 @@ export function runCli(args: readonly string[], options: CliOptions = {}): CliRu
       return () => signals.off(name, run);
     },
     exists: (path) => written.has(path),
+    openImages: async (from, signal) =>
+      (await import('../../src/cli/run/open-images.ts')).openImages(from, signal),
     passNewlines: () => undefined,
     readFile(path) {
       const text = written.get(path) ?? options.files?.[path];

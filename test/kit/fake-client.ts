@@ -73,6 +73,7 @@ export function fakeClient(server: FakeServer): FakeClient {
         throw new SkepError('ResourceNotFound', `${route} is not answered here`);
       });
     },
+    openPush: () => Promise.reject(new SkepError('Unavailable', 'this client pushes nothing')),
     download() {
       throw new SkepError('Unavailable', 'this client downloads nothing');
     },

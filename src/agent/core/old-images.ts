@@ -1,12 +1,12 @@
 /**
- * Decides which images go while the disk is full. Only images that Skep pulled may go, and only while no container and no
- * definition needs them. In doubt an image stays.
+ * Decides which images go while the disk is full. Only images that Skep brought may go, and only while no container and no
+ * recent definition needs them. In doubt an image stays.
  */
 
 import type { Millis } from '../../model/ids.ts';
 import { fullImageName, repositoryOf, splitImage } from '../../model/image-name.ts';
 
-/** An image that Skep pulled. */
+/** An image that Skep pulled or received. */
 export interface PulledImage {
   readonly id: string;
   /** As they were asked for. */

@@ -277,7 +277,7 @@ describe('a pull', () => {
   test('asks for one tag, never for all', async () => {
     const pulled = pull();
     await vi.waitFor(() => expect(pulling).toBeDefined());
-    expect(requests[1]).toBe('POST /images/create?fromImage=app&tag=latest');
+    expect(requests.at(-1)).toBe('POST /images/create?fromImage=app&tag=latest');
     pulling?.end();
     await pulled;
   });

@@ -5,6 +5,7 @@
 import type Docker from 'dockerode';
 import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
+import { copyName } from '../core/copy-name.ts';
 import type { Container, Runtime } from '../runtime.ts';
 import { attachTo } from './attach.ts';
 import { readContainerFile } from './container-file.ts';
@@ -64,7 +65,14 @@ export function dockerRuntime(options: DockerRuntimeOptions): Runtime {
         // Sent separately. Otherwise docker-modem also puts everything into the URL, which may be too long and appears
         // in logs.
         const apart = { _query: { name }, _body: settings, abortSignal };
-        return (await docker.createContainer(apart)).id;
+        const made = await docker.createContainer(apart).catch((error: unknown) => {
+          const asCopy = { ...apart, _body: { ...settings, Image: copyName(spec.image) } };
+          if (engineStatus(error) !== 404 || asCopy._body.Image === undefined) throw error;
+          return docker.createContainer(asCopy).catch((other: unknown) => {
+            throw engineStatus(other) === 404 ? error : other;
+          });
+        });
+        return made.id;
       });
     },
     start: (id, { signal }) =>

@@ -3,8 +3,10 @@
 import type { HeldImage, RegistryImage } from '../../api/core/image-shapes.ts';
 import { registryImageSchema } from '../../api/core/image-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { platformOf } from '../../model/image-content.ts';
 import { imageIdOf, repositoryOf } from '../../model/image-name.ts';
 import type { ExposedPort } from '../../model/service.ts';
+import { copyName, isCopyName, originalName } from '../core/copy-name.ts';
 import { imagePorts } from '../core/image-ports.ts';
 import type { StoredImage } from '../core/old-images.ts';
 import { engineStatus } from './docker-errors.ts';
@@ -16,6 +18,8 @@ const rememberedImages = 512;
 export interface ImageAnswer {
   readonly Id: string;
   readonly RepoDigests?: readonly string[] | null;
+  readonly RepoTags?: readonly string[] | null;
+  readonly RootFS?: { readonly Layers?: readonly string[] | null };
   readonly Os?: string;
   readonly Architecture?: string;
   readonly Config?: {
@@ -27,8 +31,20 @@ export interface ImageAnswer {
   readonly Identity?: { readonly Pull?: readonly unknown[]; readonly Build?: readonly unknown[] };
 }
 
-/** Undefined when this host has no such image. */
+/** Undefined when this host has neither the image nor a copy of it. */
 export async function findImage(
+  engine: Engine,
+  image: string,
+  signal: AbortSignal,
+): Promise<ImageAnswer | undefined> {
+  const copy = copyName(image);
+  return (
+    (await inspectImage(engine, image, signal)) ??
+    (copy === undefined ? undefined : await inspectImage(engine, copy, signal))
+  );
+}
+
+async function inspectImage(
   engine: Engine,
   image: string,
   signal: AbortSignal,
@@ -90,14 +106,11 @@ export async function heldImage(
 }
 
 /** An image has a digest of a repository once it was pulled from there or pushed. Docker 29 gives one to all images. */
-function isFromRegistry({ RepoDigests, Identity }: ImageAnswer, image: string): boolean {
+function isFromRegistry({ RepoTags, RepoDigests, Identity }: ImageAnswer, image: string): boolean {
+  if (RepoTags?.some((name) => isCopyName(name) && repositoryOf(name) === repositoryOf(image))) return true;
   if (Identity?.Build !== undefined && Identity.Pull === undefined) return false;
   return (RepoDigests ?? []).some((name) => repositoryOf(name) === repositoryOf(image));
 }
-
-/** The processors that Node names differently. */
-const nodeNames: Readonly<Record<string, string>> = { amd64: 'x64', '386': 'ia32', ppc64le: 'ppc64' };
-const platformOf = (os = '', arch = '') => ({ os, arch: nodeNames[arch] ?? arch });
 
 /** The user hears after 3 s that there is no answer. A late one still shows that the registry works. */
 const registryDeadlineMs = 15_000;
@@ -144,7 +157,9 @@ export async function listImages(engine: Engine, signal: AbortSignal): Promise<r
   const used = new Set(containers.map(({ ImageID }) => idOf(ImageID)));
   return images.map(({ Id, RepoTags, RepoDigests, Size = 0 }) => ({
     id: idOf(Id),
-    names: [...(RepoTags ?? []), ...(RepoDigests ?? [])].filter((name) => !name.startsWith('<none>')),
+    names: [...(RepoTags ?? []), ...(RepoDigests ?? [])]
+      .filter((name) => !name.startsWith('<none>'))
+      .map(originalName),
     isUsed: used.has(idOf(Id)),
     bytes: Size,
   }));
@@ -154,9 +169,18 @@ export async function listImages(engine: Engine, signal: AbortSignal): Promise<r
 export const idOf = (id: string): string => imageIdOf(id) ?? id;
 
 /** The engine refuses if a container uses the image, or if it has names in several repositories. */
-export function removeImage(engine: Engine, id: string, signal: AbortSignal): Promise<boolean> {
-  return engine.call({ what: `remove image ${id}`, signal }, async (docker, abortSignal) => {
+export async function removeImage(engine: Engine, id: string, signal: AbortSignal): Promise<boolean> {
+  const tags = (await findImage(engine, id, signal))?.RepoTags ?? [];
+  return await engine.call({ what: `remove image ${id}`, signal }, async (docker, abortSignal) => {
     try {
+      // It also refuses an image with two tags, as a pushed one has. With force, Podman would remove containers too.
+      if (tags.length > 1 && tags.some(isCopyName)) {
+        const users = await docker.listContainers({ all: true, filters: { ancestor: [id] }, abortSignal });
+        if (users.length > 0) return false;
+        const last = tags.find(isCopyName);
+        for (const tag of tags)
+          if (tag !== last) await docker.getImage(tag).remove({ noprune: true, abortSignal });
+      }
       await docker.getImage(id).remove({ noprune: true, abortSignal });
       return true;
     } catch (error) {

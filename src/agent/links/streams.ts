@@ -36,6 +36,7 @@ export interface StreamsOptions {
   readonly stats: StreamService<StatsRequest>;
   readonly consoles: StreamService<ConsoleRequest>;
   readonly upgrades: StreamService<UpgradeRequest>;
+  readonly images?: StreamService<Extract<StreamRequest, { kind: 'imageCopy' }>> | undefined;
   /** Absent when this host cannot be a server. */
   readonly serverRole?: ServerRole | undefined;
   /** Runs the checks of the doctor on this host. */
@@ -142,6 +143,8 @@ async function serveKind(
       return await sendData(socket, await routerOf(options).listeners(request.ports, { signal }));
     case 'listening':
       return await serveListening(options, socket, request);
+    case 'imageCopy':
+      return await options.images?.serve(socket, request, signal);
     case 'connections':
       return await sendData(socket, await routerOf(options).connections({ signal }));
     case 'unknown':

@@ -155,6 +155,8 @@ export const cellRequests = {
       tasks: z.array(z.string()),
       kept: z.array(z.string()).optional(),
       images: z.array(z.string()).optional(),
+      /** Only older definitions name these. They go after those that nothing names. */
+      olderImages: z.array(z.string()).optional(),
     }),
   },
   /** A console began, was joined again or ended. The journal gets one line, however often this is sent. */
@@ -309,6 +311,12 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('image'), image: z.string().max(imageMaxChars), inRegistry: z.boolean() }),
   /** One frame about the programs of the host that listen on these ports. */
   z.object({ kind: z.literal('listeners'), ports: z.array(wantedPortSchema).max(64) }),
+  /** `list`: one frame that says which of the images the cell has. The others move one image: see base/image-wire.ts. */
+  z.object({
+    kind: z.literal('imageCopy'),
+    action: z.enum(['list', 'send', 'receive']),
+    images: z.array(z.string().max(imageMaxChars)),
+  }),
   /** One frame with the number of open connections to each instance of the cell. */
   z.object({ kind: z.literal('connections') }),
   /** One frame with the ports on which programs of this container listen. */

@@ -79,13 +79,14 @@ export const paths = {
  * The paths of WebSockets for clients.
  *
  * `watch`: all rows of one kind, then changes. `events`: journal events as they happen. `view`: a part of a sorted
- * list. `streams`: logs, exec, consoles and more, of one instance or task.
+ * list. `streams`: logs, exec, consoles and more, of one instance or task. `push`: sends an image to cells.
  */
 export const socketPaths = {
   watch: '/v1/watch',
   events: '/v1/events/stream',
   streams: '/v1/streams',
   view: '/v1/view',
+  push: '/v1/push',
 } as const;
 
 /** Header of an answer that may be old. Its value says why, percent-encoded. */

@@ -3,6 +3,7 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { hasOptionsOrDevices } from '../../model/container-options.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { TaskGuid } from '../../model/ids.ts';
+import { imageToRun } from '../../model/image-name.ts';
 import {
   cancelReason,
   failTask,
@@ -16,6 +17,7 @@ import {
 import { taskKey } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
+import { pushedId } from '../copies/pushed.ts';
 import { noSuchTask } from '../lookup.ts';
 import { inOrder, pageOf } from '../paging.ts';
 import { journal, nounOf, put, write } from '../write.ts';
@@ -46,6 +48,7 @@ export const desireTask: Handler<'desireTask'> = async (context, { body }, call)
   if (hasOptionsOrDevices(body)) refuseOlderHosts(context.replica.state, 'container options and devices');
   if (body.entrypoint !== undefined) refuseOlderHosts(context.replica.state, 'an entrypoint');
   const key = taskKey(body.guid);
+  const image = imageToRun({ ...body, imageDigest: await pushedId(context, body.image, call.signal) });
   const now = context.clock.now();
   const { tasks } = context.replica.state;
   const known = tasks.get(body.guid)?.value;
@@ -55,12 +58,12 @@ export const desireTask: Handler<'desireTask'> = async (context, { body }, call)
     const failed = aside === undefined ? undefined : nounOf('task', record);
     const isFree = record === undefined || (failed !== undefined && givesUpName(failed, now));
     if (!isFree || taken !== undefined) throw taskExists(body.guid);
-    const task = freshTask(body, now);
+    const task = freshTask({ ...body, image }, now);
     const moved = failed && aside && put(taskKey(aside), { ...failed, guid: aside });
     const event = journal(context, call, {
       type: 'task.desired',
       subject: body.guid,
-      message: `wants one run of ${task.image}${moved ? `; the one that failed before is now ${aside}` : ''}`,
+      message: `wants one run of ${body.image}${moved ? `; the one that failed before is now ${aside}` : ''}`,
     });
     return { puts: [put(key, task), event, ...(moved ? [moved] : [])], result: task };
   });

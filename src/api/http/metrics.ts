@@ -4,6 +4,7 @@ import { type MetricRegistry, metricsContentType } from '../../base/core/metric-
 import type { Metrics } from '../../base/core/metrics.ts';
 import type { Log } from '../../base/log.ts';
 import { cellLinkPath, cellStreamPath } from '../core/cell-protocol.ts';
+import { cellImagePath } from '../core/image-copies.ts';
 import { metricsPath, socketPaths } from '../core/paths.ts';
 import { tooSlowCode } from '../outbox.ts';
 import type { Api } from './app.ts';
@@ -50,7 +51,7 @@ export function meteredAccept(accept: Accept, metrics: Metrics): Accept {
 }
 
 function kindOf(path: string): string {
-  if (path === cellLinkPath || path.startsWith(cellStreamPath)) return 'cell';
+  if (path === cellLinkPath || path === cellImagePath || path.startsWith(cellStreamPath)) return 'cell';
   const [kind] = Object.entries(socketPaths).find(([, known]) => known === path) ?? ['unknown'];
   return kind;
 }

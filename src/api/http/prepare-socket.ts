@@ -5,10 +5,13 @@
 import type { IncomingMessage } from 'node:http';
 import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
+import { wireMaxBytes } from '../../base/image-wire.ts';
 import type { Socket } from '../../base/socket.ts';
 import type { CellId } from '../../model/ids.ts';
 import { connectSockets, serveWithArguments, tellEntered } from '../connect-sockets.ts';
 import { type Call, currentState } from '../context.ts';
+import { serveCopy } from '../copies/copy.ts';
+import { servePush } from '../copies/push.ts';
 import {
   authorize,
   authorizeCell,
@@ -25,6 +28,7 @@ import {
   cellStreamPath,
   type StreamRequest,
 } from '../core/cell-protocol.ts';
+import { cellImagePath, copyQuerySchema, pushQuerySchema } from '../core/image-copies.ts';
 import { socketPaths } from '../core/paths.ts';
 import { type StreamQuery, streamQuerySchema, watchQuerySchema } from '../core/routes.ts';
 import type { UpgradeAction } from '../core/server-shapes.ts';
@@ -57,7 +61,7 @@ type Query = Readonly<Record<string, string | string[]>>;
 
 /** Whether the path is for cells only. */
 const isForCells = ({ pathname }: URL): boolean =>
-  pathname === cellLinkPath || pathname.startsWith(cellStreamPath);
+  pathname === cellLinkPath || pathname === cellImagePath || pathname.startsWith(cellStreamPath);
 
 const urlOf = (request: IncomingMessage): URL => new URL(request.url ?? '/', 'http://skep');
 
@@ -102,6 +106,19 @@ export async function prepareSocket(
       return prepareView(options, views, query, signal);
     case socketPaths.streams:
       return prepareStream(options, query, caller, signal);
+    case socketPaths.push: {
+      authorize(caller, 'change');
+      const checked = validate(pushQuerySchema, query, 'query');
+      return {
+        serve: (socket) => servePush(options, checked, caller.actor, socket),
+        maxMessageBytes: wireMaxBytes,
+      };
+    }
+    case cellImagePath: {
+      const checked = validate(copyQuerySchema, query, 'query');
+      authorizeCell(caller, checked.cell);
+      return { serve: (socket) => serveCopy(options, checked, socket), maxMessageBytes: reportMaxBytes };
+    }
     case cellLinkPath: {
       const cellId = linkingCell(query);
       authorizeCell(caller, cellId);

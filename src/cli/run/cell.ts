@@ -6,8 +6,10 @@ import { type Cell, startCell } from '../../agent/cell.ts';
 import { meteredRuntime, readCell } from '../../agent/cell-metrics.ts';
 import { dockerNetworks } from '../../agent/docker/docker-networks.ts';
 import { dockerRuntime } from '../../agent/docker/docker-runtime.ts';
+import { imageEngine } from '../../agent/docker/image-engine.ts';
 import { hostFacts } from '../../agent/host/host-facts.ts';
 import { imageMemory } from '../../agent/host/image-memory.ts';
+import { layerSpool } from '../../agent/host/layer-spool.ts';
 import { procMeter, procWitness } from '../../agent/host/proc-meter.ts';
 import { ptyShell } from '../../agent/host/pty-shell.ts';
 import { releaseInstaller } from '../../agent/host/release-installer.ts';
@@ -79,7 +81,7 @@ export async function runCell(
     runtime: meteredRuntime({ runtime: engine, metrics, clock }),
     host: hostFacts({ clock }),
     lacks: context.lacks,
-    imageMemory: imageMemory(config.dataDir, log),
+    ...imageParts(config.dataDir, engineOptions),
     dial: cellDial(certificates),
     prober: networkProber(),
     meter: procMeter({ clock }),
@@ -108,6 +110,12 @@ export async function runCell(
   const servers = (): string[] => cell.status().links.map(({ address }) => address);
   const renewing = certificates && renewCell(context, certificates, server, servers, signal);
   await Promise.all([cell.done, places.done, renewing]);
+}
+
+function imageParts(dataDir: string, options: Parameters<typeof imageEngine>[0]) {
+  const folder = join(dataDir, 'layers');
+  const imageCopies = { engine: imageEngine(options, folder), spool: layerSpool(folder, options.clock) };
+  return { imageMemory: imageMemory(dataDir, options.log), imageCopies };
 }
 
 /** Whose the networks of containers are. */

@@ -1,5 +1,6 @@
 /** All keys of the store and the kind of record that each holds. No other file builds keys. */
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
+import { fullImageName } from '../../model/image-name.ts';
 
 /** Every key begins with this. The version is that of the key layout; each record has its own version. */
 export const root = '/skep/v1/';
@@ -93,6 +94,9 @@ export function turnKey(name: string): string {
   for (let at = 0; at < name.length; at++) hash = (hash * 31 + name.charCodeAt(at)) % 61;
   return `${root}turn/${hash}`;
 }
+
+/** What was pushed under a name. `parseKey` does not know these keys. */
+export const pushedImageKey = (image: string): string => `${root}image/${fullImageName(image)}`;
 
 export const eventPrefix = `${root}event/`;
 

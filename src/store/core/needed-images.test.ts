@@ -8,7 +8,7 @@ import { neededImages } from './needed-images.ts';
 
 const digest = `sha256:${'a'.repeat(64)}`;
 
-function needed(state: ReturnType<typeof buildState>, asked: readonly string[]): readonly string[] {
+function needed(state: ReturnType<typeof buildState>, asked: readonly string[]) {
   const steps = neededImages(state, asked);
   for (;;) {
     const step = steps.next();
@@ -27,7 +27,13 @@ test('the newest two definitions need their images, and so does what instances r
   const state = buildState({ desired, actual, raw });
   expect(state.definitions.get(web)?.size).toBe(5);
   const asked = ['web:1', 'web:2', 'web:3', 'web:4', 'docker.io/library/web:5', 'other:1'];
-  expect(needed(state, asked).toSorted()).toEqual(['docker.io/library/web:5', 'web:1', 'web:2', 'web:4']);
+  expect(needed(state, asked).older).toEqual(['web:3']);
+  expect(needed(state, asked).needed.toSorted()).toEqual([
+    'docker.io/library/web:5',
+    'web:1',
+    'web:2',
+    'web:4',
+  ]);
 });
 
 test('other LRPs and tasks need theirs, and what is removed or over needs none', () => {
@@ -41,5 +47,5 @@ test('other LRPs and tasks need theirs, and what is removed or over needs none',
       buildTask({ guid: 'over', image: 'd:1', state: 'COMPLETED' }),
     ],
   });
-  expect(needed(state, [`a@${digest}`, 'a:1', 'b:1', 'c:1', 'd:1'])).toEqual([`a@${digest}`, 'c:1']);
+  expect(needed(state, [`a@${digest}`, 'a:1', 'b:1', 'c:1', 'd:1']).needed).toEqual([`a@${digest}`, 'c:1']);
 });

@@ -2,30 +2,49 @@
 
 import { type Defined } from '../../model/definition.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import type { CellId } from '../../model/ids.ts';
 import { fullImageName, imageToRun } from '../../model/image-name.ts';
-
+import { lrpOf } from './definitions.ts';
 import type { ClusterState } from './state.ts';
 
 /** So that an LRP can go back while its registry is away. */
 const definitionsWithImage = 2;
 
-/** Those among `asked` that an LRP or a task needs. There may be many LRPs, so this pauses after each. */
-export function* neededImages(state: ClusterState, asked: readonly string[]): Generator<void, string[]> {
+/**
+ * Those among `asked` that an LRP or a task needs, and those that only older definitions name. There may be many LRPs,
+ * so this pauses after each.
+ */
+export function* neededImages(
+  state: ClusterState,
+  asked: readonly string[],
+): Generator<void, { needed: string[]; older: string[] }> {
   const names = Map.groupBy(asked, fullImageName);
-  const needed = new Set<string>();
-  const need = (image: string): void => {
-    for (const name of names.get(fullImageName(image)) ?? []) needed.add(name);
+  const [needed, kept] = [new Set<string>(), new Set<string>()];
+  const need = (image: string, into = needed): void => {
+    for (const name of names.get(fullImageName(image)) ?? []) into.add(name);
   };
   for (const { value: desired } of state.desired.values()) {
     if (desired.removedAt !== undefined) continue;
     for (const defined of definitionsInUse(state, desired)) need(imageToRun(defined));
+    for (const { value } of state.definitions.get(desired.guid)?.values() ?? []) {
+      if (value.epoch === desired.epoch) need(imageToRun(value), kept);
+    }
     yield;
   }
   for (const { value: task } of state.tasks.values()) {
     if (task.state === 'PENDING' || task.state === 'RUNNING') need(task.image);
     yield;
   }
-  return [...needed];
+  return { needed: [...needed], older: [...kept].filter((name) => !needed.has(name)) };
+}
+
+/** The images that the instances and tasks of a cell name. */
+export function imagesOfCell(state: ClusterState, cellId: CellId): string[] {
+  const lrps = [...(state.claimsByCell.get(cellId)?.values() ?? [])].map(({ record }) =>
+    lrpOf(state, record.value),
+  );
+  const tasks = [...(state.tasksByCell.get(cellId) ?? [])].map((guid) => state.tasks.get(guid)?.value);
+  return [...new Set([...lrps, ...tasks].filter((work) => work !== undefined).map(imageToRun))];
 }
 
 /** The newest two, the one that should run, and all that instances run. */

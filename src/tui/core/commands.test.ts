@@ -237,8 +237,8 @@ describe('completion', () => {
     app.press(':');
     app.type('inst web');
     app.press('enter', ':');
-    app.type('i');
-    expect(app.model.prompt?.ghost).toBe('nstances');
+    app.type('in');
+    expect(app.model.prompt?.ghost).toBe('stances');
     app.press('tab', 'tab');
     expect(app.model.prompt?.editor.text).toBe('inst web');
   });

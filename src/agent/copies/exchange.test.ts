@@ -1,0 +1,111 @@
+/** Copies between cells, and which copies stay on a full disk. */
+import { expect, test, vi } from 'vitest';
+import { buildDesired } from '../../../test/kit/builders.ts';
+import { digestOf, imageOf, oldLayout, tarOf } from '../../../test/kit/image-files.ts';
+import { imageWorld } from '../../../test/kit/image-world.ts';
+import { encode } from '../../store/core/codec.ts';
+import { inlineDefinition } from '../../store/core/definitions.ts';
+import { definitionKey, desiredKey } from '../../store/core/keys.ts';
+
+vi.setConfig({ testTimeout: 60_000 });
+
+const made = (text: string) => imageOf([Buffer.from(text)]);
+const [good, other] = [made('good'), made('other')];
+const archive = await tarOf(oldLayout(good, 'web:1'));
+const pushed = `web:1@${good.id}`;
+const pulled = `hub.example.org/web:1@${digestOf('manifest')}`;
+
+test('a pushed image comes from a cell and no registry is asked, also after its tag has moved', async () => {
+  const { c, load, need } = await imageWorld();
+  await load(archive);
+  await load(await tarOf(oldLayout(other, 'web:1')));
+  expect(await need('c', pushed)).toBe(good.id);
+  expect(await need('c', 'web:1')).toBe(other.id);
+  expect(c.pulls).toEqual([]);
+});
+
+test('when no cell has a pushed image, the error says what to do and no registry is asked', async () => {
+  const { a, c, load, need } = await imageWorld();
+  await load(archive, '--cell', 'a');
+  a.engine.held.clear();
+  await expect(need('c', pushed)).rejects.toThrow(
+    'no cell that answers has it; push it again: skep image push web:1',
+  );
+  expect(c.pulls).toEqual([]);
+});
+
+test('a cell gets no image that its work does not name', async () => {
+  const { c, load, assign, server } = await imageWorld();
+  await load(archive);
+  await assign('c', 'db:1');
+  await expect(c.exchange.ensureImage(pushed, server)).rejects.toThrow('no work of cell c names this image');
+});
+
+test('other content under a pushed name is passed over', async () => {
+  const { a, load, need } = await imageWorld();
+  await load(archive);
+  a.engine.hold(other, { copyOf: pushed });
+  expect(await need('c', pushed)).toBe(good.id);
+});
+
+test('without its registry, an image is what the cells that run it have; in doubt it is not copied', async () => {
+  const { a, b, assign, need } = await imageWorld();
+  a.engine.hold(other, { copyOf: pulled });
+  b.engine.hold(good, { copyOf: pulled });
+  await expect(need('c', pulled)).rejects.toThrow('the registry gave nothing');
+  await assign('b', pulled);
+  expect(await need('c', pulled)).toBe(good.id);
+});
+
+test('a tag is copied when its registry is away, but not when the registry does not know it', async () => {
+  const { a, c, need } = await imageWorld();
+  a.engine.hold(good, { copyOf: 'web:1' });
+  c.pullFails = 'image-not-found';
+  await expect(need('c', 'web:1')).rejects.toThrow('the registry gave nothing');
+  c.pullFails = 'image-unreachable';
+  expect(await need('c', 'web:1')).toBe(good.id);
+});
+
+/** Cells a and b have web:1 to web:4. Definitions name the first three. */
+async function withHistory() {
+  const world = await imageWorld();
+  for (const generation of [1, 2, 3, 4]) {
+    const image = `web:${generation}`;
+    await world.load(await tarOf(oldLayout(made(image), image)));
+    const desired = buildDesired({ image, imageDigest: made(image).id, generation });
+    const definition = {
+      key: definitionKey(desired.guid, generation),
+      value: encode(inlineDefinition(desired, 'ann')),
+    };
+    if (generation < 4)
+      await world.server.seed({
+        puts: [definition, { key: desiredKey(desired.guid), value: encode(desired) }],
+      });
+  }
+  const on = ({ engine }: typeof world.a) => [1, 2, 3, 4].filter((tag) => engine.find(`web:${tag}`));
+  return { ...world, on };
+}
+
+test('on a full disk, what nothing names goes first, then what older definitions name, but never its last copy', async () => {
+  const { a, b, on } = await withHistory();
+  await a.exchange.makeRoom();
+  expect(on(a)).toEqual([1, 2, 3]);
+  await a.exchange.makeRoom();
+  expect(on(a)).toEqual([2, 3]);
+  expect(await a.exchange.makeRoom()).toBe(false);
+  while (await b.exchange.makeRoom());
+  expect(on(b)).toEqual([1, 2, 3]);
+});
+
+test('two disks that fill at once keep a copy between them', async () => {
+  const { a, b, on } = await withHistory();
+  for (let round = 0; round < 3; round++) await Promise.all([a.exchange.makeRoom(), b.exchange.makeRoom()]);
+  expect([...on(a), ...on(b)]).toContain(1);
+});
+
+test('two cells on one engine have one copy', async () => {
+  const { a, b, on } = await withHistory();
+  b.engine.store = a.engine.store;
+  while (await a.exchange.makeRoom());
+  expect(on(a)).toEqual([1, 2, 3]);
+});

@@ -1,0 +1,67 @@
+/**
+ * Which images were pushed. Each has a record under its tag, which the next push replaces, and one under `NAME@ID`, which
+ * is what definitions pin. These records are seldom read, so they are not in the replica.
+ */
+import { z } from 'zod';
+import { SkepError } from '../../base/core/errors.ts';
+import { readJson } from '../../base/image-wire.ts';
+import { cellIdSchema } from '../../model/ids.ts';
+import { digestSchema } from '../../model/image-content.ts';
+import type { Bbs, StoredRecord } from '../../store/bbs.ts';
+import { pushedImageKey } from '../../store/core/keys.ts';
+import type { ApiContext, Call } from '../context.ts';
+import { isTag } from '../core/image-copies.ts';
+import { journal, readBeforeWrite, write } from '../write.ts';
+
+const pushedSchema = z.object({
+  v: z.literal(1),
+  /** The name with its tag. */
+  image: z.string(),
+  id: digestSchema,
+  platform: z.string(),
+  /** Some cells that got it. They are asked first. */
+  cells: z.array(cellIdSchema),
+});
+export type PushedImage = z.infer<typeof pushedSchema>;
+
+const notedCells = 8;
+
+function pushedOf(record: StoredRecord | undefined): PushedImage | undefined {
+  const pushed = record && readJson(pushedSchema, record.value);
+  if (record === undefined || pushed !== undefined) return pushed;
+  throw new SkepError('Internal', `the record ${record.key} cannot be read`, {
+    hint: 'push the image again',
+  });
+}
+
+/** In the order of the names. Undefined: that one was not pushed. */
+export async function readPushed(
+  bbs: Bbs,
+  images: readonly string[],
+  signal: AbortSignal,
+): Promise<(PushedImage | undefined)[]> {
+  return (await bbs.read(images.map(pushedImageKey), { signal })).records.map(pushedOf);
+}
+
+/** The id of what was last pushed under a name. Without a majority it fails as soon as a change does. */
+export async function pushedId(
+  context: ApiContext,
+  image: string,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  if (!isTag(image)) return undefined;
+  return pushedOf(await readBeforeWrite(context, pushedImageKey(image), signal))?.id;
+}
+
+export async function notePushed(context: ApiContext, call: Call, pushed: PushedImage): Promise<void> {
+  const { image, id } = pushed;
+  const cells = pushed.cells.slice(0, notedCells);
+  const more = pushed.cells.length - cells.length;
+  const message = `pushed ${id.slice(7, 19)} to ${cells.join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+  const value = JSON.stringify({ ...pushed, cells });
+  const puts = [
+    ...[image, `${image}@${id}`].map((name) => ({ key: pushedImageKey(name), value })),
+    journal(context, call, { type: 'image.pushed', subject: image, message }),
+  ];
+  await write(context, call, [], () => ({ puts, result: undefined }));
+}

@@ -1,0 +1,55 @@
+/** Passes an image from one sender to several cells. Each piece arrives once, and the server holds one at a time. */
+import { SkepError } from '../../base/core/errors.ts';
+import { engineDeadlineMs, type ImageWire, offerOf, pieceDeadlineMs } from '../../base/image-wire.ts';
+import { type ImageContent, type LayerPart, partsFor, piecesOf } from '../../model/image-content.ts';
+
+export interface Receiver {
+  readonly wire: ImageWire;
+  /** How much it has got. */
+  bytes: number;
+  /** Why it does not have the image. */
+  error?: unknown;
+}
+
+/** A cell asks again when its engine wants all layers, when a layer was damaged, and when it has made room. */
+const roundsMax = 16;
+
+/** Throws when the sender fails. A receiver that fails gets its `error`, and the others go on. */
+export async function relay(
+  sender: ImageWire,
+  image: ImageContent,
+  isPushed: boolean,
+  receivers: readonly Receiver[],
+): Promise<void> {
+  const waiting = new Map<Receiver, readonly LayerPart[]>(receivers.map((one) => [one, []]));
+  const withEach = (work: (one: Receiver, parts: readonly LayerPart[]) => Promise<void>) =>
+    Promise.all(
+      [...waiting].map(([one, parts]) =>
+        work(one, parts).catch((error: unknown) => {
+          one.error = error;
+          waiting.delete(one);
+        }),
+      ),
+    );
+  const offer = { ...offerOf(image), isPushed };
+  await withEach(({ wire }) => wire.send(offer, pieceDeadlineMs));
+  for (let round = 0; ; round++) {
+    await withEach(async (one) => {
+      const answer = await one.wire.receive(['want', 'done'], engineDeadlineMs);
+      if (answer.kind === 'done') waiting.delete(one);
+      else if (round < roundsMax) waiting.set(one, partsFor(image, answer.parts));
+      else throw new SkepError('Unavailable', `it asked for layers more than ${roundsMax} times`);
+    });
+    if (waiting.size === 0) return;
+    const parts = partsFor(image, [...waiting.values()].flat());
+    await sender.send({ kind: 'want', parts }, pieceDeadlineMs);
+    for (const { digest, at, bytes } of piecesOf(parts)) {
+      const piece = await sender.receivePiece(pieceDeadlineMs);
+      await withEach(async (one, wanted) => {
+        if (!wanted.some((part) => part.digest === digest && part.from <= at)) return;
+        await one.wire.send(piece, pieceDeadlineMs);
+        one.bytes += bytes;
+      });
+    }
+  }
+}

@@ -1,0 +1,234 @@
+/**
+ * How an image travels over a socket. The sender makes an `offer`. The receiver answers with `want`, and gets these
+ * layers as compressed pieces. It may want more, and ends with `done`. Each end may send `error` instead.
+ */
+import { hash } from 'node:crypto';
+import { promisify } from 'node:util';
+import { constants, zstdCompress, zstdDecompress } from 'node:zlib';
+import { z } from 'zod';
+import {
+  bytesOf,
+  configMaxBytes,
+  digestSchema,
+  type ImageArchive,
+  type ImageContent,
+  imageConfigSchema,
+  layersMax,
+  type Piece,
+  partsFor,
+  pieceBytes,
+  piecesOf,
+  platformOf,
+  platformText,
+} from '../model/image-content.ts';
+import { type Clock, within } from './clock.ts';
+import { errorBodyOf, errorFromBody, SkepError } from './core/errors.ts';
+import type { Socket } from './socket.ts';
+
+/** The largest message is an offer. */
+export const wireMaxBytes = 2 * configMaxBytes;
+/** For an end that only has to read or write its disk. */
+export const pieceDeadlineMs = 60_000;
+/** For an end whose engine saves or loads an image, which it does in silence. */
+export const engineDeadlineMs = 30 * 60_000;
+/** For the server. It may be busy with other cells, and has a deadline for each of them. */
+const serverDeadlineMs = 24 * 3_600_000;
+
+const size = z.number().int().min(0);
+
+const messageSchema = z.discriminatedUnion('kind', [
+  z.object({
+    kind: z.literal('offer'),
+    /** In base64. */
+    config: z.string(),
+    sizes: z.array(size).max(layersMax),
+    /** From a server: somebody pushed it. Otherwise it is a copy of an image from a registry. */
+    isPushed: z.boolean().optional(),
+  }),
+  z.object({
+    kind: z.literal('want'),
+    parts: z.array(z.object({ digest: digestSchema, from: size.multipleOf(pieceBytes) })).max(layersMax),
+  }),
+  z.object({ kind: z.literal('done') }),
+  /** The first answer to a cell that asks for an image: whether the server looks for a copy. */
+  z.object({ kind: z.literal('search'), isOn: z.boolean() }),
+  /** To a client that pushes: how it has ended for one cell. */
+  z.object({ kind: z.literal('cell'), cellId: z.string(), bytes: size, error: z.string().optional() }),
+  z.object({ kind: z.literal('error'), error: z.unknown() }),
+]);
+type Message = z.infer<typeof messageSchema>;
+export type WireMessage<K extends Message['kind']> = Extract<Message, { kind: K }>;
+
+export class ImageWire {
+  readonly #socket: Socket;
+  readonly #clock: Clock;
+  readonly #peer: string;
+  readonly #messages: AsyncIterator<string | Uint8Array>;
+  readonly #ended = new AbortController();
+  /** Aborts when the socket has ended. */
+  readonly signal: AbortSignal = this.#ended.signal;
+
+  /** @param peer the other end, for messages */
+  constructor(socket: Socket, peer: string, clock: Clock, signal?: AbortSignal) {
+    this.#socket = socket;
+    this.#clock = clock;
+    this.#peer = peer;
+    this.#messages = socket.messages[Symbol.asyncIterator]();
+    const end = (): void => this.close();
+    void socket.closed.then(end);
+    signal?.addEventListener('abort', end, { signal: this.signal });
+    if (signal?.aborted) end();
+  }
+
+  async send(message: Message | Uint8Array, deadlineMs = serverDeadlineMs): Promise<void> {
+    const sent = this.#socket.send(message instanceof Uint8Array ? message : JSON.stringify(message));
+    // An end that has left may have said why.
+    await this.#inTime(
+      deadlineMs,
+      sent.catch(async () => {
+        for (;;) await this.#next();
+      }),
+    );
+  }
+
+  /** Throws the error of the other end, and `Unavailable` for everything unexpected. */
+  async receive<K extends Message['kind']>(
+    kinds: readonly K[],
+    deadlineMs = serverDeadlineMs,
+  ): Promise<WireMessage<K>> {
+    const message = await this.#inTime(deadlineMs, this.#next());
+    if (message instanceof Uint8Array || !kinds.includes(message.kind as K)) throw this.#unexpected();
+    return message as WireMessage<K>;
+  }
+
+  /** It is still compressed. */
+  async receivePiece(deadlineMs = serverDeadlineMs): Promise<Uint8Array> {
+    const message = await this.#inTime(deadlineMs, this.#next());
+    if (message instanceof Uint8Array) return message;
+    throw this.#unexpected();
+  }
+
+  /** Runs the work and closes. If the work throws, the other end learns why. */
+  async use<T>(work: () => Promise<T>): Promise<T> {
+    try {
+      return await work();
+    } catch (error) {
+      this.fail(error);
+      throw error;
+    } finally {
+      this.close();
+    }
+  }
+
+  /** Tells the other end why, and closes. The socket first sends what waits. */
+  fail(error: unknown): void {
+    this.#socket.send(JSON.stringify({ kind: 'error', error: errorBodyOf(error) })).catch(() => undefined);
+    this.close();
+  }
+
+  close(): void {
+    this.#ended.abort(this.#lost());
+    this.#socket.close(1000, 'the stream has ended');
+  }
+
+  async #next(): Promise<Message | Uint8Array> {
+    const next = await this.#messages.next();
+    if (next.done === true) throw this.#lost();
+    if (typeof next.value !== 'string') return next.value;
+    const message = readJson(messageSchema, next.value);
+    if (message === undefined) throw this.#unexpected();
+    if (message.kind === 'error') throw errorFromBody(message);
+    return message;
+  }
+
+  #inTime<T>(ms: number, work: Promise<T>): Promise<T> {
+    const late = () => new SkepError('Timeout', `${this.#peer} made no progress for ${ms / 1_000} s`);
+    return within(this.#clock, ms, late, work);
+  }
+
+  #lost(): SkepError {
+    return new SkepError('Unavailable', `the connection to ${this.#peer} was lost`);
+  }
+
+  #unexpected(): SkepError {
+    return new SkepError('Unavailable', `${this.#peer} sent a message that does not belong to an image`);
+  }
+}
+
+/** Undefined when it is no JSON of this shape. */
+export function readJson<T>(schema: z.ZodType<T>, text: string): T | undefined {
+  try {
+    return schema.parse(JSON.parse(text));
+  } catch {
+    return undefined;
+  }
+}
+
+/** Throws `InvalidRequest`. || @param sizeOf the size of each layer that the config lists */
+export function contentOf(
+  config: Buffer,
+  sizeOf: (digest: string, place: number) => number | undefined,
+): ImageContent {
+  const read = readJson(imageConfigSchema, config.toString());
+  if (read === undefined) throw new SkepError('InvalidRequest', 'the config of the image cannot be read');
+  const layers = (read.rootfs.diff_ids ?? []).map((digest, place) => {
+    const bytes = sizeOf(digest, place);
+    if (bytes !== undefined) return { digest, bytes };
+    throw new SkepError('InvalidRequest', `layer ${digest.slice(7, 19)} is missing or damaged`);
+  });
+  const platform = platformText(platformOf(read.os, read.architecture));
+  return { id: `sha256:${hash('sha256', config)}`, config, platform, layers };
+}
+
+export const offerOf = ({ config, layers }: ImageContent): WireMessage<'offer'> => ({
+  kind: 'offer',
+  config: Buffer.from(config).toString('base64'),
+  sizes: layers.map(({ bytes }) => bytes),
+});
+
+/** Each end works out the id itself, so nobody has to believe the sender. */
+export const offered = ({ config, sizes }: WireMessage<'offer'>): ImageContent =>
+  contentOf(Buffer.from(config, 'base64'), (_, place) => sizes[place]);
+
+/** A whole piece fits, so it takes one turn in the thread pool. */
+const chunkSize = pieceBytes + 1_024;
+const fastest = { chunkSize, params: { [constants.ZSTD_c_compressionLevel]: 1 } };
+
+export async function unpackPiece(packed: Uint8Array, { digest, bytes }: Piece): Promise<Uint8Array> {
+  const data = await promisify(zstdDecompress)(packed, { chunkSize, maxOutputLength: bytes }).catch(
+    () => undefined,
+  );
+  if (data?.length === bytes) return data;
+  throw new SkepError('InvalidRequest', `a piece of layer ${digest.slice(7, 19)} arrived damaged`);
+}
+
+export interface SendWatcher {
+  onProgress(bytes: number, bytesTotal: number): void;
+  onCell(end: WireMessage<'cell'>): void;
+}
+
+/** Offers an image to a server, and sends what it wants until it is done. */
+export async function sendImage(
+  wire: ImageWire,
+  image: ImageContent,
+  archive: Pick<ImageArchive, 'read'>,
+  watcher?: SendWatcher,
+): Promise<void> {
+  await wire.send(offerOf(image));
+  for (;;) {
+    const message = await wire.receive(['want', 'cell', 'done']);
+    if (message.kind === 'done') return;
+    if (message.kind === 'cell') {
+      watcher?.onCell(message);
+      continue;
+    }
+    const parts = partsFor(image, message.parts);
+    const total = bytesOf(parts);
+    let sent = 0;
+    for (const piece of piecesOf(parts)) {
+      await wire.send(await promisify(zstdCompress)(await archive.read(piece), fastest));
+      sent += piece.bytes;
+      watcher?.onProgress(sent, total);
+    }
+  }
+}

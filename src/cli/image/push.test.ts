@@ -1,0 +1,130 @@
+/** From a file through a server to cells. */
+import { randomBytes } from 'node:crypto';
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gzipSync, zstdCompressSync } from 'node:zlib';
+import { expect, test, vi } from 'vitest';
+import { digestOf, imageOf, ociLayout, oldLayout, tarOf } from '../../../test/kit/image-files.ts';
+import { imageWorld } from '../../../test/kit/image-world.ts';
+import { pieceBytes } from '../../model/image-content.ts';
+
+vi.setConfig({ testTimeout: 60_000 });
+
+const base = randomBytes(8 * pieceBytes);
+const one = imageOf([base, Buffer.from('one')]);
+const two = imageOf([base, Buffer.from('two'), Buffer.from('two')]);
+const arm = imageOf([Buffer.from('arm')], 'arm64');
+const first = await tarOf(oldLayout(one, 'web:1'));
+const second = await tarOf(oldLayout(two, 'web:1'));
+const oci = await tarOf(ociLayout([arm, one], 'docker.io/library/web:1'));
+const spooled = digestOf(base).replace(':', '-');
+
+test.each([
+  ['the old layout', first],
+  ['gzip', gzipSync(first)],
+  ['zstd', zstdCompressSync(first)],
+  ['OCI with several platforms', oci],
+])('%s reaches two cells, and leaves no file there', async (_, archive) => {
+  const { a, b, c, load } = await imageWorld();
+  expect(await load(archive)).toEqual({ code: 0, said: expect.stringContaining('is on 2 cells.') });
+  const layers = one.layers.map(digestOf);
+  expect([a, b, c].map(({ engine }) => engine.find('web:1')?.layers.map(digestOf))).toEqual([
+    layers,
+    layers,
+    undefined,
+  ]);
+  expect(readdirSync(a.folder)).toEqual([]);
+});
+
+test('each cell gets only the layers that it lacks, also when its engine wants all of them', async () => {
+  const { a, b, c, load } = await imageWorld();
+  b.engine.wantsAllLayers = true;
+  await load(first);
+  expect((await load(second, '--all')).said).toContain(
+    '  a got 1K of 2M\n  b got 1K of 2M\n  c got 2M of 2M\n',
+  );
+  expect([a, b, c].map(({ engine }) => engine.find('web:1')?.id)).toEqual([two.id, two.id, two.id]);
+  expect((await load(second)).said).toContain('a had all layers');
+});
+
+test('a cell that runs another version gets it, and what is started then pins it', async () => {
+  const { server, assign, load } = await imageWorld();
+  await assign('c', 'web:0');
+  await load(first);
+  await load(second);
+  const body = { guid: 'web', image: 'docker.io/library/web:1', instances: 1 };
+  expect((await server.client.call('desireLrp', { body }, server)).desired.imageDigest).toBe(two.id);
+  const { task } = await server.client.call('desireTask', { body: { guid: 'job', image: 'web:1' } }, server);
+  expect(task.image).toBe(`web:1@${two.id}`);
+  expect([...server.replica.state.events.values()]).toContainEqual(
+    expect.objectContaining({
+      type: 'image.pushed',
+      message: `pushed ${two.id.slice(7, 19)} to c, a`,
+      actor: expect.stringContaining('uid'),
+    }),
+  );
+});
+
+test('an interrupted push resumes within the layer, and the other cell does not suffer', async () => {
+  const { a, load } = await imageWorld();
+  let pieces = 0;
+  a.onPiece = (piece, cut) => {
+    if (++pieces === 8) cut();
+    return piece;
+  };
+  const broken = await load(first);
+  expect(broken).toEqual({
+    code: 1,
+    said: expect.stringMatching(/a failed: the connection to cell a was lost.*is on 1 of 2 cells/s),
+  });
+  expect(a.engine.find('web:1')).toBeUndefined();
+  expect(await load(first)).toEqual({ code: 0, said: expect.stringMatching(/a got \d+K of 2M/) });
+  expect(a.engine.find('web:1')?.layers.map(digestOf)).toEqual(one.layers.map(digestOf));
+});
+
+test('a damaged beginning from an earlier push is replaced', async () => {
+  const { a, load } = await imageWorld();
+  writeFileSync(join(a.folder, spooled), Buffer.alloc(3 * pieceBytes + 5));
+  expect((await load(first)).code).toBe(0);
+  expect(a.engine.find('web:1')?.layers.map(digestOf)).toEqual(one.layers.map(digestOf));
+});
+
+test.each([
+  ['does not have the hash', pieceBytes],
+  ['arrived damaged', 100 * pieceBytes],
+])('a cell refuses a layer that %s, and the name does not count as pushed', async (reason, bytes) => {
+  const { a, load, server } = await imageWorld();
+  a.onPiece = (piece) => (piece.length > 100 ? zstdCompressSync(Buffer.alloc(bytes)) : piece);
+  expect(await load(first, '--cell', 'a')).toEqual({ code: 1, said: expect.stringContaining(reason) });
+  expect(a.engine.held.size).toBe(0);
+  expect((await server.bbs.list('/skep/v1/image/', server)).records).toEqual([]);
+});
+
+test.each([
+  ['is made for linux/arm64, but cell a has linux/x64', await tarOf(oldLayout(arm, 'web:1')), []],
+  ['it is cut off', first.subarray(0, 100_000), []],
+  ['it is cut off', gzipSync(first).subarray(0, 100_000), []],
+  ['it is no tar archive', Buffer.from('<html>'.repeat(500)), []],
+  ['it lists no image', Buffer.alloc(0), []],
+  ['it lists no image', await tarOf({ 'bin/sh': 'as from docker export' }), []],
+  [
+    `layer ${digestOf(base).slice(7, 19)} is missing or damaged`,
+    Buffer.from(first).fill(0, 5_000, 5_100),
+    [],
+  ],
+  [
+    'the config of the image is missing or damaged',
+    await tarOf(oldLayout({ ...one, config: two.config }, 'web:1')),
+    [],
+  ],
+  ['has no name in the archive', await tarOf(oldLayout(one)), []],
+  ['needs a name with a tag', first, ['--as', `web@${one.id}`]],
+  ['has capital letters', first, ['--as', 'Web:1']],
+  ['nobody', first, ['--cell', 'nobody']],
+])('refused: %s', async (reason, archive, flags) => {
+  const { a, load } = await imageWorld();
+  const { code, said } = await load(archive, ...flags);
+  expect(said).toContain(reason);
+  expect(code).toBeGreaterThan(1);
+  expect(a.engine.held.size).toBe(0);
+});

@@ -1,0 +1,35 @@
+/** Opens what `skep image push` and `skep image load` send. */
+import { open } from 'node:fs/promises';
+import { addAbortSignal, type Readable } from 'node:stream';
+import { readArchive } from '../../agent/docker/image-archive.ts';
+import { imageEngine } from '../../agent/docker/image-engine.ts';
+import { errnoOf } from '../../base/core/errno.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { silentLog } from '../../base/log.ts';
+import { systemClock } from '../../base/node/system-clock.ts';
+import type { Io } from '../io.ts';
+
+export const openImages: Io['openImages'] = async (from, signal) => {
+  // /tmp is often in memory.
+  const folder = process.env['TMPDIR'] || '/var/tmp';
+  if ('image' in from)
+    return await imageEngine({ clock: systemClock, log: silentLog }, folder).save(from.image, signal);
+  const isInput = from.file === '-';
+  const stream = isInput ? process.stdin : await openFile(from.file);
+  // The reader gets the error too, but may not have begun.
+  addAbortSignal(signal, stream).on('error', () => undefined);
+  try {
+    return await readArchive(stream, isInput ? 'the input' : from.file, folder);
+  } finally {
+    stream.destroy();
+  }
+};
+
+async function openFile(path: string): Promise<Readable> {
+  try {
+    return (await open(path)).createReadStream({ highWaterMark: 1_048_576 });
+  } catch (error) {
+    const reason = errnoOf(error) === 'ENOENT' ? 'there is no such file' : messageOf(error);
+    throw new SkepError('InvalidRequest', `cannot read ${path}: ${reason}`);
+  }
+}
