@@ -10,7 +10,7 @@ import { rightMeanings } from '../../src/model/identity.ts';
 import { root } from '../../test/repo/sources.ts';
 import { fieldsOf, plain, table } from './fields.ts';
 
-const files = ['routes', 'auth-routes', 'rollout-routes', 'server-routes'].map(
+const files = ['routes', 'auth-routes', 'rollout-routes', 'secret-routes', 'server-routes'].map(
   (name) => `src/api/core/${name}.ts`,
 );
 

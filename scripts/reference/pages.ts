@@ -2,6 +2,7 @@
 import { actualLrpSchema } from '../../src/model/actual-lrp.ts';
 import { checkSchema } from '../../src/model/check.ts';
 import { desiredLrpSpecSchema } from '../../src/model/desired-lrp.ts';
+import { secretUsesSchema } from '../../src/model/secret.ts';
 import { taskSchema, taskSpecSchema } from '../../src/model/task.ts';
 import { agentConfigSchema } from '../../src/server/core/agent-config.ts';
 import { fieldsOf, fieldTable, recordTable } from './fields.ts';
@@ -94,7 +95,11 @@ export function workloadPage(): string {
 
 ## LRP
 
-${fieldTable(lrp)}
+${fieldTable(lrp.filter(({ path }) => !/^(secret|file)s\[/.test(path)))}
+
+### Entries of secrets and files
+
+${fieldTable(fieldsOf(secretUsesSchema.element, ['src/model/secret.ts']))}
 
 ## Task
 

@@ -23,6 +23,8 @@ import type { Links } from './links/links.ts';
 import type { Prober } from './prober.ts';
 import type { ImageMemory } from './pulled-images.ts';
 import type { Runtime } from './runtime.ts';
+import type { CellSecrets } from './secrets/cell-secrets.ts';
+import type { SecretFolder } from './secrets/folder.ts';
 import type { ServerRole } from './server-role.ts';
 
 export interface CellConfig extends Allowed {
@@ -62,6 +64,8 @@ export interface CellOptions {
   readonly imageCopies?: { readonly engine: ImageEngine; readonly spool: LayerSpool } | undefined;
   readonly dial: Dial;
   readonly prober: Prober;
+  /** Absent: this cell refuses containers with secrets or files. */
+  readonly secretFolder?: SecretFolder | undefined;
   readonly meter: Meter;
   /** Looks into a container that never became healthy. */
   readonly witness?: Witness | undefined;
@@ -101,6 +105,7 @@ export interface CellContext {
   readonly images: Images;
   readonly hostPorts: HostPorts;
   readonly network: CellNetwork;
+  readonly secrets: CellSecrets;
   /** Limits how many containers are created at once. */
   readonly creations: Limit;
   readonly checks: HealthChecks;

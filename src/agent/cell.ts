@@ -30,6 +30,7 @@ import { type LinkStatus, Links } from './links/links.ts';
 import { type Streams, type StreamTarget, serveStreams } from './links/streams.ts';
 import { keepPresence, type Presence } from './presence.ts';
 import type { Container, RuntimeEvent } from './runtime.ts';
+import { CellSecrets } from './secrets/cell-secrets.ts';
 import { Tasks } from './tasks.ts';
 import { Upgrades } from './upgrades.ts';
 import { Usage } from './usage.ts';
@@ -205,6 +206,11 @@ class RunningCell implements Cell {
       images: sharedImages(images, clock),
       hostPorts: hostPorts(config.portRange ?? defaultPortRange, rng),
       network: new CellNetwork({ ...this.#options, held: () => this.#held() }),
+      secrets: new CellSecrets({
+        ...this.#options,
+        links: this.#links,
+        units: () => [this.#instances, this.#tasks],
+      }),
       creations: limit(config.maxCreations ?? defaultMaxCreations),
       checks: healthChecks({ clock, prober, runtime, engine, witness }),
       owner: () => this.#owner(),
@@ -269,6 +275,7 @@ class RunningCell implements Cell {
       stats: this.#usage,
       images: 'serve' in images ? images : undefined,
       consoles: this.#consoles,
+      secrets: this.#cell.secrets,
       upgrades: new Upgrades({
         installer,
         log,

@@ -13,6 +13,7 @@ import {
   probeEnded,
   probeStarted,
 } from './core/health.ts';
+import type { Hide } from './core/hide-secrets.ts';
 import { withFindings } from './core/start-findings.ts';
 import type { Engine } from './engine.ts';
 import type { Witness } from './host.ts';
@@ -22,6 +23,8 @@ import type { Runtime } from './runtime.ts';
 
 const maxChecksAtOnce = 64;
 const maxOutputChars = 500;
+/** A secret that is cut in two cannot be hidden. */
+const maxReadChars = 16_384;
 /**
  * If a check overran its deadline by more than this, the agent itself was too slow. The check then says nothing about
  * the instance.
@@ -40,6 +43,8 @@ export interface HealthChecks {
   /** Absent when the processes of containers cannot be seen. */
   readonly witness?: Witness | undefined;
   readonly slots: Limit;
+  /** For the output of commands. */
+  readonly hide?: Hide;
 }
 
 /** The monitors of a cell share these. */
@@ -179,7 +184,7 @@ async function askOnce(
       dueAt = checks.clock.monotonic() + check.timeoutMs;
       return withDeadline(checks.clock, check.timeoutMs, signal, late, (inner) =>
         check.kind === 'command'
-          ? probeCommand(checks.runtime, check.args, container.id, inner)
+          ? probeCommand(checks, check.args, container.id, inner)
           : checks.prober.probe(check, container.ipAddress, { signal: inner }),
       );
     }, signal);
@@ -223,7 +228,7 @@ function failureOf(check: Check, container: Container, cause: string): string {
 
 /** Exit status 0 means healthy. The end of its output is kept. */
 async function probeCommand(
-  runtime: Pick<Runtime, 'exec'>,
+  { runtime, hide = (text) => text }: HealthChecks,
   args: readonly string[],
   containerId: string,
   signal: AbortSignal,
@@ -232,11 +237,11 @@ async function probeCommand(
   const decoder = new TextDecoder();
   let text = '';
   for await (const { data } of process.output) {
-    text = (text + decoder.decode(data, { stream: true })).slice(-maxOutputChars);
+    text = (text + decoder.decode(data, { stream: true })).slice(-maxReadChars);
   }
   const status = await process.exitCode;
   if (status === 0) return { ok: true };
-  const said = text.trim();
+  const said = hide(text).slice(-maxOutputChars).trim();
   const output = `command '${args.join(' ')}' exited with status ${status ?? 'unknown'}`;
   return { ok: false, output: said === '' ? output : `${output}: ${said}` };
 }

@@ -24,6 +24,7 @@ import { crashCountAt, type Instance, sawContainer, stopMonitor } from './instan
 import type { KeptContainers } from './kept-containers.ts';
 import { readLastLines } from './last-lines.ts';
 import { logEndOf } from './log-end.ts';
+import { SecretAway } from './secrets/cell-secrets.ts';
 
 /** Throws `InvalidRequest` when the work asks for more than this cell allows. Its settings count, not what a server says. */
 export function requireRights({ config }: Pick<CellContext, 'config'>, work: AsksRights): void {
@@ -63,10 +64,11 @@ export class InstanceActions {
       this.#at(instance, 'image');
       await cell.images.ensure(imageToRun(desired), { signal: unwanted });
       this.#at(instance, 'queued');
+      await cell.secrets.ensure(instance.key, desired, unwanted);
       await cell.creations.run(() => this.#createAndStart(instance, unwanted), unwanted);
     } catch (error) {
       if (unwanted.aborted || (await cell.engine.isAwayAfter(error))) return;
-      if (instance.container !== undefined && isNoAnswer(error)) throw error;
+      if (error instanceof SecretAway || (instance.container !== undefined && isNoAnswer(error))) throw error;
       const what = instance.container === undefined ? 'create' : 'run';
       this.#crashed(instance, startFailure(what, messageOf(error)), causeOf(error));
     } finally {
@@ -78,6 +80,8 @@ export class InstanceActions {
   /** Starts a container that an earlier agent created but did not start. */
   async start(instance: Instance, containerId: string): Promise<void> {
     try {
+      // The host may have restarted since.
+      await this.#cell.secrets.ensure(instance.key, instance.desired ?? {}, this.#cell.signal);
       await this.#start(instance, containerId);
     } catch (error) {
       if (await this.#cell.engine.isAwayAfter(error)) return;
@@ -108,7 +112,8 @@ export class InstanceActions {
     instance.healthySince = health.phase === 'healthy' ? now - ranMs : undefined;
     this.#countStart(instance);
     instance.monitor?.stop();
-    instance.monitor = monitorHealth(checks, container, health, (next) => {
+    const hide = this.#cell.secrets.hider(instance.key);
+    instance.monitor = monitorHealth({ ...checks, hide }, container, health, (next) => {
       if (next.phase === 'healthy') instance.healthySince ??= clock.monotonic();
       this.#countStart(instance);
       const before = instance.health ?? health;
@@ -121,7 +126,7 @@ export class InstanceActions {
   async crash(instance: Instance, { container, reason }: StepOf<'crash'>): Promise<void> {
     stopMonitor(instance);
     if (container === undefined) return this.#crashed(instance, reason, { code: 'vanished' });
-    const lines = await readLastLines(this.#cell, container.id);
+    const lines = await readLastLines(this.#cell, container, instance.desired);
     const cause = instance.health?.crashCause ?? exitCause(container, lines);
     this.#crashed(
       instance,
@@ -273,7 +278,7 @@ function specOf(cell: CellContext, { instanceGuid, index }: Instance, desired: D
   const hosts = cell.hostPorts.reserve(instanceGuid, free.length, insisted);
   const picked = free.map((containerPort, at) => ({ containerPort, hostPort: hosts[at] ?? 0 }));
   const ports = [...picked, ...fixed];
-  return lrpSpec(cell.owner(), desired, { instanceGuid, index }, ports);
+  return cell.secrets.addTo(lrpSpec(cell.owner(), desired, { instanceGuid, index }, ports), desired);
 }
 
 /** The cell restarts the instance by itself. The crash before it is then reported with the new container. */

@@ -69,6 +69,15 @@ export class Instances {
     return this.#hasListed;
   }
 
+  get(instanceGuid: string): Instance | undefined {
+    return this.#units.get(instanceGuid);
+  }
+
+  /** A container that is only kept for its log counts too. */
+  has(instanceGuid: string): boolean {
+    return (this.get(instanceGuid) ?? this.#kept.find({ instanceGuid })) !== undefined;
+  }
+
   countByStage(): Record<InstanceStage, number> {
     const counts = { starting: 0, running: 0, crashed: 0, stopping: 0, unclaimed: 0 };
     for (const instance of this.#units.all) counts[stageOf(instance)] += 1;
@@ -105,6 +114,7 @@ export class Instances {
     // Somebody may have removed a container that is kept.
     const ids = new Set(containers.map(({ id }) => id));
     for (const { id } of this.#kept.all) if (!ids.has(id)) this.#kept.release(id);
+    this.#cell.secrets.look();
   }
 
   /** Something happened to the container, so it is looked at now. */
@@ -193,7 +203,8 @@ export class Instances {
       pull: image === undefined ? undefined : images.pulling(image),
     };
     const now = clock.now();
-    return doingOf(instance, around, now, now - clock.monotonic());
+    const doing = doingOf(instance, around, now, now - clock.monotonic());
+    return { ...this.#cell.secrets.troubleOf(instanceGuid), ...doing };
   }
 
   /** All containers, and what is known about them. */
@@ -245,6 +256,7 @@ export class Instances {
   #removeAll(containers: readonly Container[]): void {
     const { runtime, signal } = this.#cell;
     for (const { id } of containers) this.#units.workers.run(id, () => runtime.remove(id, { signal }));
+    this.#cell.secrets.look();
   }
 
   #act(instance: Instance, step: ActiveStep): Promise<void> {
@@ -290,6 +302,7 @@ function sameAssignment(before: AssignedLrp | undefined, after: AssignedLrp): bo
     before.actual.epoch === after.actual.epoch &&
     before.actual.modificationIndex === after.actual.modificationIndex &&
     before.actual.presence === after.actual.presence &&
+    before.secretsStamp === after.secretsStamp &&
     before.desired.modificationIndex === after.desired.modificationIndex
   );
 }

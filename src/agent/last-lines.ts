@@ -1,8 +1,9 @@
 /** Reads what a container wrote last, which tells people why it ended. */
 import { withDeadline } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
+import type { SecretUser } from '../model/secret-use.ts';
 import type { CellContext } from './cell-context.ts';
-import type { LogLine } from './runtime.ts';
+import type { Container, LogLine } from './runtime.ts';
 
 /** A busy host needs seconds to read a log. */
 const deadlineMs = 3_000;
@@ -10,13 +11,20 @@ const deadlineMs = 3_000;
 const linesMax = 40;
 
 /** If the log cannot be read in time, the end is reported without it. */
-export async function readLastLines(cell: CellContext, containerId: string): Promise<LogLine[]> {
+export async function readLastLines(
+  cell: CellContext,
+  { id: containerId, identity }: Container,
+  work: SecretUser = {},
+): Promise<LogLine[]> {
   const lines: LogLine[] = [];
   const late = (): SkepError => new SkepError('Timeout', 'the log could not be read in time');
   try {
     await withDeadline(cell.clock, deadlineMs, cell.signal, late, async (signal) => {
+      // After a restart of the host the values are gone, but the log is not.
+      await cell.secrets.ensure(identity.instanceGuid, work, signal);
+      const hide = cell.secrets.hider(identity.instanceGuid);
       for await (const line of cell.runtime.logs(containerId, { follow: false, tail: linesMax, signal }))
-        lines.push(line);
+        lines.push({ ...line, text: hide(line.text) });
     });
   } catch (error) {
     cell.log.debug('container.log_unread', { containerId, reason: messageOf(error) });

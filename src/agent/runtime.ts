@@ -130,6 +130,8 @@ export interface Runtime {
   start(id: string, options: { readonly signal: AbortSignal }): Promise<void>;
   /** Sends SIGTERM, and SIGKILL after `graceMs`. Does nothing when the container has ended or does not exist. */
   stop(id: string, options: { readonly graceMs: number; readonly signal: AbortSignal }): Promise<void>;
+  /** Sends a signal to the main process. Does nothing when the container has ended or does not exist. */
+  kill(id: string, signalName: string, options: { readonly signal: AbortSignal }): Promise<void>;
   /** Removes the container with its data. Does nothing when it does not exist. */
   remove(id: string, options: { readonly signal: AbortSignal }): Promise<void>;
   /**

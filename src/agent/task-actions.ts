@@ -105,7 +105,7 @@ export class TaskActions {
     const failureReason = hasFailed ? exitReason(container) : unread ? 'failed to fetch result' : undefined;
     const failed = failureReason !== undefined;
     const crashCause = hasFailed
-      ? exitCause(container, await readLastLines(this.#cell, container.id))
+      ? exitCause(container, await readLastLines(this.#cell, container, attempt.definition))
       : undefined;
     attempt.outcome = { failed, failureReason, exitCode: container.exitCode, result, crashCause };
   }
@@ -129,6 +129,7 @@ export class TaskActions {
     try {
       requireRights(this.#cell, task);
       await images.ensure(task.image, { signal: unwanted });
+      await this.#cell.secrets.ensure(attempt.key, task, unwanted);
       return await creations.run(() => this.#create(attempt, task, unwanted), unwanted);
     } catch (error) {
       if (unwanted.aborted || (await engine.isAwayAfter(error))) return undefined;
@@ -143,7 +144,7 @@ export class TaskActions {
   async #create(attempt: TaskAttempt, task: Task, unwanted: AbortSignal): Promise<string> {
     unwanted.throwIfAborted();
     const { network, runtime } = this.#cell;
-    const spec = taskSpec(this.#cell.owner(), task, attempt.attempt);
+    const spec = this.#cell.secrets.addTo(taskSpec(this.#cell.owner(), task, attempt.attempt), task);
     return await network.create(spec, task, unwanted, (placed) => {
       attempt.launched = true;
       attempt.looked = false;
@@ -156,7 +157,8 @@ export class TaskActions {
     const { runtime, signal, engine, log } = this.#cell;
     try {
       const maxBytes = defaults.taskResultMaxBytes;
-      return new TextDecoder().decode(await runtime.readFile(container.id, path, { maxBytes, signal }));
+      const content = await runtime.readFile(container.id, path, { maxBytes, signal });
+      return this.#cell.secrets.hider(container.identity.instanceGuid)(new TextDecoder().decode(content));
     } catch (error) {
       if (await engine.isAwayAfter(error)) throw error;
       log.warn('task.result_unread', { task: container.identity.guid, reason: messageOf(error) });

@@ -109,6 +109,10 @@ export class Tasks {
     this.#units.disown(attempts);
   }
 
+  has(name: string): boolean {
+    return this.#units.get(name) !== undefined;
+  }
+
   find(name: string): Container | undefined {
     return this.#units.get(name)?.container;
   }

@@ -134,6 +134,7 @@ export class UnitWorkers<U extends Unit, N extends CellRequestName> {
       unit.busy = false;
       unit.changedAt = this.mark();
       this.#cell.network.look();
+      this.#cell.secrets.look();
       this.report(unit);
     }
   }

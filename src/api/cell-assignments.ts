@@ -6,6 +6,7 @@ import { definitionOf } from '../model/desired-lrp.ts';
 import type { CellId, TaskGuid } from '../model/ids.ts';
 import { lrpOf } from '../store/core/definitions.ts';
 import { parseKey, strayEndKey, taskKey } from '../store/core/keys.ts';
+import { secretsStamp } from '../store/core/secrets.ts';
 import type { ActualRef, ClusterState } from '../store/core/state.ts';
 import {
   type AssignmentDifference,
@@ -51,6 +52,7 @@ export class ToldAssignments {
     if (after.state !== 'RUNNING' || after.instanceGuid !== before.instanceGuid) return false;
     if (after.presence !== before.presence || (after.retire ?? before.retire) !== undefined) return false;
     const now = lrpOf(state, after) ?? desired;
+    if (secretsStamp(state, now) !== told.content.lrp.secretsStamp) return false;
     return now === desired || definitionOf(now) === definitionOf(desired);
   }
 
@@ -150,8 +152,10 @@ function claimItem(state: ClusterState, ref: ActualRef, sent: SentAssignments): 
   const told = before !== undefined && 'lrp' in before.content ? before.content.lrp : undefined;
   const desired = lrpOf(state, record.value) ?? told?.desired;
   if (desired === undefined) return undefined;
+  const stamp = secretsStamp(state, desired);
   // The usual case: nothing changed since the last message.
-  if (before !== undefined && told?.actual === record.value && told.desired === desired) return before;
-  const version = `${record.revision}/${definitionOf(desired)}`;
-  return { id, key: record.key, version, content: { lrp: { actual: record.value, desired } } };
+  if (told?.actual === record.value && told.desired === desired && told.secretsStamp === stamp) return before;
+  const version = `${record.revision}/${definitionOf(desired)}/${stamp ?? ''}`;
+  const lrp = { actual: record.value, desired, ...(stamp === undefined ? {} : { secretsStamp: stamp }) };
+  return { id, key: record.key, version, content: { lrp } };
 }

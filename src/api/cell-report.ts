@@ -16,6 +16,7 @@ import type { Replica } from '../store/replica.ts';
 import type { Asking } from './ask-cell.ts';
 import type { CommitQueue } from './cell-commits.ts';
 import type { CellJournal, CellLine } from './cell-journal.ts';
+import type { Vault } from './vault.ts';
 
 /** What the handlers of one cell's requests need. */
 export interface CellContext {
@@ -23,6 +24,7 @@ export interface CellContext {
   readonly cellId: CellId;
   readonly replica: Replica;
   readonly bbs: Bbs;
+  readonly vault?: Vault | undefined;
   readonly commits: CommitQueue;
   readonly journal: CellJournal;
   /** To ask other cells. */

@@ -18,6 +18,7 @@ import {
   cellRequests,
 } from './core/cell-protocol.ts';
 import { cellOfConsole } from './core/console-shapes.ts';
+import { valueForCell } from './secrets/values.ts';
 
 // A cell reports who began, joined or ended a console. The key of the journal line is made from the report, so a
 // repeated report makes no second line.
@@ -57,6 +58,7 @@ const handlers: Handlers = {
     emptyAfter(settledOnce(context, 'crashed', params, () => reportCrashed(context, params))),
   stopped: (context, params) =>
     emptyAfter(settledOnce(context, 'stopped', params, () => reportStopped(context, params))),
+  secret: valueForCell,
   startTask: (context, params) => emptyAfter(reportTaskStarted(context, params)),
   completeTask: (context, params) => emptyAfter(reportTaskCompleted(context, params)),
   rejectTask: (context, params) => emptyAfter(reportTaskRejected(context, params)),

@@ -24,6 +24,7 @@ import type { RoutingMessage } from './core/service-list.ts';
 import type { Figures } from './figures.ts';
 import { RoutingCells } from './routing-cells.ts';
 import { ServiceFeed } from './service-feed.ts';
+import type { Vault } from './vault.ts';
 
 /** Limits the messages to all cells together. Each takes 50 µs of the server. */
 const messagesPerSecond = 5_000;
@@ -40,6 +41,7 @@ function gatherMsFor(cellCount: number): number {
 export interface DispatcherOptions {
   readonly replica: Replica;
   readonly bbs: Bbs;
+  readonly vault?: Vault | undefined;
   readonly clusterId: string;
   /** The name of this server. */
   readonly server: string;
@@ -96,14 +98,15 @@ class CellDispatcher implements Dispatcher, Hearing {
   }
 
   async serve(cellId: CellId, socket: Socket): Promise<void> {
-    const { replica, bbs, clock, rng, clusterId, server, onPresence, figures } = this.#options;
+    const { replica, bbs, vault, clock, rng, clusterId, server, onPresence, figures } = this.#options;
     const log = this.#options.log.with({ cell: cellId });
     const signal = this.#untilEnd(cellId, socket);
     if (!(await this.#isReady(socket, log, signal))) return;
     this.#replaceOlder(cellId);
     const [commits, journal] = [this.#commits, this.#journal];
     const reports = new Map<string, Promise<void>>();
-    const context = { cellId, replica, bbs, commits, journal, reports, onPresence, clock, rng, log, signal };
+    const store = { replica, bbs, vault, commits, journal };
+    const context = { cellId, ...store, reports, onPresence, clock, rng, log, signal };
     const gatherMs = (): number => gatherMsFor(this.#links.size);
     const heard = (): void => this.#hearing.heard(cellId);
     const follow = (send: (text: string) => Promise<void>): Promise<void> =>

@@ -134,7 +134,7 @@ export async function imageOutlook(
 }
 
 /** The cells with instances of an LRP, and what they run. */
-function runningImages(
+export function runningImages(
   state: ClusterState,
   { guid }: Pick<DesiredLrp, 'guid'>,
 ): readonly (readonly [CellId, string])[] {

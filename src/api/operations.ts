@@ -31,6 +31,7 @@ import { listInstances, retireInstance } from './handlers/instances.ts';
 import { desireLrp, getLrp, listLrps, removeLrp, updateLrp } from './handlers/lrps.ts';
 import { plan, why } from './handlers/questions.ts';
 import { restart, stopRestart } from './handlers/restarts.ts';
+import { getSecret, listSecrets, readFile, removeSecret, setSecret } from './handlers/secrets.ts';
 import {
   addServer,
   defragServer,
@@ -73,6 +74,11 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   getTask,
   cancelTask,
   deleteTask,
+  listSecrets,
+  getSecret,
+  setSecret,
+  removeSecret,
+  readFile,
   listCells,
   getCell,
   forgetCell,

@@ -26,7 +26,14 @@ export function taskBefore(next: DesiredLrp, guid: TaskGuid, args: readonly stri
   const { sticky: _sticky, maxPerCell: _max, sameCellAs: _same, spreadBy: _spread, ...rules } = placement;
   const limits = { memoryMb, diskMb, cpuWeight, cpuMilli, maxPids, privileged, ...optionsOf(next) };
   const image = imageToRun(next);
-  const run = { entrypoint: [program], action: { ...action, args: rest }, env, placement: rules };
+  const run = {
+    entrypoint: [program],
+    action: { ...action, args: rest },
+    env,
+    secrets: next.secrets,
+    files: next.files,
+    placement: rules,
+  };
   return desireTask(taskSpecSchema.parse({ guid, domain, image, ...run, ...limits }), now);
 }
 

@@ -17,6 +17,7 @@ import { rolloutCounts } from '../store/core/rollouts.ts';
 import type { ClusterState } from '../store/core/state.ts';
 import { serviceDifferences } from './core/service-diff.ts';
 import type { UpdateWish } from './core/update-shapes.ts';
+import { pinSecrets } from './secrets/pin.ts';
 import { refuseReached } from './service-refusals.ts';
 import { recordsOf } from './views.ts';
 
@@ -48,7 +49,8 @@ export function wishedOf(
   now: Millis,
 ): Wished {
   refuseOther(desired, wish);
-  const { defined, number, isKnown } = targetOf(state, desired, wish);
+  const { defined: named, number, isKnown } = targetOf(state, desired, wish);
+  const defined = pinSecrets(state, named);
   const fields = changedFields(desired, defined);
   const isSame = number === desired.generation || (!isKnown && fields.length === 0);
   const scaled = scaledAs(desired, wish, now);

@@ -67,6 +67,8 @@ export const flagFields: Readonly<Record<Exclude<keyof LrpFlags, 'allowFrom'>, s
     stopGrace: 'stopGraceMs',
     env: 'env',
     envFile: 'env',
+    secret: 'secrets',
+    file: 'files',
     memory: 'memoryMb',
     disk: 'diskMb',
     cpus: 'cpuMilli',

@@ -54,7 +54,7 @@ export async function confirmName(cli: Cli, name: string, { flag }: { flag: stri
   throw new SkepError('Cancelled', `${JSON.stringify(answer)} is not ${name}: nothing was changed`);
 }
 
-const mayAsk = ({ io, flags }: Cli): boolean =>
+export const mayAsk = ({ io, flags }: Cli): boolean =>
   flags.input && (io.env['SKEP_NO_INPUT'] ?? '') === '' && io.stdin.isTTY === true;
 
 const nobodyAnswers = (question: string, field: string, hint: string): SkepError =>

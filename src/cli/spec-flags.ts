@@ -12,8 +12,9 @@ import {
 import { odditiesOf, parseEnvFile, parseEnvVar } from './core/env-file.ts';
 import { escapeText } from './core/escape.ts';
 import { parseCpuMilli, parseLabel, parseMebibytes, parseWhole, wrongValue } from './core/quantity.ts';
+import { type SecretFlags, secretFieldsOf, secretFlagOf, withSecretFlags } from './secret/flags.ts';
 
-export interface SpecFlags extends ContainerFlags {
+export interface SpecFlags extends ContainerFlags, SecretFlags {
   readonly env?: readonly string[];
   readonly envFile?: readonly string[];
   readonly memory?: number;
@@ -61,7 +62,7 @@ export function withSpecFlags(command: Command): Command {
     )
     .option('--privileged', 'give the container all rights on its host')
     .option('--label <name=value>', 'label the container', collect);
-  return withContainerFlags(command);
+  return withContainerFlags(withSecretFlags(command));
 }
 
 /** The flag for each field of the API. */
@@ -119,7 +120,7 @@ const fieldFlags: Readonly<Record<string, string>> = {
 function flagOf(field: string): string {
   const name = field.replace(/\.\d+\b/g, '');
   const own = name.replace(/^change\./, '');
-  return fieldFlags[name] ?? fieldFlags[own] ?? containerFlagOf(own) ?? field;
+  return fieldFlags[name] ?? fieldFlags[own] ?? containerFlagOf(own) ?? secretFlagOf(own) ?? field;
 }
 
 /** Waits for a call. If the server refuses a field, the error names the flag instead. */
@@ -151,6 +152,7 @@ export function specOf({ io, note }: Pick<Cli, 'io' | 'note'>, flags: SpecFlags,
     ...(Object.keys(action).length === 0 ? {} : { action: { kind: 'run' as const, ...action } }),
     ...(entrypoint === undefined ? {} : { entrypoint: [entrypoint] }),
     ...(isEnvGiven ? { env: environmentOf({ io, note }, flags) } : {}),
+    ...secretFieldsOf(note, flags),
     ...(flags.label === undefined ? {} : { labels: Object.fromEntries(flags.label.map(parseLabel)) }),
     ...(flags.memory === undefined ? {} : { memoryMb: flags.memory }),
     ...(flags.disk === undefined ? {} : { diskMb: flags.disk }),

@@ -105,6 +105,22 @@ export const clusterVerbs: readonly Verb[] = [
     load: async () => (await import('./commands/why.ts')).whyCommand,
   },
   {
+    name: 'secret',
+    summary: 'keep passwords and keys, and give them to containers',
+    group: lrps,
+    commands: ['set', 'ls', 'history', 'rollback', 'rm'],
+    reads: ['ls', 'history'],
+    load: async () => (await import('./commands/secret.ts')).secretCommand,
+  },
+  {
+    name: 'file',
+    summary: 'keep files of settings, and give them to containers',
+    group: lrps,
+    commands: ['set', 'ls', 'history', 'rollback', 'rm', 'cat'],
+    reads: ['ls', 'history', 'cat'],
+    load: async () => (await import('./commands/secret.ts')).fileCommand,
+  },
+  {
     name: 'task',
     summary: 'run an image once, as a task',
     group: lrps,

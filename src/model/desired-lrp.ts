@@ -53,6 +53,9 @@ export const updatedFieldsSchema = z.strictObject({
   // Null: the image's own.
   entrypoint: shape.entrypoint.nullable(),
   env: shape.env.unwrap().optional(),
+  // Null or an empty list: none.
+  secrets: shape.secrets.nullable(),
+  files: shape.files.nullable(),
   memoryMb: shape.memoryMb.unwrap().optional(),
   diskMb: shape.diskMb.unwrap().optional(),
   cpuWeight: shape.cpuWeight.unwrap().optional(),

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { containerOptionsShape, devicesShape } from './container-options.ts';
 import { defaults } from './defaults.ts';
+import { secretUsesSchema } from './secret.ts';
 
 const mebibytes = z
   .number()
@@ -43,6 +44,10 @@ export const workloadShape = {
   /** Replaces the image's ENTRYPOINT. Then the image's CMD does not count either. */
   entrypoint: z.array(z.string().max(131_072)).min(1).max(1_024).optional(),
   env: z.array(envVarSchema).max(1_024).default([]),
+  /** The secrets that it gets, by name and version. */
+  secrets: secretUsesSchema.optional(),
+  /** The same for files, which are not secret. */
+  files: secretUsesSchema.optional(),
   /** Memory limit in MiB. 0: none. */
   memoryMb: mebibytes.default(128),
   /** Disk limit in MiB, where the storage driver can set one. 0: none. */

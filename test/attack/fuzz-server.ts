@@ -87,6 +87,8 @@ function knownStrings(request: string): KnownStrings {
     which: ['dora', '00ff'],
     image: ['demo', 'registry.example/a/b:1'],
     tokenId: ['abcdefgh'],
+    base64: ['b25l', 'dHdv'],
+    mode: ['0400'],
     secret: ['abcdefghijklmnopqrstuvwxyz'],
     addresses: ['10.0.0.1', '::1'],
     q: [JSON.stringify({ kind: 'lrps', window: { start: 0, count: 10 } })],

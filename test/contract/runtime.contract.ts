@@ -112,6 +112,17 @@ export function runtimeContract(name: string, open: () => Promise<RuntimeFixture
       expect(await inspect(id)).toMatchObject({ state: 'exited', exitCode: 137 });
     });
 
+    test('a signal reaches the main process, and does nothing when that has ended or is gone', async () => {
+      const id = await running(fixture.programs.stubborn);
+      await runtime.kill(id, 'SIGWINCH', { signal });
+      expect(await inspect(id)).toMatchObject({ state: 'running' });
+      await runtime.kill(id, 'SIGKILL', { signal });
+      await exited(id);
+      await runtime.kill(id, 'SIGHUP', { signal });
+      await runtime.remove(id, { signal });
+      await runtime.kill(id, 'SIGHUP', { signal });
+    });
+
     test('[diego 218] stopping what has ended, or is gone, does nothing', async () => {
       const id = await running(fixture.programs.exits(3));
       await exited(id);

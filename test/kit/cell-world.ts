@@ -1,6 +1,7 @@
 /** One cell with everything around it in memory, for tests of the cell's behaviour on a virtual clock. */
 import { type Cell, type CellConfig, startCell } from '../../src/agent/cell.ts';
 import type { HostTroubles, OpenHostShell, Witness } from '../../src/agent/host.ts';
+import type { SecretFolder } from '../../src/agent/secrets/folder.ts';
 import { seededRng } from '../../src/base/core/rng.ts';
 import type { Log, LogFields } from '../../src/base/log.ts';
 import { cellIdSchema } from '../../src/model/ids.ts';
@@ -35,6 +36,7 @@ export interface CellWorldOptions {
   readonly config?: Partial<CellConfig>;
   readonly hostShell?: OpenHostShell;
   readonly witness?: Witness;
+  readonly secretFolder?: SecretFolder;
   readonly lacks?: HostTroubles;
   readonly router?: Router;
 }
@@ -80,6 +82,7 @@ export async function cellWorld(options: CellWorldOptions = {}): Promise<CellWor
       createEmulator: fakeEmulator,
       hostShell: options.hostShell,
       witness: options.witness,
+      secretFolder: options.secretFolder,
       lacks: options.lacks,
       router: options.router,
       clock,

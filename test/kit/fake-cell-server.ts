@@ -103,6 +103,9 @@ export class FakeServers {
   readonly routing: { readonly server: string; readonly routing: RoutingMessage }[] = [];
   /** How a server calls itself, by address. */
   readonly names = new Map<string, string>();
+  /** Answers with the value of a secret or file. */
+  secret: (asked: CellRequestParams<'secret'>) => string = ({ name }) => `value of ${name}`;
+  secretsStamp: string | undefined;
   presence: CellPresence | undefined;
   leaseId: string | undefined;
   #revision = 1;
@@ -328,6 +331,7 @@ export class FakeServers {
         this.#changed();
         return {};
       },
+      secret: (p) => ({ base64: Buffer.from(this.secret(p)).toString('base64') }),
       startTask: (p) =>
         this.#reportTask(p, (task) => startTask(task, this.cellId, p.attempt, this.#clock.now())),
       completeTask: (p) =>
@@ -401,7 +405,10 @@ export class FakeServers {
   async #tell(link: FakeSession, full: boolean): Promise<void> {
     const lrps = [...this.actuals.values()].flatMap((actual) => {
       const desired = this.#desired.get(actual.guid);
-      return actual.cellId === this.cellId && desired !== undefined ? [{ actual, desired }] : [];
+      const { secretsStamp } = this;
+      return actual.cellId === this.cellId && desired !== undefined
+        ? [{ actual, desired, secretsStamp }]
+        : [];
     });
     const isOpen = (task: Task): boolean =>
       task.state === 'PENDING' || task.state === 'RUNNING' || (this.keepsFailures && task.failed);

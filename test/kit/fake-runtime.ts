@@ -197,6 +197,12 @@ class MemoryRuntime implements FakeRuntime {
     }
   }
 
+  async kill(id: string, name: string, { signal }: { readonly signal: AbortSignal }) {
+    await this.#reach('kill', signal);
+    this.calls.push(`kill ${id} ${name}`);
+    if (name === 'SIGKILL' && this.containers.get(id)?.state === 'running') this.exit(id, 137);
+  }
+
   async remove(id: string, { signal }: { readonly signal: AbortSignal }) {
     await this.#reach('remove', signal);
     if (this.containers.has(id)) this.calls.push(`remove ${id}`);

@@ -56,6 +56,7 @@ export function gatedRuntime(options: EngineGateOptions): Runtime {
       watch.change('stop', id);
       return change(signal, () => engine.stop(id, { graceMs, signal: never }));
     },
+    kill: (id, name, { signal }) => change(signal, () => engine.kill(id, name, { signal: never })),
     remove(id, { signal }) {
       watch.change('remove', id);
       return change(signal, () => engine.remove(id, { signal: never }));

@@ -52,6 +52,8 @@ export interface ContainerSpec {
   readonly entrypoint?: readonly string[] | undefined;
   readonly args: readonly string[];
   readonly env: readonly EnvVar[];
+  /** Files of the host that the container may read. */
+  readonly files?: readonly { readonly source: string; readonly target: string }[] | undefined;
   /** Labels of the workload, beside those of Skep. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly dir: string | undefined;

@@ -55,18 +55,19 @@ function hostConfig(spec: ContainerSpec, ability: EngineAbility): Docker.HostCon
     ...hostOptions(spec),
     ...(spec.runtime === undefined ? {} : { Runtime: spec.runtime }),
     PortBindings: portBindings(spec),
-    ...network(spec.place),
+    ...(spec.place && { NetworkMode: spec.place.network }),
+    ...binds(spec),
     // The cell restarts containers. If the engine did so too, they would disturb each other.
     RestartPolicy: { Name: 'no' },
     LogConfig: { Type: 'json-file', Config: { 'max-size': '10m', 'max-file': '3' } },
   };
 }
 
-/** The file is mounted, because the engine's own name server would not answer while the engine restarts. */
-function network(place: ContainerSpec['place']): Docker.HostConfig {
-  if (place === undefined) return {};
+/** resolv.conf is mounted, because the engine's own name server would not answer while the engine restarts. */
+function binds({ place, files = [] }: ContainerSpec): Docker.HostConfig {
+  const all = [...(place ? [{ source: place.resolvConf, target: '/etc/resolv.conf' }] : []), ...files];
   // `z` is for hosts with SELinux: without it, no container may read the file.
-  return { NetworkMode: place.network, Binds: [`${place.resolvConf}:/etc/resolv.conf:ro,z`] };
+  return all.length === 0 ? {} : { Binds: all.map(({ source, target }) => `${source}:${target}:ro,z`) };
 }
 
 function networking(place: ContainerSpec['place']): Pick<Docker.ContainerCreateOptions, 'NetworkingConfig'> {

@@ -87,6 +87,10 @@ export function dockerRuntime(options: DockerRuntimeOptions): Runtime {
       const call = { what: 'stop', id, signal, deadlineMs: t * 1_000 + callDeadlineMs, harmless: [304, 404] };
       return onContainer(engine, call, (c, abortSignal) => c.stop({ t, abortSignal }));
     },
+    kill: (id, name, { signal }) =>
+      onContainer(engine, { what: 'signal', id, signal, harmless: [404, 409] }, (c, abortSignal) =>
+        c.kill({ signal: name, abortSignal }),
+      ),
     remove: (id, { signal }) => removeContainer(engine, id, signal),
     events: (owner, onEvent) => followEvents(engine, owner, onEvent),
     logs: (id, logOptions) => readLogs(engine, id, logOptions, info),

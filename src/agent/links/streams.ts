@@ -13,6 +13,7 @@ import type { Log } from '../../base/log.ts';
 import type { Dial, Socket } from '../../base/socket.ts';
 import type { Router } from '../../router/ports.ts';
 import type { Container } from '../core/container.ts';
+import type { Hide } from '../core/hide-secrets.ts';
 import type { Witness } from '../host.ts';
 import type { ProcessStream, Runtime } from '../runtime.ts';
 import { type ServerRole, serveOrder } from '../server-role.ts';
@@ -35,6 +36,7 @@ export interface StreamsOptions {
   readonly signal: AbortSignal;
   readonly stats: StreamService<StatsRequest>;
   readonly consoles: StreamService<ConsoleRequest>;
+  readonly secrets: { hider(instanceGuid: string): Hide };
   readonly upgrades: StreamService<UpgradeRequest>;
   readonly images?: StreamService<Extract<StreamRequest, { kind: 'imageCopy' }>> | undefined;
   /** Absent when this host cannot be a server. */
@@ -232,8 +234,9 @@ async function serveLogs(
   const { follow, tail, since } = request;
   const encoder = new TextEncoder();
   void drain(socket);
+  const hide = options.secrets.hider(container.identity.instanceGuid);
   for await (const line of options.runtime.logs(container.id, { follow, tail, since, signal })) {
-    const { stream, ...frame } = line;
+    const { stream, ...frame } = { ...line, text: hide(line.text) };
     await socket.send(packFrame(stream, encoder.encode(JSON.stringify(frame))));
   }
   const ended = follow && !signal.aborted ? await untilEnded(options, container, signal) : container;

@@ -32,6 +32,12 @@ export const routeRights: { readonly [N in RouteName]: Right } = {
   getTask: 'read',
   cancelTask: 'change',
   deleteTask: 'change',
+  listSecrets: 'read',
+  getSecret: 'read',
+  setSecret: 'change',
+  removeSecret: 'change',
+  // People write passwords into files of settings, too.
+  readFile: 'change',
   listCells: 'read',
   getCell: 'read',
   forgetCell: 'change',

@@ -11,6 +11,7 @@ import { crashCauseSchema } from '../../model/crash-cause.ts';
 import { defaults } from '../../model/defaults.ts';
 import { desiredLrpSchema } from '../../model/desired-lrp.ts';
 import { cellIdSchema, instanceGuidSchema, processGuidSchema, taskGuidSchema } from '../../model/ids.ts';
+import { secretRequest } from '../../model/secret.ts';
 import { taskSchema } from '../../model/task.ts';
 import { consoleSessionSchema } from './console-shapes.ts';
 import { wantedPortSchema } from './listener-shapes.ts';
@@ -98,6 +99,8 @@ export const cellRequests = {
     }),
     result: z.object({}),
   },
+  /** The value of a secret or file, as an instance or a task of this cell names it. */
+  secret: secretRequest,
   /** PENDING → RUNNING. The cell may create the container only after the answer. */
   startTask: { params: z.object({ guid: taskGuidSchema, attempt: z.string() }), result: z.object({}) },
   completeTask: {
@@ -220,7 +223,12 @@ export type FiguresMessage = Readonly<z.infer<typeof figuresMessageSchema>>;
 export type NamedFigures = Omit<FiguresMessage, 'of'> & { readonly of: string[] };
 
 /** An instance that the cell must run, with its definition. With `actual.retire` the cell must stop it. */
-export const assignedLrpSchema = z.object({ actual: actualLrpSchema, desired: desiredLrpSchema });
+export const assignedLrpSchema = z.object({
+  actual: actualLrpSchema,
+  desired: desiredLrpSchema,
+  /** When it changes, the cell rewrites the secrets and files that have a signal. */
+  secretsStamp: z.string().optional(),
+});
 export type AssignedLrp = z.infer<typeof assignedLrpSchema>;
 
 const sizeSchema = z.object({

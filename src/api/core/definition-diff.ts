@@ -2,6 +2,7 @@
 import type { Check } from '../../model/check.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { Defined, Definition } from '../../model/definition.ts';
+import { secretFacts } from '../../model/secret-use.ts';
 import type { ExposedPort } from '../../model/service.ts';
 import { optionFacts } from './option-facts.ts';
 import type { Difference } from './plan-shapes.ts';
@@ -36,7 +37,7 @@ export function differenceText({ field, before, after }: Difference): string {
   return before === undefined ? `${field} added: ${after}` : `${field} ${before} → ${after}`;
 }
 
-const order = ['image', 'entrypoint', 'command', 'user', 'directory', 'env', 'label'];
+const order = ['image', 'entrypoint', 'command', 'user', 'directory', 'env', 'secret', 'file', 'label'];
 const rankOf = (field: string): number => {
   const place = order.indexOf(field.split(' ')[0] ?? '');
   return place < 0 ? order.length : place;
@@ -55,6 +56,7 @@ function factsOf(defined: Defined): Facts {
     ['user', action.user ?? ofImage],
     ['directory', action.dir ?? ofImage],
     ...defined.env.map(({ name, value }) => [`env ${name}`, value === '' ? '""' : value] as const),
+    ...secretFacts(defined),
     ...Object.entries(defined.labels).map(([name, value]) => [`label ${name}`, value || '""'] as const),
     ['memory', sizeText(defined.memoryMb)],
     ['disk', sizeText(defined.diskMb)],

@@ -24,6 +24,7 @@ import { paths } from './paths.ts';
 import { ifShownSchema, planRequestSchema, planSchema } from './plan-shapes.ts';
 import { rolloutRoutes } from './rollout-routes.ts';
 import { cellViewSchema, instanceViewSchema, lrpViewSchema } from './row-shapes.ts';
+import { secretRoutes } from './secret-routes.ts';
 import { serverRoutes } from './server-routes.ts';
 import { serviceTraceSchema, serviceViewSchema } from './service-shapes.ts';
 import { statusSchema } from './status-shapes.ts';
@@ -280,6 +281,7 @@ export const routes = {
   /** Deletes a backup of the server that answers. */
   removeBackup: { ...paths.removeBackup, params: z.object({ name: z.string() }), response: z.object({}) },
   ...rolloutRoutes,
+  ...secretRoutes,
   ...serverRoutes,
   ...authRoutes,
 } as const;

@@ -24,6 +24,7 @@ import { usageField } from '../figures.ts';
 import { pinImage } from '../images.ts';
 import { noSuchLrp } from '../lookup.ts';
 import { inOrder, pageOf } from '../paging.ts';
+import { pinSecrets } from '../secrets/pin.ts';
 import { refuseReached, uniquesOf } from '../service-refusals.ts';
 import { lrpView } from '../views.ts';
 import { journal, nounOf, put, write } from '../write.ts';
@@ -65,7 +66,7 @@ export const desireLrp: Handler<'desireLrp'> = async (context, { body }, call) =
   const written = await write(context, call, [key, ...uniquesOf(body)], ([record]) => {
     refuseExisting(body.guid, record);
     refuseReached(context.replica.state, body);
-    const fresh = freshLrp(body, context.clock.now(), randomName(context.rng));
+    const fresh = freshLrp(pinSecrets(state, body), context.clock.now(), randomName(context.rng));
     const desired = imageDigest === undefined ? fresh : { ...fresh, imageDigest };
     const wanted =
       body.everyCell === true ? 'one instance on every cell that fits' : instancesOf(desired.instances);

@@ -20,6 +20,7 @@ import { type ApiContext, type Call, currentState, type Handler } from '../conte
 import { pushedId } from '../copies/pushed.ts';
 import { noSuchTask } from '../lookup.ts';
 import { inOrder, pageOf } from '../paging.ts';
+import { pinSecrets, refuseSignals } from '../secrets/pin.ts';
 import { journal, nounOf, put, write } from '../write.ts';
 
 export const listTasks: Handler<'listTasks'> = async (context, { query }, call) => {
@@ -47,6 +48,7 @@ export const getTask: Handler<'getTask'> = async (context, { params }, call) => 
 export const desireTask: Handler<'desireTask'> = async (context, { body }, call) => {
   if (hasOptionsOrDevices(body)) refuseOlderHosts(context.replica.state, 'container options and devices');
   if (body.entrypoint !== undefined) refuseOlderHosts(context.replica.state, 'an entrypoint');
+  refuseSignals(body);
   const key = taskKey(body.guid);
   const image = imageToRun({ ...body, imageDigest: await pushedId(context, body.image, call.signal) });
   const now = context.clock.now();
@@ -58,7 +60,7 @@ export const desireTask: Handler<'desireTask'> = async (context, { body }, call)
     const failed = aside === undefined ? undefined : nounOf('task', record);
     const isFree = record === undefined || (failed !== undefined && givesUpName(failed, now));
     if (!isFree || taken !== undefined) throw taskExists(body.guid);
-    const task = freshTask({ ...body, image }, now);
+    const task = freshTask(pinSecrets(context.replica.state, { ...body, image }), now);
     const moved = failed && aside && put(taskKey(aside), { ...failed, guid: aside });
     const event = journal(context, call, {
       type: 'task.desired',

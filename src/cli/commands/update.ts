@@ -22,6 +22,8 @@ interface Flags extends LrpFlags, PolicyFlags, SteerFlags {
   readonly instances?: number;
   readonly everyCell?: boolean;
   readonly envRm?: readonly string[];
+  readonly secretRm?: readonly string[];
+  readonly fileRm?: readonly string[];
   readonly labelRm?: readonly string[];
   readonly canary?: number;
   readonly before?: string;
@@ -32,6 +34,7 @@ Changes only what you name. Takes the options of 'skep run'. -e and --label add 
 one; any other option that may be repeated replaces the whole list. --no-… returns an option
 to its default: --no-memory, --no-check, --no-env, --no-entrypoint. --no-command runs the
 image's own command again.
+--secret and --file add or replace one too, in its newest version. NAME alone keeps its options.
 Names, -p 8080:80, --may-reach and --egress change at once, and replace no instance.
 
 Shows what will happen and asks. Then Skep replaces one instance after another: a new one
@@ -69,6 +72,8 @@ export function updateCommand(host: Host): Command {
   withResetFlags(withLrpFlags(command));
   command
     .option('--env-rm <name>', 'remove this variable; may be repeated', collect)
+    .option('--secret-rm <name>', 'take this secret away; may be repeated', collect)
+    .option('--file-rm <name>', 'take this file away; may be repeated', collect)
     .option('--label-rm <name>', 'remove this label; may be repeated', collect);
   withPolicyFlags(command)
     .option('--canary <n>', 'replace this many instances, then wait for --continue or --abort', (text) =>
@@ -104,9 +109,19 @@ function parseScript(text: string): string {
 /** Undefined when the operator named no change. */
 function wishOf(cli: Cli, desired: DesiredLrp, args: readonly string[], flags: Flags) {
   refuseImage(desired.guid, args);
-  const { image, instances, everyCell, envRm = [], labelRm = [], canary, before } = flags;
+  const {
+    image,
+    instances,
+    everyCell,
+    envRm = [],
+    labelRm = [],
+    secretRm = [],
+    fileRm = [],
+    canary,
+    before,
+  } = flags;
   const given = { ...(image === undefined ? {} : { image }), ...lrpFieldsOf(cli, flags, args) };
-  const named = { given, reset: resetFields(flags), envRm, labelRm };
+  const named = { given, reset: resetFields(flags), envRm, labelRm, secretRm, fileRm };
   for (const line of unknownNames(desired, named)) cli.warn(line);
   const { service, ...change } = changeOf(desired, named);
   const isSame = Object.keys(change).length === 0 && service === undefined;

@@ -1,8 +1,10 @@
 /** Works out the fields that `skep update` sends: those that the operator named, on top of what the LRP has. */
 import { didYouMean } from '../../api/core/words.ts';
 import { type DesiredLrp, desiredLrpSpecSchema, type UpdatedFields } from '../../model/desired-lrp.ts';
+import type { SecretUse } from '../../model/secret.ts';
 import type { ServiceSettings } from '../../model/service.ts';
 import type { EnvVar } from '../../model/workload.ts';
+import { mergeUses } from './secret-flag.ts';
 
 export interface NamedFields {
   /** As `skep run` sends them, but only those that were given. */
@@ -11,24 +13,31 @@ export interface NamedFields {
   readonly reset: readonly string[];
   readonly envRm: readonly string[];
   readonly labelRm: readonly string[];
+  readonly secretRm?: readonly string[];
+  readonly fileRm?: readonly string[];
 }
 
+type Named = EnvVar | SecretUse;
 type Fields = Readonly<Record<string, unknown>>;
 /** The names and published ports are no part of the definition. */
 type Change = UpdatedFields & { readonly service?: ServiceSettings };
 
 /** Each field is whole, because the server replaces whole fields. First what is removed goes, then what is given comes. */
-export function changeOf(desired: DesiredLrp, { given, reset, envRm, labelRm }: NamedFields): Change {
+export function changeOf(desired: DesiredLrp, named: NamedFields): Change {
+  const { given, reset, envRm, labelRm, secretRm = [], fileRm = [] } = named;
   const { guid, image } = desired;
   const usual: Fields = desiredLrpSpecSchema.parse({ guid, image });
   const next: Record<string, unknown> = {};
-  const now = (field: string): unknown => next[field] ?? (desired as Fields)[field];
+  const now = (field: string): unknown => (field in next ? next : (desired as Fields))[field];
   for (const path of reset) {
     const [field = '', part] = path.split('.');
     // Null: the image's own.
     next[field] = part === undefined ? (usual[field] ?? null) : withoutPart(now(field), usual[field], part);
   }
-  if (envRm.length > 0) next['env'] = (now('env') as EnvVar[]).filter(({ name }) => !envRm.includes(name));
+  for (const [field, names] of Object.entries({ env: envRm, secrets: secretRm, files: fileRm })) {
+    if (names.length > 0)
+      next[field] = ((now(field) ?? []) as Named[]).filter(({ name }) => !names.includes(name));
+  }
   if (labelRm.length > 0) {
     const labels = Object.entries(now('labels') as object).filter(([name]) => !labelRm.includes(name));
     next['labels'] = Object.fromEntries(labels);
@@ -45,6 +54,8 @@ function withoutPart(whole: unknown, usual: unknown, part: string): Fields {
 
 /** Variables, labels, placement rules, the parts of the command and those of a service are named one by one. Everything else is replaced. */
 function merged(field: string, before: unknown, value: unknown): unknown {
+  if (field === 'secrets' || field === 'files')
+    return mergeUses((before ?? []) as SecretUse[], value as SecretUse[]);
   if (field === 'env') {
     const all = [...(before as EnvVar[]), ...(value as EnvVar[])];
     return [...new Map(all.map((variable) => [variable.name, variable])).values()];
@@ -54,7 +65,9 @@ function merged(field: string, before: unknown, value: unknown): unknown {
 }
 
 /** Says which names to remove are not there, because that is probably a typing mistake. */
-export function unknownNames({ env, labels }: DesiredLrp, { envRm, labelRm }: NamedFields): string[] {
+export function unknownNames({ env, labels, secrets, files }: DesiredLrp, named: NamedFields): string[] {
+  const { envRm, labelRm, secretRm = [], fileRm = [] } = named;
+  const namesOf = (all: readonly Named[] = []): string[] => all.map(({ name }) => name);
   const missing = (flag: string, names: readonly string[], known: readonly string[]): string[] =>
     names
       .filter((name) => !known.includes(name))
@@ -62,11 +75,9 @@ export function unknownNames({ env, labels }: DesiredLrp, { envRm, labelRm }: Na
         `${flag}: there is no ${name} to remove; ${didYouMean(name, known) ?? ''}`.replace(/; $/, ''),
       );
   return [
-    ...missing(
-      '--env-rm',
-      envRm,
-      env.map(({ name }) => name),
-    ),
+    ...missing('--env-rm', envRm, namesOf(env)),
+    ...missing('--secret-rm', secretRm, namesOf(secrets)),
+    ...missing('--file-rm', fileRm, namesOf(files)),
     ...missing('--label-rm', labelRm, Object.keys(labels)),
   ];
 }

@@ -7,12 +7,14 @@ import { meteredRuntime, readCell } from '../../agent/cell-metrics.ts';
 import { dockerNetworks } from '../../agent/docker/docker-networks.ts';
 import { dockerRuntime } from '../../agent/docker/docker-runtime.ts';
 import { imageEngine } from '../../agent/docker/image-engine.ts';
+import type { CreateEmulator } from '../../agent/emulator.ts';
 import { hostFacts } from '../../agent/host/host-facts.ts';
 import { imageMemory } from '../../agent/host/image-memory.ts';
 import { layerSpool } from '../../agent/host/layer-spool.ts';
 import { procMeter, procWitness } from '../../agent/host/proc-meter.ts';
 import { ptyShell } from '../../agent/host/pty-shell.ts';
 import { releaseInstaller } from '../../agent/host/release-installer.ts';
+import { secretFolder } from '../../agent/host/secret-folder.ts';
 import type { Installer } from '../../agent/host.ts';
 import { networkProber } from '../../agent/prober.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -34,6 +36,11 @@ function cellDial(tls: HostCertificates | undefined): Dial {
   if (tls === undefined) return wsDial;
   return (url, options) => wsDial(url.replace(/^ws:/, 'wss:'), { ...options, tls });
 }
+
+const createEmulator: CreateEmulator = async (options) => {
+  const { xtermEmulator } = await import('../../agent/terminal/xterm-emulator.ts');
+  return await xtermEmulator(options);
+};
 
 /** Runs until the signal aborts; containers run on. */
 export async function runCell(
@@ -84,13 +91,11 @@ export async function runCell(
     ...imageParts(config.dataDir, engineOptions),
     dial: cellDial(certificates),
     prober: networkProber(),
+    secretFolder: secretFolder(config),
     meter: procMeter({ clock }),
     witness: procWitness(),
     installer: installerOf(config.dataDir, clock),
-    createEmulator: async (options) => {
-      const { xtermEmulator } = await import('../../agent/terminal/xterm-emulator.ts');
-      return await xtermEmulator(options);
-    },
+    createEmulator,
     hostShell: config.cell.hostShell ? ptyShell({ clock, log }) : undefined,
     doctor: cellDoctor(context, router),
     serverRole: server,

@@ -8,6 +8,7 @@ import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'nod
 import { totalmem } from 'node:os';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
+import { secretFolder } from '../../agent/host/secret-folder.ts';
 import { type Clock, withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { withPort } from '../../model/address.ts';
@@ -77,7 +78,12 @@ export function localCluster(options: LocalClusterOptions): LocalCluster {
     logTail: (agent, lines = 20) => tail(join(agent.folder, 'agent.log'), lines),
     async stop(graceMs) {
       await Promise.all(agents.map((agent) => stopAgent(agent, kill, options.clock, graceMs)));
-      for (const agent of agents) killEtcd(agent);
+      for (const agent of agents) {
+        killEtcd(agent);
+        // They may lie outside the folder, which the caller removes.
+        const secrets = secretFolder({ socket: agent.socket, dataDir: join(agent.folder, 'data') });
+        for (const owner of secrets.owners()) secrets.remove(owner);
+      }
     },
   };
 }

@@ -12,6 +12,7 @@ import { listenApi } from '../../api/http/listen.ts';
 import { localTickets } from '../../api/http/local-tickets.ts';
 import { meteredAccept, serveMetrics } from '../../api/http/metrics.ts';
 import { groupIdOf, socketGroup } from '../../api/http/unix-socket.ts';
+import { updateForSecrets } from '../../api/secrets/updater.ts';
 import { readServer } from '../../api/server-metrics.ts';
 import { serverOrders } from '../../api/server-orders.ts';
 import { TroubledHosts } from '../../api/troubled-hosts.ts';
@@ -227,6 +228,7 @@ class Server implements RunningServer {
       accept: meteredAccept(wsAccept, metrics),
     };
     const api = createApi(options);
+    void this.#guard(updateForSecrets(options, this.#campaign.signal));
     serveMetrics(api, { metrics, log });
     readServer(metrics, { replica, dispatcher, health: () => store.health(), memberStatuses, clock });
     this.#closers.push(async () => dispatcher.close());

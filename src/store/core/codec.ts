@@ -14,6 +14,8 @@ import { rebalanceSchema } from '../../model/rebalance.ts';
 import { restoredSchema, strayEndSchema, straysSchema } from '../../model/restored.ts';
 import { rolloutSchema } from '../../model/rollout.ts';
 import { rosterSchema } from '../../model/roster.ts';
+import { secretSchema } from '../../model/secret.ts';
+import { hasSecrets } from '../../model/secret-use.ts';
 import { defaultServiceRange, serviceSchema } from '../../model/service.ts';
 import { taskSchema } from '../../model/task.ts';
 import type { Key } from './keys.ts';
@@ -26,6 +28,7 @@ const schemas = {
   rollout: rolloutSchema,
   service: serviceSchema,
   task: taskSchema,
+  secret: secretSchema,
   presence: cellPresenceSchema,
   cellSpec: cellSpecSchema,
   settings: brainSettingsSchema,
@@ -59,6 +62,7 @@ const twoFormats: ReadonlySet<Key['kind']> = new Set(['desired', 'actual', 'task
 
 function needsFormat2(value: Noun): boolean {
   if ('number' in value) return false;
+  if ('env' in value && hasSecrets(value)) return true;
   if ('serviceRange' in value) return value.serviceRange !== defaultServiceRange;
   if ('definition' in value && value.definition !== undefined) return true;
   if ('privileged' in value && hasOptionsOrDevices(value)) return true;

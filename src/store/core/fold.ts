@@ -15,6 +15,8 @@ import type { Rebalance } from '../../model/rebalance.ts';
 import type { Restored, StrayEnd, Strays } from '../../model/restored.ts';
 import type { Rollout } from '../../model/rollout.ts';
 import type { Roster } from '../../model/roster.ts';
+import type { Secret } from '../../model/secret.ts';
+import { hasSecrets, usesOfOne } from '../../model/secret-use.ts';
 import type { Service } from '../../model/service.ts';
 import type { Task } from '../../model/task.ts';
 import { Claims, claimant, isSameClaim, logKeeper, taskHolder } from './claims.ts';
@@ -39,6 +41,8 @@ export class MutableState implements ClusterState {
   revision = 0;
   desired = new Map<ProcessGuid, Versioned<DesiredLrp>>();
   everyCellLrps = new Set<ProcessGuid>();
+  secretLrps = new Set<ProcessGuid>();
+  secrets = new Map<string, Versioned<Secret>>();
   definitions = new Map<ProcessGuid, Map<number, Versioned<Definition>>>();
   actual = new Map<ProcessGuid, Map<number, ActualSlots>>();
   rollouts = new Map<ProcessGuid, Versioned<Rollout>>();
@@ -162,6 +166,8 @@ export class MutableState implements ClusterState {
         return setOrDelete(this.services, key.guid, this.#read(key, record));
       case 'task':
         return this.#setTask(key, this.#read(key, record), touched);
+      case 'secret':
+        return this.#setSecret(key, text, this.#read(key, record), touched);
       case 'event':
         return this.#setEvent(key, this.#read(key, record), touched);
       case 'presence':
@@ -235,9 +241,21 @@ export class MutableState implements ClusterState {
     this.#counts.desired(before, record?.value);
     if (record?.value.everyCell === true) this.everyCellLrps.add(key.guid);
     else this.everyCellLrps.delete(key.guid);
+    if (record !== undefined && hasSecrets(record.value)) this.secretLrps.add(key.guid);
+    else this.secretLrps.delete(key.guid);
     this.lrpWatch.desired(key.guid, before, record?.value);
     setInOrder(this.desired, this.#order.desired, key.guid, record);
     this.#touchAssignments(key.guid, touched);
+  }
+
+  /** Its LRPs may need an update, or their cells must send a signal. */
+  #setSecret({ id }: KeyOf<'secret'>, text: string, record: Versioned<Secret> | undefined, touched: Touches) {
+    setOrDelete(this.secrets, text, record);
+    for (const guid of touched.all ? [] : this.secretLrps) {
+      if (usesOfOne(this.desired.get(guid)?.value ?? {}, id).length === 0) continue;
+      touched.lrp(guid, -1);
+      this.#touchAssignments(guid, touched);
+    }
   }
 
   /** Cells of all instances hear of the change. */

@@ -1,6 +1,7 @@
 /** All keys of the store and the kind of record that each holds. No other file builds keys. */
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import { fullImageName } from '../../model/image-name.ts';
+import type { SecretId } from '../../model/secret-use.ts';
 
 /** Every key begins with this. The version is that of the key layout; each record has its own version. */
 export const root = '/skep/v1/';
@@ -15,6 +16,7 @@ export type Key =
   | { readonly kind: 'rollout'; readonly guid: ProcessGuid }
   | { readonly kind: 'service'; readonly guid: ProcessGuid }
   | { readonly kind: 'task'; readonly guid: TaskGuid }
+  | { readonly kind: 'secret'; readonly id: SecretId }
   | { readonly kind: 'presence'; readonly cellId: CellId }
   | { readonly kind: 'cellSpec'; readonly cellId: CellId }
   | { readonly kind: 'settings' }
@@ -44,6 +46,10 @@ export const rolloutKey = (guid: ProcessGuid): string => `${root}rollout/${guid}
 /** The addresses of an LRP. */
 export const serviceKey = (guid: ProcessGuid): string => `${root}service/${guid}`;
 export const taskKey = (guid: TaskGuid): string => `${root}task/${guid}`;
+export const secretKey = ({ kind, name }: SecretId): string => `${root}${kind}/${name}`;
+/** `parseKey` does not know these keys, so no replica holds a value. */
+export const secretValueKey = ({ kind, name }: SecretId, version: number): string =>
+  kind === 'secret' ? sealedKey(kind, `${name}/${version}`) : `${root}content/${name}/${version}`;
 export const presenceKey = (cellId: CellId): string => `${root}cell/${cellId}/presence`;
 export const cellSpecKey = (cellId: CellId): string => `${root}cell/${cellId}/spec`;
 export const domainKey = (name: string): string => `${root}domain/${name}`;
@@ -123,6 +129,9 @@ export function parseKey(key: string): Key | undefined {
         : undefined;
     case 'task':
       return rest.length === 1 ? { kind, guid: first as TaskGuid } : undefined;
+    case 'secret':
+    case 'file':
+      return rest.length === 1 ? { kind: 'secret', id: { kind, name: first } } : undefined;
     case 'cell':
       return parseCell(first as CellId, second, rest.length);
     case 'domain':

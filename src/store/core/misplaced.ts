@@ -31,6 +31,8 @@ function contradiction(key: Key, said: Said): string | undefined {
         differs('index', said, key.index) ??
         differs('presence', said, presenceOfSlot[key.slot])
       );
+    case 'secret':
+      return differs('kind', said, key.id.kind) ?? differs('name', said, key.id.name);
     case 'presence':
     case 'cellSpec':
     case 'strays':

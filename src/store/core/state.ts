@@ -15,6 +15,7 @@ import type { Rebalance } from '../../model/rebalance.ts';
 import type { Restored, StrayEnd, Strays } from '../../model/restored.ts';
 import type { Rollout } from '../../model/rollout.ts';
 import type { Roster } from '../../model/roster.ts';
+import type { Secret } from '../../model/secret.ts';
 import type { Service } from '../../model/service.ts';
 import type { Task } from '../../model/task.ts';
 import type { ClusterCounts } from './counts.ts';
@@ -53,6 +54,10 @@ export interface ClusterState {
   readonly desired: ReadonlyMap<ProcessGuid, Versioned<DesiredLrp>>;
   /** LRPs that run one instance on every cell that fits. */
   readonly everyCellLrps: ReadonlySet<ProcessGuid>;
+  /** LRPs that are to have secrets or files. */
+  readonly secretLrps: ReadonlySet<ProcessGuid>;
+  /** Secrets and files by their keys, without values. */
+  readonly secrets: ReadonlyMap<string, Versioned<Secret>>;
   /** Definitions by LRP and number. An LRP that was never updated has none: its record says what runs. */
   readonly definitions: ReadonlyMap<ProcessGuid, ReadonlyMap<number, Versioned<Definition>>>;
   readonly actual: ReadonlyMap<ProcessGuid, ReadonlyMap<number, ActualSlots>>;

@@ -1,0 +1,87 @@
+/**
+ * Keeps secrets in a tmpfs that the host has already. The agent may not mount one, and under systemd the engine would not
+ * see it.
+ */
+import { createHash } from 'node:crypto';
+import {
+  chmodSync,
+  chownSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmdirSync,
+  rmSync,
+  statfsSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
+import { SkepError } from '../../base/core/errors.ts';
+import type { SecretFolder } from '../secrets/folder.ts';
+
+/** tmpfs and ramfs, as statfs(2) names them. */
+const memoryTypes = [0x01021994, 0x858458f6];
+
+const isInMemory = (path: string): boolean =>
+  existsSync(path) ? memoryTypes.includes(statfsSync(path).type) : isInMemory(dirname(path));
+
+/** Everybody may create a folder in /dev/shm, also one with our name. */
+function isPrivate(path: string): boolean {
+  const found = lstatSync(path, { throwIfNoEntry: false });
+  return found?.isDirectory() === true && found.uid === process.getuid?.() && (found.mode & 0o077) === 0;
+}
+
+function makeRoot(root: string): void {
+  if (!isInMemory(root)) {
+    const message = 'this host has no tmpfs at /run or /dev/shm, and Skep writes no secret to a disk';
+    throw new SkepError('InvalidConfig', message);
+  }
+  // The socket may come there later, and users must reach it.
+  if (mkdirSync(dirname(root), { recursive: true }) !== undefined) chmodSync(dirname(root), 0o755);
+  mkdirSync(root, { recursive: true, mode: 0o700 });
+  if (!isPrivate(root)) throw new SkepError('InvalidConfig', `other users have access to ${root}: remove it`);
+}
+
+/** The folder lies beside the socket, or else in /dev/shm. The data folder tells the agents of one host apart. */
+export function secretFolder({
+  socket,
+  dataDir,
+}: {
+  readonly socket: string;
+  readonly dataDir: string;
+}): SecretFolder {
+  const own = `secrets-${createHash('sha256').update(dataDir).digest('hex').slice(0, 12)}`;
+  const root = isInMemory(dirname(socket)) ? `${socket}.${own}` : `/dev/shm/skep-${own}`;
+  const pathOf = (owner: string, name: string): string => join(root, owner, name);
+  return {
+    pathOf,
+    owners: () => (isPrivate(root) ? readdirSync(root) : []),
+    read(owner, name) {
+      const path = pathOf(owner, name);
+      return isPrivate(root) && isFile(path) ? readFileSync(path) : undefined;
+    },
+    write(owner, name, content, { uid = -1, gid = -1, mode } = { mode: 0o600 }) {
+      const path = pathOf(owner, name);
+      makeRoot(root);
+      mkdirSync(dirname(path), { recursive: true });
+      const isThere = isFile(path);
+      if (isThere) chmodSync(path, mode | 0o200);
+      // The engine makes a folder where it misses the source of a mount.
+      else rmSync(path, { recursive: true, force: true });
+      // It is cut afterwards, so that no reader finds it empty.
+      writeFileSync(path, content, { flag: isThere ? 'r+' : 'w' });
+      truncateSync(path, content.length);
+      chownSync(path, uid, gid);
+      chmodSync(path, mode);
+    },
+    remove(owner) {
+      if (!isPrivate(root)) return;
+      rmSync(join(root, owner), { recursive: true, force: true });
+      if (readdirSync(root).length === 0) rmdirSync(root);
+    },
+  };
+}
+
+const isFile = (path: string): boolean => lstatSync(path, { throwIfNoEntry: false })?.isFile() === true;

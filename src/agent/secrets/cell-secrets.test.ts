@@ -1,0 +1,176 @@
+/** A whole cell with a fake engine and fake servers. Its secrets are real files in a tmpfs. */
+import { chmodSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { cellWorld } from '../../../test/kit/cell-world.ts';
+import type { ImageScript } from '../../../test/kit/fake-container.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { DesiredLrpInput } from '../../model/desired-lrp.ts';
+import { hiderOf } from '../core/hide-secrets.ts';
+import { secretFolder } from '../host/secret-folder.ts';
+
+const db = { name: 'db', version: 1 };
+
+async function scene(lrp: Partial<DesiredLrpInput> = {}, app: ImageScript = {}) {
+  const dataDir = mkdtempSync('/dev/shm/skep-test-');
+  const folder = secretFolder({ socket: join(dataDir, 'skep.sock'), dataDir });
+  const world = await cellWorld({ secretFolder: folder, images: { app } });
+  onTestFinished(async () => {
+    await world.stopAgent();
+    rmSync(dataDir, { recursive: true });
+  });
+  const { servers, runtime } = world;
+  servers.desire({ guid: 'web', image: 'app', secrets: [db], ...lrp });
+  const source = (): string => runtime.running()[0]?.spec.files?.[0]?.source ?? '';
+  return {
+    ...world,
+    folder,
+    source,
+    content: () => readFileSync(source(), 'utf8'),
+    signals: () => runtime.calls.filter((call) => call.startsWith('kill')),
+    async run() {
+      servers.claim('web');
+      await world.until(() => servers.actual('web').state === 'RUNNING');
+    },
+    async crashReason() {
+      await world.until(() => servers.actual('web').crashReason !== undefined);
+      return servers.actual('web').crashReason;
+    },
+  };
+}
+
+const failing = (code: 'Unavailable' | 'ResourceNotFound', message: string) => (): never => {
+  throw new SkepError(code, message);
+};
+
+test('a container gets files and variables, and they go when it goes', async () => {
+  const world = await scene({
+    secrets: [
+      { ...db, mode: '0400' },
+      { ...db, env: 'DB' },
+    ],
+    files: [db],
+  });
+  await world.run();
+  const spec = world.runtime.running()[0]?.spec;
+  expect(spec?.files?.map(({ target }) => target)).toEqual(['/run/secrets/db', '/run/files/db']);
+  expect(spec?.env).toContainEqual({ name: 'DB', value: 'value of db' });
+  expect(statSync(world.source()).mode & 0o777).toBe(0o400);
+  world.servers.retire('web');
+  await world.until(() => world.folder.owners().length === 0);
+});
+
+test('after a restart of the agent, a crashed instance restarts while no server answers', async () => {
+  const world = await scene();
+  await world.run();
+  await world.restartAgent();
+  await world.clock.advance(40_000);
+  world.servers.mode('down');
+  world.runtime.exit('c1', 1);
+  await world.until(() => world.runtime.running().length === 1);
+  expect(world.content()).toBe('value of db');
+  expect(world.servers.count('secret')).toBe(1);
+});
+
+test('an agent removes the values of a container that went while it was away', async () => {
+  const world = await scene();
+  await world.run();
+  await world.stopAgent();
+  world.runtime.vanish('c1');
+  world.servers.remove('web');
+  world.startAgent();
+  await world.until(() => world.folder.owners().length === 0);
+});
+
+test('an instance waits for a value that no server can give now, and says so', async () => {
+  const world = await scene();
+  world.servers.secret = failing('Unavailable', 'the key is missing');
+  const instanceGuid = world.servers.claim('web');
+  await world.clock.advance(30_000);
+  const stream = await world.servers.open({ kind: 'consoles', doing: true, instanceGuid });
+  const told: string[] = [];
+  for await (const data of stream.messages) told.push(Buffer.from(data).toString());
+  expect(told.join()).toContain('the cell cannot get secret db: the key is missing');
+  world.servers.secret = () => 'at last';
+  await world.until(() => world.servers.actual('web').state === 'RUNNING');
+  expect(world.servers.actual('web').crashCount).toBe(0);
+});
+
+test.each([
+  [failing('ResourceNotFound', 'secret db has no version 1'), 'secret db has no version 1'],
+  [() => 'a\0b', 'secret db is not text, so it cannot be the variable DB'],
+  [() => 'x'.repeat(131_072), 'secret db is larger than 128 KiB'],
+])('a value that will never work is a crash with its reason: %#', async (secret, reason) => {
+  const world = await scene({ secrets: [{ ...db, env: 'DB' }] });
+  world.servers.secret = secret;
+  world.servers.claim('web');
+  expect(await world.crashReason()).toContain(reason);
+});
+
+test('nothing is written to a folder that other users can enter', async () => {
+  const world = await scene();
+  await world.run();
+  chmodSync(join(world.source(), '../..'), 0o755);
+  expect(() => world.folder.write('other', '0', Buffer.from('x'))).toThrow('other users have access');
+});
+
+test('a new value goes into the same file, and its signal survives a dying agent', async () => {
+  const world = await scene({ secrets: [{ name: 'db', signal: 'SIGHUP' }] });
+  const { servers, runtime } = world;
+  servers.secretsStamp = '1';
+  await world.run();
+  const { ino } = statSync(world.source());
+  const kill = runtime.kill.bind(runtime);
+  runtime.kill = failing('Unavailable', 'the engine is busy');
+  servers.secret = () => 'new';
+  servers.secretsStamp = '2';
+  servers.update('web', {});
+  await world.until(() => world.content() === 'new');
+  await world.stopAgent();
+  runtime.kill = kill;
+  world.startAgent();
+  await world.until(() => world.signals().length > 0);
+  await world.restartAgent();
+  await world.clock.advance(100_000);
+  expect(world.signals()).toEqual(['kill c1 SIGHUP']);
+  expect(statSync(world.source()).ino).toBe(ino);
+});
+
+test.each([false, true])('last words hide the secret; the host has restarted: %s', async (isRestarted) => {
+  const world = await scene({}, { writes: ['login with value of db failed'] });
+  await world.run();
+  await world.stopAgent();
+  world.runtime.exit('c1', 1);
+  if (isRestarted) for (const owner of world.folder.owners()) world.folder.remove(owner);
+  world.startAgent();
+  expect(await world.crashReason()).toContain('login with [secret db] failed');
+  expect(JSON.stringify([world.servers.received, world.log])).not.toContain('value of db');
+});
+
+test('the output of a check hides the secret', async () => {
+  const checks = [{ kind: 'command' as const, args: ['login'] }];
+  const world = await scene({ checks }, { execs: () => ({ code: 1, output: 'value of db is wrong' }) });
+  world.servers.claim('web');
+  expect(await world.crashReason()).toContain('[secret db] is wrong');
+});
+
+test('the result of a task hides the secret', async () => {
+  const world = await scene({}, { exits: { afterMs: 10, code: 0 }, files: { '/out': 'got value of db' } });
+  world.servers.task({ guid: 'job', image: 'app', secrets: [db], resultFile: '/out' });
+  await world.until(() => world.servers.taskOf('job').state === 'COMPLETED');
+  expect(world.servers.taskOf('job').result).toBe('got [secret db]');
+  await world.until(() => world.folder.owners().length === 0);
+});
+
+test.each([
+  ['p.ss$&\n', 'p.ss$&p.ss$& pass', '[secret s][secret s] pass'],
+  [
+    '\uFEFFuser=alice\r\n[main]\r\n  key=12345678\r\n',
+    '[main] user=alice key=12345678',
+    '[main] [secret s] [secret s]',
+  ],
+  ['abcdefgh\nabcdefghij', 'abcdefghij', '[secret s]'],
+  ['on', 'go on', 'go on'],
+])('%j is hidden in %j', (text, output, shown) => {
+  expect(hiderOf([{ name: 's', text }])(output)).toBe(shown);
+});

@@ -1,0 +1,155 @@
+/**
+ * Gets the secrets and files of this cell's containers from the servers. They stay as long as their container, so a
+ * crashed instance can restart while no server answers.
+ */
+import type { InstanceDoing } from '../../api/core/instance-doing.ts';
+import type { Clock } from '../../base/clock.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import type { Rng } from '../../base/core/rng.ts';
+import type { Log } from '../../base/log.ts';
+import { type Loop, startLoop } from '../../base/loop.ts';
+import { defaults } from '../../model/defaults.ts';
+import { hasSecrets, type KnownUse, type SecretUser, secretText, usesOf } from '../../model/secret-use.ts';
+import { clipReason } from '../../model/workload.ts';
+import type { ContainerSpec } from '../core/container.ts';
+import type { Hide } from '../core/hide-secrets.ts';
+import type { InstanceView } from '../core/instance-step.ts';
+import { isDefinite, type Links } from '../links/links.ts';
+import type { Runtime } from '../runtime.ts';
+import type { SecretFolder } from './folder.ts';
+import { type Fetched, HeldSecrets } from './held.ts';
+
+/** No server gives the value now. That is not the fault of the instance, so it waits. */
+export class SecretAway extends SkepError {}
+
+interface Owners {
+  /** Whether it has a container, or may get one. */
+  has(owner: string): boolean;
+}
+
+interface Instances extends Owners {
+  readonly hasListed: boolean;
+  get(owner: string): InstanceView | undefined;
+}
+
+interface Options {
+  readonly secretFolder?: SecretFolder | undefined;
+  readonly links: Pick<Links, 'request'>;
+  readonly runtime: Pick<Runtime, 'kill'>;
+  readonly clock: Clock;
+  readonly rng: Rng;
+  readonly log: Log;
+  readonly signal: AbortSignal;
+  units(): readonly [Instances, Owners];
+}
+
+/** `owner` is the instance guid of a container, or the attempt of a task. */
+export class CellSecrets {
+  readonly #options: Options;
+  readonly #held = new Map<string, HeldSecrets>();
+  readonly #troubles = new Map<string, { readonly reason: string; readonly times: number }>();
+  /** A cell without secrets has none. */
+  #loop: Loop | undefined;
+
+  constructor(options: Options) {
+    this.#options = options;
+    for (const owner of options.secretFolder?.owners() ?? []) this.#heldBy(owner);
+  }
+
+  /** Makes sure that this host has all values. Throws `SecretAway`, or the reason why it will not get one. */
+  async ensure(owner: string, work: SecretUser, signal: AbortSignal): Promise<void> {
+    if (!hasSecrets(work)) return;
+    const held = this.#heldBy(owner);
+    const uses = usesOf(work);
+    if (held.has(uses)) return;
+    const [instances] = this.#options.units();
+    const stamp = instances.get(owner)?.assigned?.secretsStamp;
+    held.fill(await this.#fetch([...uses.entries()], signal), stamp);
+  }
+
+  /** The container with what `ensure` has fetched. */
+  addTo(spec: ContainerSpec, work: SecretUser): ContainerSpec {
+    return hasSecrets(work) ? this.#heldBy(spec.identity.instanceGuid).addTo(spec, usesOf(work)) : spec;
+  }
+
+  /** Hides the secrets of this container, also those that it gets later. */
+  hider(owner: string): Hide {
+    const held = this.#held.get(owner);
+    return (text) => held?.hider()(text) ?? text;
+  }
+
+  /** Why a running instance does not have the newest values. */
+  troubleOf(owner: string): Pick<InstanceDoing, 'trouble'> {
+    const trouble = this.#troubles.get(owner);
+    return trouble === undefined ? {} : { trouble: { ...trouble, againAt: this.#options.clock.now() } };
+  }
+
+  /** Call it when assignments or containers have changed. */
+  look(): void {
+    if (this.#held.size === 0) return;
+    const pace = { everyMs: defaults.cellSweepMs, debounceMs: 20, maxDelayMs: 200 };
+    this.#loop ??= startLoop({ ...this.#options, ...pace, name: 'secrets', pass: () => this.#pass() });
+    this.#loop.wake();
+  }
+
+  #heldBy(owner: string): HeldSecrets {
+    const { secretFolder } = this.#options;
+    if (secretFolder === undefined)
+      throw new SkepError('InvalidConfig', 'this cell has no place for secrets');
+    const held = this.#held.get(owner) ?? new HeldSecrets(secretFolder, owner);
+    this.#held.set(owner, held);
+    return held;
+  }
+
+  async #fetch(uses: readonly (readonly [number, KnownUse])[], signal: AbortSignal): Promise<Fetched[]> {
+    const values: Fetched[] = [];
+    for (const [at, use] of uses) {
+      const { kind, name, version } = use;
+      try {
+        const { base64 } = await this.#options.links.request('secret', { kind, name, version }, { signal });
+        values.push({ at, use, value: Buffer.from(base64, 'base64') });
+      } catch (cause) {
+        if (isDefinite(cause)) throw cause;
+        throw new SecretAway('Unavailable', `the cell cannot get ${secretText(use)}: ${messageOf(cause)}`, {
+          cause,
+        });
+      }
+    }
+    return values;
+  }
+
+  /** One container that fails holds up no other. The error makes the loop try again. */
+  async #pass(): Promise<void> {
+    const [instances, tasks] = this.#options.units();
+    if (!instances.hasListed) return;
+    for (const [owner, held] of this.#held) {
+      try {
+        const instance = instances.get(owner);
+        if (instance !== undefined) await this.#refresh(instance, held);
+        else if (!instances.has(owner) && !tasks.has(owner)) {
+          held.remove();
+          this.#held.delete(owner);
+        }
+        this.#troubles.delete(owner);
+      } catch (error) {
+        const times = 1 + (this.#troubles.get(owner)?.times ?? 0);
+        this.#troubles.set(owner, { reason: clipReason(messageOf(error)), times });
+      }
+    }
+    const [trouble] = this.#troubles.values();
+    if (trouble !== undefined) throw new SkepError('Unavailable', trouble.reason);
+  }
+
+  async #refresh({ assigned: lrp, container }: InstanceView, held: HeldSecrets): Promise<void> {
+    const { runtime, signal, log } = this.#options;
+    if (lrp?.secretsStamp === undefined || lrp.secretsStamp === held.stamp) return;
+    // A program that is still starting may not listen for the signal yet.
+    if (container?.state !== 'running' || lrp.actual.containerId !== container.id) return;
+    const uses = [...usesOf(lrp.desired).entries()].filter(([, use]) => use.signal !== undefined);
+    for (const name of held.rewrite(await this.#fetch(uses, signal))) {
+      await runtime.kill(container.id, name, { signal });
+      log.info('instance.signalled', { instance: `${lrp.actual.guid}/${lrp.actual.index}`, signal: name });
+    }
+    held.signalled(lrp.secretsStamp);
+  }
+}

@@ -1,0 +1,23 @@
+/** The port to where a cell keeps secrets: files in the memory of the host, which outlive the agent but not the host. */
+
+export interface FileAccess {
+  readonly uid?: number | undefined;
+  readonly gid?: number | undefined;
+  readonly mode: number;
+}
+
+/** `owner` is the instance guid of a container, or the attempt of a task. Nothing waits, because no disk is involved. */
+export interface SecretFolder {
+  owners(): string[];
+  /** Undefined: there is no such file. */
+  read(owner: string, name: string): Uint8Array | undefined;
+  /**
+   * An existing file stays the same file, so that a container that has mounted it sees the new content. Throws with the
+   * reason when this host has no room in memory.
+   */
+  write(owner: string, name: string, content: Uint8Array, access?: FileAccess): void;
+  /** The path on the host. */
+  pathOf(owner: string, name: string): string;
+  /** Removes all files of this owner. */
+  remove(owner: string): void;
+}

@@ -1,0 +1,149 @@
+/** Sets, lists and removes secrets and files. secrets/updater.ts brings new versions to their LRPs. */
+import { SkepError } from '../../base/core/errors.ts';
+import type { Secret, SecretVersion } from '../../model/secret.ts';
+import { type SecretId, secretMaxBytes, secretText, secretVersionsKept } from '../../model/secret-use.ts';
+import { secretKey, secretValueKey } from '../../store/core/keys.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
+import { firstVersion, type Need, needsOf, secretOf } from '../../store/core/secrets.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
+import { noSuchSecret } from '../secrets/pin.ts';
+import { putValue, readValue } from '../secrets/values.ts';
+import { secretView } from '../secrets/view.ts';
+import { journal, nounOf, put, write } from '../write.ts';
+
+export const listSecrets: Handler<'listSecrets'> = async (context, { query: { kind } }, call) => {
+  const state = await currentState(context, call.signal);
+  const needs = needsOf(state);
+  const rows = [...state.secrets.values()]
+    .filter(({ value }) => kind === undefined || value.kind === kind)
+    .map(({ key, value }) => secretView(state, value, needs.get(key)))
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+  return { revision: state.revision, rows };
+};
+
+function existing(state: ClusterState, id: SecretId): Secret {
+  const secret = secretOf(state, id);
+  if (secret === undefined) throw noSuchSecret(state, id);
+  return secret;
+}
+
+const needsOfOne = (state: ClusterState, id: SecretId): readonly Need[] =>
+  needsOf(state).get(secretKey(id)) ?? [];
+
+export const getSecret: Handler<'getSecret'> = async (context, { params, query }, call) => {
+  const state = await currentState(context, call.signal);
+  const secret = existing(state, { ...params, ...query });
+  return secretView(state, secret, needsOfOne(state, secret));
+};
+
+export const readFile: Handler<'readFile'> = async (context, { params, query }, { signal }) => {
+  const file = existing(await currentState(context, signal), { ...params, kind: 'file' });
+  const { version = file.versions[0].number } = query;
+  return { version, base64: (await readValue(context, file, version, signal)).toString('base64') };
+};
+
+export const setSecret: Handler<'setSecret'> = async (context, { params, query, body }, call) => {
+  const id = { ...query, ...params };
+  const key = secretKey(id);
+  const state = await currentState(context, call.signal);
+  refuseOlderHosts(state, 'secrets and files');
+  // This writes nothing. It reads as a write does, so it says soon when there is no majority.
+  const read = await write(context, call, [key], ([record]) => ({ result: nounOf('secret', record) }));
+  const newest = read.result?.versions[0].number;
+  const value = await givenValue(context, id, body, call);
+  // A value whose key is lost cannot be compared. To set it again is the remedy.
+  const old = newest && (await readValue(context, id, newest, call.signal).catch(() => undefined));
+  if (old && old.equals(value)) return { revision: read.revision, version: newest, isNew: false };
+  const number = newest === undefined ? firstVersion(state, id) : newest + 1;
+  const stored = await putValue(context, id, number, value, call.signal);
+  const { revision } = await write(context, call, [key], ([record]) => {
+    const before: readonly SecretVersion[] = nounOf('secret', record)?.versions ?? [];
+    if (before[0]?.number !== newest) throw setMeanwhile(id);
+    const needs = needsOfOne(state, id);
+    const why = `version ${number} was set without an update`;
+    const version: SecretVersion = {
+      number,
+      at: context.clock.now(),
+      by: call.actor,
+      ...(id.kind === 'file' && { bytes: value.length }),
+      ...(body.from !== undefined && { from: body.from }),
+      ...(!body.update && { skips: needs.flatMap(({ guid, lrp }) => (lrp ? [{ guid, why }] : [])) }),
+    };
+    const surplus = before
+      .slice(secretVersionsKept - 1)
+      .filter((one) => !needs.some(({ versions }) => versions.includes(one.number)));
+    const kept = before.filter((one) => !surplus.includes(one));
+    const origin = body.from === undefined ? '' : `, with the value of version ${body.from}`;
+    return {
+      puts: [
+        put(key, { v: 1, ...id, versions: [version, ...kept] }),
+        stored,
+        journal(context, call, {
+          type: `${id.kind}.set`,
+          subject: id.name,
+          message: `set to version ${number}${origin}`,
+        }),
+      ],
+      deletes: surplus.map((one) => secretValueKey(id, one.number)),
+      result: undefined,
+    };
+  });
+  return { revision, version: number, isNew: true };
+};
+
+const setMeanwhile = (id: SecretId): SkepError =>
+  new SkepError(
+    'ResourceConflict',
+    `somebody else has just changed ${secretText(id)}: your value was not stored`,
+    {
+      hint: `to see who: skep ${id.kind} history ${id.name}`,
+    },
+  );
+
+async function givenValue(
+  context: ApiContext,
+  id: SecretId,
+  { base64, from }: HandlerInput<'setSecret'>['body'],
+  { signal }: Call,
+): Promise<Buffer> {
+  if (from !== undefined && base64 === undefined) return await readValue(context, id, from, signal);
+  if (from !== undefined || base64 === undefined) {
+    throw new SkepError('InvalidRequest', 'send either `base64` or `from`', { field: 'base64' });
+  }
+  const value = Buffer.from(base64, 'base64');
+  if (value.length <= secretMaxBytes) return value;
+  const message = `${secretText(id)} has ${value.length} bytes, and the limit is ${secretMaxBytes}`;
+  throw new SkepError('TooLarge', message, { field: 'base64' });
+}
+
+export const removeSecret: Handler<'removeSecret'> = async (context, { params, query }, call) => {
+  const id = { ...query, ...params };
+  const state = await currentState(context, call.signal);
+  const { revision } = await write(context, call, [secretKey(id)], ([record]) => {
+    const secret = nounOf('secret', record);
+    if (secret === undefined) throw noSuchSecret(state, id);
+    refuseNeeded(id, needsOfOne(state, id));
+    const message = 'removed with all its versions';
+    return {
+      puts: [journal(context, call, { type: `${id.kind}.removed`, subject: id.name, message })],
+      deletes: [secretKey(id), ...secret.versions.map(({ number }) => secretValueKey(id, number))],
+      result: undefined,
+    };
+  });
+  return { revision };
+};
+
+const namedMax = 5;
+
+function refuseNeeded(id: SecretId, needs: readonly Need[]): void {
+  const [first] = needs;
+  if (first === undefined) return;
+  const names = needs.slice(0, namedMax).map(({ guid, lrp }) => (lrp ? guid : `task ${guid}`));
+  const more = needs.length > namedMax ? ` and ${needs.length - namedMax} more` : '';
+  throw new SkepError('ResourceConflict', `${secretText(id)} is in use by ${names.join(', ')}${more}`, {
+    hint: first.lrp
+      ? `take it away, and wait until that update has ended: skep update ${first.guid} --${id.kind}-rm ${id.name}`
+      : `wait until the task has ended: skep task wait ${first.guid}`,
+  });
+}

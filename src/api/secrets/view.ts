@@ -1,0 +1,43 @@
+/** What clients see of a secret or file: its versions, and how far each user is. */
+import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import type { Secret } from '../../model/secret.ts';
+import { usesOfOne } from '../../model/secret-use.ts';
+import { historyOf } from '../../store/core/definitions.ts';
+import { activeRollout } from '../../store/core/rollouts.ts';
+import { dueSecrets, type Need, whySkipped } from '../../store/core/secrets.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import type { SecretUserView, SecretView } from '../core/secret-routes.ts';
+
+export function secretView(state: ClusterState, secret: Secret, needs: readonly Need[] = []): SecretView {
+  return {
+    kind: secret.kind,
+    name: secret.name,
+    versions: secret.versions.map(({ skips: _skips, ...facts }) => facts) as SecretView['versions'],
+    users: needs.map(({ guid, lrp, versions }) => ({
+      guid,
+      versions: [...versions],
+      ...(lrp === undefined ? { state: 'task' } : progressOf(state, secret, lrp, versions)),
+    })),
+  };
+}
+
+function progressOf(
+  state: ClusterState,
+  secret: Secret,
+  lrp: DesiredLrp,
+  versions: readonly number[],
+): Omit<SecretUserView, 'guid' | 'versions'> {
+  const [newest] = secret.versions;
+  if (versions.length === 0) return { state: 'signal' };
+  if (versions.every((number) => number === newest.number)) return { state: 'current' };
+  const rollout = activeRollout(state, lrp.guid);
+  if (dueSecrets(state, lrp).includes(secret)) return { state: rollout === undefined ? 'due' : 'queued' };
+  if (rollout !== undefined && versions.includes(newest.number))
+    return { state: 'updating', update: rollout.id };
+  const tried = historyOf(state, lrp).find((one) =>
+    usesOfOne(one, secret).some(({ version }) => version === newest.number),
+  );
+  if (tried?.failed !== undefined) return { state: 'behind', why: `its update failed: ${tried.failed.text}` };
+  const skipped = tried === undefined ? whySkipped(newest, lrp.guid) : undefined;
+  return { state: 'behind', why: skipped ?? 'it runs an earlier definition' };
+}

@@ -1,0 +1,53 @@
+/** How LRPs and tasks use secrets and files. Apart from the schemas, which the CLI does not load. */
+import type { SecretKind, SecretUse } from './secret.ts';
+
+/** In base64 it still fits into one request. */
+export const secretMaxBytes = 500 * 1_024;
+/** Versions that something runs are kept besides. */
+export const secretVersionsKept = 20;
+
+export interface SecretId {
+  readonly kind: SecretKind;
+  readonly name: string;
+}
+
+export type KnownUse = SecretUse & SecretId;
+
+/** An LRP, a definition or a task. */
+export interface SecretUser {
+  readonly secrets?: SecretUse[] | undefined;
+  readonly files?: SecretUse[] | undefined;
+}
+
+export const hasSecrets = ({ secrets, files }: SecretUser): boolean => (secrets ?? files) !== undefined;
+
+export const usesOf = ({ secrets = [], files = [] }: SecretUser): KnownUse[] => [
+  ...secrets.map((use) => ({ ...use, kind: 'secret' as const })),
+  ...files.map((use) => ({ ...use, kind: 'file' as const })),
+];
+
+export const usesOfOne = (user: SecretUser, { kind, name }: SecretId): SecretUse[] =>
+  (user[`${kind}s`] ?? []).filter((use) => use.name === name);
+
+/** `secret db-password`. */
+export const secretText = ({ kind, name }: SecretId): string => `${kind} ${name}`;
+
+export const pathOf = ({ kind, name, path }: KnownUse): string => path ?? `/run/${kind}s/${name}`;
+
+/** Where the container finds it: a path, or `$NAME`. */
+export const placeOf = (use: KnownUse): string => (use.env === undefined ? pathOf(use) : `$${use.env}`);
+
+/** `version 3 at /run/secrets/db, uid 70`. */
+export function useText(use: KnownUse): string {
+  const which = use.version === undefined ? 'the newest version' : `version ${use.version}`;
+  const options = (['uid', 'gid', 'mode', 'signal'] as const).flatMap((option) =>
+    use[option] === undefined ? [] : [`${option} ${use[option]}`],
+  );
+  return [`${which} ${use.env === undefined ? 'at' : 'in'} ${placeOf(use)}`, ...options].join(', ');
+}
+
+/** A name and a text for each secret and file. */
+export function secretFacts(user: SecretUser): (readonly [string, string])[] {
+  const byName = Map.groupBy(usesOf(user), secretText);
+  return [...byName].map(([name, uses]) => [name, uses.map(useText).join('; ')]);
+}

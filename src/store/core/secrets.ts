@@ -1,0 +1,109 @@
+/** Who uses which version of a secret or file, and who is to get a newer one. */
+import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import type { ProcessGuid } from '../../model/ids.ts';
+import type { Secret, SecretVersion } from '../../model/secret.ts';
+import { hasSecrets, type SecretId, type SecretUser, usesOf, usesOfOne } from '../../model/secret-use.ts';
+import { historyOf, lrpAt } from './definitions.ts';
+import { secretKey } from './keys.ts';
+import { activeRollout } from './rollouts.ts';
+import type { ClusterState } from './state.ts';
+
+export const secretOf = ({ secrets }: ClusterState, id: SecretId): Secret | undefined =>
+  secrets.get(secretKey(id))?.value;
+
+export const whySkipped = ({ skips }: SecretVersion, guid: string): string | undefined =>
+  skips?.find((skip) => skip.guid === guid)?.why;
+
+/** The newest version that the LRP is to get by itself. */
+const offeredTo = (guid: string, secret: Secret | undefined): SecretVersion | undefined =>
+  secret?.versions.find((version) => whySkipped(version, guid) === undefined);
+
+/** 0: none of them names a version. */
+const highestIn = (users: readonly SecretUser[], id: SecretId): number =>
+  users.flatMap((user) => usesOfOne(user, id)).reduce((most, { version = 0 }) => Math.max(most, version), 0);
+
+/**
+ * The secrets for which the LRP needs an update. Its history says which versions it has had. So an update that failed, or
+ * that somebody rolled back, does not begin again.
+ */
+export function dueSecrets(state: ClusterState, desired: DesiredLrp): Secret[] {
+  if (desired.removedAt !== undefined) return [];
+  const due = usesOf(desired).flatMap((use) => {
+    const secret = secretOf(state, use);
+    const offered = offeredTo(desired.guid, secret)?.number ?? 0;
+    if (secret === undefined || use.version === undefined || offered <= use.version) return [];
+    return offered > highestIn(historyOf(state, desired), use) ? [secret] : [];
+  });
+  return [...new Set(due)];
+}
+
+/**
+ * Changes when cells must rewrite the files of the LRP that have a signal. Undefined: it has none. The time is a part of
+ * it, because numbers repeat after a restore.
+ */
+export function secretsStamp(state: ClusterState, lrp: DesiredLrp): string | undefined {
+  if (!hasSecrets(lrp)) return undefined;
+  const versions = usesOf(lrp)
+    .filter(({ signal }) => signal !== undefined)
+    .map((use) => offeredTo(lrp.guid, secretOf(state, use)));
+  return versions.map((version) => `${version?.number}@${version?.at}`).join() || undefined;
+}
+
+/** An LRP or a task that needs a secret now. */
+export interface Need {
+  readonly guid: string;
+  /** Absent for a task. */
+  readonly lrp?: DesiredLrp;
+  /** Empty: always the newest. */
+  readonly versions: readonly number[];
+}
+
+/** By the key of each secret. */
+export function needsOf(state: ClusterState): ReadonlyMap<string, readonly Need[]> {
+  const needs = new Map<string, Need[]>();
+  const add = (who: Omit<Need, 'versions'>, users: readonly SecretUser[]): void => {
+    for (const [key, uses] of Map.groupBy(users.flatMap(usesOf), secretKey)) {
+      const versions = [...new Set(uses.flatMap(({ version }) => version ?? []))].sort((a, b) => a - b);
+      const known = needs.get(key) ?? [];
+      known.push({ ...who, versions });
+      needs.set(key, known);
+    }
+  };
+  for (const lrp of lrpsWithSecrets(state)) add({ guid: lrp.guid, lrp }, liveDefinitions(state, lrp));
+  for (const { value: task } of state.tasks.values()) {
+    if (hasSecrets(task) && (task.state === 'PENDING' || task.state === 'RUNNING'))
+      add({ guid: task.guid }, [task]);
+  }
+  return needs;
+}
+
+/** The LRPs that name a secret in any kept definition. */
+function lrpsWithSecrets(state: ClusterState): DesiredLrp[] {
+  const guids = new Set<ProcessGuid>(state.secretLrps);
+  for (const [guid, numbers] of state.definitions) {
+    for (const { value } of numbers.values()) if (hasSecrets(value)) guids.add(guid);
+  }
+  const lrps = [...guids].sort().flatMap((guid) => state.desired.get(guid)?.value ?? []);
+  return lrps.filter(({ removedAt }) => removedAt === undefined);
+}
+
+/** What should run, what runs, and what a failed update would return to. */
+function liveDefinitions(state: ClusterState, lrp: DesiredLrp): DesiredLrp[] {
+  const numbers = new Set([lrp.generation, activeRollout(state, lrp.guid)?.change?.from ?? lrp.generation]);
+  for (const { ordinary, suspect, evacuating } of state.actual.get(lrp.guid)?.values() ?? []) {
+    for (const record of [ordinary, suspect, evacuating])
+      if (record) numbers.add(record.value.definition ?? 1);
+  }
+  return [...numbers].flatMap((number) => lrpAt(state, lrp, number) ?? []);
+}
+
+/** Kept definitions may name versions of a removed secret with this name. A rollback must not get another value. */
+export function firstVersion(state: ClusterState, id: SecretId): number {
+  return (
+    1 +
+    highestIn(
+      lrpsWithSecrets(state).flatMap((lrp) => historyOf(state, lrp)),
+      id,
+    )
+  );
+}
