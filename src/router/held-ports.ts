@@ -65,7 +65,7 @@ export class HeldPorts {
 
   /**
    * Holds these ports and releases all others. Returns those that belong to another program, by `portKey`, with its name.
-   * Only one call may run at a time.
+   * The name is empty if nobody has the port, and Skep failed to hold it. Only one call may run at a time.
    */
   async hold(wanted: readonly HeldPort[]): Promise<ReadonlyMap<string, string>> {
     const { holder, clock, signal } = this.#options;
@@ -103,9 +103,11 @@ export class HeldPorts {
           continue;
         }
       } catch (error) {
-        log.debug('port.not_held', { port: key, reason: messageOf(error) });
+        if (!this.#taken.has(key)) log.warn('port.not_held', { port: key, reason: messageOf(error) });
+        taken.set(key, '');
+        continue;
       }
-      const program = other?.program || 'another program';
+      const program = other.program || 'another program';
       if (!this.#taken.has(key)) log.warn('port.taken', { port: key, program });
       taken.set(key, program);
     }

@@ -103,8 +103,11 @@ const says: Readonly<Record<HostTroubleCode, Say>> = {
     remedy: "install dnsmasq (apt-get install dnsmasq-base), or see what it says: journalctl -u 'skep-dns@*'",
   }),
   'network.port': ({ reason, figure }) => ({
-    what: `the published port ${figure} does not answer here, because it belongs to ${reason}`,
-    remedy: 'stop that program, or publish another port',
+    what: `the published port ${figure} does not answer here, because ${reason ? `it belongs to ${reason}` : 'Skep cannot listen on it'}`,
+    remedy:
+      reason === ''
+        ? "see why: journalctl -u skep -u 'skep-port-*' -n 50"
+        : 'stop that program, or publish another port',
   }),
 };
 

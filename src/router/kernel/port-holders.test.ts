@@ -19,9 +19,14 @@ test('the name of a unit says which port it holds and for whom', () => {
 });
 
 test('a socket unit is never open to other hosts by itself', () => {
-  expect(socketUnitArguments(web)).toContain('--socket-property=BindToDevice=lo');
-  const only = socketUnitArguments({ ...web, hostOnly: true });
+  expect(socketUnitArguments(web, true)).toContain('--socket-property=BindToDevice=lo');
+  const only = socketUnitArguments({ ...web, hostOnly: true }, true);
   expect(only).toContain('--socket-property=ListenStream=127.0.0.1:8080');
+});
+
+test('a socket unit listens at ::1 only if the host has it', () => {
+  const has = (hasIpv6: boolean) => socketUnitArguments(web, hasIpv6).join().includes('[::1]');
+  expect([has(true), has(false)]).toEqual([true, false]);
 });
 
 test('without systemd, localhost leads to the service, and nobody else gets the port', async () => {

@@ -6,6 +6,7 @@
 import { execFile } from 'node:child_process';
 import { createSocket, type Socket as DatagramSocket } from 'node:dgram';
 import { connect, createServer, type Server, type Socket } from 'node:net';
+import { networkInterfaces } from 'node:os';
 import { promisify } from 'node:util';
 import { withPort } from '../../model/address.ts';
 import { type HeldPort, type PortHolder, portKey } from '../held-ports.ts';
@@ -35,7 +36,7 @@ export function portOfUnit(unit: string): HeldPort | undefined {
  * The sockets belong to the interface `lo`. Otherwise the proxy would let everybody in when somebody flushes the rules.
  * IPv6 has only ::1, because the rules for who may connect know only IPv4.
  */
-export function socketUnitArguments(wanted: HeldPort): string[] {
+export function socketUnitArguments(wanted: HeldPort, hasIpv6: boolean): string[] {
   const { protocol, port, hostOnly, service } = wanted;
   const listen = protocol === 'tcp' ? 'ListenStream' : 'ListenDatagram';
   const serve =
@@ -43,25 +44,28 @@ export function socketUnitArguments(wanted: HeldPort): string[] {
   return [
     `--unit=${unitOf(wanted)}`,
     `--description=Published port ${port} of Skep`,
+    // A unit that has failed must not keep its name from the next try.
+    '--collect',
     '--socket-property=BindToDevice=lo',
     `--socket-property=${listen}=${withPort(hostOnly ? '127.0.0.1' : '0.0.0.0', port)}`,
-    `--socket-property=${listen}=${withPort('::1', port)}`,
+    ...(hasIpv6 ? [`--socket-property=${listen}=${withPort('::1', port)}`] : []),
     ...serve,
   ];
 }
 
 export const socketUnits: PortHolder = {
   async held({ signal }) {
-    const words = ['list-units', '--type=socket', '--plain', '--no-legend', 'skep-port-*'];
+    const words = ['list-units', '--type=socket', '--state=active', '--plain', '--no-legend', 'skep-port-*'];
     const { stdout } = await run('systemctl', words, { signal, timeout: commandMs });
     return stdout.split('\n').flatMap((line) => portOfUnit(line.trim().split(/\s+/)[0] ?? '') ?? []);
   },
   async hold(wanted, { signal }) {
-    await run('systemd-run', socketUnitArguments(wanted), { signal, timeout: commandMs });
+    const hasIpv6 = networkInterfaces()['lo']?.some(({ address }) => address === '::1') === true;
+    await run('systemd-run', socketUnitArguments(wanted, hasIpv6), { signal, timeout: commandMs });
   },
   async release(held, { signal }) {
-    const unit = unitOf(held);
-    await run('systemctl', ['stop', `${unit}.socket`, `${unit}.service`], { signal, timeout: commandMs });
+    // With a pattern it is no error if somebody has stopped them already.
+    await run('systemctl', ['stop', `${unitOf(held)}.*`], { signal, timeout: commandMs });
   },
 };
 
