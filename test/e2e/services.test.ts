@@ -192,7 +192,7 @@ hostTest('an operator sees who is connected, and what is in the way', async () =
   expect(await net.skep(['why', 'db:5432', '--from', 'bank'])).toMatchObject({ code: 1 });
   await eventually('the port without a listener is named', 30_000, async () => {
     const { stdout } = await net.skep(['why', 'db:5433', '--from', 'shop']);
-    expect(stdout).toMatch(/does not listen on port 5433.*it listens on 5432\n/s);
+    expect(stdout).toMatch(/does not listen on port 5433.*it listens: 5432\n/s);
   });
   const asking = { client: net.api(), clock: systemClock, signal: never };
   for (const { cellId, checks } of await askCellDoctors(asking, hosts as readonly string[] as CellId[])) {
@@ -200,6 +200,7 @@ hostTest('an operator sees who is connected, and what is in the way', async () =
     expect(network.length, cellId).toBeGreaterThan(5);
     expect(network.filter(({ verdict }) => verdict !== 'ok')).toEqual([]);
   }
+  expect((await net.skep(['doctor'])).stdout).toMatch(/server h1\b.*network\.rules.*cell h2/s);
   await net.rig.must('h2', '(sleep 30 | timeout 30 busybox nc -l -p 9999) >/dev/null 2>&1 &');
   await eventually('the program listens', 10_000, () => net.rig.must('h2', 'ss -Hltn | grep :9999'));
   const body = {

@@ -59,7 +59,10 @@ test.each(['database', 'DB.shop', 'db.shop.skep.internal', '198.19.1.5'])(
 test.each([
   [['5432', '127.0.0.1:5432'], /^ok shop-db\/0 on host-0 takes new connections/],
   [['127.0.0.1:5432'], /^no .* listens only at 127.0.0.1:5432, .* listen at 0.0.0.0:5432/],
-  [['15432', '127.0.0.11:40000'], /^no .* does not listen on port 5432 \| it listens on 15432$/],
+  [
+    ['15432', '127.0.0.11:40000'],
+    /^no .* does not listen on port 5432 \| dial a port on which it listens: 15432$/,
+  ],
   [[], /^no .* does not listen on port 5432 \| .*skep logs shop-db\/0/],
 ])('an instance that listens at %j', (listens, said) => {
   expect(trace('db:5432', { listening: new Map([['i-0', listens]]) })[2]).toMatch(said);

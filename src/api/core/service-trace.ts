@@ -185,7 +185,7 @@ function listenStep(
   const hint =
     others.length === 0
       ? `see what it says: skep logs ${instanceName(guid, index)}`
-      : `it listens on ${others.join(', ')}`;
+      : `dial a port on which it listens: ${others.join(', ')}`;
   return { ok: false, text: `${who} does not listen on port ${port}`, hint };
 }
 

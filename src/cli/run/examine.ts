@@ -58,9 +58,16 @@ export async function examine(cli: Cli, configPath: string | undefined): Promise
     if (group.offset !== undefined) answered.add(group.name);
     if (group.offset !== undefined && group.offset.server !== status?.server) offsets.push(group.offset);
   }
-  const others = cells.map(({ presence }) => presence.cellId).filter((id) => !answered.has(`server ${id}`));
+  const ids = cells.map(({ presence }) => presence.cellId);
   const { client, io, signal } = cli;
-  for (const { cellId, checks } of await askCellDoctors({ client, clock: io.clock, signal }, others)) {
+  for (const { cellId, checks } of await askCellDoctors({ client, clock: io.clock, signal }, ids)) {
+    const server = groups.find(({ name }) => name === `server ${cellId}` && answered.has(name));
+    if (server !== undefined) {
+      // Only the cell of a host knows about its services.
+      const network = checks.filter(({ id }) => id.startsWith('network.'));
+      groups[groups.indexOf(server)] = { ...server, checks: [...server.checks, ...network] };
+      continue;
+    }
     groups.push({ name: `cell ${cellId}`, checks });
     if (checks.length > 1) answered.add(`cell ${cellId}`);
   }
