@@ -17,6 +17,7 @@ const templates = [
   'demo-image.sh',
   'demo-serve.sh',
   'dns-steer.sh',
+  'etc-hosts.sh',
   'network.sh',
   'skep-dns@.service',
   'skep-rules.service',

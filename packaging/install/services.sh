@@ -59,6 +59,7 @@ remove_services() {
   if [ "$INIT" = systemd ] && [ -e "$DNS_UNIT" ] && change "disable and remove $RULES_UNIT and $DNS_UNIT"; then
     # shellcheck disable=SC2086 # a list of names
     systemctl disable --now $SERVICE_UNITS >/dev/null 2>&1 || true
+    systemctl stop 'skep-port-*.socket' 'skep-port-*.service' >/dev/null 2>&1 || true
     for file in "$RULES_UNIT" "$DNS_UNIT"; do rm -f "$file" "$file.skep-before" "$file.skep-new"; done
     systemctl daemon-reload
   fi
@@ -74,13 +75,9 @@ remove_services() {
   fi
   remove_networks
   rm -rf "$network"
-  if [ -n "$ROOT" ] || [ ! -e "$RESOLVED_SETTINGS" ]; then return 0; fi
-  rm -f "$RESOLVED_SETTINGS"
-  quietly systemctl restart systemd-resolved.service || true
+  if [ ! -e "$ROOT/etc/hosts" ]; then return 0; fi
+  quietly sh "${script%/*}/etc-hosts.sh" "$ROOT/etc/hosts" || note "the names of services stay in /etc/hosts: $(tail -n 1 "$WORK/step.log")"
 }
-
-# The agent tells systemd-resolved of its name servers.
-RESOLVED_SETTINGS=/run/systemd/resolved.conf.d/skep.conf
 
 remove_networks() {
   id=$(cluster_id)

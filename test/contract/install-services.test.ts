@@ -163,3 +163,20 @@ describe('a removal', () => {
     expect(run('remove_services')).toEqual([]);
   });
 });
+
+it('the names in /etc/hosts follow the services, and all other lines stay', () => {
+  const [hosts, names] = [join(folder, 'hosts'), join(folder, 'names')];
+  const after = (...from: string[]): string => {
+    execFileSync('sh', [join(packaging, 'etc-hosts.sh'), hosts, ...from]);
+    return readFileSync(hosts, 'utf8');
+  };
+  const own = '127.0.0.1\tlocalhost\r\n\n10.0.0.9 mine.shop.skep.internal # Jörg';
+  writeFileSync(hosts, own);
+  mkdirSync(names);
+  expect(after(names)).toBe(own);
+  for (const line of ['198.19.1.7 db.shop.skep.internal', '198.19.1.8 web.shop.skep.internal']) {
+    writeFileSync(join(names, 'shop'), `${line}\n`);
+    expect(after(names)).toBe(`${own}\n${line} # written by Skep\n`);
+  }
+  expect(after()).toBe(`${own}\n`);
+});

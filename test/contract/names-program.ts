@@ -14,7 +14,7 @@ import { systemRng } from '../../src/base/node/system-rng.ts';
 import { HostNames } from '../../src/router/dns/host-names.ts';
 import { recordingLog } from '../kit/recording-log.ts';
 
-const [folder = '', steer = '', hostConf = '', resolvedConf = ''] = process.argv.slice(2);
+const [folder = '', steer = '', hostConf = ''] = process.argv.slice(2);
 // As under systemd: what others must read needs its mode set.
 process.umask(0o027);
 const range = '198.19.0.0/16';
@@ -25,7 +25,6 @@ const names = new HostNames({
   folder,
   steer,
   hostConf: hostConf || undefined,
-  resolvedConf: resolvedConf || undefined,
   clock: systemClock,
   log,
   rng: systemRng,

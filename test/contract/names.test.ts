@@ -35,13 +35,7 @@ const inside = (): string[] => ['nsenter', `--net=/proc/${holder.pid}/ns/net`];
 function startProgram(): Program {
   const [command = '', ...args] = inside();
   const words = [process.execPath, file('names-program.ts'), join(folder, 'network')];
-  const all = [
-    ...args,
-    ...words,
-    file('../../packaging/dns-steer.sh'),
-    join(folder, 'host.conf'),
-    join(folder, 'resolved.conf'),
-  ];
+  const all = [...args, ...words, file('../../packaging/dns-steer.sh'), join(folder, 'host.conf')];
   const child = spawn(command, all, { stdio: ['pipe', 'pipe', 'inherit'] });
   const answers = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   return {
@@ -167,11 +161,9 @@ describe.skipIf(process.getuid?.() !== 0)('names of services', () => {
     };
     await program.ask('kill', '1');
     expect(await lookups(async () => (await program.ask('pid', '1')) !== before[0])).toEqual([]);
-    // Now this host asks systemd-resolved, so the servers must ask others.
-    writeFileSync(join(folder, 'resolved.conf'), 'nameserver 198.19.0.1\n');
-    writeFileSync(join(folder, 'host.conf'), 'nameserver 127.0.0.53\n');
+    // As after an upgrade: both run with the settings of an older release.
+    for (const which of [1, 2]) writeFileSync(join(folder, `network/dns/${which}.used`), 'older');
     expect(await lookups(async () => (await program.ask('pid', '2')) !== before[1])).toEqual([]);
-    expect(readFileSync(join(folder, 'network/dns/2.conf'), 'utf8')).toContain('resolv-file=');
   });
 
   it('come back when somebody has removed their folder', async () => {

@@ -56,7 +56,12 @@ export function hostRouter(
     kernel: { ...kernel, obstacle },
     places,
     holder: isUnderSystemd() ? socketUnits : ownListeners(signal),
-    names: new HostNames({ ...common, folder, steer: scriptPath('dns-steer.sh') }),
+    names: new HostNames({
+      ...common,
+      folder,
+      steer: scriptPath('dns-steer.sh'),
+      etcHosts: isUnderSystemd() ? scriptPath('etc-hosts.sh') : undefined,
+    }),
     list,
     neighbours: watchNeighbours({ cellId: name, list, ask: askHost, clock, signal }),
   });

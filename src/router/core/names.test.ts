@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type ListedService, listedServiceSchema } from '../../api/core/service-list.ts';
-import { asksResolved, hasOtherNames, hostsFiles, nameServerConf, nameServers, resolvConf } from './names.ts';
+import { hasOtherNames, hostsFiles, nameServers, resolvConf } from './names.ts';
 
 const range = '198.19.0.0/16';
 
@@ -163,12 +163,4 @@ describe('the resolv.conf of containers', () => {
 it('gives the name servers the first two addresses of the range', () => {
   expect(nameServers('10.99.0.0/16')).toEqual(['10.99.0.1', '10.99.0.2']);
   expect(nameServers('10.99.64.128/25')).toEqual(['10.99.64.129', '10.99.64.130']);
-});
-
-it('asks the servers behind systemd-resolved, which asks ours', () => {
-  expect(asksResolved('# x\nnameserver 127.0.0.53\noptions edns0\n')).toBe(true);
-  expect(asksResolved('nameserver 127.0.0.1\n#nameserver 127.0.0.53\n')).toBe(false);
-  const settings = { address: '198.19.0.1', names: '/var/lib/skep/network/names' };
-  expect(nameServerConf({ ...settings, upstream: undefined })).not.toContain('resolv-file');
-  expect(nameServerConf({ ...settings, upstream: '/run/x' })).toContain('\nresolv-file=/run/x\n');
 });

@@ -99,15 +99,13 @@ export interface NameServerSettings {
   readonly address: string;
   /** The folder with the hosts files. */
   readonly names: string;
-  /** Where the host's own name servers are, if not in /etc/resolv.conf. */
-  readonly upstream: string | undefined;
 }
 
 /**
  * Settings for dnsmasq. It sees changed hosts files at once. `domain-needed`: some servers do not answer questions for
  * plain names, and then musl waits 5 s for each. `bind-dynamic`: the address may come later, or go for a moment.
  */
-export function nameServerConf({ address, names, upstream }: NameServerSettings): string {
+export function nameServerConf({ address, names }: NameServerSettings): string {
   const lines = [
     '# The agent of Skep writes this file.',
     'keep-in-foreground',
@@ -124,10 +122,6 @@ export function nameServerConf({ address, names, upstream }: NameServerSettings)
     'dns-loop-detect',
     'cache-size=10000',
     'dns-forward-max=1000',
-    ...(upstream === undefined ? [] : [`resolv-file=${upstream}`]),
   ];
   return `${lines.join('\n')}\n`;
 }
-
-/** systemd-resolved asks our name servers. So they must not ask it, but the servers behind it. */
-export const asksResolved = (host: string): boolean => /^\s*nameserver\s+127\.0\.0\.5[34]\b/m.test(host);

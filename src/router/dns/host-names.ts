@@ -2,7 +2,6 @@
  * Makes the names of services valid on this host. It writes files for two dnsmasq and for containers, and sees to it
  * that both servers answer. They outlive the agent, and one answers while the other starts again.
  */
-import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { pause } from '../../base/clock.ts';
@@ -12,9 +11,10 @@ import type { Log } from '../../base/log.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
 import type { HostTrouble } from '../../model/host-trouble.ts';
 import { applicationZone, serviceZone } from '../../model/service.ts';
-import { asksResolved, nameServerConf, nameServers, resolvConf } from '../core/names.ts';
+import { nameServerConf, nameServers, resolvConf } from '../core/names.ts';
 import type { Names, ServiceNames } from '../names.ts';
 import { ask } from './ask.ts';
+import { keepEtcHosts } from './etc-hosts.ts';
 import {
   detachedNameServer,
   isUnderSystemd,
@@ -25,7 +25,6 @@ import {
   type Which,
 } from './name-server.ts';
 import { NamesFolder } from './names-folder.ts';
-import { resolvedServers, tellResolved } from './resolved.ts';
 import { letPass, openFolder, putText, readText } from './text-file.ts';
 
 export interface HostNamesOptions {
@@ -35,8 +34,8 @@ export interface HostNamesOptions {
   readonly steer: string;
   /** The host's own resolv.conf, if not /etc/resolv.conf. */
   readonly hostConf?: string | undefined;
-  /** Where systemd-resolved names the servers that it asks, if not in /run/systemd/resolve. */
-  readonly resolvedConf?: string | undefined;
+  /** etc-hosts.sh of this release. Absent: the host itself does not learn the names. */
+  readonly etcHosts?: string | undefined;
   readonly clock: Clock;
   readonly log: Log;
   readonly rng: Rng;
@@ -67,7 +66,7 @@ export class HostNames implements Names {
   readonly #options: HostNamesOptions;
   readonly #names: NamesFolder;
   readonly #servers: readonly Watched[];
-  readonly #underSystemd = isUnderSystemd();
+  readonly #tellHost: ((now: number) => Promise<void>) | undefined;
   readonly #loop: Loop;
   #list: ServiceNames | undefined;
   /** Writes take turns. */
@@ -80,9 +79,11 @@ export class HostNames implements Names {
     this.#options = options;
     const { folder, clock, log, rng, signal } = options;
     this.#names = new NamesFolder(join(folder, 'names'));
+    this.#tellHost =
+      options.etcHosts === undefined ? undefined : keepEtcHosts(options.etcHosts, join(folder, 'names'));
     this.#servers = ([1, 2] as const).map((which) => {
       const conf = join(folder, 'dns', `${which}.conf`);
-      const make = this.#underSystemd ? systemdNameServer : detachedNameServer;
+      const make = isUnderSystemd() ? systemdNameServer : detachedNameServer;
       const server = make({ which, conf, steer: { script: options.steer, folder }, clock, signal });
       return { which, conf, server, misses: 0, waitUntil: 0, failure: undefined };
     });
@@ -142,22 +143,13 @@ export class HostNames implements Names {
     // The name servers are no root, and the data folder may be closed to others.
     await letPass(dirname(folder));
     const addresses = nameServers(this.#list.range);
-    const resolved = this.#options.resolvedConf ?? resolvedServers;
-    // dnsmasq does not start when this file is named and its folder is missing.
-    const upstream = asksResolved(await this.#hostConf()) && existsSync(resolved) ? resolved : undefined;
     for (const one of this.#servers) {
       const address = addresses[one.which - 1] ?? '';
-      await this.#lookAfter(
-        one,
-        address,
-        nameServerConf({ address, names: join(folder, 'names'), upstream }),
-      );
+      await this.#lookAfter(one, address, nameServerConf({ address, names: join(folder, 'names') }));
     }
-    if (this.#underSystemd && this.#servers.every((one) => one.misses === 0)) {
-      await tellResolved(addresses[0]).catch((error: unknown) =>
-        this.#options.log.warn('names.resolved_not_told', { reason: messageOf(error) }),
-      );
-    }
+    await this.#tellHost?.(this.#options.clock.monotonic()).catch((error: unknown) =>
+      this.#options.log.warn('names.etc_hosts_not_written', { reason: messageOf(error) }),
+    );
     this.#report();
   }
 
