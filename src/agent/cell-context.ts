@@ -8,6 +8,7 @@ import type { Dial } from '../base/socket.ts';
 import type { Allowed } from '../model/container-rights.ts';
 import type { CellId } from '../model/ids.ts';
 import type { Router } from '../router/ports.ts';
+import type { CellDevices } from './cell-devices.ts';
 import type { CellNetwork } from './cell-network.ts';
 import type { ImageEngine, LayerSpool } from './copies/ports.ts';
 import type { CapacitySettings } from './core/capacity.ts';
@@ -104,6 +105,7 @@ export interface CellContext {
   readonly engine: Engine;
   readonly images: Images;
   readonly hostPorts: HostPorts;
+  readonly devices: CellDevices;
   readonly network: CellNetwork;
   readonly secrets: CellSecrets;
   /** Limits how many containers are created at once. */

@@ -9,6 +9,7 @@ import { type Loop, startLoop } from '../base/loop.ts';
 import { type CellPresence, newFields, serviceAddresses } from '../model/cell.ts';
 import { defaults } from '../model/defaults.ts';
 import type { CellContext, CellOptions } from './cell-context.ts';
+import { CellDevices } from './cell-devices.ts';
 import { CellNetwork, type HeldContainer } from './cell-network.ts';
 import { startConfirmer } from './confirmer.ts';
 import { Consoles } from './console/consoles.ts';
@@ -28,7 +29,7 @@ import { type InstanceStage, Instances } from './instances.ts';
 import { limit } from './limit.ts';
 import { type LinkStatus, Links } from './links/links.ts';
 import { type Streams, type StreamTarget, serveStreams } from './links/streams.ts';
-import { keepPresence, type Presence } from './presence.ts';
+import { keepPresence, type Presence, presenceBySettings } from './presence.ts';
 import type { Container, RuntimeEvent } from './runtime.ts';
 import { CellSecrets } from './secrets/cell-secrets.ts';
 import { Tasks } from './tasks.ts';
@@ -205,6 +206,7 @@ class RunningCell implements Cell {
       engine,
       images: sharedImages(images, clock),
       hostPorts: hostPorts(config.portRange ?? defaultPortRange, rng),
+      devices: new CellDevices(this.#options, () => this.#owner()),
       network: new CellNetwork({ ...this.#options, held: () => this.#held() }),
       secrets: new CellSecrets({
         ...this.#options,
@@ -309,6 +311,7 @@ class RunningCell implements Cell {
         this.#areFactsOld = false;
         const { containersPath } = this.#engine.status;
         if (containersPath !== undefined) this.#options.lacks?.containersAreIn(containersPath);
+        await this.#cell.devices.look();
         this.#facts = await this.#options.host.facts({ signal, containersPath });
         this.#presence.wake();
       },
@@ -364,7 +367,7 @@ class RunningCell implements Cell {
   #currentPresence(): CellPresence | undefined {
     if (this.#facts === undefined || !this.#engine.isKnown) return undefined;
     const { config } = this.#options;
-    const { cellId, zone, address, version, capacity, reserveMemoryMb, overheadMemoryMb = 0 } = config;
+    const { capacity, reserveMemoryMb } = config;
     const serving = this.#options.serverRole?.capability();
     const slowImages = [...this.#cell.images.slow()];
     const { ok, name, reason, volumeDrivers = [], runtimes = [] } = this.#engine.status;
@@ -372,20 +375,14 @@ class RunningCell implements Cell {
     const troubles = [...(lacks?.troubles ?? []), ...(router?.troubles ?? [])];
     return {
       v: 1,
-      cellId,
+      ...presenceBySettings(config),
       bootId: this.#bootId,
-      zone,
-      labels: config.labels ?? {},
-      requiredTags: [...(config.requiredTags ?? [])],
-      optionalTags: [...(config.optionalTags ?? [])],
       volumeDrivers: [...volumeDrivers],
       runtimes: [...runtimes],
       capacity: capacityOf(this.#facts, { ...capacity, reserveMemoryMb }),
-      ...(overheadMemoryMb === 0 ? {} : { overheadMemoryMb }),
+      ...this.#cell.devices.counted,
       os: this.#facts.os,
       arch: this.#facts.arch,
-      address,
-      version,
       engine: { ok, name, ...(reason === undefined ? {} : { reason }) },
       knows: [newFields, ...(router?.isOn ? [serviceAddresses] : [])],
       ...(serving === undefined ? {} : { serving }),

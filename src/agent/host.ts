@@ -1,6 +1,7 @@
 /** The interfaces between a cell and its host: facts, measurements, upgrades and shells. */
 import type { UpgradeAction, UpgradeReport } from '../api/core/server-shapes.ts';
 import type { HostTrouble } from '../model/host-trouble.ts';
+import type { HostDevices } from './core/devices.ts';
 import type { Sight } from './core/start-findings.ts';
 import type { ContainerReading, HostReading } from './core/stats-rates.ts';
 import type { UsageReading } from './core/usage-history.ts';
@@ -87,6 +88,8 @@ export interface Host {
     readonly containersPath?: string | undefined;
     readonly signal: AbortSignal;
   }): Promise<HostFacts>;
+  /** Its GPUs and named devices as they are now. Never throws. Absent: it has none. */
+  readonly devices?: (() => Promise<HostDevices>) | undefined;
 }
 
 /** What the host lacks now. */

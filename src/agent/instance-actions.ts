@@ -63,6 +63,8 @@ export class InstanceActions {
       requireRights(cell, desired);
       this.#at(instance, 'image');
       await cell.images.ensure(imageToRun(desired), { signal: unwanted });
+      this.#at(instance, 'devices');
+      await cell.devices.reserve(instance.key, desired, unwanted);
       this.#at(instance, 'queued');
       await cell.secrets.ensure(instance.key, desired, unwanted);
       await cell.creations.run(() => this.#createAndStart(instance, unwanted), unwanted);
@@ -74,6 +76,7 @@ export class InstanceActions {
     } finally {
       instance.deed = undefined;
       instance.launch = undefined;
+      cell.devices.release(instance.key);
     }
   }
 
@@ -278,7 +281,8 @@ function specOf(cell: CellContext, { instanceGuid, index }: Instance, desired: D
   const hosts = cell.hostPorts.reserve(instanceGuid, free.length, insisted);
   const picked = free.map((containerPort, at) => ({ containerPort, hostPort: hosts[at] ?? 0 }));
   const ports = [...picked, ...fixed];
-  return cell.secrets.addTo(lrpSpec(cell.owner(), desired, { instanceGuid, index }, ports), desired);
+  const spec = lrpSpec(cell.owner(), desired, { instanceGuid, index }, ports);
+  return cell.secrets.addTo(cell.devices.addTo(spec), desired);
 }
 
 /** The cell restarts the instance by itself. The crash before it is then reported with the new container. */
@@ -302,6 +306,7 @@ function freshContainer(id: string, spec: ContainerSpec): Container {
     pid: 0,
     ipAddress: spec.place?.address ?? '',
     ports: spec.ports,
+    ...(spec.devices && { deviceIds: spec.devices.map(({ id }) => id) }),
     ...(spec.place && { network: spec.place.network, exposed: spec.exposed }),
   };
 }

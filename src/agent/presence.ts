@@ -10,6 +10,7 @@ import type { Rng } from '../base/core/rng.ts';
 import type { Log } from '../base/log.ts';
 import type { CellPresence } from '../model/cell.ts';
 import { defaults } from '../model/defaults.ts';
+import type { CellConfig } from './cell-context.ts';
 import type { Links } from './links/links.ts';
 
 const heartbeatDeadlineMs = 1_000;
@@ -41,6 +42,23 @@ export interface Presence {
   stayNoLonger(): void;
   readonly registered: boolean;
   readonly done: Promise<void>;
+}
+
+/** The part of a presence that the settings decide. */
+export function presenceBySettings(config: CellConfig) {
+  const { cellId, zone, address, version, labels = {}, overheadMemoryMb = 0 } = config;
+  const { allowPrivileged, allowCapabilities = [], allowSysctls = [], allowUlimits = [] } = config;
+  return {
+    cellId,
+    zone,
+    address,
+    version,
+    labels,
+    requiredTags: [...(config.requiredTags ?? [])],
+    optionalTags: [...(config.optionalTags ?? [])],
+    allowed: { allowPrivileged, allowCapabilities, allowSysctls, allowUlimits },
+    ...(overheadMemoryMb === 0 ? {} : { overheadMemoryMb }),
+  };
 }
 
 export function keepPresence(options: PresenceOptions): Presence {

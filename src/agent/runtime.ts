@@ -77,6 +77,8 @@ export interface TerminalSize {
 
 /** A process with its streams. It ends when the process ends or the signal aborts. */
 export interface ProcessStream {
+  /** Set for a main process that has a terminal. */
+  readonly hasTerminal?: boolean;
   /**
    * The output in order. With a terminal, `stderr` only says why the process could not start. A slow reader slows the
    * process down.
@@ -128,7 +130,7 @@ export interface Runtime {
   create(spec: ContainerSpec, options: { readonly signal: AbortSignal }): Promise<string>;
   /** Does nothing when the container runs. Throws `ResourceConflict` when a host port is in use. */
   start(id: string, options: { readonly signal: AbortSignal }): Promise<void>;
-  /** Sends SIGTERM, and SIGKILL after `graceMs`. Does nothing when the container has ended or does not exist. */
+  /** Sends its stop signal, and SIGKILL after `graceMs`. Does nothing when the container has ended or does not exist. */
   stop(id: string, options: { readonly graceMs: number; readonly signal: AbortSignal }): Promise<void>;
   /** Sends a signal to the main process. Does nothing when the container has ended or does not exist. */
   kill(id: string, signalName: string, options: { readonly signal: AbortSignal }): Promise<void>;

@@ -85,6 +85,7 @@ export class TaskActions {
       log.warn('task.run_failed', { task: task.guid, reason: messageOf(error) });
     } finally {
       attempt.launch = undefined;
+      this.#cell.devices.release(attempt.key);
     }
   }
 
@@ -129,6 +130,7 @@ export class TaskActions {
     try {
       requireRights(this.#cell, task);
       await images.ensure(task.image, { signal: unwanted });
+      await this.#cell.devices.reserve(attempt.key, task, unwanted);
       await this.#cell.secrets.ensure(attempt.key, task, unwanted);
       return await creations.run(() => this.#create(attempt, task, unwanted), unwanted);
     } catch (error) {
@@ -143,8 +145,8 @@ export class TaskActions {
   /** Once the engine was asked, only a later list of containers shows whether there is one. */
   async #create(attempt: TaskAttempt, task: Task, unwanted: AbortSignal): Promise<string> {
     unwanted.throwIfAborted();
-    const { network, runtime } = this.#cell;
-    const spec = this.#cell.secrets.addTo(taskSpec(this.#cell.owner(), task, attempt.attempt), task);
+    const { network, runtime, secrets, devices } = this.#cell;
+    const spec = secrets.addTo(devices.addTo(taskSpec(this.#cell.owner(), task, attempt.attempt)), task);
     return await network.create(spec, task, unwanted, (placed) => {
       attempt.launched = true;
       attempt.looked = false;

@@ -195,7 +195,9 @@ describe('stopped', () => {
   test('says when it had to be killed', async () => {
     await s().put(actualKey(web, 0), encode(s().claimed()));
     expect(await s().ask('stopped', { ...stopped(), killedAfterMs: 10_000 })).toBe('');
-    expect(s().events()).toEqual(['instance.retired web/0: was killed: it had not ended 10 s after SIGTERM']);
+    expect(s().events()).toEqual([
+      'instance.retired web/0: was killed: it had not ended 10 s after its stop signal',
+    ]);
   });
 
   test('is not taken for done by a server whose copy does not know the record yet', async () => {

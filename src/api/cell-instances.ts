@@ -216,7 +216,7 @@ function crashLine({ reason, crashCause }: CellRequestParams<'crashed'>, how: st
 /** Every stop of this instance takes as long, so the user should know why. */
 function killedLine({ killedAfterMs: afterMs }: CellRequestParams<'stopped'>): Told | undefined {
   if (afterMs === undefined) return undefined;
-  const message = `was killed: it had not ended ${spanOf(afterMs)} after SIGTERM`;
+  const message = `was killed: it had not ended ${spanOf(afterMs)} after its stop signal`;
   return { type: 'instance.retired', message, cause: { code: 'killed', afterMs } };
 }
 

@@ -1,11 +1,14 @@
 /** Adds counts to LRPs, and used resources to cells, for lists and watches. */
 import type { ActualLrp } from '../model/actual-lrp.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
+import { devicesOf } from '../model/devices.ts';
 import type { CellId } from '../model/ids.ts';
+import { instanceName } from '../model/instance-name.ts';
 import { addResources, noResources, type Resources, withOverhead } from '../model/resources.ts';
 import { keepsCrashing } from '../model/restart-policy.ts';
+import type { Task } from '../model/task.ts';
 import { lrpOf } from '../store/core/definitions.ts';
-import type { ActualRef, ActualSlots, ClusterState } from '../store/core/state.ts';
+import type { ActualSlots, ClusterState } from '../store/core/state.ts';
 import type { CellView, LrpView } from './core/routes.ts';
 import { rolloutView } from './running-changes.ts';
 
@@ -73,27 +76,26 @@ export function cellView(state: ClusterState, cellId: CellId): CellView | undefi
   const presence = state.cells.get(cellId)?.value;
   if (presence === undefined) return undefined;
   let used: Resources = noResources;
+  const usedDevices: NonNullable<CellView['usedDevices']> = [];
+  const take = (work: DesiredLrp | Task | undefined, guid: string, index?: number): void => {
+    used = addResources(used, { memoryMb: work?.memoryMb ?? 0, diskMb: work?.diskMb ?? 0, containers: 1 });
+    for (const [name, count] of devicesOf(work))
+      usedDevices.push({ name, count, by: index === undefined ? guid : instanceName(guid, index) });
+  };
   const claims = state.claimsByCell.get(cellId);
-  for (const ref of claims?.values() ?? []) used = addResources(used, needsOf(state, ref));
+  for (const { record, guid, index } of claims?.values() ?? []) take(lrpOf(state, record.value), guid, index);
   const tasks = state.tasksByCell.get(cellId);
-  for (const guid of tasks ?? []) {
-    const task = state.tasks.get(guid)?.value;
-    if (task) used = addResources(used, { memoryMb: task.memoryMb, diskMb: task.diskMb, containers: 1 });
-  }
+  for (const guid of tasks ?? []) take(state.tasks.get(guid)?.value, guid);
   let evacuating = 0;
   for (const { slot } of claims?.values() ?? []) if (slot === 'evacuating') evacuating += 1;
   const spec = state.cellSpecs.get(cellId)?.value;
   return {
     presence,
     used: withOverhead(used, presence.overheadMemoryMb ?? 0),
+    ...(usedDevices.length === 0 ? {} : { usedDevices }),
     instances: claims?.size ?? 0,
     evacuating,
     tasks: tasks?.size ?? 0,
     ...(spec === undefined ? {} : { spec }),
   };
-}
-
-function needsOf(state: ClusterState, ref: ActualRef): Resources {
-  const desired = lrpOf(state, ref.record.value);
-  return { memoryMb: desired?.memoryMb ?? 0, diskMb: desired?.diskMb ?? 0, containers: 1 };
 }

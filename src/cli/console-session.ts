@@ -26,6 +26,10 @@ const tidy = [
   `${esc}[0m${esc}(B${esc}[?25h${esc}[0 q`,
 ].join('');
 
+export function tidyTerminal({ io: { stdout } }: Cli, screen: ScreenFollower): void {
+  if (stdout.isTTY === true) stdout.write((screen.isAlternate ? `${esc}[?1049l` : '') + tidy);
+}
+
 export interface JoinOptions {
   /** What this terminal is connected to, for messages: `web/0`, `the host of host-a`. */
   readonly name: string;
@@ -94,9 +98,7 @@ async function joinSession(cli: Cli, socket: Socket, options: JoinOptions): Prom
       if (reason !== undefined) notes.push(`the console has ended: ${reason}`);
     },
   });
-  if (cli.io.stdout.isTTY === true) {
-    cli.io.stdout.write((screen.isAlternate ? `${esc}[?1049l` : '') + tidy);
-  }
+  tidyTerminal(cli, screen);
   for (const note of notes) cli.warn(`-- ${escapeText(note)} --`);
   if (!hasEnded && id !== '' && !isWatching) {
     cli.note(`-- left ${name}; the console runs on. To come back within ten minutes:`);

@@ -14,6 +14,7 @@ import type { OutStream, SignalName } from './io.ts';
 
 /** Ctrl-], which no shell uses. */
 const detachByte = 0x1d;
+const interruptByte = 0x03;
 /** After this many Ctrl-C in a row the command ends, even if the other side does not react. */
 const interruptsToGiveUp = 3;
 const interruptSignal = 2;
@@ -41,7 +42,7 @@ export interface ConsoleOptions {
 /** Returns the remote exit status, or 255 with a line on standard error when the connection failed. */
 export async function joinConsole(cli: Cli, socket: Socket, options: ConsoleOptions): Promise<number> {
   const { io, signal } = cli;
-  const isRaw = options.tty && options.stdin && io.stdin.isTTY === true && io.stdin.setRawMode !== undefined;
+  let isRaw = false;
   const restoreTerminal = (): void => {
     if (isRaw) io.stdin.setRawMode?.(false);
   };
@@ -64,13 +65,32 @@ export async function joinConsole(cli: Cli, socket: Socket, options: ConsoleOpti
   const giveUp = (): void => leave(exitCodeOfSignal(interruptSignal));
   const stops = [passSignals(cli, socket, options, giveUp)];
   signal.addEventListener('abort', detach, { once: true });
+  const useTerminal = (): void => {
+    stops.push(io.onSignal('SIGWINCH', () => sendSize(cli, socket)));
+    isRaw = options.stdin && io.stdin.isTTY === true && io.stdin.setRawMode !== undefined;
+    if (!isRaw) return;
+    io.stdin.setRawMode?.(true);
+    io.passNewlines();
+  };
+  // Only the cell knows whether a main process has a terminal.
+  const onControl = (control: Control): void => {
+    options.onControl?.(control);
+    if (control.kind !== 'opened' || control.tty !== true) return;
+    useTerminal();
+    sendSize(cli, socket);
+  };
   try {
-    if (isRaw) {
-      io.stdin.setRawMode?.(true);
-      io.passNewlines();
-    }
-    if (options.stdin) stops.push(passInput(cli, socket, inputFilter(options, detach), failed));
-    const code = await passOutput(cli, socket, options);
+    if (options.tty) useTerminal();
+    if (options.stdin)
+      stops.push(
+        passInput(
+          cli,
+          socket,
+          inputFilter(options, detach, () => isRaw),
+          failed,
+        ),
+      );
+    const code = await passOutput(cli, socket, { ...options, onControl });
     return left === undefined ? code : cli.signal.aborted ? exitCodes.failed : left;
   } catch (error) {
     if (left !== undefined) return left;
@@ -84,11 +104,17 @@ export async function joinConsole(cli: Cli, socket: Socket, options: ConsoleOpti
 }
 
 /** Lets everything pass except the key that detaches, if there is one. */
-function inputFilter(options: ConsoleOptions, detach: () => void): (bytes: Uint8Array) => Uint8Array {
+function inputFilter(
+  options: ConsoleOptions,
+  detach: () => void,
+  isRaw: () => boolean,
+): (bytes: Uint8Array) => Uint8Array {
   const { filterInput, detachable } = options;
   if (filterInput !== undefined) return (bytes) => filterInput(bytes, detach);
   return (bytes) => {
-    if (!detachable || !bytes.includes(detachByte)) return bytes;
+    // Ctrl-C must not end a main process. A raw terminal passes it on as a byte.
+    const isLeaving = bytes.includes(detachByte) || (isRaw() && bytes.includes(interruptByte));
+    if (!detachable || !isLeaving) return bytes;
     detach();
     return new Uint8Array(0);
   };
@@ -150,26 +176,24 @@ function passInput(
   };
 }
 
+function send(socket: Socket, control: Parameters<typeof sendControl>[1]): void {
+  // The end of the output reports a socket that has ended.
+  sendControl(socket, control).catch(() => undefined);
+}
+
+function sendSize({ io }: Cli, socket: Socket): void {
+  const size = terminalSize(io.stdout);
+  if (size !== undefined) send(socket, { kind: 'resize', size });
+}
+
 function passSignals(cli: Cli, socket: Socket, options: ConsoleOptions, giveUp: () => void): () => void {
   const { io } = cli;
   const stops: (() => void)[] = [];
-  const send = (control: Parameters<typeof sendControl>[1]): void => {
-    // The end of the output reports a socket that has ended.
-    sendControl(socket, control).catch(() => undefined);
-  };
-  if (options.tty) {
-    stops.push(
-      io.onSignal('SIGWINCH', () => {
-        const size = terminalSize(io.stdout);
-        if (size !== undefined) send({ kind: 'resize', size });
-      }),
-    );
-  }
   let interrupts = 0;
   for (const name of options.forwardsSignals ? forwardedSignals : []) {
     stops.push(
       io.onSignal(name, () => {
-        send({ kind: 'signal', name });
+        send(socket, { kind: 'signal', name });
         if (name === 'SIGINT') interrupts += 1;
         if (interrupts >= interruptsToGiveUp) giveUp();
       }),

@@ -28,7 +28,7 @@ export function withLrpFlags(command: Command): Command {
       'how long an instance may take to become healthy (default: 60s)',
       (text) => parseDurationMs('--start-timeout', text),
     )
-    .option('--stop-grace <duration>', 'time between SIGTERM and SIGKILL (default: 10s)', (text) =>
+    .option('--stop-grace <duration>', 'time between the stop signal and SIGKILL (default: 10s)', (text) =>
       parseDurationMs('--stop-grace', text),
     );
   withSpecFlags(command);

@@ -1,5 +1,8 @@
 /** The input and the output of the auction, which chooses cells for work (scheduler/core/auction.ts). */
 import type { Refusal } from './actual-lrp.ts';
+import type { CellPresence } from './cell.ts';
+import type { Allowed, ContainerRight } from './container-rights.ts';
+import type { DeviceCounts } from './devices.ts';
 import type { CellId, ProcessGuid, TaskGuid } from './ids.ts';
 import type { PlacementRules } from './placement.ts';
 import type { Resources } from './resources.ts';
@@ -30,6 +33,12 @@ export interface AuctionCell {
   readonly optionalTags: readonly string[];
   readonly volumeDrivers: readonly string[];
   readonly runtimes: readonly string[];
+  /** Absent: its agent is older. */
+  readonly allowed?: Allowed | undefined;
+  readonly hasServiceAddresses?: boolean;
+  readonly devices?: CellPresence['devices'];
+  /** What all claims on the cell take of them. */
+  readonly usedDevices?: DeviceCounts | undefined;
   /** Host ports that instances here have reserved. */
   readonly fixedPorts: ReadonlySet<number>;
   /** Why nothing can be placed here now, such as "the container engine is down". */
@@ -49,8 +58,18 @@ export interface Evictable {
   readonly priority: number;
   /** What becomes free when it stops, with the cell's overhead. */
   readonly resources: Resources;
+  readonly devices?: DeviceCounts | undefined;
   /** It was told to stop already. */
   readonly leaving: boolean;
+}
+
+/** What work asks of a cell besides room and placement rules. */
+export interface Needs {
+  readonly rights: readonly ContainerRight[];
+  readonly limitsEgress: boolean;
+  readonly devices: DeviceCounts;
+  /** All of it in words. Equal words mean equal needs. */
+  readonly text: string;
 }
 
 export interface LrpWork {
@@ -60,6 +79,7 @@ export interface LrpWork {
   readonly resources: Resources;
   /** All instances of one LRP share this object. */
   readonly rules: PlacementRules;
+  readonly needs?: Needs | undefined;
   readonly priority: number;
   /** It replaces an instance of a rollout, which may have stopped to make room. So it comes before others. */
   readonly isRenewal?: boolean;
@@ -82,6 +102,7 @@ export interface TaskWork {
   readonly guid: TaskGuid;
   readonly resources: Resources;
   readonly rules: PlacementRules;
+  readonly needs?: Needs | undefined;
 }
 
 export type Work = LrpWork | TaskWork;

@@ -16,6 +16,8 @@ export const newFields = 'definitions';
 /** A cell that `knows` this gives services their names and addresses on its host. */
 export const serviceAddresses = 'services';
 
+const names = z.array(z.string()).readonly().optional();
+
 export const cellPresenceSchema = z.object({
   v: z.literal(1),
   cellId: cellIdSchema,
@@ -35,6 +37,19 @@ export const cellPresenceSchema = z.object({
   volumeDrivers: z.array(z.string()).default([]),
   /** OCI runtimes of the engine. */
   runtimes: z.array(z.string()).default([]),
+  /** Its settings for rights beyond the default. Absent: its agent is older. */
+  allowed: z
+    .object({
+      allowPrivileged: z.boolean(),
+      allowCapabilities: names,
+      allowSysctls: names,
+      allowUlimits: names,
+    })
+    .optional(),
+  /** GPUs (`gpu`) and named devices. `problem`: why some that should be there do not count. Absent: none. */
+  devices: z
+    .array(z.object({ name: z.string(), count: z.number().int().min(0), problem: z.string().optional() }))
+    .optional(),
   os: z.string(),
   arch: z.string(),
   /** Address of the host ports. */

@@ -33,7 +33,7 @@ export const definitionShape = {
   readinessChecks: z.array(checkSchema).max(16).default([]),
   /** How long an instance may take to become healthy, in ms. After that it counts as crashed. 0: no limit. */
   startTimeoutMs: z.number().int().min(0).max(86_400_000).default(defaults.startTimeoutMs),
-  /** Time between SIGTERM and SIGKILL, in ms. */
+  /** Time between the stop signal and SIGKILL, in ms. */
   stopGraceMs: z.number().int().min(0).max(3_600_000).default(defaults.stopGraceMs),
   placement: placementSchema,
   /** Higher is placed first. */

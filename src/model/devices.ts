@@ -7,3 +7,32 @@ export interface AsksDevices {
   readonly gpus?: number | undefined;
   readonly devices?: readonly string[] | undefined;
 }
+
+/** How many of each name. */
+export type DeviceCounts = ReadonlyMap<string, number>;
+export const noDevices: DeviceCounts = new Map();
+
+/** What one container of an LRP or a task takes. */
+export function devicesOf({ gpus, devices }: AsksDevices = {}): DeviceCounts {
+  if (gpus === undefined && devices === undefined) return noDevices;
+  const counts = new Map<string, number>(gpus === undefined ? [] : [[gpu, gpus]]);
+  for (const name of devices ?? []) counts.set(name, (counts.get(name) ?? 0) + 1);
+  return counts;
+}
+
+export function addDevices(counts = noDevices, more = noDevices, sign: 1 | -1 = 1): DeviceCounts {
+  if (more.size === 0) return counts;
+  const sum = new Map(counts);
+  for (const [name, count] of more) {
+    const next = (sum.get(name) ?? 0) + sign * count;
+    if (next === 0) sum.delete(name);
+    else sum.set(name, next);
+  }
+  return sum;
+}
+
+/** `2 GPUs`, `1 device "zigbee"`. */
+export function deviceText([name, count]: readonly [string, number]): string {
+  const s = count === 1 ? '' : 's';
+  return name === gpu ? `${count} GPU${s}` : `${count} device${s} "${name}"`;
+}

@@ -36,6 +36,12 @@ export const refusalCodes = [
   /** Every cell runs `count` instances already, the most that is allowed. */
   'max-per-cell',
   'host-ports',
+  /** No cell allows these rights, has these devices, or has them free. `wanted` says which, in words. */
+  'rights',
+  'devices',
+  'devices-in-use',
+  /** It has egress rules, and only a cell with service addresses can enforce them. */
+  'service-addresses',
   'none',
 ] as const;
 export type RefusalCode = (typeof refusalCodes)[number];
@@ -98,6 +104,14 @@ export function refusalText({ code, lacking = [], wanted = [], cellId, count, sa
       return `${noCell}: each that it may use runs ${count} of ${listed(wanted)}, its most per cell`;
     case 'host-ports':
       return `${noCell}: host port ${wanted.join(', ')} is taken on all that it may use`;
+    case 'rights':
+      return `${noCell} that allows ${wanted.join(' and ')}`;
+    case 'devices':
+      return `${noCell} with ${wanted.join(' and ')}`;
+    case 'devices-in-use':
+      return `insufficient resources: no cell that it may use has ${wanted.join(' and ')} free`;
+    case 'service-addresses':
+      return `${noCell} with service addresses, which its egress rules need`;
     case 'none':
       return noCell;
   }

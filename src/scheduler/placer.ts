@@ -374,10 +374,10 @@ function termsOf(state: ClusterState, work: LrpWork): ClaimTerms {
 
 const definitionOf = ({ definition = 1 }: LrpWork): number => definition;
 
-/** An update may give an instance without a place another definition, which may fit. */
+/** An update may give an instance without a place another definition, or take away its egress rules. */
 function isNews(known: Work | undefined, work: Work): boolean {
   if (known?.kind !== 'lrp' || work.kind !== 'lrp') return known === undefined;
-  return known.definition !== work.definition;
+  return known.definition !== work.definition || known.needs?.text !== work.needs?.text;
 }
 
 function isLastTry(waiting: Waiting): boolean {

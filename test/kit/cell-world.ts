@@ -1,6 +1,6 @@
 /** One cell with everything around it in memory, for tests of the cell's behaviour on a virtual clock. */
 import { type Cell, type CellConfig, startCell } from '../../src/agent/cell.ts';
-import type { HostTroubles, OpenHostShell, Witness } from '../../src/agent/host.ts';
+import type { Host, HostTroubles, OpenHostShell, Witness } from '../../src/agent/host.ts';
 import type { SecretFolder } from '../../src/agent/secrets/folder.ts';
 import { seededRng } from '../../src/base/core/rng.ts';
 import type { Log, LogFields } from '../../src/base/log.ts';
@@ -35,6 +35,7 @@ export interface CellWorldOptions {
   readonly servers?: readonly string[];
   readonly config?: Partial<CellConfig>;
   readonly hostShell?: OpenHostShell;
+  readonly devices?: Host['devices'];
   readonly witness?: Witness;
   readonly secretFolder?: SecretFolder;
   readonly lacks?: HostTroubles;
@@ -75,7 +76,7 @@ export async function cellWorld(options: CellWorldOptions = {}): Promise<CellWor
     return startCell({
       config,
       runtime,
-      host,
+      host: { ...host, devices: options.devices },
       dial: servers.dial,
       prober: runtime.prober,
       meter,

@@ -90,7 +90,8 @@ export function viewOf(container: FakeContainer): Container {
   const { spec, log: _log, starts: _starts, ...rest } = container;
   const { place, exposed = [] } = spec;
   const placed = place && { network: place.network, ipAddress: place.address, exposed };
-  return { ...rest, identity: spec.identity, ports: spec.ports, ...placed };
+  const devices = spec.devices && { deviceIds: spec.devices.map(({ id }) => id) };
+  return { ...rest, identity: spec.identity, ports: spec.ports, ...placed, ...devices };
 }
 
 /** How a check ends where the port answers with this HTTP status; undefined: nobody listens there. */

@@ -3,6 +3,7 @@
 import type { ContainerOptions } from '../../model/container-options.ts';
 import type { Protocol } from '../../model/service.ts';
 import type { EnvVar } from '../../model/workload.ts';
+import type { Device } from './devices.ts';
 
 /** Who a container is. This is stored in its labels, so a new agent can find and adopt it. */
 export interface ContainerIdentity {
@@ -65,6 +66,7 @@ export interface ContainerSpec {
   readonly maxPids: number;
   readonly privileged: boolean;
   readonly options?: ContainerOptions | undefined;
+  readonly devices?: readonly Device[] | undefined;
   /** OCI runtime. Absent: the engine chooses. */
   readonly runtime?: string | undefined;
   /** The cell chooses the host ports, because the workload must find them in its environment. */
@@ -96,5 +98,7 @@ export interface Container {
   readonly ports: readonly PortMapping[];
   /** Absent: the default network of the engine. */
   readonly network?: string | undefined;
+  /** The ids of its devices. Absent: none. */
+  readonly deviceIds?: readonly string[] | undefined;
   readonly exposed?: readonly ExposedMapping[] | undefined;
 }

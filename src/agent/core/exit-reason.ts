@@ -42,7 +42,10 @@ export function exitCause(
 /** What it wrote to standard error counts first. */
 function lineOf(lines: readonly OutputLine[]): string {
   const errors = lines.filter(({ stream }) => stream === 'stderr');
-  return lastWords((errors.length > 0 ? errors : lines).map(({ text }) => text)).slice(0, lineMaxChars);
+  return lastWords((errors.length > 0 ? errors : lines).map(({ text }) => plain(text))).slice(
+    0,
+    lineMaxChars,
+  );
 }
 
 /** Adds the last lines of output, if there are any. */
@@ -51,8 +54,16 @@ export function withLastLines(reason: string, lines: readonly string[]): string 
   return text === '' ? reason : `${reason}; last output: ${text}`;
 }
 
+const colour = new RegExp(`${String.fromCodePoint(0x1b)}\\[[\\d;]*m`, 'g');
+
+/** A program with a terminal writes its errors in colour. */
+const plain = (line: string): string => line.replace(colour, '');
+
 function lastText(lines: readonly string[], between: string): string {
-  const last = lines.filter((line) => line.trim() !== '').slice(-maxLines);
+  const last = lines
+    .map(plain)
+    .filter((line) => line.trim() !== '')
+    .slice(-maxLines);
   const text = last.map((line) => line.trimEnd()).join(between);
   return text.length > maxChars ? `…${text.slice(1 - maxChars)}` : text;
 }

@@ -12,7 +12,7 @@ import { type PullProgress, pullText } from './pull-progress.ts';
 
 /** What the worker of an instance is doing, and since when. */
 export interface Deed {
-  readonly kind: 'image' | 'queued' | 'creating' | 'starting' | 'stopping';
+  readonly kind: 'image' | 'devices' | 'queued' | 'creating' | 'starting' | 'stopping';
   readonly since: number;
 }
 
@@ -132,6 +132,8 @@ function launching({ desired, crash }: DoingView, { kind, since }: Deed, { pull 
       const text = pullText(progress);
       return { phase: 'pulling', ...asked, ...(text === undefined ? {} : { progress: text }) };
     }
+    case 'devices':
+      return { phase: 'waiting', since, reason: 'another container still uses the devices that it needs' };
     case 'queued':
     case 'creating':
     case 'starting':

@@ -135,6 +135,8 @@ function nextWanted(seen: InstanceView, actual: ActualLrp): InstanceStep {
   }
   switch (container.state) {
     case 'created':
+      // Only a container that runs holds its devices, so another one may have them by now.
+      if (container.deviceIds !== undefined) return remove(container, false);
       return { kind: 'start', containerId: container.id };
     case 'exited':
       return { kind: 'crash', container, reason: health?.verdict ?? exitReason(container) };

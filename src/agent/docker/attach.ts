@@ -40,8 +40,13 @@ export async function attachTo(
     connection,
     tty: config.Tty,
     signal,
-    // A main process has no terminal and so no size.
-    resize: () => Promise.resolve(),
+    async resize({ rows: h, columns: w }) {
+      // Somebody who only watches must not change what the process draws.
+      if (!config.Tty || !stdin) return;
+      await engine.call({ what, signal }, (docker, abortSignal) =>
+        docker.getContainer(id).resize({ h, w, abortSignal }),
+      );
+    },
     async kill(signalName) {
       await engine.call(
         { what: `send ${signalName} to container ${id.slice(0, 12)}`, signal },
@@ -52,7 +57,7 @@ export async function attachTo(
     onLeft: () => undefined,
   });
   // The engine ends the output when the client ends its input, so that does nothing here.
-  return { ...console, endInput: () => undefined };
+  return { ...console, hasTerminal: config.Tty, endInput: () => undefined };
 }
 
 /** Sends no body. The method of dockerode would send one, and Podman would pass it on as input. */

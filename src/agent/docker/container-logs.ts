@@ -5,7 +5,7 @@ import type { LogLine, LogOptions } from '../runtime.ts';
 import { callDeadlineMs, type Engine } from './engine.ts';
 import type { EngineInfo } from './engine-info.ts';
 import { hasBetween, mended } from './followed-log.ts';
-import { demultiplex } from './frames.ts';
+import { logFrames } from './log-frames.ts';
 import { joinLines, type Message, messagesOf, startOfLast } from './log-messages.ts';
 
 /** How long a followed container may write nothing. Some engines answer only with the first line. */
@@ -111,7 +111,7 @@ async function* readMessages(
   const stop = (): void => void stream.destroy();
   signal.addEventListener('abort', stop, { once: true });
   try {
-    yield* messagesOf(demultiplex(stream));
+    yield* messagesOf(logFrames(stream));
   } catch (error) {
     if (!signal.aborted) throw engine.translate(error, what);
   } finally {

@@ -2,6 +2,7 @@
 import type Docker from 'dockerode';
 import type { ContainerOptions } from '../../model/container-options.ts';
 import { defaultCapabilities } from '../../model/container-rights.ts';
+import { filesOf, nvidiaIds } from '../core/devices.ts';
 import type { ContainerSpec } from '../runtime.ts';
 
 export function processOptions({
@@ -37,4 +38,26 @@ function capabilities({ capAdd = [], capDrop = [] }: ContainerOptions): Docker.H
     return { CapAdd: ['ALL'], CapDrop: capDrop.filter((name) => !capAdd.includes(name)) };
   const kept = capDrop.includes('ALL') ? [] : defaultCapabilities.filter((name) => !capDrop.includes(name));
   return { CapDrop: ['ALL'], CapAdd: [...new Set([...kept, ...capAdd])] };
+}
+
+/** Docker gets a GPU of NVIDIA as with `--gpus`. Podman takes it as a device with its CDI name. */
+export function deviceOptions({ devices }: ContainerSpec, engineName = ''): Docker.HostConfig {
+  if (devices === undefined) return {};
+  const files = filesOf(devices);
+  const ids = nvidiaIds(devices);
+  const isPodman = engineName.startsWith('podman');
+  return {
+    Devices: [
+      ...files.map(({ path, containerPath }) => ({
+        PathOnHost: path,
+        PathInContainer: containerPath,
+        CgroupPermissions: 'rw',
+      })),
+      ...(isPodman ? ids.map((id) => ({ PathOnHost: `nvidia.com/gpu=${id}` })) : []),
+    ],
+    GroupAdd: [...new Set(files.flatMap(({ gid }) => (gid === 0 ? [] : [String(gid)])))],
+    ...(isPodman || ids.length === 0
+      ? {}
+      : { DeviceRequests: [{ Driver: 'nvidia', DeviceIDs: ids, Capabilities: [['gpu']] }] }),
+  };
 }

@@ -206,3 +206,53 @@ test('a published port of UDP is bound as one', () => {
     ['53/udp'],
   ]);
 });
+
+describe('GPUs and devices', () => {
+  const devices = ['GPU-a', 'GPU-b'].map((id) => ({ name: 'gpu', id, shares: 1, files: [] }));
+
+  test('Docker is asked for exactly the chosen GPUs, whatever the environment says', () => {
+    const env = [{ name: 'NVIDIA_VISIBLE_DEVICES', value: 'all' }];
+    expect(createOptions({ ...plain, devices, env }, ability)).toMatchObject({
+      Env: ['NVIDIA_VISIBLE_DEVICES=GPU-a,GPU-b'],
+      HostConfig: {
+        Devices: [],
+        DeviceRequests: [{ Driver: 'nvidia', DeviceIDs: ['GPU-a', 'GPU-b'], Capabilities: [['gpu']] }],
+      },
+    });
+  });
+
+  test('Podman gets their CDI names', () => {
+    const { HostConfig } = createOptions({ ...plain, devices }, { ...ability, name: 'podman 4.3.1' });
+    expect(HostConfig?.Devices).toEqual([
+      { PathOnHost: 'nvidia.com/gpu=GPU-a' },
+      { PathOnHost: 'nvidia.com/gpu=GPU-b' },
+    ]);
+    expect(HostConfig).not.toHaveProperty('DeviceRequests');
+  });
+
+  test('no file hides another, and a shared one comes once', () => {
+    const sticks = ['/dev/a', '/dev/b', '/dev/a'].map((path) => ({
+      name: 'z-wave',
+      id: path,
+      shares: 2,
+      files: [{ path, containerPath: '/dev/z', gid: 20 }],
+    }));
+    expect(createOptions({ ...plain, devices: sticks }, ability)).toMatchObject({
+      Env: ['SKEP_DEVICE_Z_WAVE=/dev/z /dev/z.1'],
+      HostConfig: {
+        GroupAdd: ['20'],
+        Devices: [{ PathOnHost: '/dev/a' }, { PathOnHost: '/dev/b', PathInContainer: '/dev/z.1' }],
+      },
+    });
+  });
+});
+
+test('a capability is dropped from the default, and from ALL', () => {
+  const { CapAdd } = hostConfig({ options: { capDrop: ['KILL'] } });
+  expect(CapAdd).toContain('CHOWN');
+  expect(CapAdd).not.toContain('KILL');
+  expect(hostConfig({ options: { capAdd: ['ALL'], capDrop: ['KILL'] } })).toMatchObject({
+    CapAdd: ['ALL'],
+    CapDrop: ['KILL'],
+  });
+});

@@ -5,12 +5,15 @@
  * longer be an error of the start. The image's own HEALTHCHECK is off, because the cell does the checks.
  */
 import type Docker from 'dockerode';
+import { deviceEnvironment } from '../core/devices.ts';
 import type { ContainerSpec, PortMapping } from '../runtime.ts';
-import { hostOptions, processOptions } from './container-options.ts';
-import { containerName, exposedLabel, labelsOf, withoutOurs } from './container-view.ts';
+import { deviceOptions, hostOptions, processOptions } from './container-options.ts';
+import { containerName, devicesLabel, exposedLabel, labelsOf, withoutOurs } from './container-view.ts';
 
 /** What the engine can do, as far as it matters here. */
 export interface EngineAbility {
+  /** Such as `docker 20.10.24`. */
+  readonly name?: string;
   readonly cpus: number;
   readonly canLimitDisk: boolean;
 }
@@ -30,7 +33,12 @@ export function createOptions(spec: ContainerSpec, ability: EngineAbility): Dock
     ...(spec.dir === undefined ? {} : { WorkingDir: spec.dir }),
     ...(spec.user === undefined ? {} : { User: spec.user }),
     Env: environment(spec),
-    Labels: { ...withoutOurs(spec.labels), ...labelsOf(identity), ...exposedLabel(spec.exposed) },
+    Labels: {
+      ...withoutOurs(spec.labels),
+      ...labelsOf(identity),
+      ...exposedLabel(spec.exposed),
+      ...devicesLabel(spec),
+    },
     ExposedPorts: Object.fromEntries(spec.ports.map((port) => [portKey(port), {}])),
     Healthcheck: { Test: ['NONE'] },
     ...processOptions(spec.options),
@@ -53,6 +61,7 @@ function hostConfig(spec: ContainerSpec, ability: EngineAbility): Docker.HostCon
     PidsLimit: spec.maxPids,
     ...(ability.canLimitDisk && spec.diskMb > 0 ? { StorageOpt: { size: `${spec.diskMb}M` } } : {}),
     ...hostOptions(spec),
+    ...deviceOptions(spec, ability.name),
     ...(spec.runtime === undefined ? {} : { Runtime: spec.runtime }),
     PortBindings: portBindings(spec),
     ...(spec.place && { NetworkMode: spec.place.network }),
@@ -83,7 +92,9 @@ function nanoCpus(cpuMilli: number, cpus: number): number {
 
 /** If a name appears twice, its last value counts. */
 function environment(spec: ContainerSpec): string[] {
-  const values = new Map(spec.env.map(({ name, value }) => [name, value]));
+  const values = new Map(
+    [...spec.env, ...deviceEnvironment(spec.devices)].map(({ name, value }) => [name, value]),
+  );
   return [...values].map(([name, value]) => `${name}=${value}`);
 }
 

@@ -1,6 +1,6 @@
 /** Translates between containers of the engine and those of Skep, by labels and names. */
 import type Docker from 'dockerode';
-import type { Container, ContainerIdentity, ContainerState } from '../runtime.ts';
+import type { Container, ContainerIdentity, ContainerSpec, ContainerState } from '../runtime.ts';
 
 // A new agent finds and adopts its containers by these labels.
 
@@ -42,6 +42,12 @@ export function exposedLabel(exposed: Container['exposed'] = []): Record<string,
   );
   return { [exposedName]: ports.join(' ') };
 }
+
+/** The ids of its devices, one in each line. */
+const devicesName = 'skep.devices';
+
+export const devicesLabel = ({ devices }: ContainerSpec): Record<string, string> =>
+  devices === undefined ? {} : { [devicesName]: devices.map(({ id }) => id).join('\n') };
 
 function exposedOf(label = ''): Container['exposed'] {
   return [...label.matchAll(/(\d+):(\d+)\/(tcp|udp)/g)].map(([, hostPort, containerPort, protocol]) => ({
@@ -125,6 +131,7 @@ export function containerFrom(info: Docker.ContainerInspectInfo, identity: Conta
   // When somebody attaches to an ended container, Podman prepares it again and forgets how it ended.
   const isForgotten = said === 'created' && startedAt !== undefined;
   const state = isForgotten ? 'exited' : said;
+  const deviceIds = info.Config.Labels[devicesName]?.split('\n');
   const finishedAt = millis(info.State.FinishedAt);
   return {
     id: info.Id,
@@ -141,6 +148,7 @@ export function containerFrom(info: Docker.ContainerInspectInfo, identity: Conta
     ipAddress: ipAddress(info),
     ports: ports(info),
     ...ownNetwork(info),
+    ...(deviceIds && { deviceIds }),
   };
 }
 

@@ -288,7 +288,7 @@ async function serveProcess(
       : await options.runtime.attach(container.id, { stdin: request.stdin, signal: life.signal });
   let hasEnded = false;
   try {
-    await sendControl(socket, { kind: 'opened' });
+    await sendControl(socket, { kind: 'opened', ...(process.hasTerminal && { tty: true }) });
     pumpInput(socket, process).catch((error: unknown) =>
       options.log.debug('stream.input_ended', { reason: messageOf(error) }),
     );

@@ -76,6 +76,14 @@ export function refusalShort(refusal: Refusal, need: Need | undefined, lostWith:
       return `every cell runs ${count} of it, the most allowed`;
     case 'host-ports':
       return `host port ${wanted.join(', ')} is in use on every cell`;
+    case 'rights':
+      return `needs a cell that allows ${wanted.join(' and ')}`;
+    case 'devices':
+      return `needs a cell with ${wanted.join(' and ')}`;
+    case 'devices-in-use':
+      return `needs ${wanted.join(' and ')}; too few are free`;
+    case 'service-addresses':
+      return 'its egress rules need a cell with service addresses';
     case 'none':
       return 'no cell can take it';
     default:

@@ -52,7 +52,7 @@ const updatePlanShape = {
         guid: processGuidSchema,
         index: z.number().int(),
         from: cellIdSchema,
-        /** `sticky`, `every-cell`, or why no cell takes both: `no-room`, `host-ports`, `max-per-cell`. */
+        /** `sticky`, `every-cell`, or why no cell takes both: `no-room`, `host-ports`, `devices-in-use`, `max-per-cell`. */
         code: z.string(),
         /** The same for people. */
         reason: z.string(),

@@ -34,6 +34,8 @@ export type LrpView = z.infer<typeof lrpViewSchema>;
 export const cellViewSchema = z.object({
   presence: cellPresenceSchema,
   used: resourcesSchema,
+  /** How many of its GPUs (`gpu`) and named devices are reserved, and by whom. Absent: none. */
+  usedDevices: z.array(z.object({ name: z.string(), count: z.number().int(), by: z.string() })).optional(),
   /** All instances on the cell, with those in `evacuating`. */
   instances: z.number().int(),
   /** Instances that run until their replacement runs, because the cell is being drained. */

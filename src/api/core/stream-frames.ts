@@ -23,6 +23,8 @@ export const controlSchema = z.discriminatedUnion('kind', [
     kind: z.literal('opened'),
     session: z.string().optional(),
     resumed: z.boolean().optional(),
+    /** For `attach`: the main process has a terminal. */
+    tty: z.boolean().optional(),
     size: sizeSchema.optional(),
   }),
   /**

@@ -13,6 +13,7 @@ import {
   resolveTask,
   secondName,
   type Task,
+  type TaskSpec,
 } from '../../model/task.ts';
 import { taskKey } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
@@ -49,6 +50,7 @@ export const desireTask: Handler<'desireTask'> = async (context, { body }, call)
   if (hasOptionsOrDevices(body)) refuseOlderHosts(context.replica.state, 'container options and devices');
   if (body.entrypoint !== undefined) refuseOlderHosts(context.replica.state, 'an entrypoint');
   refuseSignals(body);
+  refuseLostResult(body);
   const key = taskKey(body.guid);
   const image = imageToRun({ ...body, imageDigest: await pushedId(context, body.image, call.signal) });
   const now = context.clock.now();
@@ -144,3 +146,11 @@ export const deleteTask: Handler<'deleteTask'> = async (context, { params }, cal
   });
   return { revision };
 };
+
+/** The cell reads the result after the task has ended. By then a tmpfs is gone. */
+function refuseLostResult({ resultFile, tmpfs }: TaskSpec): void {
+  const mount = tmpfs?.find(({ path }) => resultFile?.startsWith(`${path}/`));
+  if (mount === undefined) return;
+  const message = `the result file ${resultFile} would be lost: the tmpfs ${mount.path} ends with the task`;
+  throw new SkepError('InvalidRequest', message, { field: 'resultFile', hint: 'write it to another folder' });
+}

@@ -1,6 +1,7 @@
 /** `skep cell show`: shows one cell, its cordon or drain, and what runs on it. */
 import { Command } from 'commander';
 import type { DrainView } from '../../api/core/cell-shapes.ts';
+import { offerFacts } from '../../api/core/option-facts.ts';
 import type { CellView } from '../../api/core/routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -65,6 +66,8 @@ function cellLines(cell: CellView | undefined, drain: DrainView, now: number): s
   const { left, rows, spec, remainingMs } = drain;
   const overheadMb = cell?.presence.overheadMemoryMb ?? 0;
   if (overheadMb > 0) facts.push(['OVERHEAD', `${formatMebibytes(overheadMb)} for each container`]);
+  if (cell !== undefined)
+    facts.push(...offerFacts(cell).map(({ key, text }) => [key.toUpperCase(), text] as const));
   facts.push(['HOLDS', holdsText(left)]);
   const said = (by: string, at: number, reason: string): string =>
     `by ${by}, ${formatAge(at, now)} ago${reason === '' ? '' : `: ${reason}`}`;

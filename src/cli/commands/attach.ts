@@ -2,6 +2,8 @@
 import { Command } from 'commander';
 import { type Cli, runCli } from '../cli.ts';
 import { joinConsole } from '../console.ts';
+import { tidyTerminal } from '../console-session.ts';
+import { ScreenFollower } from '../core/screen-follower.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { pickInstance } from '../pick-instance.ts';
@@ -10,6 +12,7 @@ const manual = `
 Shows what the main process of an instance writes from now on. With -i, it gets what you
 type. Ctrl-C, or Ctrl-] and Enter, leaves the process running. The end of standard input
 does not end the command, because an answer may still come. For older output: skep logs.
+An instance that runs with --tty gets every other key at once, also Ctrl-D.
 
 Examples:
   $ skep attach hello/0
@@ -33,5 +36,14 @@ async function attach(cli: Cli, name: string, stdin: boolean): Promise<number> {
   const socket = await cli.client.openStream({ kind: 'attach', target, stdin }, { signal: cli.signal });
   cli.note(`-- connected to ${target}; Ctrl-C leaves it running --`);
   const options = { name: target, stdin, tty: false, detachable: true, forwardsSignals: false };
-  return await joinConsole(cli, socket, options);
+  let screen: ScreenFollower | undefined;
+  const code = await joinConsole(cli, socket, {
+    ...options,
+    onControl(control) {
+      if (control.kind === 'opened' && control.tty === true) screen = new ScreenFollower();
+    },
+    onOutput: (data) => screen?.push(data),
+  });
+  if (screen !== undefined) tidyTerminal(cli, screen);
+  return code;
 }

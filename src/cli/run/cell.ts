@@ -8,6 +8,7 @@ import { dockerNetworks } from '../../agent/docker/docker-networks.ts';
 import { dockerRuntime } from '../../agent/docker/docker-runtime.ts';
 import { imageEngine } from '../../agent/docker/image-engine.ts';
 import type { CreateEmulator } from '../../agent/emulator.ts';
+import { hostDevices } from '../../agent/host/host-devices.ts';
 import { hostFacts } from '../../agent/host/host-facts.ts';
 import { imageMemory } from '../../agent/host/image-memory.ts';
 import { layerSpool } from '../../agent/host/layer-spool.ts';
@@ -86,7 +87,7 @@ export async function runCell(
       maxCreations: creationsOf(availableParallelism()),
     },
     runtime: meteredRuntime({ runtime: engine, metrics, clock }),
-    host: hostFacts({ clock }),
+    host: { ...hostFacts({ clock }), devices: hostDevices(config.cell.devices) },
     lacks: context.lacks,
     ...imageParts(config.dataDir, engineOptions),
     dial: cellDial(certificates),

@@ -19,9 +19,11 @@ import { orderBatchSteps } from './batch.ts';
 import { type Conflicts, createConflicts } from './conflicts.ts';
 import { explainRefusal, explainStartLimit, refusedFor } from './explain.ts';
 import { lrpBase, scoredCell, taskBase } from './explain-score.ts';
-import { type Filter, liveFilters, repelled, type Seat } from './filters.ts';
+import type { Filter, Seat } from './filter.ts';
+import { liveFiltersOf } from './filters.ts';
 import { unheardAt } from './last-resort.ts';
 import { classKey, createLayouts, fewLeaves, type Layout, type Layouts } from './layout.ts';
+import { freeDevices, needFilters } from './needs.ts';
 import { added, at, createPool, fits, type Pool, reserve } from './pool.ts';
 import { createPreemptor, type Preemptor } from './preempt.ts';
 import { type Allows, type Best, needKey } from './ranking.ts';
@@ -142,7 +144,7 @@ function placeOne(run: Auction, work: Work): void {
     run.unplaced.push({ work, refusal: explainStartLimit(run.cells, run.starting) });
     return;
   }
-  const live = liveFiltersOf(run, work);
+  const live = liveFiltersOf(work, run.conflicts.anyRepels);
   const layout = run.layouts.of(work);
   const position = isKnownToFail(run, work) ? -1 : bestOf(run, layout, work, live);
   if (position < 0) {
@@ -175,22 +177,10 @@ function placementOf(
 }
 
 function settle(run: Auction, work: Work, position: number): void {
+  if (work.needs !== undefined) run.conflicts.takeDevices(work.needs.devices, position);
   if (work.kind === 'task') return;
   run.spread.add(run.spread.of(work.guid) as ProcessSpread, position);
   if (work.fixedPorts.length > 0 || work.rules.notWith.length > 0) run.conflicts.add(work, position);
-}
-
-const none: readonly Filter[] = [];
-
-function liveFiltersOf({ conflicts }: Auction, work: Work): readonly Filter[] {
-  const { sameCellAs, notWith, maxPerCell } = work.rules;
-  const isPlain =
-    sameCellAs === undefined &&
-    notWith.length === 0 &&
-    (work.kind === 'task' ||
-      (maxPerCell === undefined && work.fixedPorts.length === 0 && work.home === undefined));
-  const own = isPlain ? none : liveFilters.filter((filter) => filter.applies(work));
-  return conflicts.anyRepels && repelled.applies(work) ? [...own, repelled] : own;
 }
 
 /**
@@ -203,6 +193,7 @@ function isKnownToFail({ refusedLrps }: Auction, work: Work): boolean {
   return (
     known !== undefined &&
     known.rules === work.rules &&
+    known.needs === work.needs &&
     known.home === work.home &&
     needKey(known.resources) === needKey(work.resources) &&
     known.fixedPorts.join() === work.fixedPorts.join()
@@ -363,7 +354,8 @@ function refuse(run: Auction, layout: Layout, work: Work, live: readonly Filter[
     run.unplaced.push({ work, refusal });
     return;
   }
-  const allows = allowsOf(run.pool.seats, work, live);
+  const lasting = work.needs === undefined ? live : live.filter((filter) => filter !== freeDevices);
+  const allows = allowsOf(run.pool.seats, work, lasting);
   const preemption = run.preemptor.find(
     work,
     (position) => at(layout.leafOf, position) >= 0 && (allows === undefined || allows(position)),
@@ -388,9 +380,9 @@ function refuse(run: Auction, layout: Layout, work: Work, live: readonly Filter[
 function refusalOf(run: Auction, work: Work, live: readonly Filter[]): Refusal {
   const home = work.kind === 'lrp' ? (work.home ?? '') : '';
   // Rules about neighbours depend on the LRP and on what was placed before.
-  const about =
-    live.length === 0 ? '' : `${work.guid}|${home}|${work.rules.sameCellAs ? run.placements.length : ''}`;
-  const key = `${classKey(work)}|${needKey(work.resources)}|${about}`;
+  const isAlone = live.every((filter) => filter === freeDevices || needFilters.includes(filter));
+  const about = isAlone ? '' : `${work.guid}|${home}|${work.rules.sameCellAs ? run.placements.length : ''}`;
+  const key = `${classKey(work)}|${needKey(work.resources)}|${work.needs?.text}|${about}`;
   const known = run.refusals.get(key);
   if (known !== undefined) return known;
   const refusal = explainRefusal({ cells: run.cells, pool: run.pool, work, live });

@@ -1,10 +1,11 @@
 /**
- * What the placements of one auction rule out for others: host ports that are taken now, and LRPs that must not share a
+ * What the placements of one auction rule out for others: host ports and devices that are taken now, and LRPs that must not share a
  * cell with what was placed.
  */
 import type { AuctionCell, Work } from '../../model/auction.ts';
+import { addDevices, type DeviceCounts } from '../../model/devices.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
-import type { Seat } from './filters.ts';
+import type { Seat } from './filter.ts';
 
 export interface Conflicts {
   /** Whether anything on any cell must not share its cell with some LRP. */
@@ -12,6 +13,7 @@ export interface Conflicts {
   seatOf(cell: AuctionCell, position: number): Seat;
   /** Notes what was placed at a position. */
   add(work: Work, position: number): void;
+  takeDevices(taken: DeviceCounts, position: number): void;
 }
 
 /** @param instancesAt how many instances of an LRP the cell at a position has, with those of this auction */
@@ -20,6 +22,7 @@ export function createConflicts(
   instancesAt: (guid: ProcessGuid, position: number) => number,
 ): Conflicts {
   const ports = new Map<number, Set<number>>();
+  const devices = new Map<number, DeviceCounts>();
   const repelled = new Map<ProcessGuid, Set<number>>();
   let anyRepels = cells.some(({ repels }) => repels !== undefined && repels.size > 0);
   return {
@@ -30,8 +33,12 @@ export function createConflicts(
       cell,
       instancesOf: (guid) => instancesAt(guid, position) + (cell.leavingByProcess?.get(guid) ?? 0),
       isPortTaken: (port) => cell.fixedPorts.has(port) || (ports.get(port)?.has(position) ?? false),
+      devicesTaken: (name) => (cell.usedDevices?.get(name) ?? 0) + (devices.get(position)?.get(name) ?? 0),
       repels: (guid) => (cell.repels?.has(guid) ?? false) || (repelled.get(guid)?.has(position) ?? false),
     }),
+    takeDevices(taken, position) {
+      devices.set(position, addDevices(devices.get(position), taken));
+    },
     add(work, position) {
       if (work.kind === 'task') return;
       for (const port of work.fixedPorts) note(ports, port, position);

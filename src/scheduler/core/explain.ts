@@ -8,7 +8,8 @@ import type { CellId } from '../../model/ids.ts';
 import { type RefusalCause, refusalText } from '../../model/refusal-cause.ts';
 import { type ResourceName, type Resources, resourceNames, resourceWords } from '../../model/resources.ts';
 import { clipReason } from '../../model/workload.ts';
-import { type Filter, fixedFilters, homeOf, liveFilters, repelled, type Seat } from './filters.ts';
+import type { Filter, Seat } from './filter.ts';
+import { fixedFilters, homeOf, liveFilters, repelled } from './filters.ts';
 import { at, freeOn, type Pool, seatOfCell } from './pool.ts';
 
 export interface RefusedWork {
@@ -32,8 +33,6 @@ interface Obstacles {
   readonly lack: number;
 }
 
-/** A sticky instance needs its home. No change on another cell helps. */
-const homeEffort = 100;
 /** The name under which refusals count cells that start too many containers already. */
 const startingName = 'starting';
 
@@ -126,7 +125,7 @@ function obstaclesOf(
 ): Obstacles {
   const failed = filters.filter((filter) => !filter.passes(seat, work));
   const shortage = shortageOf(free, work.resources);
-  const effort = failed.reduce((sum, { name }) => sum + (name === 'home' ? homeEffort : 1), 0);
+  const effort = failed.reduce((sum, filter) => sum + (filter.effort?.(seat, work) ?? 1), 0);
   const lack = shortage.reduce((sum, [name, amount]) => sum + amount / work.resources[name], 0);
   return { failed, shortage, startsTooMany, effort: effort + (shortage.length > 0 ? 1 : 0), lack };
 }

@@ -5,35 +5,9 @@
 import type { AuctionCell, Work } from '../../model/auction.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import type { PlacementRules } from '../../model/placement.ts';
-import { listed, type RefusalCause } from '../../model/refusal-cause.ts';
-
-/** A cell as it is now in the auction, with what was placed there. */
-export interface Seat {
-  readonly cell: AuctionCell;
-  /** How many instances of the LRP are here. 0 for LRPs that neither the work nor its rules name. */
-  instancesOf(guid: ProcessGuid): number;
-  isPortTaken(port: number): boolean;
-  /** Whether something here must not share a cell with the LRP. */
-  repels(guid: ProcessGuid): boolean;
-}
-
-/** What a cell lacks, and what to do about it. */
-export interface Lack {
-  readonly lacks: string;
-  readonly change: string;
-}
-
-export interface Filter {
-  /** The name under which refusals count it. */
-  readonly name: string;
-  /** Whether the work has this rule. If not, every cell passes. */
-  applies(work: Work): boolean;
-  passes(seat: Seat, work: Work): boolean;
-  /** Why no cell passes. `homeState`: why the home of a sticky instance cannot take it. */
-  cause(work: Work, homeState: string): RefusalCause;
-  /** For a cell that does not pass. */
-  lack(seat: Seat, work: Work): Lack;
-}
+import { listed } from '../../model/refusal-cause.ts';
+import type { Filter, Seat } from './filter.ts';
+import { freeDevices, needFilters } from './needs.ts';
 
 const missingFrom = (wanted: readonly string[], there: readonly string[]): string[] =>
   wanted.filter((word) => !there.includes(word));
@@ -120,6 +94,8 @@ function homeCode(work: Work): 'own-cell' | 'home' | 'target' {
 
 const home: Filter = {
   name: 'home',
+  // No change on another cell helps.
+  effort: () => 100,
   applies: (work) => homeOf(work) !== undefined,
   passes: ({ cell }, work) => homeOf(work) === cell.cellId,
   cause: (work, said) => ({ code: homeCode(work), cellId: homeOf(work), said }),
@@ -199,5 +175,28 @@ const hostPorts: Filter = {
   }),
 };
 
-/** Filters that depend on what was placed before. They run for every piece of work. */
-export const liveFilters: readonly Filter[] = [home, sameCellAs, notWith, maxPerCell, hostPorts];
+/** Filters that depend on more than the rules, such as what was placed before. They run for every piece of work. */
+export const liveFilters: readonly Filter[] = [
+  ...needFilters,
+  home,
+  sameCellAs,
+  notWith,
+  maxPerCell,
+  hostPorts,
+  freeDevices,
+];
+
+const none: readonly Filter[] = [];
+
+/** @param anyRepels something on some cell must not share it with some LRP */
+export function liveFiltersOf(work: Work, anyRepels: boolean): readonly Filter[] {
+  const { sameCellAs, notWith, maxPerCell } = work.rules;
+  const isPlain =
+    work.needs === undefined &&
+    sameCellAs === undefined &&
+    notWith.length === 0 &&
+    (work.kind === 'task' ||
+      (maxPerCell === undefined && work.fixedPorts.length === 0 && work.home === undefined));
+  const own = isPlain ? none : liveFilters.filter((filter) => filter.applies(work));
+  return anyRepels && repelled.applies(work) ? [...own, repelled] : own;
+}

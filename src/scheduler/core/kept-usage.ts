@@ -4,6 +4,7 @@
  */
 import type { AuctionCell, Work } from '../../model/auction.ts';
 import type { CellPresence } from '../../model/cell.ts';
+import { noDevices } from '../../model/devices.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Resources, resourceNames } from '../../model/resources.ts';
 import type { ClusterState, Touched } from '../../store/core/state.ts';
@@ -119,6 +120,7 @@ export class KeptUsage {
     const isUnread = this.#unread?.has(cellId) ?? true;
     const kept = isUnread ? undefined : this.#kept.get(cellId);
     const before = kept === undefined ? undefined : totalsOf(kept.tally);
+    const devices = kept?.tally.devices;
     // Which instances preemption may stop depends on the records, so the cell must be computed again.
     if (kept !== undefined) kept.isOld = true;
     for (const key of keys) {
@@ -138,7 +140,8 @@ export class KeptUsage {
     if (kept === undefined || before === undefined) return;
     const after = totalsOf(kept.tally);
     const freed = after.some((total, place) => total < (before[place] as number));
-    if (freed) this.#grew ||= cellOf(state, kept).unusable === undefined;
+    if (freed || hasFewer(kept.tally.devices, devices))
+      this.#grew ||= cellOf(state, kept).unusable === undefined;
   }
 
   /** The usual case: the store has exactly the claim that was decided, so nothing needs to be compared. */
@@ -200,7 +203,7 @@ function drop(kept: Kept, key: string): void {
   kept.isOld = true;
 }
 
-/** False for claims with host ports or `notWith`. There are few of them. */
+/** False for claims with host ports, devices or `notWith`. There are few of them. */
 function areEqual(a: Claim, b: Claim): boolean {
   const { guid, memoryMb, diskMb, isStarting, isLeaving = false } = b;
   if (a.keeps !== undefined || b.keeps !== undefined || (a.isLeaving ?? false) !== isLeaving) return false;
@@ -218,11 +221,15 @@ function totalsOf({ memoryMb, diskMb, containers, startingCount }: Tally): reado
   return [memoryMb, diskMb, containers, startingCount];
 }
 
+const hasFewer = (after = noDevices, before = noDevices): boolean =>
+  after !== before && [...before].some(([name, count]) => (after.get(name) ?? 0) < count);
+
 function hasMoreRoom(before: AuctionCell | undefined, after: AuctionCell): boolean {
   if (after.unusable !== undefined) return false;
   if (before === undefined || before.unusable !== undefined) return true;
   const free = (cell: AuctionCell, name: keyof Resources): number => cell.capacity[name] - cell.used[name];
   const hasRoom = resourceNames.some((name) => free(after, name) > free(before, name));
+  if (hasFewer(after.usedDevices, before.usedDevices)) return true;
   return hasRoom || after.startingCount < before.startingCount || nature(after) !== nature(before);
 }
 
@@ -241,6 +248,9 @@ function nature(cell: AuctionCell): string {
     volumeDrivers,
     runtimes,
     overheadMemoryMb,
+    cell.allowed,
+    cell.hasServiceAddresses,
+    cell.devices,
   ]);
 }
 

@@ -2,6 +2,7 @@
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { AuctionCell, LrpWork, Placement, Work } from '../../model/auction.ts';
 import { defaultBrainSettings } from '../../model/cell-spec.ts';
+import { addDevices } from '../../model/devices.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { addResources, type Resources, subtractResources, withOverhead } from '../../model/resources.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
@@ -50,9 +51,10 @@ export function withWork(cell: AuctionCell, work: readonly Work[], starting: num
   const instancesByProcess = new Map(cell.instancesByProcess);
   const fixedPorts = new Set(cell.fixedPorts);
   const repels = new Set(cell.repels);
-  let { used, taskCount } = cell;
+  let { used, usedDevices, taskCount } = cell;
   for (const item of work) {
     used = addResources(used, takenOn(cell, item));
+    usedDevices = addDevices(usedDevices, item.needs?.devices);
     if (item.kind === 'task') {
       taskCount += 1;
       continue;
@@ -62,7 +64,7 @@ export function withWork(cell: AuctionCell, work: readonly Work[], starting: num
     for (const guid of item.rules.notWith) repels.add(guid);
   }
   const startingCount = cell.startingCount + starting;
-  return { ...cell, used, taskCount, startingCount, instancesByProcess, fixedPorts, repels };
+  return { ...cell, used, usedDevices, taskCount, startingCount, instancesByProcess, fixedPorts, repels };
 }
 
 const takenOn = ({ overheadMemoryMb = 0 }: AuctionCell, { resources }: Work): Resources =>
@@ -99,7 +101,8 @@ export function withoutInstance(cell: AuctionCell, work: LrpWork, isLeaving = fa
     : { instancesByProcess: counted(cell.instancesByProcess, work.guid, -1) };
   const fixedPorts = new Set([...cell.fixedPorts].filter((port) => !work.fixedPorts.includes(port)));
   const used = subtractResources(cell.used, takenOn(cell, work));
-  return { ...cell, ...counts, used, fixedPorts };
+  const usedDevices = addDevices(cell.usedDevices, work.needs?.devices, -1);
+  return { ...cell, ...counts, used, usedDevices, fixedPorts };
 }
 
 /** The cell as it is when nothing may be stopped to make room. */

@@ -96,5 +96,12 @@ const neverText = ({ message, nearest }: Refusal): string => {
 function emptied(cell: AuctionCell, { guid }: DesiredLrp): AuctionCell {
   const instancesByProcess = new Map(cell.instancesByProcess);
   instancesByProcess.delete(guid);
-  return { ...cell, used: noResources, fixedPorts: new Set(), instancesByProcess, evictable: undefined };
+  return {
+    ...cell,
+    used: noResources,
+    usedDevices: undefined,
+    fixedPorts: new Set(),
+    instancesByProcess,
+    evictable: undefined,
+  };
 }

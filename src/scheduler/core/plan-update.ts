@@ -196,6 +196,7 @@ function* placeInstead(play: Play, waiting: readonly Waiting[], isStuck: boolean
 const reasons: Readonly<Record<string, string>> = {
   'no-room': 'no cell has room for both',
   'host-ports': 'no other cell has its host port free',
+  'devices-in-use': 'no cell has devices for both',
   'max-per-cell': 'every other cell runs as many instances as one cell may',
 };
 

@@ -5,7 +5,7 @@
 import type { AuctionCell } from '../../model/auction.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Resources, subtractResources } from '../../model/resources.ts';
-import type { Seat } from './filters.ts';
+import type { Seat } from './filter.ts';
 import { fill, fillPerUnit } from './scoring.ts';
 
 export interface Pool {
@@ -94,6 +94,7 @@ export function seatOfCell(cell: AuctionCell): Seat {
     cell,
     instancesOf: (guid) => (cell.instancesByProcess.get(guid) ?? 0) + (cell.leavingByProcess?.get(guid) ?? 0),
     isPortTaken: (port) => cell.fixedPorts.has(port),
+    devicesTaken: (name) => cell.usedDevices?.get(name) ?? 0,
     repels: (guid) => cell.repels?.has(guid) ?? false,
   };
 }

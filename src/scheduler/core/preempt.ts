@@ -2,8 +2,10 @@
  * Which instances must stop so that work of higher priority gets their room: the fewest on one cell, and of these the
  * least important. Tasks never stop for this, because they run at most once.
  */
-import type { Evictable, LrpWork } from '../../model/auction.ts';
+import type { Evictable, LrpWork, Needs } from '../../model/auction.ts';
 import { addResources, noResources, type Resources, resourceNames } from '../../model/resources.ts';
+import type { Seat } from './filter.ts';
+import { freeDevicesOn } from './needs.ts';
 import { at, type Pool } from './pool.ts';
 
 export interface Preemption {
@@ -40,6 +42,7 @@ export function createPreemptor(pool: Pool): Preemptor {
       for (let position = 0; position < pool.size; position++) {
         if (pool.cells[position]?.evictable === undefined || !allows(position)) continue;
         const lacking = lackingAt(pool, position, returningAt(position), work.resources);
+        if (work.needs !== undefined) lacking.push(...devicesLackingAt(pool, position, work.needs, chosen));
         const lower = evictableAt(pool, position).filter(
           (instance) => !instance.leaving && !chosen.has(instance) && instance.priority < work.priority,
         );
@@ -63,31 +66,56 @@ export function createPreemptor(pool: Pool): Preemptor {
 const evictableAt = (pool: Pool, position: number): readonly Evictable[] =>
   pool.cells[position]?.evictable ?? [];
 
+/** How much of something is missing, and how much of it an instance holds. */
+interface Shortage {
+  readonly amount: number;
+  readonly heldBy: (instance: Evictable) => number;
+}
+
 /** What the cell still lacks when everything that stops already has gone. */
-function lackingAt(pool: Pool, position: number, returning: Resources, need: Resources): Resources {
+function lackingAt(pool: Pool, position: number, returning: Resources, need: Resources): Shortage[] {
   const free: Resources = {
     memoryMb: at(pool.freeMemoryMb, position),
     diskMb: at(pool.freeDiskMb, position),
     containers: at(pool.freeContainers, position),
   };
-  const lacking = (name: keyof Resources): number => Math.max(0, need[name] - free[name] - returning[name]);
-  return { memoryMb: lacking('memoryMb'), diskMb: lacking('diskMb'), containers: lacking('containers') };
+  return resourceNames.map((name) => ({
+    amount: need[name] - free[name] - returning[name],
+    heldBy: ({ resources }) => resources[name],
+  }));
 }
+
+/** The same for devices. || @param chosen instances that this auction stops */
+function devicesLackingAt(
+  pool: Pool,
+  position: number,
+  { devices }: Needs,
+  chosen: ReadonlySet<Evictable>,
+): Shortage[] {
+  const going = evictableAt(pool, position).filter((instance) => instance.leaving || chosen.has(instance));
+  return [...devices].map(([name, count]) => {
+    const heldBy = (instance: Evictable): number => instance.devices?.get(name) ?? 0;
+    return {
+      amount: count - freeDevicesOn(pool.seats[position] as Seat, name) - sumOf(going, heldBy),
+      heldBy,
+    };
+  });
+}
+
+const sumOf = <T>(items: readonly T[], amountOf: (item: T) => number): number =>
+  items.reduce((sum, item) => sum + amountOf(item), 0);
 
 /**
  * Takes the most useful instances first, then lets off those that turn out not to be needed. The result is exact when
  * only one resource is short.
  */
-export function fewestVictims(lacking: Resources, from: readonly Evictable[]): Evictable[] | undefined {
-  const help = ({ resources }: Evictable): number =>
-    resourceNames.reduce((sum, name) => {
-      return lacking[name] === 0 ? sum : sum + Math.min(resources[name], lacking[name]) / lacking[name];
-    }, 0);
+function fewestVictims(shortages: readonly Shortage[], from: readonly Evictable[]): Evictable[] | undefined {
+  const lacking = shortages.filter(({ amount }) => amount > 0);
+  if (lacking.length === 0) return [];
+  const help = (instance: Evictable): number =>
+    sumOf(lacking, ({ amount, heldBy }) => Math.min(heldBy(instance), amount) / amount);
   const covers = (victims: readonly Evictable[]): boolean =>
-    resourceNames.every(
-      (name) => victims.reduce((sum, { resources }) => sum + resources[name], 0) >= lacking[name],
-    );
-  if (resourceNames.every((name) => lacking[name] === 0)) return [];
+    lacking.every(({ amount, heldBy }) => sumOf(victims, heldBy) >= amount);
   const ordered = from
     .map((instance) => ({ instance, help: help(instance) }))
     .sort((a, b) => b.help - a.help || inOrder(a.instance, b.instance));

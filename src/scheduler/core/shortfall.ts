@@ -142,8 +142,9 @@ function helpsOf(all: readonly Judged[], work: Work, ranOn: CellId | undefined):
   if (small !== undefined && small.lack.free.memoryMb > 0)
     helps.push({ code: 'ask', cellId: small.cell.cellId, memoryMb: small.lack.free.memoryMb });
   const [nearest] = usable;
-  const change = small === undefined ? nearest?.lack.changes[0] : undefined;
-  if (nearest !== undefined && change !== undefined)
+  const change = small === undefined ? nearest?.lack.changes.join('; and ') : undefined;
+  if (nearest !== undefined && change)
     helps.push({ code: 'change', cellId: nearest.cell.cellId, text: change });
-  return [...helps, { code: 'join', memoryMb }];
+  // Memory alone would not be enough on a new cell.
+  return work.needs === undefined ? [...helps, { code: 'join', memoryMb }] : helps;
 }

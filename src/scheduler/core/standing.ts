@@ -5,13 +5,15 @@
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { AuctionCell, LrpWork, ScoredCell } from '../../model/auction.ts';
 import { defaultBrainSettings } from '../../model/cell-spec.ts';
+import { addDevices } from '../../model/devices.ts';
 import type { CellId, Millis, ProcessGuid } from '../../model/ids.ts';
 import { subtractResources, withOverhead } from '../../model/resources.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { auctionOptions } from './auction.ts';
 import { lrpBase, scoredCell, taskBase } from './explain-score.ts';
-import { liveFilters, repelled, type Seat } from './filters.ts';
+import type { Seat } from './filter.ts';
+import { liveFilters, repelled } from './filters.ts';
 import { faultyCellsOf } from './last-resort.ts';
 import { createLayouts } from './layout.ts';
 import { at, createPool, fits } from './pool.ts';
@@ -21,7 +23,7 @@ import { auctionCells } from './usage.ts';
 import { lrpWork } from './work.ts';
 
 /** The placement rules of an LRP in the words of the command line, one phrase for each. */
-function rulesText({ rules, fixedPorts, home, isOnEveryCell, priority }: LrpWork): string[] {
+function rulesText({ rules, needs, fixedPorts, home, isOnEveryCell, priority }: LrpWork): string[] {
   const one = (words: string, value: string | number | undefined): string[] =>
     value === undefined ? [] : [`${words} ${value}`];
   return [
@@ -36,6 +38,7 @@ function rulesText({ rules, fixedPorts, home, isOnEveryCell, priority }: LrpWork
     ...rules.notWith.map((guid) => `not with ${guid}`),
     ...one('max per cell', rules.maxPerCell),
     ...fixedPorts.map((port) => `host port ${port}`),
+    ...(needs === undefined ? [] : [needs.text]),
     ...(priority === 0 ? [] : [`priority ${priority}`]),
   ];
 }
@@ -88,6 +91,7 @@ function withoutInstance(cell: AuctionCell, work: LrpWork, { state }: ActualLrp)
     ...cell,
     unusable: undefined,
     used: subtractResources(cell.used, withOverhead(work.resources, cell.overheadMemoryMb ?? 0)),
+    usedDevices: addDevices(cell.usedDevices, work.needs?.devices, -1),
     startingCount: cell.startingCount - (state === 'CLAIMED' ? 1 : 0),
     instancesByProcess: counts,
     fixedPorts: new Set([...cell.fixedPorts].filter((port) => !work.fixedPorts.includes(port))),

@@ -89,6 +89,7 @@ function isPlain(work: Work): boolean {
   const { rules } = work;
   if (work.kind === 'lrp' && (work.fixedPorts.length > 0 || work.home !== undefined)) return false;
   return (
+    work.needs === undefined &&
     rules.os === undefined &&
     rules.arch === undefined &&
     rules.runtime === undefined &&

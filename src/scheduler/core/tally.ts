@@ -4,7 +4,9 @@
  */
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { Work } from '../../model/auction.ts';
+import { addDevices, type DeviceCounts, devicesOf, noDevices } from '../../model/devices.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
+import type { Task } from '../../model/task.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import { parseKey, taskKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -23,9 +25,10 @@ export interface Claim {
   readonly keeps: Keeps | undefined;
 }
 
-/** Host ports that it has reserved, and LRPs that must not share its cell. */
+/** Host ports and devices that it has reserved, and LRPs that must not share its cell. */
 export interface Keeps {
   readonly ports: readonly number[];
+  readonly devices: DeviceCounts;
   readonly notWith: readonly ProcessGuid[];
 }
 
@@ -36,6 +39,7 @@ export class Tally {
   containers = 0;
   startingCount = 0;
   taskCount = 0;
+  devices = noDevices;
   readonly instancesByProcess = new Map<ProcessGuid, number>();
   readonly leavingByProcess = new Map<ProcessGuid, number>();
   readonly ports = new Set<number>();
@@ -51,6 +55,7 @@ export class Tally {
     this.#count(claim, -1);
     if (claim.keeps === undefined) return;
     this.ports.clear();
+    this.devices = noDevices;
     this.repels.clear();
     for (const other of left) this.#keep(other);
   }
@@ -72,6 +77,7 @@ export class Tally {
 
   #keep({ keeps }: Claim): void {
     if (keeps === undefined) return;
+    this.devices = addDevices(this.devices, keeps.devices);
     for (const port of keeps.ports) this.ports.add(port);
     for (const guid of keeps.notWith) this.repels.add(guid);
   }
@@ -103,8 +109,10 @@ export function claimsOn(
 /** The claim that a placement will make. */
 export function claimOf(work: Work): Claim {
   const { memoryMb, diskMb } = work.resources;
-  if (work.kind === 'task') return taskClaim({ memoryMb, diskMb, state: 'PENDING' });
-  const keeps = keepsOf(work.fixedPorts, work.rules.notWith);
+  const devices = work.needs?.devices;
+  if (work.kind === 'task')
+    return { guid: undefined, memoryMb, diskMb, isStarting: true, keeps: keepsOf(devices) };
+  const keeps = keepsOf(devices, work.fixedPorts, work.rules.notWith);
   return { guid: work.guid, memoryMb, diskMb, isStarting: true, keeps };
 }
 
@@ -119,18 +127,26 @@ function instanceClaim(state: ClusterState, record: ActualLrp): Claim {
   if (lrp === undefined) return { ...claim, memoryMb: 0, diskMb: 0, keeps: undefined };
   const { memoryMb, diskMb, fixedPorts, placement } = lrp;
   const ports = fixedPorts.length === 0 ? noPorts : fixedPorts.map(({ hostPort }) => hostPort);
-  return { ...claim, memoryMb, diskMb, keeps: keepsOf(ports, placement.notWith) };
+  return { ...claim, memoryMb, diskMb, keeps: keepsOf(devicesOf(lrp), ports, placement.notWith) };
 }
 
 const noPorts: readonly number[] = [];
 
-function taskClaim(
-  task: { readonly memoryMb: number; readonly diskMb: number; readonly state: string } | undefined,
-): Claim {
+function taskClaim(task: Task | undefined): Claim {
   const { memoryMb = 0, diskMb = 0 } = task ?? {};
-  return { guid: undefined, memoryMb, diskMb, isStarting: task?.state === 'PENDING', keeps: undefined };
+  return {
+    guid: undefined,
+    memoryMb,
+    diskMb,
+    isStarting: task?.state === 'PENDING',
+    keeps: keepsOf(devicesOf(task)),
+  };
 }
 
-function keepsOf(ports: readonly number[], notWith: readonly ProcessGuid[]): Keeps | undefined {
-  return ports.length === 0 && notWith.length === 0 ? undefined : { ports, notWith };
+function keepsOf(
+  devices = noDevices,
+  ports = noPorts,
+  notWith: readonly ProcessGuid[] = [],
+): Keeps | undefined {
+  return devices.size + ports.length + notWith.length === 0 ? undefined : { devices, ports, notWith };
 }

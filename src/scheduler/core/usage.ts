@@ -4,13 +4,14 @@
  */
 import { allAtOnce } from '../../base/core/steps.ts';
 import type { AuctionCell, Evictable } from '../../model/auction.ts';
-import type { CellPresence } from '../../model/cell.ts';
+import { type CellPresence, serviceAddresses } from '../../model/cell.ts';
 import type { CellSpec } from '../../model/cell-spec.ts';
 import type { CellId } from '../../model/ids.ts';
 import { noNewContainers } from '../../model/new-containers.ts';
 import { withOverhead } from '../../model/resources.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { needsOf } from './needs.ts';
 import { claimsOn, Tally } from './tally.ts';
 import { resourcesOf } from './work.ts';
 
@@ -65,6 +66,10 @@ export function plainCell(
     optionalTags: presence.optionalTags,
     volumeDrivers: presence.volumeDrivers,
     runtimes: presence.runtimes,
+    allowed: presence.allowed,
+    hasServiceAddresses: presence.knows?.includes(serviceAddresses) === true,
+    devices: presence.devices,
+    usedDevices: tally.devices,
     fixedPorts: tally.ports,
     repels: tally.repels,
     unusable: whyUnusable(presence, spec),
@@ -80,7 +85,9 @@ function evictableOn(state: ClusterState, { cellId, overheadMemoryMb = 0 }: Cell
     if (desired === undefined || record === undefined || slot !== 'ordinary') return [];
     const leaving = record.retire !== undefined;
     const resources = withOverhead(resourcesOf(desired), overheadMemoryMb);
-    return [{ guid, index, priority: desired.priority, resources, leaving }];
+    return [
+      { guid, index, priority: desired.priority, resources, devices: needsOf(desired)?.devices, leaving },
+    ];
   });
 }
 

@@ -9,6 +9,7 @@ import type { ProcessGuid } from '../../model/ids.ts';
 import type { Task } from '../../model/task.ts';
 import { lrpToStart } from '../../store/core/definitions.ts';
 import type { ClusterState, Versioned } from '../../store/core/state.ts';
+import { needsOf } from './needs.ts';
 import { towardsTarget } from './rebalance-step.ts';
 import { lrpWork, taskWork } from './work.ts';
 
@@ -59,11 +60,12 @@ export function waitingLrp(
 
 /** Whether the listed work is still right. False when a quick look cannot tell. */
 function isAsListed(
-  { rules, priority, resources, fixedPorts, home, lastResort, definition = 1 }: LrpWork,
+  { rules, needs, priority, resources, fixedPorts, home, lastResort, definition = 1 }: LrpWork,
   desired: DesiredLrp,
 ): boolean {
   if (definition !== desired.generation || desired.everyCell === true) return false;
   if (rules !== desired.placement || rules.sticky || priority !== desired.priority) return false;
+  if (needs !== needsOf(desired)) return false;
   if (resources.memoryMb !== desired.memoryMb || resources.diskMb !== desired.diskMb) return false;
   return fixedPorts.length + desired.fixedPorts.length === 0 && (home ?? lastResort) === undefined;
 }

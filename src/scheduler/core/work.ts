@@ -4,6 +4,7 @@ import { cellOfIndex, type DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId, TaskGuid } from '../../model/ids.ts';
 import type { Resources } from '../../model/resources.ts';
 import type { Task } from '../../model/task.ts';
+import { needsOf } from './needs.ts';
 
 const noPorts: readonly number[] = [];
 
@@ -21,6 +22,7 @@ export function lrpWork(desired: DesiredLrp, index: number, home?: CellId): LrpW
     index,
     resources,
     rules: placement,
+    needs: needsOf(desired),
     priority,
     fixedPorts: ports,
     ...(generation === 1 ? {} : { definition: generation }),
@@ -31,7 +33,7 @@ export function lrpWork(desired: DesiredLrp, index: number, home?: CellId): LrpW
 }
 
 export function taskWork(guid: TaskGuid, task: Task): TaskWork {
-  return { kind: 'task', guid, resources: resourcesOf(task), rules: task.placement };
+  return { kind: 'task', guid, resources: resourcesOf(task), rules: task.placement, needs: needsOf(task) };
 }
 
 /** What one container takes from a cell. A limit of 0 reserves nothing. */

@@ -5,7 +5,7 @@
  */
 import { z } from 'zod';
 import { ipAddress, isLinkLocal, isLoopback, splitPort, withPort } from '../../model/address.ts';
-import { capabilitySchema } from '../../model/container-options.ts';
+import { capabilitySchema, deviceNameSchema } from '../../model/container-options.ts';
 import { guardedUlimits } from '../../model/container-rights.ts';
 import { defaultPorts } from '../../model/defaults.ts';
 import { cellIdSchema } from '../../model/ids.ts';
@@ -43,6 +43,15 @@ const tags = z
   .array(z.string().min(1, 'must not be empty').max(128))
   .max(64, 'may hold at most 64')
   .default([]);
+
+const deviceSchema = z.strictObject({
+  name: deviceNameSchema.describe('Name for `--device`. Devices of one kind have the same name.'),
+  path: absolutePath.describe('Device file on the host, or a link to it.'),
+  /** Where the container finds it. Default: the same path. */
+  containerPath: absolutePath.optional(),
+  /** How many containers may use it at once. */
+  shares: z.number().int().min(1, 'must be 1 or more').max(10_000).default(1),
+});
 
 const cellSchema = z.strictObject({
   /** `false`: this host runs no containers. Only for a server. */
@@ -95,6 +104,15 @@ const cellSchema = z.strictObject({
     .default([]),
   /** Which of the limits `memlock`, `nice` and `rtprio` `--ulimit` may raise here. */
   allowUlimits: z.array(z.enum(guardedUlimits)).max(64).default([]),
+  /** Devices that work may ask for, such as `[{name: zigbee, path: /dev/ttyUSB0}]`. The cell finds GPUs by itself. */
+  devices: z
+    .array(deviceSchema)
+    .max(256)
+    .refine(
+      (all) => new Set(all.map(({ path }) => path)).size === all.length,
+      'must name each path once. For several containers, set "shares"',
+    )
+    .default([]),
   /** `true`: users with the roles `admin` and `console` may open a root shell on this host. */
   hostShell: z.boolean().default(false),
 });

@@ -1,4 +1,6 @@
 /** Describes a cell in words: what it is, what is reserved, and what cannot run there. */
+
+import { offerFacts } from '../../../api/core/option-facts.ts';
 import type { CellView } from '../../../api/core/routes.ts';
 import type { ViewRow } from '../../../api/core/view-shapes.ts';
 import { roughSpan } from '../../../api/core/words.ts';
@@ -92,7 +94,8 @@ function obstacleLines({ presence, spec }: CellView, context: PageContext): read
   return lines;
 }
 
-function roomLines({ presence, used }: CellView): readonly TextLine[] {
+function roomLines(cell: CellView): readonly TextLine[] {
+  const { presence, used } = cell;
   const { capacity, overheadMemoryMb = 0 } = presence;
   const room = (key: string, has: number, taken: number, say: (amount: number) => string): TextLine => ({
     key,
@@ -106,6 +109,7 @@ function roomLines({ presence, used }: CellView): readonly TextLine[] {
     ...(overheadMemoryMb === 0
       ? []
       : [{ key: 'overhead', text: `${formatMb(overheadMemoryMb)} of memory for each container` }]),
+    ...offerFacts(cell),
   ];
 }
 

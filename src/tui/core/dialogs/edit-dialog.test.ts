@@ -84,10 +84,34 @@ describe('the text', () => {
     const driver = drivePage(editDialog(web, stubPages, { parse, stringify }));
     const desired = buildDesired({ guid: 'web', everyCell: true, instances: 5 });
     const [edit] = driver.send({ kind: 'data', want: 'lrp', data: { kind: 'answer', value: { desired } } });
-    expect(textIn(edit)).not.toMatch(/instances|everyCell/);
+    expect(textIn(edit)).not.toMatch(/instances/);
     expect(driver.send(saved(textIn(edit)))).toMatchObject([
       { do: 'close' },
       { text: 'nothing was changed' },
+    ]);
+  });
+
+  test('switches to one instance on every cell, and opens no update to watch', () => {
+    const { driver, text } = begin();
+    driver.send(saved(text.replace('everyCell: false', 'everyCell: true')));
+    driver.send({ kind: 'shown' });
+    driver.send({ kind: 'answer', id: 'plan', value: updatePlan });
+    driver.press('right');
+    const [start] = driver.press('enter');
+    expect(start).toHaveProperty('input.body', { change: {}, everyCell: true, ifDefinition: 3 });
+    const after = driver.send({ kind: 'answer', id: 'update', value: {} });
+    expect(after).toMatchObject([{ do: 'close' }, { text: 'web was changed' }]);
+  });
+
+  test('switches back to a number, and refuses both at once', () => {
+    const driver = drivePage(editDialog(web, stubPages, { parse, stringify }));
+    const desired = buildDesired({ everyCell: true, instances: 5, init: true });
+    const [edit] = driver.send({ kind: 'data', want: 'lrp', data: { kind: 'answer', value: { desired } } });
+    const both = `${textIn(edit)}instances: 2\n`;
+    expect(textIn(driver.send(saved(both))[0])).toContain('# PROBLEM: instances: with everyCell');
+    driver.send(saved(both.replace('everyCell: true', '').replace('init: true', 'gpus: 1')));
+    expect(driver.send({ kind: 'shown' })).toMatchObject([
+      { input: { body: { everyCell: false, instances: 2, change: { init: null, gpus: 1 } } } },
     ]);
   });
 
@@ -175,7 +199,7 @@ describe('where no editor can be started', () => {
   };
   test('the built-in one has the text', () => {
     const driver = builtIn();
-    driver.press('down', 'down', 'end', 'backspace');
+    driver.press('down', 'down', 'down', 'end', 'backspace');
     driver.type('2');
     expect(driver.screen()).toContain('image: web:2');
     driver.press('ctrl-s');

@@ -121,7 +121,7 @@ function edited(state: State, saved: string): Turn {
   const text = withoutProblem(saved);
   const read = readEdited(text, desired, yaml);
   if ('problem' in read) return wrong({ ...state, text: withProblem(text, read) }, read);
-  if (Object.keys({ ...read.change, ...read.light }).length === 0)
+  if (Object.keys({ ...read.change, ...read.light }).length === 0 && read.everyCell === undefined)
     return { page: pageOf(state), effects: closed('nothing was changed') };
   const back = (): Page =>
     pageOf({ ...state, text, said: 'Nothing was changed. Your text is still here', problem: '' });

@@ -4,30 +4,43 @@ import { type CallEffect, call } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
 import type { ActionSpec } from './action-spec.ts';
 import type { Edited } from './edit-text.ts';
-import { type Line, planLines, survivesLines } from './plan-lines.ts';
+import { type Line, planLines, say, survivesLines } from './plan-lines.ts';
 import { onlyIf } from './scale-dialog.ts';
 import { updateSpec } from './update-dialog.ts';
 
-export function changeSpec(desired: DesiredLrp, { change, light }: Edited, pages: PageFactories): ActionSpec {
-  if (Object.keys(change).length === 0) return lightSpec(desired, light);
+export function changeSpec(
+  desired: DesiredLrp,
+  { change, light, ...switched }: Edited,
+  pages: PageFactories,
+): ActionSpec {
+  const replacesNone = Object.keys(change).length === 0;
+  if (replacesNone && switched.everyCell === undefined) return lightSpec(desired, light);
   const { guid } = desired;
   const { instances, ...rest } = light;
   const counted = instances === undefined ? {} : { instances };
-  const onlyImage = change.image !== undefined && Object.keys({ ...change, ...light }).length === 1;
+  const onlyImage =
+    change.image !== undefined && Object.keys({ ...change, ...light, ...switched }).length === 1;
   const spec = updateSpec({
     guid,
     pages,
     title: `Update ${guid}`,
     verb: 'Update',
     fields: [],
-    wish: () => ({ change, ...counted }),
+    wish: () => ({ change, ...counted, ...switched }),
     command: () => (onlyImage ? `skep update ${guid} --image ${change.image}` : ''),
   });
   return {
     ...spec,
+    // Without a new definition there is no update to watch.
+    ...(replacesNone && { done: () => `${guid} was changed`, after: () => [] }),
     parts: (values, seen) => {
       const parts = spec.parts(values, seen);
-      return { ...parts, changes: [...lightLines(desired, light), ...parts.changes] };
+      const back = `skep update ${guid} ${switched.everyCell ? `--no-every-cell -n ${desired.instances}` : '--every-cell'}`;
+      return {
+        ...parts,
+        ...(replacesNone && { undo: say(back) }),
+        changes: [...lightLines(desired, light), ...parts.changes],
+      };
     },
     act: (values, seen) => [
       ...(Object.keys(rest).length === 0 ? [] : [lightCall(desired, rest)]),

@@ -20,7 +20,7 @@ export interface Yaml {
 
 /** The omitted fields never change. A missing number of instances stays as it is. */
 const editedSchema = desiredLrpSpecSchema
-  .omit({ guid: true, domain: true, everyCell: true })
+  .omit({ guid: true, domain: true })
   .extend({ instances: desiredLrpUpdateSchema.shape.instances });
 const fields = Object.keys(editedSchema.shape) as (keyof typeof editedSchema.shape)[];
 /** Fields that change without replacing an instance. */
@@ -32,7 +32,8 @@ const whatNext =
 export function editedText(desired: DesiredLrp, yaml: Yaml): string {
   // With an instance on every cell, Skep counts them.
   const shown = fields.filter((field) => field !== 'instances' || desired.everyCell !== true);
-  const known = shown.flatMap((field) => (desired[field] === undefined ? [] : [[field, desired[field]]]));
+  const all = { ...desired, everyCell: desired.everyCell === true };
+  const known = shown.flatMap((field) => (all[field] === undefined ? [] : [[field, all[field]]]));
   return `${whatNext}\n${yaml.stringify(Object.fromEntries(known))}`;
 }
 
@@ -42,6 +43,8 @@ export interface Edited {
   readonly change: UpdatedFields;
   /** Only the other fields that differ. */
   readonly light: DesiredLrpUpdate;
+  /** Only when it differs. */
+  readonly everyCell?: boolean;
 }
 
 export interface EditProblem {
@@ -60,7 +63,13 @@ export function readEdited(text: string, desired: DesiredLrp, yaml: Yaml): Edite
   if (typeof value !== 'object' || value === null || Array.isArray(value))
     return { problem: 'this is not a list of fields such as "instances: 3"', line: 0 };
   const read = editedSchema.safeParse(value);
-  if (read.success) return changesOf(desired, read.data);
+  if (read.success) {
+    const edited = changesOf(desired, read.data);
+    if (edited.light.instances === undefined || !(edited.everyCell ?? desired.everyCell)) return edited;
+    const problem =
+      'instances: with everyCell, Skep counts them. Remove this line, or set everyCell to false';
+    return { problem, line: lineOf(text, ['instances']) };
+  }
   const [issue] = read.error.issues;
   const path = issue?.path ?? [];
   if (issue?.code === 'unrecognized_keys') {
@@ -80,17 +89,23 @@ type Read = ReturnType<typeof editedSchema.parse>;
 
 function changesOf(desired: DesiredLrp, read: Read): Edited {
   const differ = fields.filter((field) => {
-    const isLeftOut = field === 'instances' && read.instances === undefined;
+    const isLeftOut = field === 'everyCell' || (field === 'instances' && read.instances === undefined);
     return !isLeftOut && JSON.stringify(read[field]) !== JSON.stringify(desired[field]);
   });
-  // Null returns to the image's own entrypoint.
+  // Null removes a field.
   const pick = (isLight: boolean): object =>
     Object.fromEntries(
       differ
         .filter((field) => lightFields.has(field) === isLight)
         .map((field) => [field, read[field] ?? null]),
     );
-  return { change: updatedFieldsSchema.parse(pick(false)), light: desiredLrpUpdateSchema.parse(pick(true)) };
+  const { everyCell = false } = read;
+  const switched = everyCell === (desired.everyCell === true) ? {} : { everyCell };
+  return {
+    change: updatedFieldsSchema.parse(pick(false)),
+    ...switched,
+    light: desiredLrpUpdateSchema.parse(pick(true)),
+  };
 }
 
 /**

@@ -1,0 +1,85 @@
+/** The devices of this host, and which of them a new container gets. */
+import type { CellPresence } from '../../model/cell.ts';
+import { type DeviceCounts, gpu } from '../../model/devices.ts';
+import type { EnvVar } from '../../model/workload.ts';
+
+export interface DeviceFile {
+  readonly path: string;
+  readonly containerPath: string;
+  /** The group that owns it. A process that is not root needs this group. */
+  readonly gid: number;
+}
+
+export interface Device {
+  readonly name: string;
+  /** Its path, or the UUID of a GPU. The labels of a container have it, so the next agent knows what is in use. */
+  readonly id: string;
+  /** How many containers may use it at once. */
+  readonly shares: number;
+  /** Empty for a GPU of NVIDIA, whose toolkit adds the files. */
+  readonly files: readonly DeviceFile[];
+}
+
+export interface HostDevices {
+  readonly found: readonly Device[];
+  /** Devices that should be there, and why they cannot be used. */
+  readonly problems: readonly { readonly name: string; readonly problem: string }[];
+}
+
+/** What the cell tells the cluster. */
+export function countedDevices({ found, problems }: HostDevices): Pick<CellPresence, 'devices'> {
+  const devices = [...new Set([...found, ...problems].map(({ name }) => name))].map((name) => {
+    const count = found.reduce((sum, one) => sum + (one.name === name ? one.shares : 0), 0);
+    const problem = problems.find((one) => one.name === name)?.problem;
+    return { name, count, ...(problem === undefined ? {} : { problem }) };
+  });
+  return devices.length === 0 ? {} : { devices };
+}
+
+/** The least used first. Undefined: too few are free. || @param taken an id for each share that is in use */
+export function chooseDevices(
+  found: readonly Device[],
+  wanted: DeviceCounts,
+  taken: readonly string[],
+): Device[] | undefined {
+  const chosen: Device[] = [];
+  const uses = (one: Device): number =>
+    taken.filter((id) => id === one.id).length + chosen.filter((other) => other === one).length;
+  for (const [name, count] of wanted) {
+    for (let left = count; left > 0; left--) {
+      const [next] = found
+        .filter((one) => one.name === name && uses(one) < one.shares)
+        .sort((a, b) => uses(a) - uses(b));
+      if (next === undefined) return undefined;
+      chosen.push(next);
+    }
+  }
+  return chosen;
+}
+
+/** Each file once. If two want the same place in the container, the second gets `.1` behind it. */
+export function filesOf(devices: readonly Device[]): (DeviceFile & Pick<Device, 'name'>)[] {
+  const all = devices.flatMap(({ name, files }) =>
+    files.map((file) => [file.path, { ...file, name }] as const),
+  );
+  const byPlace = Map.groupBy(new Map(all).values(), ({ containerPath }) => containerPath);
+  return [...byPlace].flatMap(([place, files]) =>
+    files.map((file, at) => (at === 0 ? file : { ...file, containerPath: `${place}.${at}` })),
+  );
+}
+
+export const nvidiaIds = (devices: readonly Device[]): string[] =>
+  devices.filter(({ files }) => files.length === 0).map(({ id }) => id);
+
+/** Tells a container where its devices are. Images for CUDA ask for all GPUs in their environment, so that is replaced. */
+export function deviceEnvironment(devices: readonly Device[] = []): EnvVar[] {
+  const named = Map.groupBy(filesOf(devices.filter(({ name }) => name !== gpu)), ({ name }) => name);
+  const ids = nvidiaIds(devices);
+  return [
+    ...[...named].map(([name, files]) => ({
+      name: `SKEP_DEVICE_${name.toUpperCase().replaceAll('-', '_')}`,
+      value: files.map(({ containerPath }) => containerPath).join(' '),
+    })),
+    ...(ids.length === 0 ? [] : [{ name: 'NVIDIA_VISIBLE_DEVICES', value: ids.join() }]),
+  ];
+}

@@ -1,0 +1,156 @@
+/** Devices, rights and egress rules in the auction, in plans, and through the whole brain. */
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { brainBench, ordinary, soonMs } from '../../test/kit/brain-bench.ts';
+import {
+  buildActual,
+  buildCell,
+  buildDesired,
+  buildState,
+  buildTask,
+  builtAt,
+  type ClusterRecords,
+} from '../../test/kit/builders.ts';
+import { playUpdate, updated } from '../../test/kit/update-world.ts';
+import { serviceAddresses } from '../model/cell.ts';
+import { brainSettingsSchema } from '../model/cell-spec.ts';
+import { type DesiredLrp, wantedIndexes } from '../model/desired-lrp.ts';
+import { auction } from './core/auction.ts';
+import { withItsCells } from './core/every-cell.ts';
+import { plan } from './core/plan.ts';
+import { auctionCells } from './core/usage.ts';
+import { lrpWork, taskWork } from './core/work.ts';
+
+const gpus = (count: number) => ({ devices: [{ name: 'gpu', count }] });
+const allows = (settings: object) => ({ allowed: { allowPrivileged: false, ...settings } });
+const on = (cellId: string, guid = 'web', index = 0) =>
+  buildActual({ guid, index, cellId, state: 'RUNNING', routable: true });
+const held = (records: ClusterRecords, ...lrps: DesiredLrp[]) =>
+  auction(
+    auctionCells(buildState(records)),
+    lrps.flatMap((lrp) => [...wantedIndexes(lrp)].map((index) => lrpWork(lrp, index))),
+  );
+const forward = { sysctls: [{ name: 'net.ipv4.ip_forward', value: '1' }] };
+
+test.each([
+  [{ gpus: 1 }, gpus(1), 'with 1 GPU'],
+  [{ devices: ['constructor'] }, { devices: [{ name: 'constructor', count: 1 }] }, '1 device "constructor"'],
+  [{ privileged: true }, allows({ allowPrivileged: true }), 'cell.allowPrivileged'],
+  [{ capAdd: ['NET_ADMIN'] }, allows({ allowCapabilities: ['NET_ADMIN'] }), 'cell.allowCapabilities'],
+  [{ capAdd: ['ALL'] }, allows({ allowPrivileged: true }), 'capability ALL'],
+  [forward, allows({ allowSysctls: ['net.ipv4.*'] }), 'cell.allowSysctls'],
+  [
+    { ulimits: [{ name: 'memlock', soft: -1, hard: -1 }] },
+    allows({ allowUlimits: ['memlock'] }),
+    'cell.allowUlimits',
+  ],
+  [{ service: { egress: [] } }, { knows: [serviceAddresses] }, 'service addresses'],
+])('%j waits with a reason until a cell offers it', async (asked, offered, said) => {
+  const cells = ['a', 'b'].map((id) =>
+    buildCell(id, allows({ allowCapabilities: ['NET_RAW'], allowSysctls: ['net.ipv6.*'] })),
+  );
+  const b = await brainBench(onTestFinished, { desired: [buildDesired(asked)], cells });
+  await b.lead();
+  await b.clock.advance(soonMs);
+  expect(ordinary(b.state)?.placementError?.message).toContain(said);
+  await b.put({ cells: cells.slice(1).map((cell) => ({ ...cell, ...offered })), domains: [] });
+  await b.clock.advance(soonMs);
+  expect(ordinary(b.state)).toMatchObject({ state: 'CLAIMED', cellId: 'b' });
+});
+
+test('an LRP is placed as soon as it loses its egress rules', async () => {
+  const b = await brainBench(onTestFinished, {
+    desired: [buildDesired({ service: { egress: [] } })],
+    cells: ['a'],
+  });
+  await b.lead();
+  await b.clock.advance(soonMs);
+  await b.put({ desired: [buildDesired()], domains: [] });
+  await b.clock.advance(soonMs);
+  expect(ordinary(b.state)?.cellId).toBe('a');
+});
+
+test('a cell of an older release still gets privileged work, but no newer right', () => {
+  const { placements } = held(
+    { cells: ['a'] },
+    buildDesired({ privileged: true }),
+    buildDesired({ guid: 'vpn', ...forward }),
+  );
+  expect(placements).toMatchObject([{ work: { guid: 'web' } }]);
+});
+
+test('instances and tasks share the count, and each refusal has its own reason', () => {
+  const web = buildDesired({ gpus: 1 });
+  const tasks = [buildTask({ gpus: 1, cellId: 'b', state: 'RUNNING' })];
+  const state = buildState({
+    cells: ['a', buildCell('b', gpus(3))],
+    desired: [web],
+    actual: [on('b')],
+    tasks,
+  });
+  const work = [1, 4]
+    .map((count) => buildTask({ guid: `t${count}`, gpus: count }))
+    .map((task) => taskWork(task.guid, task));
+  expect(auction(auctionCells(state), [...work, lrpWork(web, 1)])).toMatchObject({
+    placements: [{ work: { guid: 't1' }, cellId: 'b' }],
+    unplaced: [
+      { refusal: { cause: { code: 'devices' }, change: 'install 1 GPU in b' } },
+      { refusal: { cause: { code: 'devices-in-use' }, change: 'free 1 GPU on b' } },
+    ],
+  });
+});
+
+describe('preemption', () => {
+  const records = {
+    settings: brainSettingsSchema.parse({ v: 1, preemption: true }),
+    cells: ['a', buildCell('b', gpus(2))],
+    desired: [
+      buildDesired({ guid: 'low', gpus: 1, instances: 2 }),
+      buildDesired({ guid: 'idle', priority: -9 }),
+    ],
+  };
+  test('stops only who has a device, and promises each device once', () => {
+    const actual = [on('b', 'idle'), on('b', 'low'), on('b', 'low', 1)];
+    const { evictions, unplaced } = held(
+      { ...records, actual },
+      buildDesired({ gpus: 1, priority: 5, instances: 3 }),
+    );
+    expect(evictions.map(({ guid, index }) => `${guid}/${index}`)).toEqual(['low/0', 'low/1']);
+    expect(unplaced.map(({ refusal }) => refusal.cause?.code)).toEqual([
+      'preempts',
+      'preempts',
+      'devices-in-use',
+    ]);
+  });
+  test('waits for an instance that stops already', () => {
+    const actual = [on('b', 'low'), { ...on('b', 'low', 1), retire: { reason: 'asked', since: builtAt } }];
+    expect(held({ ...records, actual }, buildDesired({ gpus: 1, priority: 5 }))).toMatchObject({
+      placements: [],
+      evictions: [],
+    });
+  });
+});
+
+test.each([
+  [2, true],
+  [3, false],
+])('an update of two instances on %i GPUs stops first: %s', (count, stopsFirst) => {
+  const web = buildDesired({ gpus: 1, instances: 2 });
+  const state = buildState({
+    cells: ['a', buildCell('b', gpus(count))],
+    desired: [web],
+    actual: [on('b'), on('b', 'web', 1)],
+  });
+  const next = updated(web, { image: 'web:2' });
+  const { stopFirst = [] } = plan(state, { kind: 'update', next, atOnce: 1, stopFirst: false }, builtAt);
+  expect(stopFirst.map(({ code }) => code)).toEqual(stopsFirst ? ['devices-in-use', 'devices-in-use'] : []);
+  expect(playUpdate(state, next, 1)).toEqual({
+    hasReturned: false,
+    hasDipped: stopsFirst,
+    places: ['0 b', '1 b'],
+  });
+});
+
+test('one instance on every cell means every cell with the device', () => {
+  const state = buildState({ cells: ['a', buildCell('b', gpus(1))] });
+  expect(withItsCells(state, buildDesired({ everyCell: true, gpus: 1 })).cells).toEqual(['b']);
+});

@@ -1,0 +1,106 @@
+/** Options and devices, seen from inside real containers. Device files like /dev/zero stand for hardware. */
+import { execFileSync } from 'node:child_process';
+import { chownSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { type E2eCluster, e2eCluster, eventually, testImage } from '../kit/e2e-cluster.ts';
+import { skepProgram } from '../kit/program.ts';
+import { openTerminal } from '../kit/pty.ts';
+
+let cluster: E2eCluster;
+const folder = mkdtempSync(join(tmpdir(), 'skep-devices-'));
+
+beforeAll(async () => {
+  const devices = ['a', 'b'].map((unit) => ({
+    name: 'stick',
+    path: join(folder, unit),
+    containerPath: `/dev/stick-${unit}`,
+  }));
+  for (const { path } of devices) {
+    execFileSync('mknod', ['-m', '660', path, 'c', '1', '5']);
+    chownSync(path, 0, 20);
+  }
+  const cell = { devices, allowCapabilities: ['NET_ADMIN'], services: false };
+  cluster = await e2eCluster({ cells: 2, servers: 1, own: { 'cell-2': { cell } } });
+}, 180_000);
+afterAll(async () => {
+  await cluster?.stop();
+  rmSync(folder, { recursive: true });
+}, 120_000);
+
+const skep = (line: string, script?: string) =>
+  cluster.skep([
+    ...line.split(/\s+/),
+    ...(script === undefined ? [] : [testImage, '--entrypoint', '/bin/sh', '--', '-c', script]),
+  ]);
+const shows = (line: string, text: string) =>
+  eventually(`skep ${line}`, 60_000, async () => expect((await skep(line)).stdout).toContain(text));
+
+test('each option has its effect', async () => {
+  const { stdout, stderr } = await skep(
+    `task run all --cap-drop ALL --cap-add NET_ADMIN --read-only --init --ulimit nofile=100:200
+      --sysctl net.core.somaxconn=77 --shm-size 5m --hostname mail.test --tmpfs /scratch:size=3m`,
+    `grep CapEff /proc/self/status; touch /x 2>&1; cat /proc/1/comm; ulimit -Sn; ulimit -Hn; cat /proc/sys/net/core/somaxconn
+      grep /dev/shm /proc/mounts; hostname; touch /scratch/x && grep /scratch /proc/mounts`,
+  );
+  const expected = [
+    '0000000000001000',
+    'Read-only',
+    'init',
+    '100',
+    '200',
+    '77',
+    'size=5120k',
+    'mail.test',
+    'size=3072k',
+  ];
+  expect(stdout.trim().split('\n'), stderr).toEqual(expected.map((text) => expect.stringContaining(text)));
+}, 180_000);
+
+test('with a terminal, long lines and last words arrive', async () => {
+  const { code, stdout } = await skep(
+    'task run words --tty',
+    `tty; printf '%040000d\\n' 0; printf '\\033[31mno config\\033[0m\\n' >&2; exit 3`,
+  );
+  expect(code).toBe(3);
+  expect(stdout.split('\r\n').slice(0, 2)).toEqual(['/dev/pts/0', '0'.repeat(40_000)]);
+  await shows('task show words -o json', '"line": "no config"');
+}, 180_000);
+
+test('attach passes keys and the size on, Ctrl-C only leaves, and the stop signal arrives', async () => {
+  const script =
+    'trap "echo got USR1; exit" USR1; while :; do read -t 1 -n 1 key && echo " key $key at $(stty size)"; done';
+  expect(await skep('run keys --tty --stop-signal USR1', script)).toMatchObject({ code: 0 });
+  const attach = async (key: string) => {
+    const env = { SKEP_SERVER: cluster.agentNamed('cell-1').api };
+    const terminal = openTerminal([...skepProgram, 'attach', '-i', 'keys'], { columns: 91, rows: 27, env });
+    onTestFinished(() => terminal.close());
+    await eventually('the key arrives', 60_000, async () => {
+      terminal.type(key);
+      expect(await terminal.screen()).toContain(`key ${key} at 27 91`);
+    });
+    return terminal;
+  };
+  const first = await attach('a');
+  first.type('\u0003');
+  expect(await first.ended).toBe(0);
+  const second = await attach('b');
+  await shows('logs keys', 'key a at');
+  await skep('scale keys 0 -y');
+  await second.untilScreen(/got USR1/);
+}, 240_000);
+
+test('each container gets a device of its own, also from the next agent', async () => {
+  const script = 'echo has /dev/stick* $(head -c 3 $SKEP_DEVICE_STICK | wc -c); exec sleep 10000';
+  expect(await skep('run reader --device stick --user 1000 --init', script)).toMatchObject({ code: 0 });
+  await shows('logs reader/0', 'has /dev/stick-a 3');
+  const agent = cluster.agentNamed('cell-2');
+  await cluster.kill(agent, 'SIGKILL');
+  cluster.start(agent);
+  await skep('scale reader 2 -d');
+  await shows('logs reader/1', 'has /dev/stick-b 3');
+  await shows('cell show cell-2', 'stick: 2 used (reader/0, reader/1), 0 free');
+  await skep('scale reader 3 -d');
+  await shows('why reader', 'free 1 device "stick" on cell-2');
+}, 300_000);
