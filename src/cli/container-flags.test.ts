@@ -12,13 +12,13 @@ const skep = (line: string) => scene.skep(line.split(/\s+/));
 const web = () => scene.api.replica.state.desired.get('web' as ProcessGuid)?.value as DesiredLrp;
 
 test('each option is stored, shown as a difference, and removed by --no-…', async () => {
-  const flags = `--cap-add cap_net_admin --cap-drop all --read-only --init --tty --stop-signal rtmin+3 --ulimit nofile=5:-1
+  const flags = `--cap-add cap_net_admin --cap-drop all --read-only --init --tty --stop-signal rtmin+3 --ulimit core=5:-1
     --sysctl net.core.somaxconn=9 --shm-size 268435456 --hostname a.b --tmpfs /tmp/:size=1m,exec --gpu 2 --device tun`;
   expect(await skep(`run web app -d -n 0 ${flags}`)).toMatchObject({ code: 0 });
   expect(web()).toMatchObject({
     capAdd: ['NET_ADMIN'],
     stopSignal: 'SIGRTMIN+3',
-    ulimits: [{ name: 'nofile', soft: 5, hard: -1 }],
+    ulimits: [{ name: 'core', soft: 5, hard: -1 }],
     shmMb: 256,
     tmpfs: [{ path: '/tmp', options: 'size=1m,exec' }],
     gpus: 2,
@@ -31,9 +31,10 @@ test('each option is stored, shown as a difference, and removed by --no-…', as
 });
 
 test.each([
-  ['--cap-add NET_ADMN', '"NET_ADMN" is not a capability'],
-  ['--stop-signal 99', '"99" is not a signal'],
+  ['--cap-add NET_ADMN', '(got "NET_ADMN")'],
+  ['--stop-signal 99', 'is not a signal'],
   ['--ulimit nofile', 'NAME=SOFT[:HARD]'],
+  ['--ulimit nofile=-1', 'needs a number'],
   ['--ulimit nofile=9:1', 'must not be above'],
   ['--ulimit core=0 --ulimit core=1', 'each limit once'],
   ['--sysctl vm.max_map_count=1', 'Set it on the host'],

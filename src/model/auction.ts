@@ -1,9 +1,10 @@
 /** The input and the output of the auction, which chooses cells for work (scheduler/core/auction.ts). */
 import type { Refusal } from './actual-lrp.ts';
 import type { CellPresence } from './cell.ts';
-import type { Allowed, ContainerRight } from './container-rights.ts';
+import type { Allowed } from './container-rights.ts';
 import type { DeviceCounts } from './devices.ts';
 import type { CellId, ProcessGuid, TaskGuid } from './ids.ts';
+import type { Needs } from './needs.ts';
 import type { PlacementRules } from './placement.ts';
 import type { Resources } from './resources.ts';
 
@@ -61,15 +62,6 @@ export interface Evictable {
   readonly devices?: DeviceCounts | undefined;
   /** It was told to stop already. */
   readonly leaving: boolean;
-}
-
-/** What work asks of a cell besides room and placement rules. */
-export interface Needs {
-  readonly rights: readonly ContainerRight[];
-  readonly limitsEgress: boolean;
-  readonly devices: DeviceCounts;
-  /** All of it in words. Equal words mean equal needs. */
-  readonly text: string;
 }
 
 export interface LrpWork {

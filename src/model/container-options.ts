@@ -27,12 +27,8 @@ const tmpfsOption =
 const hostname = /^(?=.{1,64}$)[a-z\d][\w-]*(\.[\w-]+)*$/i;
 const folder = /^(?!\/(proc|sys|dev)$|\/proc\/)(\/(?!\.\.?(\/|$))[^/:\p{Cc}]+)+$/u;
 
-/** The message names the value, because a flag may be repeated. */
 const text = (isRight: (value: string) => boolean, expected: string) =>
-  z
-    .string()
-    .max(1_024, { abort: true })
-    .refine(isRight, { error: ({ input }) => `${JSON.stringify(input)} is not ${expected}` });
+  z.string().max(1_024, { abort: true }).refine(isRight, `is not ${expected}`);
 
 const areDistinct = (names: readonly string[]): boolean => new Set(names).size === names.length;
 
@@ -63,6 +59,10 @@ const ulimitSchema = z
   .refine(
     ({ soft, hard }) => hard === -1 || (soft !== -1 && soft <= hard),
     'the soft limit must not be above the hard limit',
+  )
+  .refine(
+    ({ name, hard }) => name !== 'nofile' || hard !== -1,
+    'Linux needs a number for nofile, such as 1048576',
   );
 
 const sysctlSchema = z.strictObject({

@@ -4,6 +4,7 @@ import { lastWords } from './last-words.ts';
 test.each<readonly [what: string, lines: readonly string[], words: string]>([
   ['nothing', [], ''],
   ['blank lines', ['', '  '], ''],
+  ['the init of Docker', ['[FATAL tini (7)] exec app failed'], 'exec app failed'],
   ['one line', ['cannot open /etc/app.conf'], 'cannot open /etc/app.conf'],
   [
     'Node',

@@ -7,6 +7,8 @@ const isBelow = (line: string): boolean =>
   /^(?:Node\.js v\d|goroutine \d|exit status \d|\S+\(.*\)$)/.test(line);
 
 const time = /^\[?\d{4}[-/]\d\d[-/]\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?(?: ?(?:Z|UTC|[+-]\d\d:?\d\d))?\]?\s+/;
+/** With `--init`, this says that the command could not start. */
+const init = /^\[FATAL tini \(\d+\)\] /;
 const process = /^\[\d+\]:?\s+/;
 /** Every line of this kind is an error, so the word says nothing. */
 const level = /^\[?(?:error|err|fatal|crit|critical|emerg|panic)\]?(?:: *| +(?=\S))/i;
@@ -17,6 +19,6 @@ const level = /^\[?(?:error|err|fatal|crit|critical|emerg|panic)\]?(?:: *| +(?=\
  */
 export function lastWords(lines: readonly string[]): string {
   const line = lines.findLast((each) => !isBelow(each)) ?? lines.findLast((each) => /\S/.test(each)) ?? '';
-  const bare = [time, process, level].reduce((text, part) => text.replace(part, ''), line.trim());
+  const bare = [init, time, process, level].reduce((text, part) => text.replace(part, ''), line.trim());
   return bare === '' ? line.trim() : bare;
 }

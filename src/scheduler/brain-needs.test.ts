@@ -10,6 +10,8 @@ import {
   builtAt,
   type ClusterRecords,
 } from '../../test/kit/builders.ts';
+import { LrpPlay } from '../../test/kit/lrp-play.ts';
+import { finish, problem } from '../../test/kit/update-play.ts';
 import { playUpdate, updated } from '../../test/kit/update-world.ts';
 import { serviceAddresses } from '../model/cell.ts';
 import { brainSettingsSchema } from '../model/cell-spec.ts';
@@ -153,4 +155,17 @@ test.each([
 test('one instance on every cell means every cell with the device', () => {
   const state = buildState({ cells: ['a', buildCell('b', gpus(1))] });
   expect(withItsCells(state, buildDesired({ everyCell: true, gpus: 1 })).cells).toEqual(['b']);
+});
+
+test('a restart does not stop an instance that its cell would not take again', () => {
+  const play = new LrpPlay({ room: { a: 9 }, on: ['a'], desired: forward });
+  play.restart();
+  expect(problem(finish(play, { least: 1 }))?.text).toContain('cell.allowSysctls');
+});
+
+test('an instance that belongs to its cell blames only that cell', () => {
+  const own = buildCell('a');
+  const web = buildDesired({ everyCell: true, cells: [own.cellId], gpus: 1 });
+  const { unplaced } = held({ cells: [own, buildCell('b', gpus(1))] }, web);
+  expect(unplaced[0]?.refusal.message).toBe('it runs only on cell a, which lacks 1 GPU');
 });

@@ -58,6 +58,11 @@ test('each option has its effect', async () => {
   expect(stdout.trim().split('\n'), stderr).toEqual(expected.map((text) => expect.stringContaining(text)));
 }, 180_000);
 
+test('why names the setting, also when no cell gets an instance', async () => {
+  await skep('run locker --every-cell --ulimit memlock=-1 -d', 'true');
+  await shows('why locker', 'ulimit memlock (cell.allowUlimits)');
+}, 180_000);
+
 test('with a terminal, long lines and last words arrive', async () => {
   const { code, stdout } = await skep(
     'task run words --tty',

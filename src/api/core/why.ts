@@ -9,6 +9,7 @@ import { faultyCells } from '../../model/crash-history.ts';
 import { type DesiredLrp, indexesText, isWanted, wantedInstances } from '../../model/desired-lrp.ts';
 import type { JournalEvent } from '../../model/event.ts';
 import { type CellId, instanceName, type Millis, type ProcessGuid, type TaskGuid } from '../../model/ids.ts';
+import { needsOf } from '../../model/needs.ts';
 import { keepsCrashing } from '../../model/restart-policy.ts';
 import type { Roster } from '../../model/roster.ts';
 import { isShortOfAddresses, noAddressLeft, type Service } from '../../model/service.ts';
@@ -182,9 +183,10 @@ function countedText(
   const wanted = wantedInstances(desired);
   if (wanted === 0) {
     const isNowhere = desired.everyCell === true;
+    const needs = needsOf(desired);
     return all(
       isNowhere
-        ? 'no cell fits it now; it starts on each one that does'
+        ? `no cell fits it now; it starts on each one that does${needs ? `. It asks for: ${needs.text}` : ''}`
         : 'it is scaled to 0, so nothing runs',
     );
   }

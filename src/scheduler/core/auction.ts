@@ -23,7 +23,7 @@ import type { Filter, Seat } from './filter.ts';
 import { liveFiltersOf } from './filters.ts';
 import { unheardAt } from './last-resort.ts';
 import { classKey, createLayouts, fewLeaves, type Layout, type Layouts } from './layout.ts';
-import { freeDevices, needFilters } from './needs.ts';
+import { freeDevices, needFilters } from './need-filters.ts';
 import { added, at, createPool, fits, type Pool, reserve } from './pool.ts';
 import { createPreemptor, type Preemptor } from './preempt.ts';
 import { type Allows, type Best, needKey } from './ranking.ts';

@@ -10,6 +10,7 @@ import { type ResourceName, type Resources, resourceNames, resourceWords } from 
 import { clipReason } from '../../model/workload.ts';
 import type { Filter, Seat } from './filter.ts';
 import { fixedFilters, homeOf, liveFilters, repelled } from './filters.ts';
+import { needFilters } from './need-filters.ts';
 import { at, freeOn, type Pool, seatOfCell } from './pool.ts';
 
 export interface RefusedWork {
@@ -68,7 +69,7 @@ export function explainRefusal({ cells, pool, work, live }: RefusedWork): Refusa
   const cause =
     candidates > 0
       ? shortCause(counts, candidates)
-      : (filters[deepest]?.cause(work, homeState(cells, work, filters)) ?? { code: 'none' });
+      : filterCause(filters[deepest], work, homeState(cells, work, filters));
   const refusal = refusedFor(cause, own === undefined ? cells.length : 1, counts);
   if (nearest === undefined) return refusal;
   const lacks = lacksText(nearest, work);
@@ -76,6 +77,15 @@ export function explainRefusal({ cells, pool, work, live }: RefusedWork): Refusa
     { ...refusal, nearest: { cellId: nearest.seat.cell.cellId, lacks, ...missingOf(nearest.obstacles) } },
     changeOf({ ...nearest, text: changeText(nearest, work) }, undoable(cells, work)),
   );
+}
+
+function filterCause(filter: Filter | undefined, work: Work, said: string): RefusalCause {
+  if (filter === undefined) return { code: 'none' };
+  const cellId = ownCellOf(work);
+  // Other cells may well have what its own cell lacks.
+  return cellId !== undefined && needFilters.includes(filter)
+    ? { code: 'own-cell', cellId, said }
+    : filter.cause(work, said);
 }
 
 /** What keeps work off one cell as it is now. */

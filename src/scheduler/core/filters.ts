@@ -7,7 +7,7 @@ import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import type { PlacementRules } from '../../model/placement.ts';
 import { listed } from '../../model/refusal-cause.ts';
 import type { Filter, Seat } from './filter.ts';
-import { freeDevices, needFilters } from './needs.ts';
+import { freeDevices, needFilters } from './need-filters.ts';
 
 const missingFrom = (wanted: readonly string[], there: readonly string[]): string[] =>
   wanted.filter((word) => !there.includes(word));

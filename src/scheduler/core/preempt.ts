@@ -2,10 +2,11 @@
  * Which instances must stop so that work of higher priority gets their room: the fewest on one cell, and of these the
  * least important. Tasks never stop for this, because they run at most once.
  */
-import type { Evictable, LrpWork, Needs } from '../../model/auction.ts';
+import type { Evictable, LrpWork } from '../../model/auction.ts';
+import type { Needs } from '../../model/needs.ts';
 import { addResources, noResources, type Resources, resourceNames } from '../../model/resources.ts';
 import type { Seat } from './filter.ts';
-import { freeDevicesOn } from './needs.ts';
+import { freeDevicesOn } from './need-filters.ts';
 import { at, type Pool } from './pool.ts';
 
 export interface Preemption {

@@ -32,10 +32,12 @@ export const lacksImage = ({ change }: Rollout, { cellId }: ActualLrp): boolean 
 export function mayStopFirst({ state, rollout, desired }: Work, old: ActualLrp): boolean {
   if (!isOpen(state, old.cellId)) return false;
   const { change } = rollout;
-  if (change === undefined) return true;
+  const work = lrpWork(desired, old.index);
+  // A restart takes the same room, but the cell may have lost a device or a right since.
+  if (change === undefined) return work.needs === undefined || lackInPlaceOf(state, old, work) === undefined;
   if (lacksImage(rollout, old)) return false;
   // Without its only instance the LRP serves nobody, so an operator must allow it.
   const isAlone = wantedInstances(desired) === 1 && old.routable && !isSticky(state, desired, old);
   if (isAlone && !change.stopFirst && change.back === undefined) return false;
-  return lackInPlaceOf(state, old, lrpWork(desired, old.index)) === undefined;
+  return lackInPlaceOf(state, old, work) === undefined;
 }

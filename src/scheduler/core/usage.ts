@@ -7,11 +7,11 @@ import type { AuctionCell, Evictable } from '../../model/auction.ts';
 import { type CellPresence, serviceAddresses } from '../../model/cell.ts';
 import type { CellSpec } from '../../model/cell-spec.ts';
 import type { CellId } from '../../model/ids.ts';
+import { needsOf } from '../../model/needs.ts';
 import { noNewContainers } from '../../model/new-containers.ts';
 import { withOverhead } from '../../model/resources.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { needsOf } from './needs.ts';
 import { claimsOn, Tally } from './tally.ts';
 import { resourcesOf } from './work.ts';
 

@@ -6,10 +6,10 @@ import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { LrpWork, TaskWork } from '../../model/auction.ts';
 import { type DesiredLrp, isWanted } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
+import { needsOf } from '../../model/needs.ts';
 import type { Task } from '../../model/task.ts';
 import { lrpToStart } from '../../store/core/definitions.ts';
 import type { ClusterState, Versioned } from '../../store/core/state.ts';
-import { needsOf } from './needs.ts';
 import { towardsTarget } from './rebalance-step.ts';
 import { lrpWork, taskWork } from './work.ts';
 

@@ -2,9 +2,9 @@
 import type { LrpWork, TaskWork } from '../../model/auction.ts';
 import { cellOfIndex, type DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId, TaskGuid } from '../../model/ids.ts';
+import { needsOf } from '../../model/needs.ts';
 import type { Resources } from '../../model/resources.ts';
 import type { Task } from '../../model/task.ts';
-import { needsOf } from './needs.ts';
 
 const noPorts: readonly number[] = [];
 

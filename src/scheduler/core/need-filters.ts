@@ -1,34 +1,8 @@
-/** What some work asks of a cell: rights, rules for egress, and devices. Other work never meets these filters. */
-import type { AuctionCell, Needs, Work } from '../../model/auction.ts';
-import {
-  type ContainerRight,
-  howToAllow,
-  isAllowed,
-  rightsOf,
-  rightText,
-} from '../../model/container-rights.ts';
-import type { DesiredLrp } from '../../model/desired-lrp.ts';
-import { devicesOf, deviceText, gpu } from '../../model/devices.ts';
-import type { Task } from '../../model/task.ts';
+/** The filters for rights, egress rules and devices. Work without such needs never meets them. */
+import type { AuctionCell, Work } from '../../model/auction.ts';
+import { type ContainerRight, howToAllow, isAllowed, rightText } from '../../model/container-rights.ts';
+import { deviceText, gpu } from '../../model/devices.ts';
 import type { Filter, Seat } from './filter.ts';
-
-const known = new WeakMap<DesiredLrp | Task, Needs>();
-
-/** Undefined for most work. All instances of an LRP share the answer. */
-export function needsOf(work: DesiredLrp | Task): Needs | undefined {
-  const limitsEgress = 'service' in work && work.service?.egress !== undefined;
-  const asked = work.capAdd ?? work.sysctls ?? work.ulimits ?? work.gpus ?? work.devices;
-  if (asked === undefined && !work.privileged && !limitsEgress) return undefined;
-  if (known.has(work)) return known.get(work);
-  const [rights, devices] = [rightsOf(work), devicesOf(work)];
-  const words = [
-    ...rights.map(rightText),
-    ...(limitsEgress ? ['egress rules'] : []),
-    ...[...devices].map(deviceText),
-  ];
-  if (words.length > 0) known.set(work, { rights, limitsEgress, devices, text: words.join(', ') });
-  return known.get(work);
-}
 
 /** An older agent does not say whether it allows privileged containers, and it knows no other right. */
 const deniedOn = ({ allowed }: AuctionCell, { needs }: Work): ContainerRight[] =>
@@ -79,7 +53,7 @@ const wantedBy = ({ needs }: Work): string[] => [...(needs?.devices ?? [])].map(
 
 function howToAdd({ cellId, devices }: AuctionCell, [name, count]: readonly [string, number]): string {
   const problem = devices?.find((one) => one.name === name)?.problem;
-  if (problem !== undefined) return `repair this on ${cellId}: ${problem}`;
+  if (problem !== undefined) return `bring the device back on ${cellId}, where ${problem}`;
   const what = deviceText([name, count]);
   return name === gpu
     ? `install ${what} in ${cellId}`

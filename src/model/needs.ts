@@ -1,0 +1,31 @@
+/** What work asks of a cell besides room and placement rules. */
+import { type ContainerRight, rightsOf, rightText } from './container-rights.ts';
+import type { DesiredLrp } from './desired-lrp.ts';
+import { type DeviceCounts, devicesOf, deviceText } from './devices.ts';
+import type { Task } from './task.ts';
+
+export interface Needs {
+  readonly rights: readonly ContainerRight[];
+  readonly limitsEgress: boolean;
+  readonly devices: DeviceCounts;
+  /** All of it in words. Equal words mean equal needs. */
+  readonly text: string;
+}
+
+const known = new WeakMap<DesiredLrp | Task, Needs>();
+
+/** Undefined for most work. All instances of an LRP share the answer. */
+export function needsOf(work: DesiredLrp | Task): Needs | undefined {
+  const limitsEgress = 'service' in work && work.service?.egress !== undefined;
+  const asked = work.capAdd ?? work.sysctls ?? work.ulimits ?? work.gpus ?? work.devices;
+  if (asked === undefined && !work.privileged && !limitsEgress) return undefined;
+  if (known.has(work)) return known.get(work);
+  const [rights, devices] = [rightsOf(work), devicesOf(work)];
+  const words = [
+    ...rights.map(rightText),
+    ...(limitsEgress ? ['egress rules'] : []),
+    ...[...devices].map(deviceText),
+  ];
+  if (words.length > 0) known.set(work, { rights, limitsEgress, devices, text: words.join(', ') });
+  return known.get(work);
+}
