@@ -10,9 +10,15 @@ import { rightMeanings } from '../../src/model/identity.ts';
 import { root } from '../../test/repo/sources.ts';
 import { fieldsOf, plain, table } from './fields.ts';
 
-const files = ['routes', 'auth-routes', 'rollout-routes', 'secret-routes', 'server-routes'].map(
-  (name) => `src/api/core/${name}.ts`,
-);
+const files = [
+  'routes',
+  'auth-routes',
+  'image-list-routes',
+  'registry-routes',
+  'rollout-routes',
+  'secret-routes',
+  'server-routes',
+].map((name) => `src/api/core/${name}.ts`);
 
 interface Parts {
   readonly params?: z.ZodType;

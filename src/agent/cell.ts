@@ -204,7 +204,7 @@ class RunningCell implements Cell {
       signal,
       links: this.#links,
       engine,
-      images: sharedImages(images, clock),
+      images: sharedImages(images, clock, this.#links),
       hostPorts: hostPorts(config.portRange ?? defaultPortRange, rng),
       devices: new CellDevices(this.#options, () => this.#owner()),
       network: new CellNetwork({ ...this.#options, held: () => this.#held() }),
@@ -369,7 +369,6 @@ class RunningCell implements Cell {
     const { config } = this.#options;
     const { capacity, reserveMemoryMb } = config;
     const serving = this.#options.serverRole?.capability();
-    const slowImages = [...this.#cell.images.slow()];
     const { ok, name, reason, volumeDrivers = [], runtimes = [] } = this.#engine.status;
     const { lacks, router } = this.#options;
     const troubles = [...(lacks?.troubles ?? []), ...(router?.troubles ?? [])];
@@ -388,7 +387,7 @@ class RunningCell implements Cell {
       ...(serving === undefined ? {} : { serving }),
       ...(this.#options.hostShell === undefined ? {} : { hostShell: true }),
       ...(troubles.length === 0 ? {} : { troubles }),
-      ...(slowImages.length === 0 ? {} : { slowImages }),
+      ...this.#cell.images.forPresence(),
       registeredAt: this.#startedAt,
     };
   }

@@ -11,10 +11,11 @@ function pulls(lastMs = 600) {
   const aborted: string[] = [];
   const images = sharedImages(
     {
-      async ensureImage(image, { signal, onProgress }) {
+      async ensureImage(image, { signal, onProgress, sources }) {
         begun.push(image);
         signal.addEventListener('abort', () => aborted.push(image));
         await clock.sleep(400, signal);
+        await sources?.();
         onProgress?.(halfway);
         await clock.sleep(lastMs, signal);
         if (image === 'bad') throw new Error('no such image');
@@ -23,6 +24,7 @@ function pulls(lastMs = 600) {
       makeRoom: async () => false,
     },
     clock,
+    { hasOlderServer: true, request: () => Promise.reject(new Error('it would disconnect')) },
   );
   return { clock, begun, aborted, images };
 }
@@ -57,14 +59,41 @@ test('an image whose pull takes long is told, until its instances have had time 
   const { clock, images } = pulls(20 * 60_000);
   const done = images.ensure('a', { signal: never });
   await clock.advance(9_000);
-  expect(images.slow()).toEqual([]);
+  expect(images.forPresence().slowImages).toBeUndefined();
   await clock.advance(1_000);
-  expect(images.slow()).toEqual(['a']);
+  expect(images.forPresence().slowImages).toEqual(['a']);
   await clock.advance(20 * 60_000);
   await done;
-  expect(images.slow()).toEqual(['a']);
+  expect(images.forPresence().slowImages).toEqual(['a']);
   await clock.advance(10 * 60_000);
-  expect(images.slow()).toEqual([]);
+  expect(images.forPresence().slowImages).toBeUndefined();
+});
+
+test('the end of a pull that was given up leaves a newer pull alone', async () => {
+  const clock = virtualClock();
+  let begun = 0;
+  // An engine takes its time to stop.
+  const ensureImage = () => clock.sleep(++begun * 1_000, never).then(() => undefined);
+  const images = sharedImages({ ensureImage, makeRoom: async () => false }, clock, {} as never);
+  const first = new AbortController();
+  const givenUp = images.ensure('a', { signal: first.signal }).catch(() => undefined);
+  first.abort();
+  await givenUp;
+  void images.ensure('a', { signal: never });
+  await clock.advance(1_500);
+  void images.ensure('a', { signal: never });
+  expect(begun).toBe(2);
+});
+
+test('the servers hear how far a pull is, unless it is short', async () => {
+  const { clock, images } = pulls(5_000);
+  void images.ensure('a', { signal: never });
+  await clock.advance(1_000);
+  expect(images.forPresence()).toEqual({});
+  await clock.advance(1_000);
+  expect(images.forPresence().pulls).toEqual([{ image: 'a', progress: '1 of 2 layers, 0 of 0 MB' }]);
+  await clock.advance(4_000);
+  expect(images.forPresence()).toEqual({});
 });
 
 test('all who wait hear of a failure', async () => {

@@ -13,7 +13,7 @@ import { startFailure } from '../model/start-failure.ts';
 import type { CellContext } from './cell-context.ts';
 import type { Container, ContainerSpec } from './core/container.ts';
 import { lrpSpec } from './core/container-spec.ts';
-import { exitCause, withLastLines } from './core/exit-reason.ts';
+import { withLastLines } from './core/exit-reason.ts';
 import { type Health, lastOutput, startHealth } from './core/health.ts';
 import type { Deed } from './core/instance-doing.ts';
 import type { InstanceStep } from './core/instance-step.ts';
@@ -22,7 +22,7 @@ import { isNoAnswer } from './engine.ts';
 import { monitorHealth } from './health-monitor.ts';
 import { crashCountAt, type Instance, sawContainer, stopMonitor } from './instance.ts';
 import type { KeptContainers } from './kept-containers.ts';
-import { readLastLines } from './last-lines.ts';
+import { endCause, readLastLines } from './last-lines.ts';
 import { logEndOf } from './log-end.ts';
 import { SecretAway } from './secrets/cell-secrets.ts';
 
@@ -62,7 +62,7 @@ export class InstanceActions {
     try {
       requireRights(cell, desired);
       this.#at(instance, 'image');
-      await cell.images.ensure(imageToRun(desired), { signal: unwanted });
+      await cell.images.ensure(imageToRun(desired), { signal: unwanted, pull: desired.pull });
       this.#at(instance, 'devices');
       await cell.devices.reserve(instance.key, desired, unwanted);
       this.#at(instance, 'queued');
@@ -130,7 +130,8 @@ export class InstanceActions {
     stopMonitor(instance);
     if (container === undefined) return this.#crashed(instance, reason, { code: 'vanished' });
     const lines = await readLastLines(this.#cell, container, instance.desired);
-    const cause = instance.health?.crashCause ?? exitCause(container, lines);
+    const image = instance.desired && imageToRun(instance.desired);
+    const cause = instance.health?.crashCause ?? (await endCause(this.#cell, image, container, lines));
     this.#crashed(
       instance,
       withLastLines(

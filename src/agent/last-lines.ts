@@ -1,8 +1,11 @@
 /** Reads what a container wrote last, which tells people why it ended. */
 import { withDeadline } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
+import type { KnownCause } from '../model/crash-cause.ts';
+import { isFormatError } from '../model/last-words.ts';
 import type { SecretUser } from '../model/secret-use.ts';
 import type { CellContext } from './cell-context.ts';
+import { exitCause } from './core/exit-reason.ts';
 import type { Container, LogLine } from './runtime.ts';
 
 /** A busy host needs seconds to read a log. */
@@ -30,4 +33,22 @@ export async function readLastLines(
     cell.log.debug('container.log_unread', { containerId, reason: messageOf(error) });
   }
   return lines;
+}
+
+/**
+ * Why a container ended. The kernel may have refused a program for another processor. That is not checked before the
+ * start, because some hosts emulate other processors.
+ */
+export async function endCause(
+  { runtime, signal }: CellContext,
+  image: string | undefined,
+  container: Container,
+  lines: readonly LogLine[],
+): Promise<KnownCause> {
+  const cause = exitCause(container, lines);
+  if (image === undefined || !lines.some(({ text }) => isFormatError(text))) return cause;
+  const held = await runtime.heldImage(image, { signal }).catch(() => undefined);
+  if (held === undefined || held.platform.arch === process.arch) return cause;
+  const line = `its image is made for ${held.platform.arch}, but its cell has ${process.arch}`;
+  return { ...cause, code: 'image-platform', line };
 }

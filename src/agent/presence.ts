@@ -143,8 +143,9 @@ class PresenceKeeper implements Presence {
     this.#lease = { leaseId, revision };
     this.#heldTtlMs = ttlMs;
     this.#said = saying;
+    const level = this.#registered && presence.pulls !== undefined ? 'debug' : 'info';
     this.#registered = true;
-    log.info('presence.registered', { engineOk: presence.engine.ok, memoryMb: presence.capacity.memoryMb });
+    log[level]('presence.registered', { engineOk: presence.engine.ok, memoryMb: presence.capacity.memoryMb });
   }
 
   /** Handles a failure. Returns how long to wait. || @param failures how many there were in a row */

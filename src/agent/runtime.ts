@@ -3,8 +3,9 @@
  * a call throws `Unavailable`.
  */
 import type { HeldImage, RegistryImage } from '../api/core/image-shapes.ts';
+import type { Source } from '../model/registry.ts';
 import type { ExposedPort } from '../model/service.ts';
-import type { EnvVar } from '../model/workload.ts';
+import type { EnvVar, PullPolicy } from '../model/workload.ts';
 import type { Container, ContainerIdentity, ContainerSpec } from './core/container.ts';
 import type { StoredImage } from './core/old-images.ts';
 import type { PullProgress } from './core/pull-progress.ts';
@@ -114,6 +115,9 @@ export interface Runtime {
     options: {
       readonly signal: AbortSignal;
       readonly onProgress?: ((progress: PullProgress) => void) | undefined;
+      readonly pull?: PullPolicy | undefined;
+      /** Asks the cluster for mirrors and logins. It is called only when a pull begins. */
+      readonly sources?: (() => Promise<readonly Source[]>) | undefined;
     },
   ): Promise<string | undefined>;
   /** The ports that an image of this host names. Right after `ensureImage` the engine need not be asked again. */
@@ -121,7 +125,12 @@ export interface Runtime {
   /** What this host has under a name. Undefined: nothing. */
   heldImage(image: string, options: { readonly signal: AbortSignal }): Promise<HeldImage | undefined>;
   /** Asks the registry what it has under a name. Throws with its reason when it has nothing or does not answer. */
-  registryImage(image: string, options: { readonly signal: AbortSignal }): Promise<RegistryImage>;
+  registryImage(
+    image: string,
+    options: { readonly signal: AbortSignal; readonly sources?: readonly Source[] | undefined },
+  ): Promise<RegistryImage>;
+  /** Throws `InvalidRequest` when the registry refuses the login, and another error when it does not answer. */
+  testSource(source: Source, options: { readonly signal: AbortSignal }): Promise<void>;
   /** All images of this host. */
   images(options: { readonly signal: AbortSignal }): Promise<readonly StoredImage[]>;
   /** Removes an image with its names. Returns false when the engine refuses, because something needs the image. */

@@ -6,12 +6,12 @@ import type { Task } from '../model/task.ts';
 import type { CellContext } from './cell-context.ts';
 import type { Container } from './core/container.ts';
 import { taskSpec } from './core/container-spec.ts';
-import { exitCause, exitReason } from './core/exit-reason.ts';
+import { exitReason } from './core/exit-reason.ts';
 import { causeOf } from './core/start-error.ts';
 import type { TaskStep, TaskView } from './core/task-step.ts';
 import { isNoAnswer } from './engine.ts';
 import { requireRights } from './instance-actions.ts';
-import { readLastLines } from './last-lines.ts';
+import { endCause, readLastLines } from './last-lines.ts';
 import { freshUnit, type Unit } from './unit-workers.ts';
 
 // What a cell remembers about one attempt. core/task-step.ts decides from this data.
@@ -105,9 +105,8 @@ export class TaskActions {
     const hasFailed = container.exitCode !== 0 || container.oomKilled;
     const failureReason = hasFailed ? exitReason(container) : unread ? 'failed to fetch result' : undefined;
     const failed = failureReason !== undefined;
-    const crashCause = hasFailed
-      ? exitCause(container, await readLastLines(this.#cell, container, attempt.definition))
-      : undefined;
+    const lines = hasFailed ? await readLastLines(this.#cell, container, attempt.definition) : undefined;
+    const crashCause = lines && (await endCause(this.#cell, attempt.definition?.image, container, lines));
     attempt.outcome = { failed, failureReason, exitCode: container.exitCode, result, crashCause };
   }
 
@@ -129,7 +128,7 @@ export class TaskActions {
     const { images, creations, engine, log } = this.#cell;
     try {
       requireRights(this.#cell, task);
-      await images.ensure(task.image, { signal: unwanted });
+      await images.ensure(task.image, { signal: unwanted, pull: task.pull });
       await this.#cell.devices.reserve(attempt.key, task, unwanted);
       await this.#cell.secrets.ensure(attempt.key, task, unwanted);
       return await creations.run(() => this.#create(attempt, task, unwanted), unwanted);

@@ -18,6 +18,7 @@ import {
   cellRequests,
 } from './core/cell-protocol.ts';
 import { cellOfConsole } from './core/console-shapes.ts';
+import { sourcesForCell } from './registry-sources.ts';
 import { valueForCell } from './secrets/values.ts';
 
 // A cell reports who began, joined or ended a console. The key of the journal line is made from the report, so a
@@ -62,6 +63,7 @@ const handlers: Handlers = {
   startTask: (context, params) => emptyAfter(reportTaskStarted(context, params)),
   completeTask: (context, params) => emptyAfter(reportTaskCompleted(context, params)),
   rejectTask: (context, params) => emptyAfter(reportTaskRejected(context, params)),
+  sources: sourcesForCell,
   confirm: confirmClaims,
   consoleEvent: (context, params) => emptyAfter(recordConsole(context, params)),
 };

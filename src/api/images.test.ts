@@ -7,11 +7,12 @@ import { SkepError } from '../base/core/errors.ts';
 import { newFields } from '../model/cell.ts';
 import type { Defined } from '../model/definition.ts';
 import type { CellId } from '../model/ids.ts';
+import { memoryBbs } from '../store/memory/memory-bbs.ts';
 import type { ApiContext } from './context.ts';
 import type { StreamRequest } from './core/cell-protocol.ts';
 import type { HeldImage, RegistryImage } from './core/image-shapes.ts';
 import { packFrame } from './core/stream-frames.ts';
-import { ImageDesk, imageOutlook, pinImage } from './images.ts';
+import { cellsWithout, ImageDesk, imageOutlook, pinImage, pinWished } from './images.ts';
 
 const digest = (letter: string): string => `sha256:${letter.repeat(64)}`;
 const x64 = { os: 'linux', arch: 'x64' };
@@ -62,14 +63,14 @@ function desk(cells: Record<string, FakeCell>, { isOld = false } = {}) {
     dispatcher,
     replica,
     bbs: { read: async () => ({ records: [] }) },
-    images: new ImageDesk({ clock, dispatcher } as never),
+    images: new ImageDesk({ clock, dispatcher, bbs: memoryBbs({ clock }) } as never),
   };
   /** The digest, and how long the user waited. */
   async function pin(before?: Partial<Defined>, name = image) {
     const since = clock.monotonic();
     let end: { readonly pinned: string | undefined; readonly ms: number } | undefined;
     const known = before && buildDesired(before);
-    void pinImage(context as unknown as ApiContext, state(), known, name, never).then((pinned) => {
+    void pinImage(context as unknown as ApiContext, state(), known, { image: name }, never).then((pinned) => {
       end = { pinned, ms: clock.monotonic() - since };
     });
     await clock.advanceUntil(() => end !== undefined, 60_000);
@@ -153,4 +154,32 @@ test('the outlook names the folders whose data goes, and cells with different im
     warnings: [`cells have different images named ${image}: a | b`],
     deletes: ['/var/lib/db'],
   });
+});
+
+test.each([
+  [undefined, { pull: 'always' }, undefined],
+  ['always', { image }, undefined],
+  ['always', { pull: null }, digest('b')],
+  [undefined, { pull: 'never' }, digest('a')],
+  ['never', { image: `${image}0` }, undefined],
+] as const)('with the pull policy %s, the update %j pins %s', async (pull, change, pinned) => {
+  const { clock, context, state } = desk({ a: { registry: found('b') } });
+  const before = {
+    ...buildDesired({ image, pull }),
+    imageDigest: pull === 'always' ? undefined : digest('a'),
+  };
+  const answer = pinWished(context, state(), before, { change } as never, never);
+  await clock.advance(5_000);
+  expect(await answer).toBe(pinned);
+});
+
+test.each([
+  [found('a'), []],
+  ['manifest unknown', ['a']],
+])('a cell that always pulls lacks an image only if the registry does', async (registry, lacking) => {
+  const { clock, context, state } = desk({ a: { registry } });
+  const before = buildDesired({ pull: 'always' });
+  const answer = cellsWithout(context, state(), before, { change: { image } } as never, undefined, never);
+  await clock.advance(5_000);
+  expect(await answer).toEqual(lacking);
 });

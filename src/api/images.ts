@@ -9,8 +9,7 @@ import type { CellPresence } from '../model/cell.ts';
 import { type Defined } from '../model/definition.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
 import type { CellId } from '../model/ids.ts';
-import { imageIdOf, imageToRun, repositoryOf, splitImage } from '../model/image-name.ts';
-
+import { imageToRun, isExact, registryHostOf } from '../model/image-name.ts';
 import { lrpOf } from '../store/core/definitions.ts';
 import { hasOlderHost } from '../store/core/older-hosts.ts';
 import type { ClusterState } from '../store/core/state.ts';
@@ -32,6 +31,7 @@ import {
   registryImageSchema,
 } from './core/image-shapes.ts';
 import type { UpdateWish } from './core/update-shapes.ts';
+import { sourcesOf } from './registry-sources.ts';
 import { sharedQuestions } from './shared-questions.ts';
 
 /** For everything that happens while somebody waits for `skep run`. */
@@ -51,21 +51,23 @@ const rememberedMax = 1_000;
 /** Others may wait for the same answer, so a question ends only by its deadline. */
 const forAll = new AbortController().signal;
 
-type Asking = Pick<ApiContext, 'clock' | 'dispatcher'>;
+type Asking = Pick<ApiContext, 'clock' | 'dispatcher' | 'bbs' | 'vault'>;
 
 /** The digest to pin when somebody names an image. Undefined: the name is kept. || @param before what should run so far */
 export async function pinImage(
   context: ApiContext,
   state: ClusterState,
   before: Defined | undefined,
-  image: string,
+  { image, pull }: Pick<Defined, 'image' | 'pull'>,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const { images, clock } = context;
   if (isExact(image)) return undefined;
   const pushed = await pushedId(context, image, signal);
   if (pushed !== undefined) return pushed;
-  if (images === undefined || hasOlderHost(state)) return digestToPin(image, before, { reason: 'not asked' });
+  if (pull === 'always') return undefined;
+  if (pull === 'never' || images === undefined || hasOlderHost(state))
+    return digestToPin(image, before, { reason: 'not asked' });
   const since = clock.monotonic();
   const held = await images.held(askable(context, state), image, signal);
   // The name of an image that is only on hosts is nobody else's business.
@@ -74,7 +76,7 @@ export async function pinImage(
   return digestToPin(image, before, await images.inRegistry([...held.keys()], image, { withinMs, signal }));
 }
 
-/** The same for an update. Undefined when it names no image. */
+/** The same for an update. Undefined when it names neither an image nor a pull policy. */
 export async function pinWished(
   context: ApiContext,
   state: ClusterState,
@@ -82,8 +84,16 @@ export async function pinWished(
   { change }: UpdateWish,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  if (change?.image === undefined) return undefined;
-  return await pinImage(context, state, before, change.image, signal);
+  const { image, pull = before.pull } = change ?? {};
+  if (image === undefined && change?.pull === undefined) return undefined;
+  if (image === undefined && pull !== 'always' && before.pull !== 'always') return before.imageDigest;
+  return await pinImage(
+    context,
+    state,
+    before,
+    { image: image ?? before.image, pull: pull ?? undefined },
+    signal,
+  );
 }
 
 /**
@@ -94,19 +104,20 @@ export async function pinWished(
 export async function cellsWithout(
   context: ApiContext,
   state: ClusterState,
+  before: Defined,
   { change }: UpdateWish,
   imageDigest: string | undefined,
   signal: AbortSignal,
 ): Promise<CellId[]> {
   const { images } = context;
-  const image = change?.image;
+  const { image, pull = before.pull } = change ?? {};
   if (images === undefined || image === undefined || imageDigest !== undefined || isExact(image)) return [];
   const held = await images.held(askable(context, state), image, signal);
+  const asking = { withinMs: patienceMs, signal };
+  // This policy pins no digest, even when the registry has the image.
+  if (pull === 'always' && 'digest' in (await images.inRegistry([...held.keys()], image, asking))) return [];
   return [...held].flatMap(([cellId, one]) => (one === undefined ? [cellId] : []));
 }
-
-const isExact = (image: string): boolean =>
-  splitImage(image).digest !== undefined || imageIdOf(image) !== undefined;
 
 /** What an update means for images and data. || @param after the definition that is to run, with its digest */
 export async function imageOutlook(
@@ -151,7 +162,7 @@ export function runningImages(
 }
 
 /** Cells whose engine can answer. Docker comes first, because older Podman cannot ask a registry. */
-function askable({ dispatcher }: Asking, { cells }: ClusterState): readonly CellId[] {
+export function askable({ dispatcher }: Asking, { cells }: ClusterState): readonly CellId[] {
   const all = [...cells.values()]
     .map(({ value }) => value)
     .filter(({ cellId, engine }) => engine.ok && dispatcher.isConnected(cellId))
@@ -205,7 +216,7 @@ export class ImageDesk {
     { withinMs, signal }: { readonly withinMs: number; readonly signal: AbortSignal },
   ): Promise<InRegistry> {
     const { clock } = this.#asking;
-    const [registry = ''] = repositoryOf(image).split('/');
+    const registry = registryHostOf(image);
     const ms = this.#slow.has(registry) ? Math.min(withinMs, shortPatienceMs) : withinMs;
     const late = (): SkepError => {
       this.#slow.add(registry);
@@ -235,7 +246,8 @@ export class ImageDesk {
     if (first === undefined) throw new SkepError('Unavailable', 'no cell could ask it');
     const { clock } = this.#asking;
     const stop = new AbortController();
-    const request = { kind: 'image', image, inRegistry: true } as const;
+    const sources = await sourcesOf(this.#asking, registryHostOf(image), stop.signal);
+    const request = { kind: 'image', image, inRegistry: true, sources } as const;
     const ask = (cellId: CellId): Promise<RegistryImage> =>
       askCell(this.#asking, cellId, request, registryImageSchema, stop.signal, registryDeadlineMs);
     const alone = ask(first);

@@ -87,7 +87,10 @@ test('what the cell of an instance that starts says stands in the answer, by the
   expect(why?.summary).toBe(
     'has been starting on a for 50 s: the cell has been pulling image big:1 for 40 s (1 of 3 layers)',
   );
-  expect(why?.instances[0]).toMatchObject({ doing: pulling, hint: expect.stringContaining('docker pull') });
+  expect(why?.instances[0]).toMatchObject({
+    doing: pulling,
+    hint: expect.stringContaining('makes progress'),
+  });
   expect(why?.instances[0]?.silence).toBeUndefined();
 });
 

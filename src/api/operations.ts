@@ -27,9 +27,11 @@ import { debugState } from './handlers/debug-state.ts';
 import { listDefinitions } from './handlers/definitions.ts';
 import { listDomains, listEvents, upsertDomain } from './handlers/domains.ts';
 import { getDrain } from './handlers/drain.ts';
+import { listImages, removeImage } from './handlers/image-list.ts';
 import { listInstances, retireInstance } from './handlers/instances.ts';
 import { desireLrp, getLrp, listLrps, removeLrp, updateLrp } from './handlers/lrps.ts';
 import { plan, why } from './handlers/questions.ts';
+import { listRegistries, logoutRegistry, setRegistry } from './handlers/registries.ts';
 import { restart, stopRestart } from './handlers/restarts.ts';
 import { getSecret, listSecrets, readFile, removeSecret, setSecret } from './handlers/secrets.ts';
 import {
@@ -91,6 +93,11 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   updateSettings,
   upsertDomain,
   listDomains,
+  listImages,
+  removeImage,
+  listRegistries,
+  setRegistry,
+  logoutRegistry,
   listServices,
   traceConnection,
   listEvents,

@@ -32,6 +32,7 @@ export function taskBefore(next: DesiredLrp, guid: TaskGuid, args: readonly stri
     env,
     secrets: next.secrets,
     files: next.files,
+    pull: next.pull,
     placement: rules,
   };
   return desireTask(taskSpecSchema.parse({ guid, domain, image, ...run, ...limits }), now);

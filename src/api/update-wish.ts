@@ -150,7 +150,7 @@ function targetOf(state: ClusterState, desired: DesiredLrp, wish: PinnedWish): T
 function changed(desired: DesiredLrp, change: UpdatedFields, newDigest: string | undefined): Defined {
   const { imageDigest: oldDigest, ...rest } = definedBy(desired);
   const given = Object.fromEntries(Object.entries(change).filter(([, value]) => value !== undefined));
-  const imageDigest = change.image === undefined ? oldDigest : newDigest;
+  const imageDigest = change.image === undefined && change.pull === undefined ? oldDigest : newDigest;
   const next = { ...rest, ...(imageDigest === undefined ? {} : { imageDigest }), ...given };
   // Null removes a field.
   return Object.fromEntries(Object.entries(next).filter(([, value]) => value !== null)) as Defined;

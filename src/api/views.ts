@@ -10,6 +10,8 @@ import type { Task } from '../model/task.ts';
 import { lrpOf } from '../store/core/definitions.ts';
 import type { ActualSlots, ClusterState } from '../store/core/state.ts';
 import type { CellView, LrpView } from './core/routes.ts';
+import type { InstanceView, TaskView } from './core/row-shapes.ts';
+import { instanceWithPull, taskWithPull } from './pulls.ts';
 import { rolloutView } from './running-changes.ts';
 
 /** The records of an index. The one that counts comes first. */
@@ -44,18 +46,27 @@ export function lrpView(
     stopping: 0,
   };
   let crashing = 0;
+  let pull: LrpView['pull'];
   for (const slots of state.actual.get(desired.guid)?.values() ?? []) {
     for (const actual of recordsOf(slots)) countInstance(counts, see(actual));
     const first = slots.ordinary?.value;
     if (now !== undefined && first !== undefined && keepsCrashing(first, now)) crashing += 1;
+    if (first?.state === 'CLAIMED')
+      pull ??= pullOf(instanceName(first.guid, first.index), instanceWithPull(state, first));
   }
   const rollout = state.rollouts.get(desired.guid)?.value;
+  const task = rollout?.change?.before && state.tasks.get(rollout.change.before.task)?.value;
+  pull ??= task && pullOf(task.guid, taskWithPull(state, task));
   return {
     desired,
     counts: now === undefined ? counts : { ...counts, crashing },
+    ...(pull && { pull }),
     ...(rollout === undefined ? {} : { rollout: rolloutView(state, rollout) }),
   };
 }
+
+const pullOf = (name: string, { cellId, pulling }: InstanceView | TaskView): LrpView['pull'] =>
+  cellId === undefined || pulling === undefined ? undefined : { name, cellId, progress: pulling };
 
 /** Each instance counts once. A ready instance also counts as running. */
 function countInstance(counts: LrpView['counts'], actual: ActualLrp): void {

@@ -12,6 +12,7 @@ import type { ClusterState, Touched } from '../store/core/state.ts';
 import type { ApiContext } from './context.ts';
 import type { WatchMessage, WatchQuery } from './core/routes.ts';
 import { createOutbox } from './outbox.ts';
+import { instanceWithPull, lrpsTouched, startingOn, tasksTouched, taskWithPull } from './pulls.ts';
 import { cellView, lrpView } from './views.ts';
 
 /** Keeps messages small enough for a WebSocket. The remaining rows of a large list follow as changes. */
@@ -96,6 +97,9 @@ const instancesView: View = {
       if (guid !== undefined && each !== guid) continue;
       for (const index of indexes) if (index >= 0) rows.push(...instanceRows(state, each, index));
     }
+    for (const one of startingOn(state, touched)) {
+      if (guid === undefined || one.guid === guid) rows.push(...instanceRows(state, one.guid, one.index));
+    }
     return rows;
   },
 };
@@ -104,7 +108,7 @@ const instancesView: View = {
 function instanceRows(state: ClusterState, guid: ProcessGuid, index: number): Row[] {
   const slots = state.actual.get(guid)?.get(index);
   return [
-    { key: `${guid}/${index}`, row: slots?.ordinary?.value },
+    { key: `${guid}/${index}`, row: slots?.ordinary && instanceWithPull(state, slots.ordinary.value) },
     { key: `${guid}/${index}/suspect`, row: slots?.suspect?.value },
     { key: `${guid}/${index}/evacuating`, row: slots?.evacuating?.value },
   ];
@@ -113,7 +117,7 @@ function instanceRows(state: ClusterState, guid: ProcessGuid, index: number): Ro
 /** For kinds with one row for each key. */
 function keyedView<K extends string>(
   keys: (state: ClusterState) => Iterable<K>,
-  touchedKeys: (touched: Touched) => Iterable<K>,
+  touchedKeys: (touched: Touched, state: ClusterState) => Iterable<K>,
   row: (state: ClusterState, key: K) => unknown,
 ): View {
   return {
@@ -123,7 +127,7 @@ function keyedView<K extends string>(
       }
     },
     changed(state, touched, only) {
-      const mine = [...touchedKeys(touched)].filter((key) => only === undefined || key === only);
+      const mine = [...touchedKeys(touched, state)].filter((key) => only === undefined || key === only);
       return mine.map((key) => ({ key, row: row(state, key) }));
     },
   };
@@ -133,7 +137,7 @@ const views: Readonly<Record<WatchQuery['kind'], View>> = {
   instances: instancesView,
   lrps: keyedView<ProcessGuid>(
     (state) => state.desired.keys(),
-    (touched) => touched.lrps.keys(),
+    lrpsTouched,
     (state, guid) => {
       const desired = state.desired.get(guid)?.value;
       return desired && lrpView(state, desired);
@@ -141,8 +145,11 @@ const views: Readonly<Record<WatchQuery['kind'], View>> = {
   ),
   tasks: keyedView<TaskGuid>(
     (state) => state.tasks.keys(),
-    (touched) => touched.tasks,
-    (state, guid) => state.tasks.get(guid)?.value,
+    tasksTouched,
+    (state, guid) => {
+      const task = state.tasks.get(guid)?.value;
+      return task && taskWithPull(state, task);
+    },
   ),
   cells: keyedView<CellId>(
     (state) => state.cells.keys(),

@@ -25,6 +25,7 @@ import {
 } from './core/progress.ts';
 import { clip } from './core/table.ts';
 import { watchRows } from './feeds.ts';
+import { waitLimit } from './wait-limit.ts';
 
 const linesShown = 6;
 /** With more instances than this, a line for each change would hide what matters. */
@@ -75,15 +76,16 @@ async function follow(cli: Cli, wait: Wait, show: (seen: Seen) => void): Promise
     if (verdict.kind === 'waiting' || (verdict.kind === 'done' && !steady.holds(seen))) return;
     resolve(verdict);
   };
+  const deadline = waitLimit(cli, wait.timeoutMs, () => resolve({ kind: 'timeout' }));
   const watching = (async () => {
     for await (const rows of watchRows<ActualLrp>(cli, { kind: 'instances', guid: wait.guid }, signal)) {
       seen = { wanted: seen.wanted, instances: [...rows.values()].sort((a, b) => a.index - b.index) };
       show(seen);
+      deadline.see(seen.instances.some(({ pulling }) => pulling !== undefined));
       decide();
     }
     resolve({ kind: 'interrupted' });
   })().catch(reject);
-  const deadline = clock.after(wait.timeoutMs, () => resolve({ kind: 'timeout' }));
   let again = clock.after(settleMs, repeat);
   function repeat(): void {
     decide();

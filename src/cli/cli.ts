@@ -27,6 +27,8 @@ export interface Cli {
   readonly context: NamedContext | undefined;
   readonly flags: GlobalFlags;
   readonly format: Format;
+  /** `--timeout` is from the operator, and not the default. */
+  readonly isTimeoutTyped: boolean;
   /** Whether standard output shows colours. */
   readonly colour: boolean;
   readonly paint: Paint;
@@ -88,6 +90,7 @@ export async function runCli(
     flags,
     format,
     colour,
+    isTimeoutTyped: command.getOptionValueSource('timeout') === 'cli',
     address,
     context,
     client: createClient({

@@ -69,6 +69,7 @@ export const flagFields: Readonly<Record<Exclude<keyof LrpFlags, 'allowFrom'>, s
     envFile: 'env',
     secret: 'secrets',
     file: 'files',
+    pull: 'pull',
     memory: 'memoryMb',
     disk: 'diskMb',
     cpus: 'cpuMilli',

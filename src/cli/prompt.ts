@@ -62,17 +62,51 @@ const nobodyAnswers = (question: string, field: string, hint: string): SkepError
 
 async function ask(cli: Cli, question: string): Promise<string> {
   cli.io.stderr.write(question);
-  return (await readLine(cli, cli.signal)).trim();
+  return ((await readUntil(cli, /\n/)).split('\n')[0] ?? '').trim();
 }
 
-/** Reads one line from standard input; '' at its end or at Ctrl-C. */
-async function readLine({ io }: Cli, signal: AbortSignal): Promise<string> {
+/** @param flag the one that answers without a question */
+export async function askFor(cli: Cli, question: string, flag: string): Promise<string> {
+  if (!mayAsk(cli)) throw nobodyAnswers(question, flag, `add ${flag}`);
+  const answer = await ask(cli, `${question} `);
+  cli.signal.throwIfAborted();
+  return answer;
+}
+
+/** All of standard input, without its last newline. A terminal is asked for one line, and does not show it. */
+export async function readPassword(cli: Cli): Promise<string> {
+  const { stdin, stderr } = cli.io;
+  if (stdin.isTTY !== true) return (await readUntil(cli)).replace(/\r?\n$/, '');
+  if (!mayAsk(cli)) throw nobodyAnswers('Password:', '--password-stdin', 'add --password-stdin < FILE');
+  stdin.setRawMode?.(true);
+  stderr.write('Password (not shown): ');
+  const typed = await readUntil(cli, new RegExp(`[\r\n${cancelKeys}]`));
+  stdin.setRawMode?.(false);
+  stderr.write('\n');
+  const kept: string[] = [];
+  for (const char of typed) {
+    if (char === '\r' || char === '\n') return kept.join('');
+    if (cancelKeys.includes(char)) break;
+    if (char === '\x7f' || char === '\b') kept.pop();
+    else if (char === ctrlU) kept.length = 0;
+    else kept.push(char);
+  }
+  throw new SkepError('Cancelled', 'nothing was changed');
+}
+
+/** Ctrl-C and Ctrl-D. */
+const cancelKeys = '\x03\x04';
+const ctrlU = '\x15';
+const answerMaxChars = 65_536;
+
+/** Reads standard input until it matches or ends, or until Ctrl-C. */
+async function readUntil({ io, signal }: Cli, end?: RegExp): Promise<string> {
   const { promise, resolve } = Promise.withResolvers<void>();
   const decoder = new TextDecoder();
   let text = '';
   const take = (chunk: Uint8Array | string): void => {
     text += typeof chunk === 'string' ? chunk : decoder.decode(chunk, { stream: true });
-    if (text.includes('\n')) resolve();
+    if (end?.test(text) || text.length > answerMaxChars) resolve();
   };
   io.stdin.on('data', take);
   io.stdin.on('end', resolve);
@@ -82,5 +116,5 @@ async function readLine({ io }: Cli, signal: AbortSignal): Promise<string> {
   io.stdin.off('data', take);
   io.stdin.off('end', resolve);
   io.stdin.pause();
-  return text.split('\n')[0] ?? '';
+  return text;
 }

@@ -1,7 +1,7 @@
 /** The flags of `run` and `task run` that say what to run, and with which limits. */
 import type { Command } from 'commander';
 import { messageOf, SkepError, violationsText } from '../base/core/errors.ts';
-import type { EnvVar } from '../model/workload.ts';
+import type { EnvVar, PullPolicy } from '../model/workload.ts';
 import type { Cli } from './cli.ts';
 import {
   type ContainerFlags,
@@ -11,12 +11,20 @@ import {
 } from './container-flags.ts';
 import { odditiesOf, parseEnvFile, parseEnvVar } from './core/env-file.ts';
 import { escapeText } from './core/escape.ts';
-import { parseCpuMilli, parseLabel, parseMebibytes, parseWhole, wrongValue } from './core/quantity.ts';
+import {
+  parseCpuMilli,
+  parseLabel,
+  parseMebibytes,
+  parseOneOf,
+  parseWhole,
+  wrongValue,
+} from './core/quantity.ts';
 import { type SecretFlags, secretFieldsOf, secretFlagOf, withSecretFlags } from './secret/flags.ts';
 
 export interface SpecFlags extends ContainerFlags, SecretFlags {
   readonly env?: readonly string[];
   readonly envFile?: readonly string[];
+  readonly pull?: PullPolicy;
   readonly memory?: number;
   readonly disk?: number;
   readonly cpus?: number;
@@ -52,6 +60,11 @@ export function withSpecFlags(command: Command): Command {
     )
     .option('--pids <n>', 'limit of the number of processes; 0: none (default: 1024)', (text) =>
       parseWhole('--pids', text, 0, 4_194_304),
+    )
+    .option(
+      '--pull <when>',
+      'when a cell pulls the image: missing, always or never (default: missing)',
+      (text) => parseOneOf('--pull', text, ['missing', 'always', 'never']),
     )
     .option('--user <user>', "run the command as this user (default: the image's user)")
     .option('--dir <path>', "run the command in this directory (default: the image's)")
@@ -114,6 +127,9 @@ const fieldFlags: Readonly<Record<string, string>> = {
   watchMs: '--watch-for in ms',
   canary: '--canary',
   before: '--before',
+  mirrors: '--mirror',
+  'login.username': '--username',
+  'login.password': 'the password',
 };
 
 /** An update has the fields of the LRP in `change`. */
@@ -154,6 +170,7 @@ export function specOf({ io, note }: Pick<Cli, 'io' | 'note'>, flags: SpecFlags,
     ...(isEnvGiven ? { env: environmentOf({ io, note }, flags) } : {}),
     ...secretFieldsOf(note, flags),
     ...(flags.label === undefined ? {} : { labels: Object.fromEntries(flags.label.map(parseLabel)) }),
+    ...(flags.pull === undefined ? {} : { pull: flags.pull }),
     ...(flags.memory === undefined ? {} : { memoryMb: flags.memory }),
     ...(flags.disk === undefined ? {} : { diskMb: flags.disk }),
     ...(flags.cpus === undefined ? {} : { cpuMilli: flags.cpus }),
@@ -174,7 +191,9 @@ const spaceNote = (program: string): string =>
 
 /** Reads files first, then flags. A later value of a name replaces the earlier one. */
 function environmentOf({ io, note }: Pick<Cli, 'io' | 'note'>, flags: SpecFlags): EnvVar[] {
-  const fromFiles = (flags.envFile ?? []).flatMap((path) => parseEnvFile(path, readFile(io, path)));
+  const fromFiles = (flags.envFile ?? []).flatMap((path) =>
+    parseEnvFile(path, readFile(io, path, '--env-file')),
+  );
   for (const { what, names } of odditiesOf(fromFiles)) note(oddityNote(what, names));
   const fromFlags = (flags.env ?? []).map((text) => parseEnvVar(text, io.env));
   const all = [...fromFiles, ...fromFlags];
@@ -189,13 +208,13 @@ function oddityNote(what: string, names: readonly string[]): string {
   return `--env-file: the ${what} the value of ${escapeText(which)} are part of the value, as with Docker. Remove them if you do not want them.`;
 }
 
-function readFile(io: Cli['io'], path: string): string {
+export function readFile(io: Cli['io'], path: string, flag: string): string {
   try {
     return io.readFile(path);
   } catch (cause) {
     const hint = cause instanceof SkepError ? cause.hint : undefined;
-    throw new SkepError('InvalidRequest', `--env-file: ${messageOf(cause)}`, {
-      field: '--env-file',
+    throw new SkepError('InvalidRequest', `${flag}: ${messageOf(cause)}`, {
+      field: flag,
       hint,
       cause,
     });

@@ -173,7 +173,8 @@ export const clusterVerbs: readonly Verb[] = [
     name: 'image',
     summary: 'send images to cells without a registry',
     group: cluster,
-    commands: ['push', 'load'],
+    commands: ['push', 'load', 'ls', 'rm'],
+    reads: ['ls'],
     load: async () => (await import('./commands/image.ts')).imageCommand,
   },
   {
@@ -249,6 +250,14 @@ export const clusterVerbs: readonly Verb[] = [
     commands: ['create', 'ls', 'revoke'],
     reads: ['ls'],
     load: async () => (await import('./commands/token.ts')).tokenCommand,
+  },
+  {
+    name: 'registry',
+    summary: 'log in to registries, for all cells',
+    group: access,
+    commands: ['login', 'ls', 'set', 'logout'],
+    reads: ['ls'],
+    load: async () => (await import('./commands/registry.ts')).registryCommand,
   },
   {
     name: 'cert',

@@ -4,7 +4,7 @@
  */
 import { z } from 'zod';
 import { hostTroubleSchema } from './host-trouble.ts';
-import { cellIdSchema } from './ids.ts';
+import { type CellId, cellIdSchema } from './ids.ts';
 import { recipientSchema } from './keyring.ts';
 import { resourcesSchema } from './resources.ts';
 
@@ -65,6 +65,11 @@ export const cellPresenceSchema = z.object({
   troubles: z.array(hostTroubleSchema).max(32).optional(),
   /** Images that take more than some seconds to pull here. Instances that wait for one do not count as late. */
   slowImages: z.array(z.string()).optional(),
+  /** The pulls that go on. `progress` is for people, such as `3 of 7 layers, 45 of 210 MB`. */
+  pulls: z
+    .array(z.object({ image: z.string(), progress: z.string().max(200) }))
+    .max(32)
+    .optional(),
   /** What its release knows and the first one did not. Absent: its release is older. */
   knows: z.array(z.string()).optional(),
   registeredAt: z.number(),
@@ -72,6 +77,15 @@ export const cellPresenceSchema = z.object({
   leaseId: z.string().optional(),
 });
 export type CellPresence = Readonly<z.infer<typeof cellPresenceSchema>>;
+
+/** How far a cell is with an image. Undefined: it does not pull it. */
+export function pullOn(
+  cells: ReadonlyMap<CellId, { readonly value: CellPresence }>,
+  cellId: CellId | undefined,
+  image: string,
+): string | undefined {
+  return cellId && cells.get(cellId)?.value.pulls?.find((pull) => pull.image === image)?.progress;
+}
 
 /**
  * Another system keeps the LRPs of a domain up to date. While this record exists, they are: then Skep may remove

@@ -26,6 +26,8 @@ export const crashCodes = [
   'image-unreachable',
   /** No image can have this name. */
   'image-name',
+  /** The image is made for another kind of processor. */
+  'image-platform',
   'port-taken',
   /** The image has no such command, or it is for another kind of processor. */
   'command',

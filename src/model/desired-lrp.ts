@@ -49,6 +49,7 @@ const shape = definitionShape;
 /** What an update may change. `definitionShape` has defaults, but here an absent field stays as it is. */
 export const updatedFieldsSchema = z.strictObject({
   image: imageReferenceSchema.optional(),
+  pull: shape.pull.nullable(),
   action: shape.action.unwrap().optional(),
   // Null: the image's own.
   entrypoint: shape.entrypoint.nullable(),

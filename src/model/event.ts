@@ -31,6 +31,8 @@ export const eventTypes = [
   'console.entered',
   'domain.changed',
   'image.pushed',
+  'registry.changed',
+  'image.removed',
   'cell.joined',
   'cell.lost',
   'cell.changed',

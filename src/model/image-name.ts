@@ -30,6 +30,10 @@ export function repositoryOf(image: string): string {
   return ['docker.io', ...(rest.length === 1 ? ['library'] : []), ...rest].join('/');
 }
 
+/** `docker.io`, `registry.example.org:5000`. */
+export const registryHostOf = (image: string): string =>
+  (repositoryOf(image).split('/')[0] ?? '').toLowerCase();
+
 /** The same text for all spellings of one image. A tag says nothing beside a digest. */
 export function fullImageName(image: string): string {
   const id = imageIdOf(image);
@@ -43,6 +47,10 @@ export function imageIdOf(image: string): string | undefined {
   const id = /^(?:sha256:)?([a-f0-9]{64})$/.exec(image)?.[1];
   return id === undefined ? undefined : `sha256:${id}`;
 }
+
+/** Whether the name always means the same image. */
+export const isExact = (image: string): boolean =>
+  splitImage(image).digest !== undefined || imageIdOf(image) !== undefined;
 
 /** The image as a cell asks its engine for it. */
 export function imageToRun({ image, imageDigest }: Pick<Defined, 'image' | 'imageDigest'>): string {

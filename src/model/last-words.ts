@@ -22,3 +22,6 @@ export function lastWords(lines: readonly string[]): string {
   const bare = [init, time, process, level].reduce((text, part) => text.replace(part, ''), line.trim());
   return bare === '' ? line.trim() : bare;
 }
+
+/** What a container says when the kernel cannot run its program. */
+export const isFormatError = (line: string): boolean => /exec format error/i.test(line);

@@ -32,6 +32,9 @@ export const runActionSchema = z.object({
 export const actionSchema = z.discriminatedUnion('kind', [runActionSchema]);
 export type Action = Readonly<z.infer<typeof actionSchema>>;
 
+const pullPolicySchema = z.enum(['missing', 'always', 'never']);
+export type PullPolicy = z.infer<typeof pullPolicySchema>;
+
 export const workloadShape = {
   /** Image, such as `nginx:1.27`. */
   image: z
@@ -39,6 +42,8 @@ export const workloadShape = {
     .min(1, 'must not be empty')
     .max(512)
     .regex(/^[a-zA-Z0-9][a-zA-Z0-9._\-/:@]*$/, 'is not an image reference such as "nginx:1.27"'),
+  /** When a cell asks the registry: if the image is `missing` (also when this is absent), `always` or `never`. */
+  pull: pullPolicySchema.optional(),
   /** What runs: `args` replaces the image's command, `dir` its working folder and `user` its user. */
   action: actionSchema.default({ kind: 'run', args: [] }),
   /** Replaces the image's ENTRYPOINT. Then the image's CMD does not count either. */

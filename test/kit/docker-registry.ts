@@ -1,5 +1,5 @@
 /** Debian's package docker-registry on loopback, which Docker trusts without TLS, and images to push there. */
-import { spawn, spawnSync } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,12 +9,18 @@ import { eventually, run } from './e2e-cluster.ts';
 
 export const hasDockerRegistry = spawnSync('docker-registry', ['--version']).status === 0;
 
-/** `ann` with the password `secret`, as htpasswd -B writes it. */
-const users = 'ann:$2b$04$1xKzaGKhyEhxuJc8H0leS.rF3xHXOQiqk2Kqifj6toVA5Uhd1nNdO\n';
+/** A user with the password `secret`, as htpasswd -B writes it. */
+const users = (name: string) => `${name}:$2b$04$1xKzaGKhyEhxuJc8H0leS.rF3xHXOQiqk2Kqifj6toVA5Uhd1nNdO\n`;
 
 export interface DockerRegistry {
   /** `127.0.0.1:port` */
   readonly host: string;
+  /** With `hasTls`: the file with the certificate of its private CA. */
+  readonly ca: string;
+  /** A folder for `docker --config`, logged in as `ann`. */
+  readonly loggedIn: string;
+  /** From now on only this user has the password `secret`. */
+  allowOnly(user: string): void;
   /** @param inside the beginning of a command that runs in another network */
   start(inside?: readonly string[]): Promise<void>;
   /** It answers no more, and keeps its images. */
@@ -24,7 +30,7 @@ export interface DockerRegistry {
 }
 
 /** @param wantsLogin only `ann` with the password `secret` may use it */
-export async function dockerRegistry({ wantsLogin = false } = {}): Promise<DockerRegistry> {
+export async function dockerRegistry({ wantsLogin = false, hasTls = false } = {}): Promise<DockerRegistry> {
   const folder = mkdtempSync(join(tmpdir(), 'skep-registry-'));
   const host = `127.0.0.1:${await freePort()}`;
   const settingsPath = join(folder, 'settings.yml');
@@ -33,10 +39,15 @@ export async function dockerRegistry({ wantsLogin = false } = {}): Promise<Docke
     version: '0.1',
     log: { level: 'error' },
     storage: { filesystem: { rootdirectory: join(folder, 'data') } },
-    http: { addr: host },
+    http: { addr: host, ...(hasTls && { tls: registryCertificate(folder) }) },
     ...(wantsLogin ? auth : {}),
   };
-  writeFileSync(join(folder, 'users'), users);
+  const allowOnly = (user: string): void => writeFileSync(join(folder, 'users'), users(user));
+  allowOnly('ann');
+  writeFileSync(
+    join(folder, 'config.json'),
+    JSON.stringify({ auths: { [host]: { auth: btoa('ann:secret') } } }),
+  );
   writeFileSync(settingsPath, JSON.stringify(settings));
   let running: { readonly kill: () => void; readonly ended: Promise<unknown> } | undefined;
 
@@ -58,6 +69,9 @@ export async function dockerRegistry({ wantsLogin = false } = {}): Promise<Docke
   await start();
   return {
     host,
+    ca: join(folder, 'ca.pem'),
+    loggedIn: folder,
+    allowOnly,
     start,
     stop,
     async close() {
@@ -70,7 +84,20 @@ export async function dockerRegistry({ wantsLogin = false } = {}): Promise<Docke
   };
 }
 
+/** Writes `ca.pem`, and a certificate for loopback that it has signed. */
+export function registryCertificate(folder: string): { certificate: string; key: string } {
+  const make = (name: string, more = '') => {
+    const words = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=${name} -keyout ${name}.key -out ${name}.pem${more}`;
+    execFileSync('openssl', words.split(' '), { cwd: folder, stdio: 'pipe' });
+  };
+  make('ca');
+  make('registry', ' -CA ca.pem -CAkey ca.key -addext subjectAltName=IP:127.0.0.1');
+  return { certificate: join(folder, 'registry.pem'), key: join(folder, 'registry.key') };
+}
+
 interface MadeImage {
+  /** Of a registry that wants a login. */
+  readonly loggedIn?: string;
   /** What makes it differ from others: the label `made`. */
   readonly label: string;
   /** As in a Dockerfile, such as `VOLUME /data`. */
@@ -80,7 +107,10 @@ interface MadeImage {
 }
 
 /** Pushes the test image with a change, and removes it from the engine. Returns its digest. */
-export async function pushImage(image: string, { label, change, file }: MadeImage): Promise<string> {
+export async function pushImage(
+  image: string,
+  { label, change, file, loggedIn }: MadeImage,
+): Promise<string> {
   await ensureTestImage();
   const id = await docker('create', testImage);
   try {
@@ -90,7 +120,7 @@ export async function pushImage(image: string, { label, change, file }: MadeImag
   } finally {
     await docker('rm', id);
   }
-  await docker('push', '-q', image);
+  await docker(...(loggedIn === undefined ? [] : ['--config', loggedIn]), 'push', '-q', image);
   const names = await docker('image', 'inspect', '-f', '{{join .RepoDigests " "}}', image);
   await docker('rmi', image);
   return names.split(' ')[0]?.split('@')[1] ?? '';

@@ -135,6 +135,8 @@ class MemoryRuntime implements FakeRuntime {
     return this.#images.held(image);
   }
 
+  testSource: Runtime['testSource'] = (_source, { signal }) => this.#reach('testSource', signal);
+
   async registryImage(image: string, { signal }: { readonly signal: AbortSignal }) {
     await this.#reach('registryImage', signal);
     return await this.#images.inRegistry(image, signal);

@@ -40,6 +40,7 @@ export const stubPages: PageFactories = {
   service: factory('service'),
   drainProgress: factory('drainProgress'),
   logs: factory('logs'),
+  images: factory('images'),
   consoles: factory('consoles'),
   scaleDialog: factory('scaleDialog'),
   restartDialog: factory('restartDialog'),

@@ -41,6 +41,7 @@ export function gatedRuntime(options: EngineGateOptions): Runtime {
     ensureImage: (image, { signal }) => ask(signal, () => engine.ensureImage(image, { signal })),
     exposedPorts: (image, { signal }) => ask(signal, () => engine.exposedPorts(image, { signal })),
     heldImage: (image, { signal }) => ask(signal, () => engine.heldImage(image, { signal })),
+    testSource: (source, { signal }) => ask(signal, () => engine.testSource(source, { signal })),
     registryImage: (image, { signal }) => ask(signal, () => engine.registryImage(image, { signal })),
     images: ({ signal }) => ask(signal, () => engine.images({ signal })),
     removeImage: (id, { signal }) => ask(signal, () => engine.removeImage(id, { signal })),

@@ -98,19 +98,25 @@ const rules: readonly Rule[] = [
     text: /toomanyrequests|rate limit|too many requests/i,
     code: 'Unavailable',
     crash: 'image-login',
-    hint: 'wait, or log in to the registry as root on this host: docker login',
+    hint: 'wait, or log in to the registry: skep registry login HOST',
   },
   {
-    text: /pull access denied|access to the resource is denied|unauthorized|authentication required|no basic auth credentials/i,
+    text: /pull access denied|access to the resource is denied|unauthorized|authentication required|no basic auth credentials|(?:^|: )denied(?::|$)|invalid username\/password|403 forbidden|\(HTTP status 401\)/i,
     code: 'ResourceNotFound',
     crash: 'image-login',
-    hint: 'check the name; for a private registry, log in as root on the host: docker login',
+    hint: 'check the name; for a private registry, log in: skep registry login HOST',
   },
   {
-    text: /manifest unknown|manifest .*not found|name unknown|repository .* not found|no matching manifest|not found: .*manifest/i,
+    text: /no matching manifest|no match for platform|no image found in (?:manifest list|image index)|cannot be used on this platform/i,
+    code: 'ResourceNotFound',
+    crash: 'image-platform',
+    hint: 'build the image for this kind of processor, or choose other cells with --arch',
+  },
+  {
+    text: /manifest unknown|manifest .*not found|name unknown|repository .* not found|not found: .*manifest/i,
     code: 'ResourceNotFound',
     crash: 'image-not-found',
-    hint: 'check the name and the tag, and that the image exists for this kind of processor',
+    hint: 'check the name and the tag',
   },
   {
     text: /invalid reference format|invalid repository name|invalid tag|repository name must be/i,
@@ -137,7 +143,7 @@ const rules: readonly Rule[] = [
     code: 'NotRunning',
   },
   {
-    text: /dial tcp|lookup \S+|i\/o timeout|tls handshake|connection refused|connection reset|x509|server misbehaving|https client|request canceled|unexpected eof|: eof|pinging container registry/i,
+    text: /dial tcp|lookup \S+|i\/o timeout|tls handshake|connection refused|connection reset|x509|server misbehaving|https client|request canceled|unexpected eof|: eof|pinging container registry|with an error page|deadline exceeded/i,
     code: 'Unavailable',
     crash: 'image-unreachable',
     hint: 'check that this host reaches the registry, or load the image: docker load',
@@ -159,8 +165,9 @@ export function engineError(error: unknown, what: string, address: string): Skep
   const foreign = (typeof error === 'object' && error !== null ? error : {}) as ForeignError;
   const status = typeof foreign.statusCode === 'number' ? foreign.statusCode : undefined;
   const connection = status === undefined ? connectionCode(foreign) : undefined;
-  const text = readable(textOf(foreign, error));
-  const rule = rules.find((candidate) => matches(candidate, { status, connection, text }));
+  const own = withoutPage(readable(textOf(foreign, error)));
+  const rule = rules.find((candidate) => matches(candidate, { status, connection, text: own }));
+  const text = (rule?.crash === 'image-unreachable' && connectionAdvice(own)) || own;
   const said = rule?.say ? rule.say(text, address) : text;
   const port = rule?.crash === 'port-taken' ? takenPort.exec(text)?.[1] : undefined;
   const cause = { code: rule?.crash ?? 'refused', said: text, ...(port && { port: Number(port) }) };
@@ -168,6 +175,24 @@ export function engineError(error: unknown, what: string, address: string): Skep
     hint: rule && hintOf(rule, address),
     cause: error,
   });
+}
+
+export const errorPageText = (status: number | string | undefined): string =>
+  `the registry answers with an error page${status === undefined ? '' : ` (HTTP status ${status})`}`;
+
+/** The engine quotes the whole page of a proxy, whose words could match any rule. */
+function withoutPage(text: string): string {
+  const isPage = /<!doctype|<html|invalid character '<'|(?:HTTP|with) status: (?:5\d\d|404)/i.test(text);
+  return isPage ? errorPageText(/(?:HTTP|status:|StatusCode:) (\d{3})\b/.exec(text)?.[1]) : text;
+}
+
+/** For the failed connections that a setting of the registry can mend. The words are those of Go and of Node. */
+export function connectionAdvice(reason: string): string | undefined {
+  if (/unknown authority|self-signed cert|unable to (?:verify the first|get local issuer)/i.test(reason))
+    return 'the certificate of the registry is from an unknown CA; name its CA with skep registry login --ca FILE';
+  if (/HTTP response to HTTPS|wrong version number|packet length too long/i.test(reason))
+    return 'the registry answers without TLS; allow that with skep registry set --plain-http';
+  return undefined;
 }
 
 /** Finds the port in `Bind for 0.0.0.0:80 failed` or `listen tcp4 0.0.0.0:80: bind`. */

@@ -321,13 +321,35 @@ describe('a pull', () => {
     await pulled;
   });
 
+  test('has no limit of a day', async () => {
+    const pulled = pull();
+    await vi.waitFor(() => expect(pulling).toBeDefined());
+    for (let turn = 0; turn < 52; turn++) {
+      await progressed({ status: 'Extracting', id: 'a' });
+      await clock.advance(29 * 60_000);
+    }
+    pulling?.end();
+    await pulled;
+  });
+
+  test.each([
+    ['no matching manifest for linux/amd64 in the manifest list entries', 'image-platform'],
+    ['received unexpected HTTP status: 503 Service Unavailable', 'image-unreachable'],
+    ['denied: Your authorization token has expired. Reauthenticate and try again.', 'image-login'],
+  ])('that ends with "%s" has the cause %s', async (error, code) => {
+    const pulled = pull();
+    await vi.waitFor(() => expect(pulling).toBeDefined());
+    pulling?.end(`${JSON.stringify({ error })}\n`);
+    await expect(pulled).rejects.toMatchObject({ crashCause: { code } });
+  });
+
   test('is given half an hour of silence to unpack what has been downloaded', async () => {
     const pulled = expect(pull()).rejects.toMatchObject({ message: expect.stringContaining('for 1800 s') });
     await vi.waitFor(() => expect(pulling).toBeDefined());
     await progressed({ status: 'Pulling fs layer', id: 'a' });
     await progressed({ status: 'Download complete', id: 'a' });
     await clock.advance(29 * 60_000);
-    expect(clock.pendingTimers).toBe(2);
+    expect(clock.pendingTimers).toBe(1);
     await clock.advance(60_000);
     await pulled;
   });

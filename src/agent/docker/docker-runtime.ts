@@ -21,6 +21,7 @@ import { endLeftExecs } from './exec-processes.ts';
 import { ExposedPorts, heldImage, listImages, registryImage, removeImage } from './image-store.ts';
 import { ensureImage } from './images.ts';
 import { KnownContainers } from './known-containers.ts';
+import { testSource } from './registry-sources.ts';
 
 /** On a busy disk, the engine needs long to create a container. */
 const createDeadlineMs = 120_000;
@@ -55,7 +56,8 @@ export function dockerRuntime(options: DockerRuntimeOptions): Runtime {
       ensureImage(engine, image, pullOptions, (found) => ports.learn(image, found)),
     exposedPorts: (image, { signal }) => ports.of(image, signal),
     heldImage: (image, { signal }) => heldImage(engine, image, signal),
-    registryImage: (image, { signal }) => registryImage(engine, image, signal),
+    registryImage: (image, { signal, sources = [] }) => registryImage(engine, image, sources, signal),
+    testSource: (source, { signal }) => testSource(engine, source, signal),
     images: ({ signal }) => listImages(engine, signal),
     removeImage: (id, { signal }) => removeImage(engine, id, signal),
     create: async (spec, { signal }) => {

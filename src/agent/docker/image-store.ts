@@ -4,14 +4,15 @@ import type { HeldImage, RegistryImage } from '../../api/core/image-shapes.ts';
 import { registryImageSchema } from '../../api/core/image-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { platformOf } from '../../model/image-content.ts';
-import { imageIdOf, repositoryOf } from '../../model/image-name.ts';
+import { imageIdOf, repositoryOf, splitImage } from '../../model/image-name.ts';
+import type { Source } from '../../model/registry.ts';
 import type { ExposedPort } from '../../model/service.ts';
 import { copyName, isCopyName, originalName } from '../core/copy-name.ts';
 import { imagePorts } from '../core/image-ports.ts';
 import type { StoredImage } from '../core/old-images.ts';
 import { engineStatus } from './docker-errors.ts';
 import type { Engine } from './engine.ts';
-import { loginFor } from './registry-login.ts';
+import { fromSources } from './registry-sources.ts';
 
 const rememberedImages = 512;
 
@@ -124,14 +125,17 @@ interface DistributionAnswer {
 export async function registryImage(
   engine: Engine,
   image: string,
+  sources: readonly Source[],
   signal: AbortSignal,
 ): Promise<RegistryImage> {
   const what = `ask the registry for image ${image}`;
-  const login = await loginFor(image, engine.log);
-  const { Descriptor, Platforms } = await engine.getJson<DistributionAnswer>(
-    { what, signal, deadlineMs: registryDeadlineMs },
-    `/distribution/${image}/json`,
-    login,
+  const call = { what, signal, deadlineMs: registryDeadlineMs };
+  const version = image.slice(splitImage(image).name.length);
+  const { Descriptor, Platforms } = await fromSources(
+    engine,
+    { ...call, image, sources },
+    ({ name, login }) =>
+      engine.getJson<DistributionAnswer>(call, `/distribution/${name}${version}/json`, login),
   );
   const named = (Platforms ?? []).map(({ os, architecture }) => platformOf(os, architecture));
   // Build tools store notes about an image beside it, for a platform that they call unknown.

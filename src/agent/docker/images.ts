@@ -3,26 +3,24 @@
  * pulled only once.
  */
 
+import { addAbortSignal, type Readable } from 'node:stream';
+import { promisify } from 'node:util';
 import type { Timer } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import { splitImage } from '../../model/image-name.ts';
-
+import { fullImageName, isExact, repositoryOf, splitImage } from '../../model/image-name.ts';
+import { copyName } from '../core/copy-name.ts';
 import { pullBegun, pullMeter } from '../core/pull-progress.ts';
-import { StartError } from '../core/start-error.ts';
+import { causeOf, StartError } from '../core/start-error.ts';
 import type { Runtime } from '../runtime.ts';
 import { engineHint } from './docker-errors.ts';
 import type { Engine } from './engine.ts';
 import { addressText } from './engine.ts';
+import { readEngineInfo } from './engine-info.ts';
 import { jsonLines } from './frames.ts';
 import { findImage, type ImageAnswer, idOf } from './image-store.ts';
-import { loginFor } from './registry-login.ts';
+import { fromSources, type Way } from './registry-sources.ts';
 
-/**
- * A pull may take very long. If it is stopped, the engine drops what it has downloaded, and the next pull begins again.
- * After one day it will never finish.
- */
-const pullDeadlineMs = 24 * 3_600_000;
-/** A registry that sends nothing for so long counts as lost. */
+/** A registry that sends nothing for so long counts as lost. While it sends, a pull has no time limit. */
 const downloadSilenceMs = 60_000;
 /** Podman is silent while it unpacks, which can take long on a slow disk. */
 const unpackSilenceMs = 30 * 60_000;
@@ -40,18 +38,25 @@ export async function ensureImage(
   options: PullOptions,
   onFound: (answer: ImageAnswer) => void,
 ): Promise<string | undefined> {
-  const { signal } = options;
+  const { signal, pull: policy } = options;
   const held = await findImage(engine, image, signal);
-  if (held !== undefined) {
-    onFound(held);
+  if (held !== undefined) onFound(held);
+  if (held !== undefined && (policy !== 'always' || isExact(image))) return undefined;
+  if (policy === 'never') throw notHere(image);
+  try {
+    await pull(engine, image, options);
+  } catch (error) {
+    // Healing must not depend on a registry that is down.
+    if (held === undefined || !(error instanceof StartError && error.retryable)) throw error;
+    engine.log.warn('image.not_renewed', { image, reason: error.message });
     return undefined;
   }
-  await pull(engine, image, options);
   try {
     const pulled = await findImage(engine, image, signal);
     if (pulled !== undefined) onFound(pulled);
-    await nameByTag(engine, image, signal);
-    return pulled && idOf(pulled.Id);
+    if (pulled === undefined || pulled.Id === held?.Id) return undefined;
+    await nameByTag(engine, pulled.Id, image, signal);
+    return idOf(pulled.Id);
   } catch (error) {
     // The image is here, and that is what counts.
     engine.log.warn('image.not_named', { image, reason: messageOf(error) });
@@ -63,13 +68,43 @@ export async function ensureImage(
  * A pull by digest gives the image no tag. With its tag, people recognise it in lists, and the host has something to run
  * under the plain name while the registry is away. A tag that exists stays where it is.
  */
-async function nameByTag(engine: Engine, image: string, signal: AbortSignal): Promise<void> {
+async function nameByTag(engine: Engine, id: string, image: string, signal: AbortSignal): Promise<void> {
   const { name, tag, digest } = splitImage(image);
   if (tag === undefined || digest === undefined) return;
   if ((await findImage(engine, `${name}:${tag}`, signal)) !== undefined) return;
+  await tagImage(engine, id, `${name}:${tag}`, signal);
+}
+
+async function tagImage(engine: Engine, id: string, image: string, signal: AbortSignal): Promise<void> {
+  // Podman would give a short name the registry `localhost`.
+  const { name: repo, tag = 'latest' } = splitImage(fullImageName(image));
   await engine.call({ what: `tag image ${image}`, signal }, (docker, abortSignal) =>
-    docker.getImage(`${name}@${digest}`).tag({ repo: name, tag, abortSignal }),
+    docker.getImage(id).tag({ repo, tag, abortSignal }),
   );
+}
+
+/** The engine has named the image after the mirror or the relay that it came from. */
+async function rename(engine: Engine, pulledAs: string, image: string, signal: AbortSignal): Promise<void> {
+  const { name, digest } = splitImage(image);
+  const { Id = pulledAs, RepoDigests } = (await findImage(engine, pulledAs, signal)) ?? {};
+  const exact = RepoDigests?.find((one) => repositoryOf(one) === repositoryOf(pulledAs)) ?? '';
+  const known = digest ?? splitImage(exact).digest;
+  const mark = known && copyName(`${name}@${known}`);
+  if (mark !== undefined) await tagImage(engine, Id, mark, signal);
+  if (digest === undefined) await tagImage(engine, Id, image, signal);
+  await engine
+    .call({ what: `remove the name ${pulledAs}`, signal }, (docker, abortSignal) =>
+      docker.getImage(pulledAs).remove({ noprune: true, abortSignal }),
+    )
+    .catch((error: unknown) => engine.log.warn('image.not_named', { image, reason: messageOf(error) }));
+}
+
+function notHere(image: string): StartError {
+  const line = 'its cell does not have the image, and its pull policy is "never"';
+  return new StartError('ResourceNotFound', `cannot use image ${image}: ${line}`, {
+    code: 'image-not-found',
+    line,
+  });
 }
 
 /**
@@ -81,45 +116,97 @@ interface Progress {
   readonly error?: string;
 }
 
-function pull(engine: Engine, image: string, { signal, onProgress }: PullOptions): Promise<void> {
+async function pull(engine: Engine, image: string, options: PullOptions): Promise<void> {
+  const { signal, onProgress } = options;
   const what = `pull image ${image}`;
   engine.log.info('image.pull', { image });
-  const meter = pullMeter();
   onProgress?.(pullBegun);
-  return engine.call({ what, signal, deadlineMs: pullDeadlineMs }, async (docker, outer) => {
-    const login = await loginFor(image, engine.log);
-    const silence = new AbortController();
-    const listen = (): Timer => {
-      const silenceMs = meter.isDownloaded ? unpackSilenceMs : downloadSilenceMs;
-      return engine.clock.after(silenceMs, () => silence.abort(silent(engine, what, silenceMs)));
-    };
-    let timer = listen();
-    const abortSignal = AbortSignal.any([outer, silence.signal]);
-    try {
-      const stream = await docker.createImage({
-        ...pullQuery(image),
-        abortSignal,
-        ...(login && { authconfig: login }),
-      });
-      abortSignal.addEventListener('abort', () => (stream as { destroy?: () => void }).destroy?.(), {
-        once: true,
-      });
-      for await (const line of jsonLines(stream as AsyncIterable<Buffer>)) {
-        const { error, errorDetail } = line as Progress;
-        const failure = errorDetail?.message ?? error;
-        if (failure !== undefined) throw new Error(failure);
-        onProgress?.(meter.take(line));
-        timer.cancel();
-        timer = listen();
-      }
-      abortSignal.throwIfAborted();
-      engine.log.info('image.pulled', { image });
-    } catch (error) {
-      throw silence.signal.aborted ? silence.signal.reason : error;
-    } finally {
-      timer.cancel();
+  const { name, tag = 'latest', digest } = splitImage(image);
+  let unasked: string | undefined;
+  // The image may need no login, so the pull begins even while no server answers.
+  const sources = await options.sources?.().catch((error: unknown) => void (unasked = messageOf(error)));
+  try {
+    await fromSources(engine, { what, signal, image, sources: sources ?? [] }, async (way) => {
+      // Without a tag or a digest, the engine would pull all tags.
+      const asked = digest === undefined ? `${way.name}:${tag}` : `${way.name}@${digest}`;
+      await download(engine, { ...way, asked, what }, options);
+      if (way.name !== name) await rename(engine, asked, image, signal);
+    });
+  } catch (error) {
+    const { code } = causeOf(error);
+    if (unasked === undefined || (code !== 'image-login' && code !== 'image-unreachable')) throw error;
+    const said = `its cell could not get the login and settings of the registry: ${unasked}`;
+    throw new StartError('Unavailable', `${messageOf(error)}; ${said}`, { code: 'image-unreachable', said });
+  }
+  engine.log.info('image.pulled', { image });
+}
+
+interface Download extends Way {
+  readonly asked: string;
+  readonly what: string;
+}
+
+async function download(
+  engine: Engine,
+  wanted: Download,
+  { signal, onProgress }: PullOptions,
+): Promise<void> {
+  const { what } = wanted;
+  const meter = pullMeter();
+  const silence = new AbortController();
+  const listen = (): Timer => {
+    const silenceMs = meter.isDownloaded ? unpackSilenceMs : downloadSilenceMs;
+    return engine.clock.after(silenceMs, () => silence.abort(silent(engine, what, silenceMs)));
+  };
+  let timer = listen();
+  const abortSignal = AbortSignal.any([signal, silence.signal]);
+  const take = (line: unknown): void => {
+    if (abortSignal.aborted) return;
+    const progress = meter.take(line);
+    onProgress?.(progress);
+    timer.cancel();
+    timer = listen();
+  };
+  try {
+    const stream = await openPull(engine, wanted, abortSignal, take);
+    for await (const line of jsonLines(addAbortSignal(abortSignal, stream))) {
+      const { error, errorDetail } = line as Progress;
+      const failure = errorDetail?.message ?? error;
+      if (failure !== undefined) throw new Error(failure);
+      take(line);
     }
-  });
+    abortSignal.throwIfAborted();
+  } catch (error) {
+    throw abortSignal.aborted ? abortSignal.reason : engine.translate(error, what);
+  } finally {
+    timer.cancel();
+    silence.abort();
+  }
+}
+
+async function openPull(
+  engine: Engine,
+  { asked, what, login, relay }: Download,
+  abortSignal: AbortSignal,
+  onLine: (line: object) => void,
+): Promise<Readable> {
+  const call = { what, signal: abortSignal, deadlineMs: unpackSilenceMs };
+  const common = { abortSignal, ...(login && { authconfig: login }) };
+  if (relay === undefined || !(await readEngineInfo(engine, abortSignal)).name.startsWith('podman')) {
+    const { name: fromImage, tag, digest } = splitImage(asked);
+    return (await engine.call(call, (docker) =>
+      docker.createImage({ fromImage, tag: digest ?? tag, ...common }),
+    )) as Readable;
+  }
+  // Podman wants TLS on loopback too, except in its own API. That one tells no progress.
+  relay.watch(onLine);
+  const request = {
+    method: 'POST',
+    path: '/v4.0.0/libpod/images/pull?',
+    options: { reference: asked, tlsVerify: false },
+  };
+  const dialled = { ...request, ...common, isStream: true, statusCodes: { 200: true } };
+  return (await engine.call(call, ({ modem }) => promisify(modem.dial.bind(modem))(dialled))) as Readable;
 }
 
 function silent(engine: Engine, what: string, silenceMs: number): SkepError {
@@ -131,10 +218,4 @@ function silent(engine: Engine, what: string, silenceMs: number): SkepError {
     { code: 'image-unreachable', said },
     { hint: engineHint(help, addressText(engine.address)) },
   );
-}
-
-/** Without a tag or a digest, the engine would pull all tags. */
-function pullQuery(image: string): { readonly fromImage: string; readonly tag: string } {
-  const { name, tag = 'latest', digest = tag } = splitImage(image);
-  return { fromImage: name, tag: digest };
 }

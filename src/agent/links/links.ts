@@ -142,6 +142,11 @@ export class Links {
     return this.#clusterId;
   }
 
+  /** Such a server disconnects a cell that asks for something new. */
+  get hasOlderServer(): boolean {
+    return [...this.#links.values()].some(({ live, takesFigures }) => live && !takesFigures);
+  }
+
   get status(): LinkStatus[] {
     return [...this.#links.values()].map(({ address, live, reason }) => ({ address, live, reason }));
   }

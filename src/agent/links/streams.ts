@@ -139,6 +139,13 @@ async function serveKind(
       return await serveOrder(options.serverRole, options.log, socket, request);
     case 'doctor':
       return await serveDoctor(options, socket);
+    case 'images':
+      return await sendData(socket, await options.runtime.images({ signal }));
+    case 'removeImage':
+      return await sendData(socket, await options.runtime.removeImage(request.id, { signal }));
+    case 'login':
+      await options.runtime.testSource(request.source, { signal });
+      return await sendData(socket, {});
     case 'image':
       return await serveImage(options.runtime, socket, request, signal);
     case 'listeners':
@@ -175,13 +182,13 @@ function routerOf({ router, cellId }: StreamsOptions): NonNullable<StreamsOption
 async function serveImage(
   runtime: Runtime,
   socket: Socket,
-  { image, inRegistry }: Extract<StreamRequest, { kind: 'image' }>,
+  { image, inRegistry, sources }: Extract<StreamRequest, { kind: 'image' }>,
   signal: AbortSignal,
 ): Promise<void> {
   await sendData(
     socket,
     inRegistry
-      ? await runtime.registryImage(image, { signal })
+      ? await runtime.registryImage(image, { signal, sources })
       : { held: await runtime.heldImage(image, { signal }) },
   );
 }

@@ -14,6 +14,7 @@ import { cellIdSchema, instanceGuidSchema, processGuidSchema, taskGuidSchema } f
 import { secretRequest } from '../../model/secret.ts';
 import { taskSchema } from '../../model/task.ts';
 import { consoleSessionSchema } from './console-shapes.ts';
+import { imageMaxChars, imageQuestions, sourcesRequest } from './image-shapes.ts';
 import { wantedPortSchema } from './listener-shapes.ts';
 import { upgradeActionSchema } from './server-shapes.ts';
 import { servicesMessageSchema } from './service-list.ts';
@@ -31,9 +32,6 @@ export const cellLinkPath = '/v1/cell/session';
 export const linkCodes = { replaced: 4001, malformed: 4400, unready: 4503, goingAway: 1001 } as const;
 /** The path where a cell opens a stream that it was asked for: `…/ID`. */
 export const cellStreamPath = '/v1/cell/streams/';
-
-/** A name with a tag and a digest. */
-const imageMaxChars = 1_024;
 
 /** More containers fit on no host. */
 const containersMax = 10_000;
@@ -162,6 +160,7 @@ export const cellRequests = {
       olderImages: z.array(z.string()).optional(),
     }),
   },
+  sources: sourcesRequest,
   /** A console began, was joined again or ended. The journal gets one line, however often this is sent. */
   consoleEvent: {
     params: z.object({
@@ -315,8 +314,7 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
   }),
   /** One frame with what the doctor of the cell finds. */
   z.object({ kind: z.literal('doctor') }),
-  /** One frame about an image: what the host has under this name or, with `inRegistry`, what the registry has. */
-  z.object({ kind: z.literal('image'), image: z.string().max(imageMaxChars), inRegistry: z.boolean() }),
+  ...imageQuestions,
   /** One frame about the programs of the host that listen on these ports. */
   z.object({ kind: z.literal('listeners'), ports: z.array(wantedPortSchema).max(64) }),
   /** `list`: one frame that says which of the images the cell has. The others move one image: see base/image-wire.ts. */

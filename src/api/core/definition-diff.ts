@@ -51,6 +51,7 @@ function factsOf(defined: Defined): Facts {
   const { action, placement, image, imageDigest, cpuMilli, maxPids } = defined;
   return new Map([
     ['image', imageText(image, imageDigest)],
+    ['pull policy', defined.pull ?? 'missing'],
     ['entrypoint', commandText(defined.entrypoint ?? [])],
     ['command', commandText(action.args)],
     ['user', action.user ?? ofImage],

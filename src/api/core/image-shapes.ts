@@ -1,5 +1,6 @@
 /** What a cell says about an image: what its host has under the name, and what the registry has. */
 import { z } from 'zod';
+import { sourceSchema } from '../../model/registry.ts';
 
 /** As a cell names its own: `linux`, `x64`. */
 const platformSchema = z.object({ os: z.string().max(64), arch: z.string().max(64) });
@@ -29,3 +30,30 @@ export const registryImageSchema = z.object({
   platforms: z.array(platformSchema).max(listMax),
 });
 export type RegistryImage = Readonly<z.infer<typeof registryImageSchema>>;
+
+/** A name with a tag and a digest. */
+export const imageMaxChars = 1_024;
+const sources = z.array(sourceSchema).optional();
+
+/** A cell asks where to pull the images of a registry, and with which logins. */
+export const sourcesRequest = {
+  params: z.object({ host: z.string().max(512) }),
+  result: z.object({ sources }),
+};
+
+/** The streams that a server may ask a cell for. */
+export const imageQuestions = [
+  /** One frame about an image: what the host has under this name or, with `inRegistry`, what the registry has. */
+  z.object({
+    kind: z.literal('image'),
+    image: z.string().max(imageMaxChars),
+    inRegistry: z.boolean(),
+    sources,
+  }),
+  /** One frame with all images of the host. */
+  z.object({ kind: z.literal('images') }),
+  /** One frame that says whether the image is gone. */
+  z.object({ kind: z.literal('removeImage'), id: z.string().max(200) }),
+  /** One empty frame, if the registry takes this login. */
+  z.object({ kind: z.literal('login'), source: sourceSchema }),
+] as const;

@@ -20,10 +20,12 @@ import {
 } from './cell-shapes.ts';
 import { consoleSessionSchema } from './console-shapes.ts';
 import { backupViewSchema, doctorSchema, storeFiguresSchema } from './doctor-shapes.ts';
+import { imageListRoutes } from './image-list-routes.ts';
 import { paths } from './paths.ts';
 import { ifShownSchema, planRequestSchema, planSchema } from './plan-shapes.ts';
+import { registryRoutes } from './registry-routes.ts';
 import { rolloutRoutes } from './rollout-routes.ts';
-import { cellViewSchema, instanceViewSchema, lrpViewSchema } from './row-shapes.ts';
+import { cellViewSchema, instanceViewSchema, lrpViewSchema, taskViewSchema } from './row-shapes.ts';
 import { secretRoutes } from './secret-routes.ts';
 import { serverRoutes } from './server-routes.ts';
 import { serviceTraceSchema, serviceViewSchema } from './service-shapes.ts';
@@ -125,7 +127,7 @@ export const routes = {
   listTasks: {
     ...paths.listTasks,
     query: z.object({ domain: z.string().optional(), cell: z.string().optional(), ...page }),
-    response: paged(taskSchema),
+    response: paged(taskViewSchema),
   },
   /** Creates a task. Its fields: [LRPs and tasks](lrps-and-tasks.md). */
   desireTask: {
@@ -280,6 +282,8 @@ export const routes = {
   saveBackup: { ...paths.saveBackup, response: backupViewSchema },
   /** Deletes a backup of the server that answers. */
   removeBackup: { ...paths.removeBackup, params: z.object({ name: z.string() }), response: z.object({}) },
+  ...imageListRoutes,
+  ...registryRoutes,
   ...rolloutRoutes,
   ...secretRoutes,
   ...serverRoutes,

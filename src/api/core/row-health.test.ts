@@ -18,7 +18,8 @@ const late = builtAt + defaults.startLateMs;
 const facts: RowFacts = {
   now,
   lostWith: ([tag]) => (tag === 'ssd' ? ['host-e' as CellId] : []),
-  isPulling: (cellId, image) => cellId === 'host-c' && image.startsWith('busybox'),
+  pullOn: (cellId, image) =>
+    cellId === 'host-c' && image.startsWith('busybox') ? '1 of 2 layers' : undefined,
   memoryOf: () => null,
 };
 
@@ -125,7 +126,7 @@ describe('an LRP', () => {
     [
       'moves from a lost cell',
       lrp([{ ordinary: running }, { suspect: onLost, ordinary: { state: 'CLAIMED', cellId: 'host-c' } }]),
-      'warn /1 moves to host-c: pulling image',
+      'warn /1 moves to host-c: pulling image (1 of 2 layers)',
     ],
     [
       'loses its only instance for now',
@@ -143,7 +144,7 @@ describe('an LRP', () => {
     [
       'starts for long',
       lrp([{ ordinary: { state: 'CLAIMED', cellId: 'host-c' } }], late),
-      'warn starts on host-c: pulling image',
+      'warn host-c: pulling image (1 of 2 layers)',
     ],
     [
       'waits for its turn',

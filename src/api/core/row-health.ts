@@ -23,7 +23,7 @@ import { type LostWith, refusalShort, taskEndText } from './cause-text.ts';
 import { crashText } from './crash-text.ts';
 import type { Severity } from './view-columns.ts';
 import type { Scalar } from './view-shapes.ts';
-import { roughSpan } from './words.ts';
+import { pullingWords, roughSpan } from './words.ts';
 
 export interface RowHealth {
   readonly health: Severity;
@@ -50,8 +50,8 @@ export function timedWhy(values: Readonly<Record<string, Scalar>>, now: Millis):
 export interface RowFacts {
   readonly now: Millis;
   readonly lostWith: LostWith;
-  /** Whether the cell has been pulling this image for a while. */
-  isPulling(cellId: CellId, image: string): boolean;
+  /** How far the cell is with this image. Undefined: it does not pull it. */
+  pullOn(cellId: CellId | undefined, image: string): string | undefined;
   /** Memory in use, in percent of the limit. Null: there is no limit, or nobody knows. */
   memoryOf(lrp: ActualLrp): number | null;
 }
@@ -118,9 +118,8 @@ function retryOf({ state, crashCount, since }: ActualLrp): Millis | null {
 }
 
 function pullingText({ cellId }: ActualLrp, desired: DesiredLrp | undefined, facts: RowFacts): string {
-  const isPulling =
-    cellId !== undefined && desired !== undefined && facts.isPulling(cellId, imageToRun(desired));
-  return isPulling ? ': pulling image' : '';
+  const progress = desired && facts.pullOn(cellId, imageToRun(desired));
+  return progress === undefined ? '' : `: ${pullingWords(progress)}`;
 }
 
 function troubleText(
@@ -154,7 +153,7 @@ function troubleText(
     case 'moving':
       return cellId === undefined ? `leaves ${old?.cellId}` : `moves to ${cellId}${pulling}`;
     case 'starting':
-      if (cellId !== undefined) return `starts on ${cellId}${pulling}`;
+      if (cellId !== undefined) return pulling === '' ? `starts on ${cellId}` : `${cellId}${pulling}`;
       return placementError === undefined
         ? 'waits for a place'
         : refusalShort(placementError, desired, facts.lostWith);
@@ -215,7 +214,7 @@ function restText({ desired, records }: LrpSituation): string {
 
 export function taskHealth(task: Task, facts: RowFacts): RowHealth {
   const { state, failed, cellId, placementError, rejectionCount, createdAt } = task;
-  if (state === 'RUNNING') return fine;
+  if (state === 'RUNNING') return { ...fine, why: pullingWords(facts.pullOn(cellId, task.image)) };
   if (state !== 'PENDING') {
     if (!failed) return { health: 'idle', why: 'done', retryAt: null };
     return {

@@ -5,8 +5,12 @@ import { cellPresenceSchema } from '../../model/cell.ts';
 import { cellSpecSchema } from '../../model/cell-spec.ts';
 import { desiredLrpSchema } from '../../model/desired-lrp.ts';
 import { resourcesSchema } from '../../model/resources.ts';
+import { taskSchema } from '../../model/task.ts';
 import { rolloutViewSchema } from './rollout-routes.ts';
 import { containerFiguresSchema, hostFiguresSchema } from './usage-shapes.ts';
+
+/** How far its cell is with its image, for people. Absent: the cell does not pull it. */
+const pulling = z.string().optional();
 
 /** An LRP with the counts that `skep ps` shows. */
 export const lrpViewSchema = z.object({
@@ -26,6 +30,8 @@ export const lrpViewSchema = z.object({
   }),
   /** The restart or the update that goes on, or that ended in the last minutes. Absent: there is none. */
   rollout: rolloutViewSchema.optional(),
+  /** An instance, or the task before an update, that waits for its image. Absent: none waits. */
+  pull: z.object({ name: z.string(), cellId: z.string(), progress: z.string() }).optional(),
   /** What its instances use now, all together. Absent: nobody knows. */
   usage: containerFiguresSchema.optional(),
 });
@@ -49,7 +55,11 @@ export const cellViewSchema = z.object({
 export type CellView = z.infer<typeof cellViewSchema>;
 
 export const instanceViewSchema = actualLrpSchema.extend({
+  pulling,
   /** What its container uses now. Absent: nobody knows. */
   usage: containerFiguresSchema.optional(),
 });
 export type InstanceView = z.infer<typeof instanceViewSchema>;
+
+export const taskViewSchema = taskSchema.extend({ pulling });
+export type TaskView = z.infer<typeof taskViewSchema>;

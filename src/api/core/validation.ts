@@ -71,7 +71,7 @@ function violationsOf(issue: z.core.$ZodIssue, input: unknown, schema: z.ZodType
     return issue.keys.map((key) => unknownField(field, key, known));
   }
   const value = valueAt(input, issue.path);
-  const isSecret = issue.path.includes('env') || issue.path.includes('base64');
+  const isSecret = ['env', 'base64', 'login'].some((name) => issue.path.includes(name));
   const shown =
     value === undefined || typeof value === 'object' || isSecret
       ? ''

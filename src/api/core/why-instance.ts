@@ -142,7 +142,7 @@ const logsHint = (lrp: ActualLrp): string =>
 function startingHint(lrp: ActualLrp, { phase, engineAway }: InstanceDoing): string {
   if (engineAway !== undefined) return `look at the container engine of ${lrp.cellId}: skep doctor`;
   if (phase === 'looking' || phase === 'pulling') {
-    return `if that takes long, try "docker pull" of that image on ${lrp.cellId} itself`;
+    return `${lrp.cellId} goes on as long as the pull makes progress; skep registry ls shows logins and mirrors`;
   }
   return logsHint(lrp);
 }
@@ -255,7 +255,9 @@ function crashHint(lrp: ActualLrp, isReadable: boolean): string {
     case 'image-name':
       return `use an image that exists: ${update} --image NAME`;
     case 'image-login':
-      return `check the image's name. If the image is private, or the registry limits pulls without a login, log in as root on its cell (docker login); Skep then tries again`;
+      return `check the image's name. If the image is private, the login has expired, or the registry limits pulls: skep registry login HOST. Skep then tries again; to try at once: skep stop ${name}`;
+    case 'image-platform':
+      return `build the image for the processor of its cell, or choose other cells: ${update} --arch NAME`;
     case 'command':
       return `use a command that the image has: ${update} -- COMMAND`;
     case 'out-of-memory':

@@ -1,4 +1,6 @@
 /** Explains a task in a sentence, and says what to do. */
+
+import { type CellPresence, pullOn } from '../../model/cell.ts';
 import { lastCrash, neverRan } from '../../model/crash-cause.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -8,7 +10,7 @@ import { atText, sinceText } from './moments.ts';
 import { type Explanation, explainRefusal } from './why-instance.ts';
 
 interface Surroundings {
-  readonly cells: ReadonlyMap<CellId, unknown>;
+  readonly cells: ReadonlyMap<CellId, { readonly value: CellPresence }>;
   readonly leader: unknown;
 }
 
@@ -17,6 +19,9 @@ export function explainTask(state: Surroundings, task: Task): Explanation {
     case 'PENDING':
       return explainPending(state, task);
     case 'RUNNING': {
+      const progress = pullOn(state.cells, task.cellId, task.image);
+      if (progress !== undefined)
+        return { summary: `is on ${task.cellId}, which pulls image ${task.image} (${progress})` };
       const lost = task.cellId !== undefined && !state.cells.has(task.cellId);
       const where = `has run on ${task.cellId} ${sinceText(task.startedAt ?? task.updatedAt)}`;
       return { summary: lost ? `${where}, but the cell does not answer now` : where };

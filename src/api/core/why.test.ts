@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { buildActual, buildDesired, buildTask } from '../../../test/kit/builders.ts';
+import { buildActual, buildCell, buildDesired, buildTask } from '../../../test/kit/builders.ts';
 import { inSpans } from '../../../test/kit/in-spans.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { checkSchema } from '../../model/check.ts';
@@ -37,7 +37,7 @@ function stateOf(parts: {
     actual: new Map(actuals[0] ? [[actuals[0].guid, slots]] : []),
     definitions: new Map(),
     tasks: new Map(task ? [[task.guid, { value: task }]] : []),
-    cells: new Map(cells.map((id) => [id as CellId, {}])),
+    cells: new Map(cells.map((id) => [id as CellId, { value: buildCell(id) }])),
     leader: leaderless ? undefined : {},
     events: new Map(
       events.map((subject, i) => [
@@ -209,7 +209,7 @@ describe('what to do about a crash', () => {
   test.each([
     ['image-unreachable', /reaches the registry/],
     ['image-not-found', /an image that exists: skep update web/],
-    ['image-login', /docker login/],
+    ['image-login', /skep registry login/],
     ['command', /a command/],
     ['port-taken', /fix what the reason names/],
     ['out-of-memory', /skep update web -m SIZE/],

@@ -5,6 +5,7 @@
 
 import { SkepError } from '../../base/core/errors.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
+import type { CellPresence } from '../../model/cell.ts';
 import { faultyCells } from '../../model/crash-history.ts';
 import { type DesiredLrp, indexesText, isWanted, wantedInstances } from '../../model/desired-lrp.ts';
 import type { JournalEvent } from '../../model/event.ts';
@@ -43,7 +44,7 @@ export interface WhyState {
   >;
   readonly definitions: Definitions;
   readonly tasks: ReadonlyMap<TaskGuid, Held<Task>>;
-  readonly cells: ReadonlyMap<CellId, unknown>;
+  readonly cells: ReadonlyMap<CellId, { readonly value: CellPresence }>;
   readonly leader: unknown;
   readonly roster?: Held<Roster> | undefined;
   readonly services?: ReadonlyMap<ProcessGuid, Held<Service>> | undefined;

@@ -110,3 +110,7 @@ function editDistance(a: string, b: string): number {
   }
   return last[b.length] ?? 0;
 }
+
+/** '' when nothing is pulled. */
+export const pullingWords = (progress: string | undefined): string =>
+  progress === undefined ? '' : `pulling image (${progress})`;

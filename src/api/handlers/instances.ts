@@ -10,6 +10,7 @@ import { type ApiContext, type Call, currentState, type Handler, replicaDeadline
 import { usageField } from '../figures.ts';
 import { noSuchInstance } from '../lookup.ts';
 import { pageOf } from '../paging.ts';
+import { instanceWithPull } from '../pulls.ts';
 import { recordsOf } from '../views.ts';
 import { type Decision, journal, nounOf, put, write } from '../write.ts';
 
@@ -21,7 +22,7 @@ export const listInstances: Handler<'listInstances'> = async (context, { query }
     matches(lrp, query)
       ? {
           definition: 1,
-          ...asKnown(state, lrp),
+          ...instanceWithPull(state, asKnown(state, lrp)),
           ...usageField(context.figures?.of(lrp.cellId, lrp.instanceGuid)),
         }
       : undefined,

@@ -60,9 +60,10 @@ export const desireLrp: Handler<'desireLrp'> = async (context, { body }, call) =
   const notes = await admitService(context, body, undefined, call.signal);
   const key = desiredKey(body.guid);
   const { state } = context.replica;
+  if (body.pull !== undefined) refuseOlderHosts(state, 'a pull policy');
   const imageDigest = state.desired.has(body.guid)
     ? undefined
-    : await pinImage(context, state, undefined, body.image, call.signal);
+    : await pinImage(context, state, undefined, body, call.signal);
   const written = await write(context, call, [key, ...uniquesOf(body)], ([record]) => {
     refuseExisting(body.guid, record);
     refuseReached(context.replica.state, body);

@@ -21,6 +21,7 @@ import { type ApiContext, type Call, currentState, type Handler } from '../conte
 import { pushedId } from '../copies/pushed.ts';
 import { noSuchTask } from '../lookup.ts';
 import { inOrder, pageOf } from '../paging.ts';
+import { taskWithPull } from '../pulls.ts';
 import { pinSecrets, refuseSignals } from '../secrets/pin.ts';
 import { journal, nounOf, put, write } from '../write.ts';
 
@@ -30,7 +31,7 @@ export const listTasks: Handler<'listTasks'> = async (context, { query }, call) 
     (query.domain === undefined || task.domain === query.domain) &&
     (query.cell === undefined || task.cellId === query.cell);
   const page = pageOf(inOrder(state.tasks, state.order.tasks, query.after), query.limit, ({ value }) =>
-    matches(value) ? value : undefined,
+    matches(value) ? taskWithPull(state, value) : undefined,
   );
   return { ...page, revision: state.revision };
 };
@@ -51,6 +52,7 @@ export const desireTask: Handler<'desireTask'> = async (context, { body }, call)
   if (body.entrypoint !== undefined) refuseOlderHosts(context.replica.state, 'an entrypoint');
   refuseSignals(body);
   refuseLostResult(body);
+  if (body.pull !== undefined) refuseOlderHosts(context.replica.state, 'a pull policy');
   const key = taskKey(body.guid);
   const image = imageToRun({ ...body, imageDigest: await pushedId(context, body.image, call.signal) });
   const now = context.clock.now();

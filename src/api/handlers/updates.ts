@@ -32,7 +32,7 @@ export const startUpdate: Handler<'startUpdate'> = async (context, { params: { g
   const shown = state.desired.get(guid)?.value;
   if (shown === undefined) throw noSuchLrp(state, guid);
   const imageDigest = await pinWished(context, state, shown, body, call.signal);
-  const withoutImage = await cellsWithout(context, state, body, imageDigest, call.signal);
+  const withoutImage = await cellsWithout(context, state, shown, body, imageDigest, call.signal);
   const service = body.service ?? undefined;
   const notes = service && (await admitService(context, { ...shown, service }, shown, call.signal));
   const number = newNumber(state, shown);

@@ -1,5 +1,6 @@
 /** What the columns `health` and `why` need besides the records of a row. */
 import type { ActualLrp } from '../../model/actual-lrp.ts';
+import { pullOn } from '../../model/cell.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { RowFacts, RowHealth } from '../core/row-health.ts';
@@ -23,7 +24,7 @@ export const rowFacts = (state: ClusterState, { figures, now }: SourceContext): 
       const isLost = lostAt !== undefined && !state.cells.has(name as CellId);
       return isLost && wanted.every((tag) => tags.includes(tag)) ? [name as CellId] : [];
     }),
-  isPulling: (cellId, image) => state.cells.get(cellId)?.value.slowImages?.includes(image) === true,
+  pullOn: (cellId, image) => pullOn(state.cells, cellId, image),
   memoryOf: ({ cellId, instanceGuid }: ActualLrp) =>
     figures.of(cellId, instanceGuid)?.memoryLimitPercent ?? null,
 });

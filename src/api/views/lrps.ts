@@ -4,6 +4,7 @@ import { wantedInstances } from '../../model/desired-lrp.ts';
 import type { CellId, InstanceGuid, ProcessGuid } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { lrpHealth, type RowHealth } from '../core/row-health.ts';
+import { lrpsTouched } from '../pulls.ts';
 import { recordsOf } from '../views.ts';
 import { healthValues, rowFacts, type SourceContext } from './health.ts';
 import type { LrpTally } from './lrp-counts.ts';
@@ -64,7 +65,7 @@ export function lrpsSource(context: SourceContext): ViewSource {
       if (guid !== undefined) return [guid];
       return cell === undefined ? state.desired.keys() : guidsOn(state, cell);
     },
-    touched: (touched) => touched.lrps.keys(),
+    touched: lrpsTouched,
     estimate: (state, { guid }) => (guid === undefined ? state.desired.size : 1),
     stateOf(state, guid, scope) {
       const desired = desiredOf(state, guid);

@@ -4,6 +4,7 @@ import type { Task } from '../../model/task.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { taskHealth } from '../core/row-health.ts';
 import { explainRefusal } from '../core/why-instance.ts';
+import { tasksTouched } from '../pulls.ts';
 import { healthValues, rowFacts, type SourceContext } from './health.ts';
 import { clipText, noLabels, type Scope, usedValues, type ViewSource } from './source.ts';
 
@@ -38,7 +39,7 @@ export const tasksSource = (context: SourceContext): ViewSource => ({
   keyColumn: 'task',
   scopes: ['guid', 'cell', 'domain'],
   keys: (state, { guid }) => (guid === undefined ? state.tasks.keys() : [guid]),
-  touched: (touched) => touched.tasks,
+  touched: tasksTouched,
   estimate: (state) => state.tasks.size,
   stateOf(state, guid, scope) {
     const task = taskOf(state, guid);

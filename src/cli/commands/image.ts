@@ -1,5 +1,6 @@
 /** `skep image`: the images on the cells. */
 import { Command } from 'commander';
+import { listCommand, removeCommand } from '../image/list.ts';
 import { loadCommand, pushCommand } from '../image/push.ts';
 import type { Host } from '../io.ts';
 
@@ -16,5 +17,7 @@ export function imageCommand(host: Host): Command {
     .usage('COMMAND [OPTIONS]')
     .addCommand(pushCommand(host))
     .addCommand(loadCommand(host))
+    .addCommand(listCommand(host))
+    .addCommand(removeCommand(host))
     .addHelpText('after', manual);
 }

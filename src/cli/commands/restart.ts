@@ -9,6 +9,7 @@ import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodeOf, exitCodes } from '../core/exit-codes.ts';
 import { plural } from '../core/format.ts';
+import { pullNews } from '../core/progress.ts';
 import { parseWhole } from '../core/quantity.ts';
 import { parseTarget } from '../core/target.ts';
 import { watchRows } from '../feeds.ts';
@@ -118,11 +119,14 @@ type Rollout = NonNullable<LrpView['rollout']>;
 /** Watches until it has ended. Returns the exit status. */
 async function follow(cli: Cli, guid: string, id: string, rest: readonly string[]): Promise<number> {
   let last: Rollout | undefined;
+  let lastRow: LrpView | undefined;
   for await (const rows of watchRows<LrpView>(cli, { kind: 'lrps', guid })) {
     const row = rows.get(guid);
     const now = row?.rollout;
     if (now?.id === id) {
       tellTurns(cli, guid, last, now);
+      for (const line of pullNews(lastRow, row)) cli.note(line);
+      lastRow = row;
       last = now;
       if (now.endedAt !== undefined) return await tellEnd(cli, guid, now);
     } else if (last !== undefined) return overruled(cli, guid, row);

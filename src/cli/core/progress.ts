@@ -1,6 +1,8 @@
 /** Decides from the instances of an LRP whether `run` and `scale` are done, and describes the progress in lines. */
 
 import { lastCrashText } from '../../api/core/crash-text.ts';
+import type { InstanceView, LrpView } from '../../api/core/row-shapes.ts';
+import { pullingWords } from '../../api/core/words.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { withPort } from '../../model/address.ts';
 import { instanceName } from '../../model/instance-name.ts';
@@ -34,7 +36,7 @@ export type Verdict =
 export interface Seen {
   readonly wanted: number;
   /** All records of the LRP. */
-  readonly instances: readonly ActualLrp[];
+  readonly instances: readonly InstanceView[];
 }
 
 const isReady = (lrp: ActualLrp): boolean => lrp.state === 'RUNNING' && lrp.routable;
@@ -69,7 +71,7 @@ export function isUnplaced(lrp: ActualLrp): boolean {
 }
 
 /** One line about an instance: its state, its cell, and what it waits for. */
-export function describe(lrp: ActualLrp): string {
+export function describe(lrp: InstanceView): string {
   const name = instanceName(lrp.guid, lrp.index);
   const cell = lrp.cellId ?? 'a cell';
   if (lrp.retire !== undefined) return `${name} is stopping on ${cell}: ${escapeText(lrp.retire.reason)}`;
@@ -77,12 +79,24 @@ export function describe(lrp: ActualLrp): string {
     case 'UNCLAIMED':
       return describeUnclaimed(lrp, name);
     case 'CLAIMED':
+      if (lrp.pulling !== undefined) return pullLine(name, cell, lrp.pulling);
       return `${name} is starting on ${cell}${afterCrash(lrp)}`;
     case 'RUNNING':
       return `${name} is ${lrp.routable ? 'running' : 'running, not ready yet,'} on ${cell}${address(lrp)}${failing(lrp)}`;
     case 'CRASHED':
       return `${name} crashed ${plural(lrp.crashCount, 'time')}: ${escapeText(lastCrashText(lrp))}`;
   }
+}
+
+export const pullLine = (name: string, cell: string, progress: string): string =>
+  escapeText(`${name} is starting on ${cell}: ${pullingWords(progress)}`);
+
+/** For those who watch a whole LRP: a line, if its pull has come further. */
+export function pullNews(before: LrpView | undefined, now: LrpView | undefined): string[] {
+  const lineOf = (row: LrpView | undefined) =>
+    row?.pull && pullLine(row.pull.name, row.pull.cellId, row.pull.progress);
+  const line = lineOf(now);
+  return line === undefined || line === lineOf(before) ? [] : [line];
 }
 
 function describeUnclaimed(lrp: ActualLrp, name: string): string {
@@ -125,6 +139,8 @@ export function summarize(name: string, seen: Seen): string {
   count('crashed', (lrp) => lrp.state === 'CRASHED');
   const stopping = seen.instances.filter((lrp) => lrp.index >= seen.wanted).length;
   if (stopping > 0) parts.push(`${stopping} stopping`);
+  const pulling = seen.instances.find((lrp) => lrp.pulling !== undefined)?.pulling;
+  if (pulling !== undefined) parts.push(escapeText(pullingWords(pulling)));
   return `${escapeText(name)}: ${parts.join(', ')}`;
 }
 

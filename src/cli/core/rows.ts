@@ -3,7 +3,9 @@
 import type { AwayCell } from '../../api/core/cell-shapes.ts';
 import { lastCrashText } from '../../api/core/crash-text.ts';
 import type { CellView, InstanceView, LrpView } from '../../api/core/routes.ts';
+import type { TaskView } from '../../api/core/row-shapes.ts';
 import type { ContainerFigures, HostFigures } from '../../api/core/usage-shapes.ts';
+import { pullingWords } from '../../api/core/words.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { withPort } from '../../model/address.ts';
 import { instanceName } from '../../model/instance-name.ts';
@@ -58,7 +60,7 @@ export function lrpColumns(now: number): Column<LrpView>[] {
   ];
 }
 
-function lrpState({ desired, counts, rollout }: LrpView): string {
+function lrpState({ desired, counts, rollout, pull }: LrpView): string {
   if (desired.removedAt !== undefined) return 'removing';
   const parts: string[] = [];
   if (rollout?.to !== undefined && rollout.endedAt === undefined) parts.push(updateWord(rollout.phase));
@@ -67,6 +69,7 @@ function lrpState({ desired, counts, rollout }: LrpView): string {
   if (crashing > 0) parts.push(`${crashing} ${crashing === 1 ? 'keeps' : 'keep'} crashing`);
   if (counts.unclaimed > 0) parts.push(`${counts.unclaimed} waiting`);
   if (counts.claimed > 0) parts.push(`${counts.claimed} starting`);
+  if (pull !== undefined) parts.push(pullingWords(pull.progress));
   if (counts.running > counts.ready) parts.push(`${counts.running - counts.ready} not ready`);
   if (counts.stopping > 0) parts.push(`${counts.stopping} stopping`);
   if (counts.evacuating > 0) parts.push(`${counts.evacuating} evacuating`);
@@ -125,8 +128,9 @@ function instanceAddress(lrp: ActualLrp): string {
 }
 
 /** Why it is not as desired, or what happened last. */
-export function instanceReason(lrp: ActualLrp, now: number): string {
+export function instanceReason(lrp: InstanceView, now: number): string {
   if (lrp.retire !== undefined) return lrp.retire.reason;
+  if (lrp.pulling !== undefined) return pullingWords(lrp.pulling);
   if (lrp.presence === 'SUSPECT' && isBound(lrp)) return 'its cell is away';
   if (lrp.presence === 'SUSPECT') return 'its cell is lost; it stops when its replacement runs';
   if (lrp.presence === 'EVACUATING') return 'its cell is being drained; it stops when its replacement runs';
@@ -259,8 +263,8 @@ function tookOf(task: Task, now: number): string {
 }
 
 /** Why it failed, or why it does not run yet. */
-export function taskReason(task: Task): string {
+export function taskReason(task: TaskView): string {
   if (task.failed) return lastCrashText({ crashCause: task.crashCause, crashReason: task.failureReason });
-  if (task.state !== 'PENDING') return '';
+  if (task.state !== 'PENDING') return pullingWords(task.pulling);
   return task.placementError?.message ?? task.rejectionReason ?? '';
 }

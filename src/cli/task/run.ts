@@ -1,12 +1,14 @@
 /** `skep task run` starts a task, and `skep task wait` waits for its end. */
 import { Command } from 'commander';
+import type { TaskView } from '../../api/core/row-shapes.ts';
+import type { Timer } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Task } from '../../model/task.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatDuration } from '../core/format.ts';
-import { settleMs } from '../core/progress.ts';
+import { pullLine, settleMs } from '../core/progress.ts';
 import { taskReason, taskState } from '../core/rows.ts';
 import { watchRows } from '../feeds.ts';
 import { type WaitFlags, withGlobals, withTimeoutFlag, withWaitFlags } from '../flags.ts';
@@ -14,6 +16,7 @@ import type { Host } from '../io.ts';
 import { findTask } from '../lookup.ts';
 import { type PlacementFlags, placementOf, withPlacementFlags } from '../placement-flags.ts';
 import { inFlags, type SpecFlags, specOf, withSpecFlags } from '../spec-flags.ts';
+import { waitLimit } from '../wait-limit.ts';
 import { passOn, TaskOutput } from './output.ts';
 
 interface RunFlags extends SpecFlags, PlacementFlags, WaitFlags {
@@ -149,18 +152,21 @@ async function watchTask(
   const { clock } = cli.io;
   const { promise, resolve, reject } = Promise.withResolvers<End>();
   const stop = new AbortController();
-  const timers = [clock.after(timeoutMs, () => resolve({ kind: 'timeout' }))];
+  const limit = waitLimit(cli, timeoutMs, () => resolve({ kind: 'timeout' }));
+  const timers: Timer[] = [limit];
   let told = '';
   let wasSeen = false;
   let isUnplaced = false;
-  const show = (task: Task): void => {
-    const text = `${guid} is ${taskState(task)}${task.cellId === undefined ? '' : ` on ${task.cellId}`}`;
+  const show = (task: TaskView): void => {
+    const state = `${guid} is ${taskState(task)}${task.cellId === undefined ? '' : ` on ${task.cellId}`}`;
+    const text = task.pulling === undefined ? state : pullLine(guid, task.cellId ?? '', task.pulling);
     if (text !== told) cli.note(text);
     told = text;
   };
-  const look = (task: Task): void => {
+  const look = (task: TaskView): void => {
     if (task.state === 'COMPLETED' || task.state === 'RESOLVING') return resolve({ kind: 'over', task });
     show(task);
+    limit.see(task.pulling !== undefined);
     if (task.state === 'RUNNING') output?.follow();
     const refused =
       task.state === 'PENDING' && task.cellId === undefined && task.placementError !== undefined;

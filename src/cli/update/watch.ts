@@ -5,6 +5,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { type Cli, isData, printData } from '../cli.ts';
 import { exitCodeOf, exitCodes } from '../core/exit-codes.ts';
+import { pullNews } from '../core/progress.ts';
 import { type UpdateVerdict, updateNews, updateVerdict } from '../core/update-progress.ts';
 import { watchRows } from '../feeds.ts';
 
@@ -37,6 +38,7 @@ export async function watchUpdate(cli: Cli, guid: ProcessGuid, watched: Watched)
 /** Undefined when the operator ended it first. */
 async function follow(cli: Cli, guid: string, { id, wasAborted = false }: Watched) {
   let last: RolloutView | undefined;
+  let lastRow: LrpView | undefined;
   let isReasonTold = false;
   for await (const rows of watchRows<LrpView>(cli, { kind: 'lrps', guid })) {
     const row = rows.get(guid);
@@ -46,6 +48,8 @@ async function follow(cli: Cli, guid: string, { id, wasAborted = false }: Watche
       return overruled(cli, guid, row);
     }
     for (const line of updateNews(guid, last, now, cli.io.clock.now())) cli.note(line);
+    for (const line of pullNews(lastRow, row)) cli.note(line);
+    lastRow = row;
     last = now;
     isReasonTold ||= now.phase === 'returning' && cli.flags.quiet !== true;
     const verdict = updateVerdict(guid, now, wasAborted);

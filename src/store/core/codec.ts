@@ -70,6 +70,7 @@ function needsFormat2(value: Noun): boolean {
     const { generation, everyCell, service, expose } = value;
     if (generation > 1 || everyCell === true || service !== undefined || expose !== undefined) return true;
   }
+  if ('pull' in value && value.pull !== undefined) return true;
   return 'entrypoint' in value && value.entrypoint !== undefined;
 }
 

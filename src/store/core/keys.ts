@@ -53,6 +53,9 @@ export const secretValueKey = ({ kind, name }: SecretId, version: number): strin
 export const presenceKey = (cellId: CellId): string => `${root}cell/${cellId}/presence`;
 export const cellSpecKey = (cellId: CellId): string => `${root}cell/${cellId}/spec`;
 export const domainKey = (name: string): string => `${root}domain/${name}`;
+/** `parseKey` does not know these: servers read them when a cell pulls. */
+export const registryPrefix = `${root}registry/`;
+export const registryKey = (host: string): string => `${registryPrefix}${host}`;
 export const leaderKey = `${root}brain/leader`;
 export const settingsKey = `${root}brain/settings`;
 export const rosterKey = `${root}brain/roster`;

@@ -34,6 +34,7 @@ const lists: readonly PageKind[] = [
   'routes',
   'services',
   'events',
+  'images',
   'messages',
   'consoles',
   'help',
@@ -311,7 +312,7 @@ const table = {
     hint: 'remove',
     help: 'Remove it; asks first',
     keys: ['ctrl-d'],
-    pages: [...lrps, ...instances, ...tasks, 'consoles'],
+    pages: [...lrps, ...instances, ...tasks, 'images', 'consoles'],
     changes: true,
   },
   drain: {

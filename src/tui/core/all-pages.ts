@@ -20,6 +20,7 @@ import { scaleDialog, stopDialog } from './dialogs/scale-dialog.ts';
 import { abortDialog, imageDialog, rollbackDialog } from './dialogs/update-dialog.ts';
 import { logsPage } from './logs-page.ts';
 import { brainPage } from './pages/brain-page.ts';
+import { imagesPage } from './pages/images-page.ts';
 import type { PageFactories } from './pages.ts';
 import { splitPage } from './split/split-page.ts';
 import { type Subject, subjectName } from './subject.ts';
@@ -44,6 +45,7 @@ export function allPages({ yaml, linear }: PageParts): PageFactories {
         pages,
       ),
     brain: brainPage,
+    images: (cell) => imagesPage(cell, pages),
     pulses: () => pulsesPage(pages),
     cell: (id) => cellPage(id, pages),
     instance: (subject) => instancePage(subject, pages),

@@ -245,6 +245,12 @@ const pageCommands: readonly Command[] = [
     run: ({ pages }) => open(pages.brain()),
   },
   {
+    names: ['images', 'image ls'],
+    takes: '[CELL]',
+    help: 'The images of each cell',
+    run: ({ words: [cell], pages }) => open(pages.images(cell)),
+  },
+  {
     names: ['consoles', 'sessions', 'console ls'],
     takes: '[NAME]',
     help: 'The consoles that cells keep',

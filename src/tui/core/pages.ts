@@ -55,6 +55,9 @@ export interface PageFactories {
   history(guid: string): Page;
   definition(guid: string, definition: DefinitionView, before: DefinitionView | undefined): Page;
 
+  /** The images of one cell, or of all. */
+  images(cell?: string): Page;
+
   // Logs and consoles.
   logs(request: LogRequest): Page;
   /** The console sessions on all cells, or those of one cell or instance. */

@@ -18,6 +18,7 @@ export const pageKinds = [
   'events',
   'brain',
   'messages',
+  'images',
   'consoles',
   'cell',
   'instance',

@@ -107,6 +107,7 @@ function workloadLines(work: DesiredLrp | Task): readonly (TextLine | undefined)
   const cores = cpuMilli === 0 ? 'no limit' : `at most ${cpuMilli / 1_000} cores`;
   return [
     { key: 'image', text: work.image },
+    ...(work.pull === undefined ? [] : [{ key: 'pull', text: work.pull }]),
     fact('entrypoint', work.entrypoint?.map(quoted).join(' ')),
     {
       key: 'command',

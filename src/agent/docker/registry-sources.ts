@@ -1,0 +1,128 @@
+/** Leads the engine to an image: to each mirror and then to the registry, with the right login. */
+import { withDeadline } from '../../base/clock.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { registryHostOf, repositoryOf, splitImage } from '../../model/image-name.ts';
+import type { Source } from '../../model/registry.ts';
+import { causeOf, StartError } from '../core/start-error.ts';
+import { connectionAdvice, errorPageText } from './docker-errors.ts';
+import type { Engine, EngineCall } from './engine.ts';
+import { loginFor, type RegistryLogin, registryOf } from './registry-login.ts';
+import type { Relay } from './registry-relay.ts';
+
+const testDeadlineMs = 10_000;
+
+/** What to ask the engine for. */
+export interface Way {
+  /** The image without tag and digest. It has another name at a mirror, and at a relay. */
+  readonly name: string;
+  readonly login: RegistryLogin | undefined;
+  readonly relay?: Relay;
+}
+
+interface Wanted extends EngineCall {
+  readonly image: string;
+  /** Empty: only the registry, as this host knows it. */
+  readonly sources: readonly Source[];
+}
+
+const needsRelay = ({ ca, plainHttp }: Source): boolean => ca !== undefined || plainHttp === true;
+
+/** Runs `work` for one source after the other, until it succeeds. Throws the error of the last one. */
+export async function fromSources<T>(
+  engine: Engine,
+  wanted: Wanted,
+  work: (way: Way) => Promise<T>,
+): Promise<T> {
+  const { image, sources, signal } = wanted;
+  const [source = { host: registryHostOf(image) }, ...rest] = sources;
+  try {
+    return await fromSource(engine, wanted, source, work);
+  } catch (error) {
+    if (rest.length === 0 || signal.aborted || causeOf(error).code === 'disk-full') throw error;
+    engine.log.warn('image.mirror_failed', { image, mirror: source.mirror, reason: messageOf(error) });
+    return await fromSources(engine, { ...wanted, sources: rest }, work);
+  }
+}
+
+async function fromSource<T>(
+  engine: Engine,
+  { image, what }: Wanted,
+  source: Source,
+  work: (way: Way) => Promise<T>,
+): Promise<T> {
+  const name = source.mirror === undefined ? splitImage(image).name : movedTo(source.mirror, image);
+  const login: RegistryLogin | undefined = engineLogin(source) ?? (await loginFor(name, engine.log));
+  const { username, password } = login ?? {};
+  const known = { ...source, login: username && password ? { username, password } : undefined };
+  const relay = needsRelay(source) ? await (await import('./registry-relay.ts')).openRelay(known) : undefined;
+  try {
+    if (relay === undefined) return await work({ name, login });
+    return await work({ name: movedTo(relay.host, name), login: engineLogin(relay), relay });
+  } catch (error) {
+    if (!(error instanceof StartError)) throw error;
+    const { code, message, crashCause, hint } = error;
+    const failure = relay?.failure();
+    if (failure !== undefined && crashCause.code !== 'disk-full') throw unreachable(what, source, failure);
+    const real = (text = '') => (relay === undefined ? text : text.replaceAll(relay.host, source.host));
+    const cause = { ...crashCause, said: real(crashCause.said) };
+    if (!isRefusal(error) || username === undefined)
+      throw new StartError(code, real(message), cause, { hint });
+    const whose = source.login === undefined ? 'the docker login of its host' : `the login of ${username}`;
+    const line = `${source.host} refuses ${whose} for this image`;
+    throw new StartError(code, `cannot ${what}: ${line}: ${cause.said}`, { ...cause, line }, { hint });
+  } finally {
+    relay?.close();
+  }
+}
+
+/** The same repository in another registry. */
+const movedTo = (place: string, image: string): string => place + repositoryOf(image).replace(/^[^/]+/, '');
+
+const engineLogin = ({ host, login }: Pick<Source, 'host' | 'login'>) =>
+  login && { ...login, serveraddress: registryOf(`${host}/a`) };
+
+/** A registry that limits pulls also wants a login, but it has not refused one. */
+const isRefusal = (error: unknown): boolean =>
+  error instanceof StartError && error.crashCause.code === 'image-login' && !error.retryable;
+
+function unreachable(what: string, { host }: Source, failure: unknown): StartError {
+  const reason = messageOf(failure instanceof AggregateError ? failure.errors[0] : failure);
+  const said = `${host}: ${connectionAdvice(reason) ?? reason}`;
+  return new StartError('Unavailable', `cannot ${what}: ${said}`, { code: 'image-unreachable', said });
+}
+
+/** Goes the same way as a pull. Throws `InvalidRequest` when the registry refuses the login. */
+export async function testSource(engine: Engine, source: Source, signal: AbortSignal): Promise<void> {
+  const { host, login } = source;
+  const late = () => new SkepError('Timeout', `${host} did not answer within ${testDeadlineMs / 1_000} s`);
+  const isIn = await withDeadline(engine.clock, testDeadlineMs, signal, late, (within) =>
+    needsRelay(source) ? letsAgentIn(source, within) : letsEngineIn(engine, source, within),
+  );
+  if (isIn || login === undefined) return;
+  const message = `${host} refuses the login of ${login.username}. The password is wrong or has expired`;
+  throw new SkepError('InvalidRequest', message);
+}
+
+async function letsAgentIn(source: Source, signal: AbortSignal): Promise<boolean> {
+  const { RegistryClient } = await import('./registry-client.ts');
+  try {
+    const { statusCode, headers } = (await new RegistryClient(source).ask('/v2/', { signal })).destroy();
+    if (statusCode === 401 || statusCode === 403) return false;
+    if (statusCode === 200 && !headers['content-type']?.includes('html')) return true;
+    throw new Error(errorPageText(statusCode));
+  } catch (error) {
+    throw unreachable('reach the registry', source, error);
+  }
+}
+
+async function letsEngineIn(engine: Engine, source: Source, signal: AbortSignal): Promise<boolean> {
+  try {
+    await engine.call({ what: `log in to ${source.host}`, signal }, (docker, abortSignal) =>
+      docker.checkAuth({ ...engineLogin(source), abortSignal }),
+    );
+    return true;
+  } catch (error) {
+    if (isRefusal(error)) return false;
+    throw error;
+  }
+}

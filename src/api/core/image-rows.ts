@@ -1,0 +1,23 @@
+/** The rows of images in words, for commands and the terminal UI. */
+import { fullImageName, isExact } from '../../model/image-name.ts';
+import type { ImageRow } from './image-list-routes.ts';
+
+export const shortImageId = ({ id }: ImageRow): string => id.replace('sha256:', '').slice(0, 12);
+
+/** Its tags. Without one, its repository with the beginning of the digest. */
+export function imageTitle({ names }: ImageRow): string {
+  const tags = new Set(names.filter((name) => !isExact(name)));
+  return [...tags].join(', ') || (names[0]?.replace(/sha256:(.{12}).*/, '$1') ?? '(no name)');
+}
+
+export function imageUsers({ usedBy, keptFor, isUsed }: ImageRow): string {
+  const used = usedBy.join(', ') || (isUsed ? 'a container' : '');
+  return [used, keptFor.length > 0 && `kept for ${keptFor.join(', ')}`].filter(Boolean).join('; ');
+}
+
+/** @param typed a name, an id, or what a list shows of them */
+export function isImageMeant(typed: string, row: ImageRow): boolean {
+  const digits = /^(?:sha256:)?([a-f0-9]{12,64})$/.exec(typed)?.[1];
+  if (digits !== undefined) return row.id.startsWith(`sha256:${digits}`);
+  return row.names.some((name) => typed === imageTitle(row) || fullImageName(name) === fullImageName(typed));
+}

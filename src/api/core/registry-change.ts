@@ -1,0 +1,44 @@
+/** What a change makes of the record of a registry, and the record in words. */
+import { SkepError } from '../../base/core/errors.ts';
+import type { Registry } from '../../model/registry.ts';
+import type { RegistryChange } from './registry-routes.ts';
+
+/** Throws `InvalidRequest` with the reason. */
+export function changedRegistry(
+  before: Registry | undefined,
+  change: Omit<RegistryChange, 'test'>,
+  stamp: Pick<Registry, 'host' | 'at' | 'by'>,
+): Registry {
+  const { host } = stamp;
+  const { login, mirrors = before?.mirrors ?? [] } = change;
+  if (change.ca && change.plainHttp) {
+    throw new SkepError('InvalidRequest', 'plain HTTP has no certificate, so it needs no CA', {
+      field: 'ca',
+    });
+  }
+  if (mirrors.includes(host)) {
+    throw new SkepError('InvalidRequest', `${host} cannot be its own mirror`, { field: 'mirrors' });
+  }
+  const plainHttp = change.plainHttp ?? (!change.ca && before?.plainHttp === true);
+  const ca = plainHttp || change.ca === null ? undefined : (change.ca ?? before?.ca);
+  const trustsMore = plainHttp ? before?.plainHttp !== true : ca !== undefined && ca !== before?.ca;
+  // Otherwise somebody who does not know the password could have it sent where they can read it.
+  if (trustsMore && before?.username !== undefined && login === undefined) {
+    throw new SkepError('InvalidRequest', `${host} has a login, so this change needs its password again`, {
+      field: 'login',
+      hint: `skep registry login ${host} ${plainHttp ? '--plain-http' : '--ca FILE'}`,
+    });
+  }
+  const username = login?.username ?? before?.username;
+  return { v: 1, ...stamp, username, ca, plainHttp, mirrors: [...new Set(mirrors)] };
+}
+
+/** `the login of ann, a private CA`. '': nothing is set. */
+export function registryText({ username, ca, plainHttp, mirrors }: Registry): string {
+  return [
+    ...(username === undefined ? [] : [`the login of ${username}`]),
+    ...(ca === undefined ? [] : ['a private CA']),
+    ...(plainHttp ? ['plain HTTP'] : []),
+    ...mirrors.map((mirror) => `mirror ${mirror}`),
+  ].join(', ');
+}

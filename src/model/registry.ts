@@ -1,0 +1,67 @@
+/** How the cluster reaches a registry. The password is a record of its own, which the vault has encrypted. */
+import { z } from 'zod';
+import { isRegistry, registryHostOf } from './image-name.ts';
+import { imageProblem } from './image-reference.ts';
+
+/** Whether the names of images can begin with this text. */
+function beginsNames(text: string): boolean {
+  const [host = ''] = text.split('/');
+  const port = Number(host.split(':')[1] ?? 443);
+  const isHost = host === host.toLowerCase() && isRegistry(host) && port >= 1 && port <= 65_535;
+  return isHost && imageProblem(`${text}/a`) === undefined;
+}
+
+export const registryHostSchema = z
+  .string()
+  .max(200)
+  .refine(
+    (host) => beginsNames(host) && registryHostOf(`${host}/a`) === host,
+    'must be the part of an image before its first "/", such as docker.io or registry.example.org:5000',
+  );
+
+export const mirrorsSchema = z
+  .array(
+    z
+      .string()
+      .max(200)
+      .refine(beginsNames, 'must be HOST or HOST/PATH, such as mirror.example.org:5000, without https://'),
+  )
+  .max(8);
+
+export const registrySchema = z.object({
+  v: z.literal(1),
+  host: z.string(),
+  /** Absent: the cluster has no login. */
+  username: z.string().optional(),
+  /** Certificates of authorities, as PEM. Cells trust them for this registry only. */
+  ca: z.string().optional(),
+  /** `true`: cells talk to it without TLS. */
+  plainHttp: z.boolean(),
+  /** Cells ask these first, in this order. */
+  mirrors: z.array(z.string()),
+  /** When somebody changed it last, in ms since 1970. */
+  at: z.number(),
+  by: z.string(),
+});
+export type Registry = Readonly<z.infer<typeof registrySchema>>;
+
+export const loginSchema = z.strictObject({
+  username: z
+    .string()
+    .min(1, 'must not be empty')
+    .max(256)
+    .regex(/^[^:\p{Cc}]*$/u, 'must not have a ":" or a control character'),
+  /** Some clouds take a whole key file as the password. */
+  password: z.string().min(1, 'must not be empty').max(16_384),
+});
+
+/** One place where a cell can ask for an image: its registry, or a mirror. */
+export const sourceSchema = z.object({
+  host: z.string(),
+  /** Only for a mirror: what replaces the registry in the name of the image. */
+  mirror: z.string().optional(),
+  login: loginSchema.optional(),
+  ca: z.string().optional(),
+  plainHttp: z.boolean().optional(),
+});
+export type Source = Readonly<z.infer<typeof sourceSchema>>;
