@@ -1,4 +1,5 @@
 /** How lists write the ports of a service. */
+import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { PublishedPort } from '../../model/service.ts';
 import type { ListedService } from './service-list.ts';
 
@@ -23,4 +24,14 @@ export function portsText({
   return [...publish.map(published), ...[...new Set(others)].map((port) => port.replace('/tcp', ''))].join(
     ', ',
   );
+}
+
+/** All ports that an LRP asks for, in the same way. */
+export function wantedPorts({ service, fixedPorts, ports, expose = [] }: DesiredLrp): string[] {
+  return [
+    ...(service?.publish ?? []).map((port) => published({ ...port, allowFrom: undefined })),
+    ...fixedPorts.map((port) => published({ ...port, protocol: 'tcp' })),
+    ...ports.filter((port) => !fixedPorts.some(({ containerPort }) => containerPort === port)).map(String),
+    ...expose.map(({ port, protocol }) => (protocol === 'tcp' ? `${port}` : `${port}/${protocol}`)),
+  ];
 }

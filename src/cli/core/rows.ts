@@ -4,6 +4,7 @@ import type { AwayCell } from '../../api/core/cell-shapes.ts';
 import { lastCrashText } from '../../api/core/crash-text.ts';
 import type { CellView, InstanceView, LrpView } from '../../api/core/routes.ts';
 import type { TaskView } from '../../api/core/row-shapes.ts';
+import { wantedPorts } from '../../api/core/service-text.ts';
 import type { ContainerFigures, HostFigures } from '../../api/core/usage-shapes.ts';
 import { pullingWords } from '../../api/core/words.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
@@ -52,7 +53,7 @@ export function lrpColumns(now: number): Column<LrpView>[] {
       wideOnly: true,
       cell: (v) => (v.desired.memoryMb === 0 ? '-' : formatMebibytes(v.desired.memoryMb)),
     },
-    { title: 'PORTS', cell: (v) => v.desired.ports.join(',') },
+    { title: 'PORTS', cell: (v) => wantedPorts(v.desired).join(',') },
     { title: 'DISK', align: 'right', wideOnly: true, cell: (v) => formatMebibytes(v.desired.diskMb) },
     { title: 'DOMAIN', wideOnly: true, cell: (v) => v.desired.domain },
     { title: 'COMMAND', wideOnly: true, cell: (v) => v.desired.action.args.join(' ') },

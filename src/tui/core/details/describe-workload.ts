@@ -2,6 +2,7 @@
 
 import { optionFacts } from '../../../api/core/option-facts.ts';
 import type { LrpView } from '../../../api/core/routes.ts';
+import { serviceDifferences } from '../../../api/core/service-diff.ts';
 import { roughSpan, spanOf } from '../../../api/core/words.ts';
 import type { Check } from '../../../model/check.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
@@ -136,6 +137,11 @@ function lrpOnlyLines(desired: DesiredLrp): readonly (TextLine | undefined)[] {
   return [
     fact('ports', ports.join(', ')),
     fact('fixed host ports', fixed.join(', ')),
+    fact(
+      'exposed ports',
+      (desired.expose ?? []).map(({ port, protocol }) => `${port}/${protocol}`).join(', '),
+    ),
+    ...serviceDifferences(undefined, desired.service).map(({ field, after }) => fact(field, after)),
     fact('health checks', checks.map(checkText).join('; ')),
     fact('readiness checks', readinessChecks.map(checkText).join('; ')),
     { key: 'start within', text: startTimeoutMs === 0 ? 'no limit' : spanOf(startTimeoutMs) },
