@@ -18,9 +18,12 @@ problem() {
 
 # Docker drops what goes from another host, or from another of its networks, to a container. It keeps the chain DOCKER-USER
 # when it finds it. A host that refuses what comes in would refuse its own containers' questions for names.
+# After a restart, Docker 20.10 asks the chain that keeps its networks apart before DOCKER-USER.
+apart=DOCKER-ISOLATION-STAGE-1
 accept() {
   iptables -w 5 -N DOCKER-USER 2>/dev/null
-  for chain in DOCKER-USER INPUT; do
+  for chain in DOCKER-USER INPUT $apart; do
+    if [ "$chain" = $apart ] && ! iptables -w 5 -S $apart >/dev/null 2>&1; then continue; fi
     iptables -w 5 -C "$chain" -m connmark --mark "$mark/$mark" -j ACCEPT 2>/dev/null ||
       iptables -w 5 -I "$chain" -m connmark --mark "$mark/$mark" -j ACCEPT ||
       problem "iptables cannot add a rule to $chain"
@@ -28,7 +31,7 @@ accept() {
 }
 
 accept_no_more() {
-  for chain in DOCKER-USER INPUT; do
+  for chain in DOCKER-USER INPUT $apart; do
     while iptables -w 5 -D "$chain" -m connmark --mark "$mark/$mark" -j ACCEPT 2>/dev/null; do :; done
   done
 }

@@ -77,6 +77,10 @@ export class CellNetwork {
     tell();
   }
 
+  engineFound(): void {
+    this.#options.router?.engineFound();
+  }
+
   /** Creates a container, in a place of the router if there is one. */
   async create<T>(
     spec: ContainerSpec,

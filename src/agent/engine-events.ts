@@ -44,6 +44,7 @@ async function followOnce(
   });
   try {
     cell.wakePass();
+    cell.network.engineFound();
     await cell.runtime.events({ clusterId, cellId: cell.config.cellId, signal }, onEvent);
   } catch (error) {
     if (signal.aborted) return lived;

@@ -64,6 +64,8 @@ export interface Router {
    * engine has listed them and a server has said what they may do. Until then, the rules of an earlier agent are right.
    */
   holds(containers: readonly LocalContainer[]): void;
+  /** The engine may have started again. Then it has changed the firewall. */
+  engineFound(): void;
   /** A part of the list of services arrived from a server. */
   take(server: string, message: ServicesMessage): void;
   /** The connection with a server has ended. */

@@ -141,6 +141,10 @@ class HostRouter implements Router {
     this.#troubleListeners.push(changed);
   }
 
+  engineFound(): void {
+    void this.#keeper.restore();
+  }
+
   take(server: string, message: ServicesMessage): void {
     this.#options.list.take(server, message);
   }

@@ -78,7 +78,7 @@ export class RuleKeeper {
       pass: () => this.#allowHairpins(),
     });
     const watching = kernel.watch(
-      { rules: () => void this.#restore(), links: () => this.#hairpins.wake() },
+      { rules: () => void this.restore(), links: () => this.#hairpins.wake() },
       { signal },
     );
     this.done = this.#untilDone(watching);
@@ -214,8 +214,8 @@ export class RuleKeeper {
     }
   }
 
-  /** A table was removed: maybe by somebody else, maybe by ourselves to replace it. */
-  async #restore(): Promise<void> {
+  /** Loads the rules again if some are missing. Never rejects. */
+  async restore(): Promise<void> {
     const { kernel, signal, log } = this.#options;
     if (!this.#isLoaded) return;
     try {

@@ -34,7 +34,7 @@ const limits = { signal: never, deadlineMs: 20_000 };
 const lrps = (): DesiredLrpInput[] => [
   { guid: 'visitor', domain: 'shop', everyCell: true, ...idler },
   { guid: 'stranger', domain: 'bank', everyCell: true, ...idler },
-  { guid: 'friend', domain: 'office', ...idler, service: { mayReach: ['shop'] } },
+  { guid: 'friend', domain: 'office', everyCell: true, ...idler, service: { mayReach: ['shop'] } },
   {
     guid: 'db',
     domain: 'shop',
@@ -116,7 +116,7 @@ beforeAll(async () => {
   guest = net.rig.addressOf('client').replace(/3$/, '30');
   await net.rig.must('client', `ip address replace ${guest}/24 dev eth0`);
   for (const body of lrps()) await net.api().call('desireLrp', { body }, limits);
-  for (const [guid, count] of Object.entries({ visitor: 3, stranger: 3, friend: 1, db: 1, web: 3 })) {
+  for (const [guid, count] of Object.entries({ visitor: 3, stranger: 3, friend: 3, db: 1, web: 3 })) {
     await runs(guid, count);
   }
 });
@@ -194,6 +194,7 @@ hostTest('an operator sees who is connected, and what is in the way', async () =
     const { stdout } = await net.skep(['why', 'db:5433', '--from', 'shop']);
     expect(stdout).toMatch(/does not listen on port 5433.*it listens: 5432\n/s);
   });
+  expect(await net.insist(['ps'])).toContain('8080->80,8081->80,127.0.0.1:8082->80');
   const asking = { client: net.api(), clock: systemClock, signal: never };
   for (const { cellId, checks } of await askCellDoctors(asking, hosts as readonly string[] as CellId[])) {
     const network = checks.filter(({ id }) => id.startsWith('network.'));
@@ -211,6 +212,14 @@ hostTest('an operator sees who is connected, and what is in the way', async () =
   await expect(net.api().call('desireLrp', { body }, limits)).rejects.toThrow(
     /port 9999 cannot be published: \S+ on h2 has it/,
   );
+});
+
+hostTest('another application on the same host gets in after a restart of Docker, if it may', async () => {
+  const { host, address } = await database();
+  await net.rig.run(['restart-docker', host]);
+  await eventually('the friend is answered', 60_000, async () => {
+    expect(await answers({ host, in: 'friend' }, address)).toEqual(['0']);
+  });
 });
 
 hostTest('nobody else gets in', async () => {

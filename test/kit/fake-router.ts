@@ -33,6 +33,7 @@ export function fakeRouter(): FakeRouter {
       return { network: `skep-${application}`, address, resolvConf: `/resolv/${application}` };
     },
     holds: (containers) => void told.push(containers),
+    engineFound: () => undefined,
     take: () => undefined,
     lost: () => undefined,
     finishing: () => Promise.resolve(),

@@ -95,15 +95,15 @@ async function hasRules(run: RunOptions): Promise<boolean> {
     if (run.signal.aborted) throw error;
     return false;
   }
-  try {
-    const rule = ['INPUT', '-m', 'connmark', '--mark', ours, '-j', 'ACCEPT'];
-    await runProgram('iptables', ['-w', '5', '-C', ...rule], run);
-    return true;
-  } catch (error) {
-    if (run.signal.aborted) throw error;
-    // It may also be missing, or not allowed here.
-    return !messageOf(error).includes('matching rule');
+  for (const chain of ['INPUT', 'DOCKER-ISOLATION-STAGE-1']) {
+    try {
+      if (!(await runProgram('iptables', ['-w', '5', '-S', chain], run)).includes(ours)) return false;
+    } catch (error) {
+      // The program or the chain may be missing, or not allowed here.
+      if (run.signal.aborted) throw error;
+    }
   }
+  return true;
 }
 
 async function prepare(
