@@ -97,6 +97,9 @@ system_packages() {
     missing conntrack conntrack
     missing musl-gcc musl-tools
     missing ebtables ebtables
+    missing haproxy haproxy
+    missing keepalived keepalived
+    missing pebble pebble
     static_busybox || printf ' busybox-static'
   )
   if [ -z "$wanted" ] && command -v docker >/dev/null; then return 0; fi

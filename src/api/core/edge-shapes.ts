@@ -1,0 +1,43 @@
+/** What servers tell an edge host, and what it tells them about its visitors. */
+import { z } from 'zod';
+import { routeHostSchema, routeSpecSchema } from '../../model/route.ts';
+import { networkRangeSchema } from '../../model/service.ts';
+
+/** Always whole. The list of services has the addresses and instances of the targets. */
+export const edgeListSchema = z.object({
+  /** Empty for a host that is no edge host. */
+  routes: z.array(routeSpecSchema),
+  /** Without their keys. The host asks for each one whose `serial` it does not have. */
+  certificates: z.array(z.object({ name: z.string(), hosts: z.array(routeHostSchema), serial: z.string() })),
+  /** Of the key of the ACME account. With it, every edge host can answer every challenge. */
+  acmeThumbprint: z
+    .string()
+    .regex(/^[\w-]{43}$/)
+    .optional(),
+  /** Load balancers in front of the edge hosts. Their connections begin with the PROXY protocol. */
+  proxyFrom: z.array(networkRangeSchema),
+});
+export type EdgeList = Readonly<z.infer<typeof edgeListSchema>>;
+
+const trafficShape = {
+  /** Requests a second in the last seconds. For TCP, new connections. */
+  rate: z.number().min(0),
+  /** Of these, the ones that ended with status 5xx or found no instance. */
+  errorRate: z.number().min(0),
+  /** Mean time until an answer begins. */
+  latencyMs: z.number().min(0),
+  /** Requests that are open now, with those that wait for an instance. */
+  open: z.number().int().min(0),
+};
+
+/** One row for each route and target that has visitors. */
+export const edgeTrafficSchema = z.array(
+  z.object({
+    route: z.string(),
+    guid: z.string(),
+    ...trafficShape,
+    /** Only for routes with `perInstance` or `sticky`. */
+    instances: z.array(z.object({ index: z.number().int(), ...trafficShape })).optional(),
+  }),
+);
+export type EdgeTraffic = Readonly<z.infer<typeof edgeTrafficSchema>>;

@@ -1,0 +1,86 @@
+/** A route leads visitors from a host name or a port of the edge hosts to the instances of LRPs. */
+import { z } from 'zod';
+import { processGuidSchema } from './ids.ts';
+import { networkRangeSchema } from './service.ts';
+
+const port = z.number().int().min(1).max(65_535);
+
+/** In small letters and ASCII, without a dot at the end. `*.example.com` stands for one more label. */
+export const routeHostSchema = z
+  .string()
+  .max(253)
+  .regex(/^(\*\.)?([a-z0-9_-]{1,63}\.)*[a-z0-9_-]{1,63}$/, 'is not a host name such as shop.example.com');
+
+export const routeTargetSchema = z.object({
+  guid: processGuidSchema,
+  /** Port of the container. */
+  port,
+  /** Its share of the requests among the targets. 0: none. */
+  weight: z.number().int().min(0).max(256).default(100),
+});
+
+const headersSchema = z
+  .array(
+    z.object({
+      name: z.string().regex(/^[A-Za-z0-9_-]{1,64}$/, 'is not the name of a header'),
+      /** Empty: the header is removed. */
+      value: z
+        .string()
+        .max(4_096)
+        .regex(/^[ -~]*$/, 'may only hold printable ASCII'),
+    }),
+  )
+  .max(32);
+
+export const routeShape = {
+  /** `tcp` passes the bytes on as they are: by `listen`, and with a `host` by the server name of TLS. */
+  protocol: z.enum(['http', 'tcp']).default('http'),
+  /** Only a TCP route may have none. */
+  host: routeHostSchema.optional(),
+  /** Whole segments at the start of the path, such as `/api`. The longest one wins. Empty: all paths. */
+  path: z
+    .string()
+    .max(256)
+    .regex(/^(\/[A-Za-z0-9._~@+-]+)*$/, 'is not a path such as /api')
+    .default(''),
+  /** Port of the edge hosts for a TCP route. HTTP routes use 80 and 443. */
+  listen: port.optional(),
+  targets: z.array(routeTargetSchema).min(1).max(16),
+  /** `redirect` sends visitors from HTTP to HTTPS once there is a certificate. `off` needs none. */
+  https: z.enum(['redirect', 'both', 'off']).default('redirect'),
+  /** `true`: the instance gets the request without `path`. */
+  stripPath: z.boolean().optional(),
+  /** `true`: a cookie keeps a visitor with one instance. */
+  sticky: z.boolean().optional(),
+  /** `true`: requests are also counted for each instance. */
+  perInstance: z.boolean().optional(),
+  /** How long an instance may be silent before or in an answer. */
+  timeoutMs: z.number().int().min(100).max(86_400_000).optional(),
+  /** Largest body of a request. Absent: no limit. */
+  maxBodyBytes: z.number().int().min(0).optional(),
+  /** Most requests a second from one address, on each edge host. */
+  rateLimit: z.number().int().min(1).max(1_000_000).optional(),
+  /** Visitors must log in as one of these. `hash` is in the format of crypt(3). */
+  users: z
+    .array(
+      z.object({ name: z.string().regex(/^[\w.@-]{1,64}$/), hash: z.string().regex(/^[\w$./=]{13,256}$/) }),
+    )
+    .max(256)
+    .optional(),
+  /** Only visitors from these addresses get in. */
+  allowFrom: z.array(networkRangeSchema).max(256).optional(),
+  requestHeaders: headersSchema.optional(),
+  responseHeaders: headersSchema.optional(),
+  /** Instances learn the address of the visitor by this version of the PROXY protocol. */
+  proxyProtocol: z.enum(['v1', 'v2']).optional(),
+};
+export const routeSpecSchema = z.object(routeShape);
+export type RouteSpec = Readonly<z.infer<typeof routeSpecSchema>>;
+
+/** `shop.example.com/api`, `:5432` or `db.example.com:443`. No two routes have the same name. */
+export const routeName = ({
+  host = '',
+  path,
+  listen,
+}: Pick<RouteSpec, 'host' | 'path' | 'listen'>): string =>
+  listen === undefined ? `${host}${path}` : `${host}:${listen}`;
