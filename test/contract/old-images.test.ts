@@ -9,10 +9,13 @@ import { imageMemory } from '../../src/agent/host/image-memory.ts';
 import { PulledImages } from '../../src/agent/pulled-images.ts';
 import { silentLog } from '../../src/base/log.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
-import { testImage } from '../kit/docker.ts';
+import { docker, testImage } from '../kit/docker.ts';
 import { type DockerRegistry, dockerRegistry, hasDockerRegistry, pushImage } from '../kit/docker-registry.ts';
 import { type OwnEngine, ownEngine } from '../kit/own-engine.ts';
 import { type SmallDisk, smallDisk } from '../kit/small-disk.ts';
+import { imageEngine } from '../../src/agent/docker/image-engine.ts';
+import { FakeImageEngine } from '../kit/fake-image-engine.ts';
+import { imageEngineContract, sampleImage } from './image-engine.contract.ts';
 
 const { signal } = new AbortController();
 
@@ -70,4 +73,27 @@ describe.skipIf(!hasDockerRegistry)('a disk with room for two large images', () 
     const held = async (image: string) => (await runtime.heldImage(image, { signal })) !== undefined;
     expect(await Promise.all([one, two, three, testImage].map(held))).toEqual([true, false, true, true]);
   });
+
+  const images = () => imageEngine({ dockerHost: engine.host, clock: systemClock, log: silentLog }, files);
+  imageEngineContract(images);
+
+  test('a pushed image goes with both of its tags, but keeps both while a container needs it', async () => {
+    const runtime = dockerRuntime({ dockerHost: engine.host, clock: systemClock, log: silentLog });
+    const { content, names, data } = await sampleImage();
+    const id = await images().load(content, names, data, signal);
+    const container = await docker('-H', engine.host, 'create', names.tag, 'true');
+    expect(await runtime.removeImage(id, { signal })).toBe(false);
+    expect((await images().copies([names.tag, names.copyOf], signal)).copies).toHaveLength(2);
+    await runtime.remove(container, { signal });
+    const links = { request: async () => ({ images: [] }) } as never;
+    const pulled = new PulledImages({ runtime, links, clock: systemClock, log: silentLog, signal });
+    pulled.remember(id, names.copyOf);
+    expect(await pulled.makeRoom()).toBe(true);
+    expect(await runtime.heldImage(id, { signal })).toBeUndefined();
+  });
+});
+
+describe('the engine in memory', () => {
+  const engine = new FakeImageEngine('memory');
+  imageEngineContract(() => engine);
 });
