@@ -199,7 +199,7 @@ export async function unpackPiece(packed: Uint8Array, { digest, bytes }: Piece):
     () => undefined,
   );
   if (data?.length === bytes) return data;
-  throw new SkepError('InvalidRequest', `a piece of layer ${digest.slice(7, 19)} arrived damaged`);
+  throw new SkepError('Unavailable', `a piece of layer ${digest.slice(7, 19)} arrived damaged`);
 }
 
 export interface SendWatcher {

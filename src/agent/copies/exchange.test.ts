@@ -48,6 +48,15 @@ test('other content under a pushed name is passed over', async () => {
   expect(await need('c', pushed)).toBe(good.id);
 });
 
+test('when one cell sends other layers than it has offered, the image comes from the next', async () => {
+  const { a, c, load, need } = await imageWorld();
+  await load(archive);
+  const saved = await a.engine.save(pushed);
+  a.engine.save = async () => ({ ...saved, read: async () => Buffer.from('evil') });
+  await need('c', pushed);
+  expect(c.engine.find(pushed)).toEqual(good);
+});
+
 test('without its registry, an image is what the cells that run it have; in doubt it is not copied', async () => {
   const { a, b, assign, need } = await imageWorld();
   a.engine.hold(other, { copyOf: pulled });

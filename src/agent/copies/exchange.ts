@@ -113,14 +113,14 @@ export class ImageExchange {
   async #copy(image: string, pullFailed: boolean, how: Ensuring): Promise<string | undefined> {
     const { links, clock, cellId } = this.#options;
     const query = new URLSearchParams({ cell: cellId, image, pullFailed: String(pullFailed) }).toString();
-    for (let tries = 1; ; tries++) {
+    for (let tried = 0; ; tried++) {
       try {
         const live = links.status.filter((link) => link.live);
-        const address = live[(tries - 1) % live.length]?.address;
+        const address = live[tried % live.length]?.address;
         if (address === undefined) throw new SkepError('Unavailable', 'no server answers');
-        return await this.#copyThrough(address, query, image, how);
+        return await this.#copyThrough(address, `${query}&tried=${tried}`, image, how);
       } catch (error) {
-        if (tries >= triesMax || isDefinite(error) || error instanceof StartError) throw error;
+        if (tried >= triesMax || isDefinite(error) || error instanceof StartError) throw error;
         await clock.sleep(retryMs, how.signal);
       }
     }

@@ -129,7 +129,7 @@ async function* checked(file: SpooledLayer): AsyncGenerator<Uint8Array> {
   if (`sha256:${hash.digest('hex')}` === file.digest) return;
   await file.empty();
   throw new DamagedLayer(
-    'InvalidRequest',
+    'Unavailable',
     `layer ${file.digest.slice(7, 19)} does not have the hash that the image names`,
   );
 }

@@ -26,7 +26,8 @@ export async function serveCopy(context: ApiContext, query: CopyQuery, socket: S
     const exact = pushed === undefined ? image : `${splitImage(image).name}@${pushed.id}`;
     const reasons: string[] = [];
     for await (const holders of holdersOf(context, exact, platform, pushed, wire.signal)) {
-      for (const { cellId } of holders) {
+      const first = query.tried % holders.length;
+      for (const { cellId } of [...holders.slice(first), ...holders.slice(0, first)]) {
         const refusal = await copyFrom(context, { cellId, image: exact, pushed, holders }, wire);
         if (refusal === undefined) return;
         reasons.push(`cell ${cellId}: ${refusal}`);

@@ -15,6 +15,8 @@ export const copyQuerySchema = z.object({
   image: z.string().max(1_024),
   /** `false`: the cell wants the image only if it was pushed, and asks the registry otherwise. */
   pullFailed: z.stringbool().default(false),
+  /** How often it has tried. Each try begins with another cell, so one bad copy blocks nothing. */
+  tried: z.coerce.number().int().min(0).default(0),
 });
 export type CopyQuery = z.infer<typeof copyQuerySchema>;
 

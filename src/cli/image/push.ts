@@ -75,6 +75,7 @@ async function pushAll(cli: Cli, source: ImageSource, flags: Flags): Promise<num
   checkSource(cli, source);
   if (name !== undefined) queryOf(name, flags);
   await cli.client.call('version', {}, { signal });
+  for (const id of flags.cell ?? []) await cli.client.call('getCell', { params: { id } }, { signal });
   cli.note(`Reading ${escapeText(given ?? 'the archive')}`);
   const archive = await cli.io.openImages(source, signal);
   try {
@@ -86,6 +87,7 @@ async function pushAll(cli: Cli, source: ImageSource, flags: Flags): Promise<num
     }
     if (isData(cli)) await printData(cli, results);
     const hasFailed = results.some(({ cells }) => cells.some(({ error }) => error !== undefined));
+    if (hasFailed) cli.warn('To try these cells again, repeat the command. It sends only what is missing.');
     return hasFailed ? exitCodes.failed : exitCodes.done;
   } finally {
     await archive.close();

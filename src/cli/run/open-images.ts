@@ -1,5 +1,5 @@
 /** Opens what `skep image push` and `skep image load` send. */
-import { open } from 'node:fs/promises';
+import { open, stat } from 'node:fs/promises';
 import { addAbortSignal, type Readable } from 'node:stream';
 import { readArchive } from '../../agent/docker/image-archive.ts';
 import { imageEngine } from '../../agent/docker/image-engine.ts';
@@ -27,6 +27,7 @@ export const openImages: Io['openImages'] = async (from, signal) => {
 
 async function openFile(path: string): Promise<Readable> {
   try {
+    if ((await stat(path)).isDirectory()) throw new Error('it is a folder, and no archive');
     return (await open(path)).createReadStream({ highWaterMark: 1_048_576 });
   } catch (error) {
     const reason = errnoOf(error) === 'ENOENT' ? 'there is no such file' : messageOf(error);
