@@ -26,7 +26,9 @@ export async function measure(options: BenchOptions): Promise<Measured> {
   const cluster = await foundCluster({ rig, hosts, servers: 1, program: programOnHosts() });
   const { address } = await registryOn(rig, builder, hosts);
   const [first, second] = await build(rig, `${address}/app`, options.quick ? 20e6 : 500e6);
-  const [from, ...others] = await Promise.all(hosts.map(async (host) => (await rig.run(['sock', host])).trim()));
+  const [from, ...others] = await Promise.all(
+    hosts.map(async (host) => (await rig.run(['sock', host])).trim()),
+  );
   const onCells = (command: string) => Promise.all(cells.map((cell) => rig.must(cell, command)));
 
   async function contend(name: string, send: (image: string) => Promise<unknown>): Promise<Figures> {
@@ -47,7 +49,9 @@ export async function measure(options: BenchOptions): Promise<Measured> {
     return figures;
   }
 
-  const ours = await contend('skep', (image) => cluster.insist(['image', 'push', image, ...cells.flatMap((cell) => ['--cell', cell])]));
+  const ours = await contend('skep', (image) =>
+    cluster.insist(['image', 'push', image, ...cells.flatMap((cell) => ['--cell', cell])]),
+  );
   const docker = await contend('docker', async (image) => {
     for (const to of others) await shell(`docker -H ${from} save ${image} | docker -H ${to} load`);
   });
@@ -74,6 +78,7 @@ async function build(rig: Rig, name: string, bytes: number): Promise<[string, st
     return to;
   };
   let base = testImage;
-  for (let layer = 0; layer < largeLayers; layer++) base = await add(base, `${name}:base`, `large-${layer}`, bytes / largeLayers);
+  for (let layer = 0; layer < largeLayers; layer++)
+    base = await add(base, `${name}:base`, `large-${layer}`, bytes / largeLayers);
   return [await add(base, `${name}:1`, 'small', 1e6), await add(base, `${name}:2`, 'small', 1e6)];
 }

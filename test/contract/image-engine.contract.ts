@@ -15,12 +15,17 @@ export async function sampleImage(...below: Buffer[]) {
   const top = await newLayer();
   const { config, layers, id } = imageOf([...below, top]);
   const content = contentOf(config, (_, place) => layers[place]?.length);
-  const data = layers.map((layer) => ({ digest: digestOf(layer), bytes: layer.length, read: () => Readable.from(layer) }));
+  const data = layers.map((layer) => ({
+    digest: digestOf(layer),
+    bytes: layer.length,
+    read: () => Readable.from(layer),
+  }));
   return { top, content, data, names: { copyOf: `${tag}@${id}`, tag } };
 }
 
 export function imageEngineContract(engine: () => ImageEngine): void {
-  const found = async (...images: string[]) => (await engine().copies(images, signal)).copies.map(({ layers }) => layers);
+  const found = async (...images: string[]) =>
+    (await engine().copies(images, signal)).copies.map(({ layers }) => layers);
 
   test('a loaded image is found by its digest after its tag has moved, and is saved as it came', async () => {
     const one = await sampleImage();
@@ -30,7 +35,10 @@ export function imageEngineContract(engine: () => ImageEngine): void {
     const id = await engine().load(one.content, one.names, one.data, signal);
     expect(await engine().baseOf(two.content, signal)).toMatchObject({ layers: 1 });
     await engine().load(two.content, two.names, two.data, signal);
-    expect(await found(one.names.copyOf, tag)).toEqual([[digestOf(one.top)], [one.top, two.top].map(digestOf)]);
+    expect(await found(one.names.copyOf, tag)).toEqual([
+      [digestOf(one.top)],
+      [one.top, two.top].map(digestOf),
+    ]);
     const archive = await engine().save(one.names.copyOf, signal);
     const layer = await archive.read({ digest: digestOf(one.top), at: 0, bytes: one.top.length });
     await archive.close();
@@ -47,7 +55,14 @@ export function imageEngineContract(engine: () => ImageEngine): void {
       throw damage;
     }
     await expect(engine().load(content, names, [], signal)).rejects.toThrow(SkepError);
-    await expect(engine().load(content, names, data.map((layer) => ({ ...layer, read })), signal)).rejects.toBe(damage);
+    await expect(
+      engine().load(
+        content,
+        names,
+        data.map((layer) => ({ ...layer, read })),
+        signal,
+      ),
+    ).rejects.toBe(damage);
     expect(await found(names.copyOf, content.id)).toEqual([]);
   });
 }

@@ -5,16 +5,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { dockerRuntime } from '../../src/agent/docker/docker-runtime.ts';
+import { imageEngine } from '../../src/agent/docker/image-engine.ts';
 import { imageMemory } from '../../src/agent/host/image-memory.ts';
 import { PulledImages } from '../../src/agent/pulled-images.ts';
 import { silentLog } from '../../src/base/log.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import { docker, testImage } from '../kit/docker.ts';
 import { type DockerRegistry, dockerRegistry, hasDockerRegistry, pushImage } from '../kit/docker-registry.ts';
+import { FakeImageEngine } from '../kit/fake-image-engine.ts';
 import { type OwnEngine, ownEngine } from '../kit/own-engine.ts';
 import { type SmallDisk, smallDisk } from '../kit/small-disk.ts';
-import { imageEngine } from '../../src/agent/docker/image-engine.ts';
-import { FakeImageEngine } from '../kit/fake-image-engine.ts';
 import { imageEngineContract, sampleImage } from './image-engine.contract.ts';
 
 const { signal } = new AbortController();

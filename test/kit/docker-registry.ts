@@ -10,7 +10,8 @@ import { eventually, run } from './e2e-cluster.ts';
 export const hasDockerRegistry = spawnSync('docker-registry', ['--version']).status === 0;
 
 /** A user with the password `secret`, as htpasswd -B writes it. */
-const users = (name: string) => `${name}:$2b$04$1xKzaGKhyEhxuJc8H0leS.rF3xHXOQiqk2Kqifj6toVA5Uhd1nNdO\n`;
+export const users = (name: string) =>
+  `${name}:$2b$04$1xKzaGKhyEhxuJc8H0leS.rF3xHXOQiqk2Kqifj6toVA5Uhd1nNdO\n`;
 
 export interface DockerRegistry {
   /** `127.0.0.1:port` */

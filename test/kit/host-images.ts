@@ -4,8 +4,15 @@ import { eventually } from './e2e-cluster.ts';
 import type { Rig } from './rig.ts';
 
 /** Makes an image with one more layer. || @param command prints the file `/NAME` of that layer */
-export async function addLayer(rig: Rig, host: string, { from, to, name, command }: Record<'from' | 'to' | 'name' | 'command', string>): Promise<void> {
-  await rig.must(host, `set -e; (${command}) >layer; id=$(docker create ${from}); docker cp layer $id:/${name}; docker commit $id ${to}; docker rm $id; rm layer`);
+export async function addLayer(
+  rig: Rig,
+  host: string,
+  { from, to, name, command }: Record<'from' | 'to' | 'name' | 'command', string>,
+): Promise<void> {
+  await rig.must(
+    host,
+    `set -e; (${command}) >layer; id=$(docker create ${from}); docker cp layer $id:/${name}; docker commit $id ${to}; docker rm $id; rm layer`,
+  );
 }
 
 /**

@@ -42,8 +42,8 @@ class ImageCell {
     this.engine = engine;
     const runtime = {
       heldImage: async (image: string) => engine.find(image) as never,
-      ensureImage: async (image: string) => {
-        if (engine.find(image) !== undefined) return undefined;
+      ensureImage: async (image: string, { pull }: { readonly pull?: string | undefined }) => {
+        if (engine.find(image) !== undefined && pull !== 'always') return undefined;
         this.pulls.push(image);
         throw new StartError('Unavailable', 'the registry gave nothing', { code: this.pullFails });
       },

@@ -24,6 +24,15 @@ test('a pushed image comes from a cell and no registry is asked, also after its 
   expect(c.pulls).toEqual([]);
 });
 
+test('the pull policy "always" gets what was pushed last, and asks no registry', async () => {
+  const { c, load, assign, server } = await imageWorld();
+  c.engine.hold(other, { copyOf: 'web:1' });
+  await load(archive);
+  await assign('c', 'web:1');
+  await c.exchange.ensureImage('web:1', { signal: server.signal, pull: 'always' });
+  expect([c.engine.find('web:1'), c.pulls]).toEqual([good, []]);
+});
+
 test('when no cell has a pushed image, the error says what to do and no registry is asked', async () => {
   const { a, c, load, need } = await imageWorld();
   await load(archive, '--cell', 'a');

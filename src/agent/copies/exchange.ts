@@ -1,6 +1,6 @@
 /** The part of a cell that takes pushed images, copies images from other cells, and gives its own to them. */
 import type { StreamRequest } from '../../api/core/cell-protocol.ts';
-import { cellImagePath, isTag } from '../../api/core/image-copies.ts';
+import { cellImagePath } from '../../api/core/image-copies.ts';
 import { type Clock, withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { ImageWire, offered, sendImage, type WireMessage } from '../../base/image-wire.ts';
@@ -8,6 +8,7 @@ import type { Log } from '../../base/log.ts';
 import type { Dial, Socket } from '../../base/socket.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { ImageArchive } from '../../model/image-content.ts';
+import { isExact } from '../../model/image-name.ts';
 import type { CellOptions } from '../cell-context.ts';
 import { pullBegun } from '../core/pull-progress.ts';
 import { causeOf, StartError } from '../core/start-error.ts';
@@ -35,7 +36,7 @@ type Ensuring = Parameters<Runtime['ensureImage']>[1];
 type CopyRequest = Extract<StreamRequest, { kind: 'imageCopy' }>;
 
 /** Enough for an election, or for the restart of a server. */
-const triesMax = 20;
+const retriesMax = 20;
 const retryMs = 1_000;
 /** How long the beginning of an image waits for the rest, and how long on a full disk. */
 const resumeMs = 24 * 3_600_000;
@@ -64,10 +65,16 @@ export class ImageExchange {
   /** A pushed image comes from a cell. Any other comes from its registry, and from a cell if that fails. */
   async ensureImage(image: string, how: Ensuring): Promise<string | undefined> {
     const { runtime, pulled } = this.#options;
-    if ((await runtime.heldImage(image, how)) !== undefined) return await pulled.ensureImage(image, how);
-    const pushed = await this.#copy(image, false, how).catch((error: unknown) => {
-      throw how.signal.aborted ? how.signal.reason : notCopied(image, error);
-    });
+    const held = await runtime.heldImage(image, how);
+    if (held !== undefined && isExact(image)) return undefined;
+    if (held !== undefined && how.pull !== 'always') return await pulled.ensureImage(image, how);
+    const pushed = await this.#copy(image, false, how, held === undefined ? retriesMax : 0).catch(
+      (error: unknown) => {
+        how.signal.throwIfAborted();
+        if (held === undefined) throw notCopied(image, error);
+        return held.id;
+      },
+    );
     if (pushed !== undefined) return pushed;
     try {
       return await pulled.ensureImage(image, how);
@@ -110,7 +117,12 @@ export class ImageExchange {
   }
 
   /** Asks one server after the other. Returns the engine's id, or undefined when the image is the registry's business. */
-  async #copy(image: string, pullFailed: boolean, how: Ensuring): Promise<string | undefined> {
+  async #copy(
+    image: string,
+    pullFailed: boolean,
+    how: Ensuring,
+    retries = retriesMax,
+  ): Promise<string | undefined> {
     const { links, clock, cellId } = this.#options;
     const query = new URLSearchParams({ cell: cellId, image, pullFailed: String(pullFailed) }).toString();
     for (let tried = 0; ; tried++) {
@@ -120,7 +132,7 @@ export class ImageExchange {
         if (address === undefined) throw new SkepError('Unavailable', 'no server answers');
         return await this.#copyThrough(address, `${query}&tried=${tried}`, image, how);
       } catch (error) {
-        if (tried >= triesMax || isDefinite(error) || error instanceof StartError) throw error;
+        if (tried >= retries || isDefinite(error) || error instanceof StartError) throw error;
         await clock.sleep(retryMs, how.signal);
       }
     }
@@ -161,7 +173,9 @@ export class ImageExchange {
     const { engine, spool, pulled, log } = this.#options;
     const content = offered(offer);
     const names =
-      offer.isPushed && isTag(image) ? { copyOf: `${image}@${content.id}`, tag: image } : { copyOf: image };
+      offer.isPushed && !isExact(image)
+        ? { copyOf: `${image}@${content.id}`, tag: image }
+        : { copyOf: image };
     let id = await engine.name(content, names, wire.signal);
     const wasHere = id !== undefined;
     if (id === undefined) {
@@ -202,7 +216,7 @@ export class ImageExchange {
 /** A tag that the registry does not know may be a typing error, and no cell may decide what that means. */
 function mayCopyAfter(image: string, error: unknown): boolean {
   const { code } = causeOf(error);
-  return isTag(image) ? code === 'image-unreachable' : code !== 'disk-full';
+  return isExact(image) ? code !== 'disk-full' : code === 'image-unreachable';
 }
 
 function notCopied(image: string, error: unknown): StartError {

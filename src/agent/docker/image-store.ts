@@ -107,8 +107,10 @@ export async function heldImage(
 }
 
 /** An image has a digest of a repository once it was pulled from there or pushed. Docker 29 gives one to all images. */
-function isFromRegistry({ RepoTags, RepoDigests, Identity }: ImageAnswer, image: string): boolean {
-  if (RepoTags?.some((name) => isCopyName(name) && repositoryOf(name) === repositoryOf(image))) return true;
+function isFromRegistry({ Id, RepoTags, RepoDigests, Identity }: ImageAnswer, image: string): boolean {
+  // A pushed image is named after its own id.
+  const copies = RepoTags?.filter((name) => isCopyName(name) && !originalName(name).endsWith(idOf(Id)));
+  if (copies?.some((name) => repositoryOf(name) === repositoryOf(image))) return true;
   if (Identity?.Build !== undefined && Identity.Pull === undefined) return false;
   return (RepoDigests ?? []).some((name) => repositoryOf(name) === repositoryOf(image));
 }

@@ -5,7 +5,7 @@ import type { Socket } from '../../base/socket.ts';
 import { newFields } from '../../model/cell.ts';
 import { defaults } from '../../model/defaults.ts';
 import { platformText } from '../../model/image-content.ts';
-import { fullImageName, splitImage } from '../../model/image-name.ts';
+import { fullImageName, imageIdOf, splitImage } from '../../model/image-name.ts';
 import { imagesOfCell } from '../../store/core/needed-images.ts';
 import type { ApiContext } from '../context.ts';
 import { type CopyQuery, doubtAbout, type Holder } from '../core/image-copies.ts';
@@ -110,7 +110,7 @@ async function copyFrom(
     );
     sender = new ImageWire(socket, `cell ${cellId}`, clock, signal);
     const content = offered(await sender.receive(['offer'], engineDeadlineMs));
-    const doubt = doubtAbout(content, pushed?.id, holders);
+    const doubt = doubtAbout(content, pushed?.id ?? imageIdOf(image), holders);
     if (doubt !== undefined) return doubt;
     hasBegun = true;
     await relay(sender, content, pushed !== undefined, [{ wire, bytes: 0 }]);

@@ -7,10 +7,10 @@ import { SkepError } from '../../base/core/errors.ts';
 import { readJson } from '../../base/image-wire.ts';
 import { cellIdSchema } from '../../model/ids.ts';
 import { digestSchema } from '../../model/image-content.ts';
+import { isExact } from '../../model/image-name.ts';
 import type { Bbs, StoredRecord } from '../../store/bbs.ts';
 import { pushedImageKey } from '../../store/core/keys.ts';
 import type { ApiContext, Call } from '../context.ts';
-import { isTag } from '../core/image-copies.ts';
 import { journal, readBeforeWrite, write } from '../write.ts';
 
 const pushedSchema = z.object({
@@ -49,7 +49,7 @@ export async function pushedId(
   image: string,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  if (!isTag(image)) return undefined;
+  if (isExact(image)) return undefined;
   return pushedOf(await readBeforeWrite(context, pushedImageKey(image), signal))?.id;
 }
 

@@ -4,7 +4,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { type CellId, cellIdSchema } from '../../model/ids.ts';
 import { digestSchema, type ImageContent, layersMax, platformText } from '../../model/image-content.ts';
-import { imageIdOf, splitImage } from '../../model/image-name.ts';
+import { isExact } from '../../model/image-name.ts';
 import { imageReferenceSchema } from '../../model/image-reference.ts';
 
 /** Where a cell asks for an image that it lacks. */
@@ -20,11 +20,11 @@ export const copyQuerySchema = z.object({
 });
 export type CopyQuery = z.infer<typeof copyQuerySchema>;
 
-export const isTag = (image: string): boolean =>
-  splitImage(image).digest === undefined && imageIdOf(image) === undefined;
-
 export const pushQuerySchema = z.object({
-  image: imageReferenceSchema.refine(isTag, 'must be a name with a tag, such as "web:2"'),
+  image: imageReferenceSchema.refine(
+    (image) => !isExact(image),
+    'must be a name with a tag, such as "web:2"',
+  ),
   cell: z.union([cellIdSchema, z.array(cellIdSchema)]).default([]),
   all: z.stringbool().default(false),
 });

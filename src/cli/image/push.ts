@@ -1,11 +1,11 @@
 /** `skep image push` and `skep image load`: send images to cells. */
 import { Command, Option } from 'commander';
-import { isTag, type PushQuery, pushQuerySchema } from '../../api/core/image-copies.ts';
+import { type PushQuery, pushQuerySchema } from '../../api/core/image-copies.ts';
 import { validate } from '../../api/core/validation.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { ImageWire, sendImage, type WireMessage } from '../../base/image-wire.ts';
 import { bytesOf, distinctLayers, type ImageArchive, type SavedImage } from '../../model/image-content.ts';
-import { fullImageName } from '../../model/image-name.ts';
+import { fullImageName, isExact } from '../../model/image-name.ts';
 import { imageProblem } from '../../model/image-reference.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
@@ -108,7 +108,7 @@ function checkSource({ io }: Cli, source: ImageSource): void {
 const nameIt = { hint: 'name it: --as web:2' };
 
 function queryOf(image: string, { cell = [], all = false }: Flags): PushQuery {
-  if (!isTag(image) || /^[a-f0-9]{12,}$/.test(image)) {
+  if (isExact(image) || /^[a-f0-9]{12,}$/.test(image)) {
     throw new SkepError('InvalidRequest', `image ${image} needs a name with a tag in the cluster`, nameIt);
   }
   return validate(pushQuerySchema, { image, cell, all: String(all) }, 'push');
