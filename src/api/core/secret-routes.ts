@@ -20,7 +20,7 @@ const userViewSchema = z.object({
   state: z.enum(['current', 'signal', 'due', 'queued', 'updating', 'behind', 'task']),
   /** The id of the update, while it is `updating`. */
   update: z.string().optional(),
-  /** Why it is `behind`. */
+  /** Why it is `behind`, or got no signal for the newest version. */
   why: z.string().optional(),
 });
 export type SecretUserView = z.infer<typeof userViewSchema>;

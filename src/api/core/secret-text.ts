@@ -1,13 +1,16 @@
 /** Who uses a secret or file, in words. The CLI and the terminal UI show the same. */
+
+import { SkepError } from '../../base/core/errors.ts';
 import type { SecretId } from '../../model/secret-use.ts';
 import type { SecretUserView, SecretView } from './secret-routes.ts';
 
 /** `web`, `db (keeps version 2)`. */
-export function userText({ guid, state, versions }: SecretUserView): string {
+export function userText({ guid, state, versions, why }: SecretUserView): string {
   switch (state) {
     case 'current':
-    case 'signal':
       return guid;
+    case 'signal':
+      return why === undefined ? guid : `${guid} (got no signal)`;
     case 'task':
       return `task ${guid}`;
     case 'due':
@@ -29,5 +32,25 @@ export const behindLines = ({ kind, name }: SecretId, { guid, versions, why }: S
 export function usersOfVersion({ users, versions: [newest] }: SecretView, number: number): string[] {
   return users
     .filter(({ versions }) => (versions.length === 0 ? number === newest.number : versions.includes(number)))
-    .map(({ guid }) => guid);
+    .map((user) => (user.state === 'signal' || user.state === 'task' ? userText(user) : user.guid));
+}
+
+/** `3 (as 1)`: version 3 has the value of version 1. */
+export const versionText = ({ number, from }: SecretView['versions'][0]): string =>
+  from === undefined ? `${number}` : `${number} (as ${from})`;
+
+const namedMax = 5;
+
+/** Why it cannot be removed. Undefined: it can. */
+export function inUse({ kind, name, users }: SecretView): SkepError | undefined {
+  const [first] = users;
+  if (first === undefined) return undefined;
+  const names = users.slice(0, namedMax).map(({ guid, state }) => (state === 'task' ? `task ${guid}` : guid));
+  const more = users.length > namedMax ? ` and ${users.length - namedMax} more` : '';
+  return new SkepError('ResourceConflict', `${kind} ${name} is in use by ${names.join(', ')}${more}`, {
+    hint:
+      first.state === 'task'
+        ? `wait until the task has ended: skep task wait ${first.guid}`
+        : `take it away, and wait until that update has ended: skep update ${first.guid} --${kind}-rm ${name}`,
+  });
 }

@@ -7,6 +7,7 @@ import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { firstVersion, type Need, needsOf, secretOf } from '../../store/core/secrets.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
+import { inUse } from '../core/secret-text.ts';
 import { noSuchSecret } from '../secrets/pin.ts';
 import { putValue, readValue } from '../secrets/values.ts';
 import { secretView } from '../secrets/view.ts';
@@ -123,7 +124,8 @@ export const removeSecret: Handler<'removeSecret'> = async (context, { params, q
   const { revision } = await write(context, call, [secretKey(id)], ([record]) => {
     const secret = nounOf('secret', record);
     if (secret === undefined) throw noSuchSecret(state, id);
-    refuseNeeded(id, needsOfOne(state, id));
+    const refusal = inUse(secretView(state, secret, needsOfOne(state, id)));
+    if (refusal !== undefined) throw refusal;
     const message = 'removed with all its versions';
     return {
       puts: [journal(context, call, { type: `${id.kind}.removed`, subject: id.name, message })],
@@ -133,17 +135,3 @@ export const removeSecret: Handler<'removeSecret'> = async (context, { params, q
   });
   return { revision };
 };
-
-const namedMax = 5;
-
-function refuseNeeded(id: SecretId, needs: readonly Need[]): void {
-  const [first] = needs;
-  if (first === undefined) return;
-  const names = needs.slice(0, namedMax).map(({ guid, lrp }) => (lrp ? guid : `task ${guid}`));
-  const more = needs.length > namedMax ? ` and ${needs.length - namedMax} more` : '';
-  throw new SkepError('ResourceConflict', `${secretText(id)} is in use by ${names.join(', ')}${more}`, {
-    hint: first.lrp
-      ? `take it away, and wait until that update has ended: skep update ${first.guid} --${id.kind}-rm ${id.name}`
-      : `wait until the task has ended: skep task wait ${first.guid}`,
-  });
-}

@@ -155,6 +155,7 @@ test('with a signal the cell hears of a new version, and no update begins', asyn
   told.tellAll(state());
   await set('two', { update: false });
   expect(told.tellAll(state()).changed).toBe(false);
+  expect(await user()).toMatchObject({ state: 'signal', why: 'version 2 was set without an update' });
   await set('three');
   await pass();
   expect(told.tellAll(state()).lrps).toMatchObject([{ desired: { generation: 1 } }]);
@@ -178,6 +179,8 @@ test('a rollback never gets another secret of the same name', async () => {
   const { client } = scene.api;
   await run(undefined, 0);
   await client.call('startUpdate', { params: { guid }, body: { change: { secrets: [] } } }, scene.api);
+  // The update may still return.
+  await expect(client.call('removeSecret', db, scene.api)).rejects.toThrow('in use by web');
   await endUpdate();
   await client.call('removeSecret', db, scene.api);
   expect(await storedValues()).toEqual([]);

@@ -28,7 +28,7 @@ function progressOf(
   versions: readonly number[],
 ): Omit<SecretUserView, 'guid' | 'versions'> {
   const [newest] = secret.versions;
-  if (versions.length === 0) return { state: 'signal' };
+  if (versions.length === 0) return { state: 'signal', why: whySkipped(newest, lrp.guid) };
   if (versions.every((number) => number === newest.number)) return { state: 'current' };
   const rollout = activeRollout(state, lrp.guid);
   if (dueSecrets(state, lrp).includes(secret)) return { state: rollout === undefined ? 'due' : 'queued' };

@@ -1,6 +1,6 @@
 /** `skep secret` and `skep file`: content that the cluster keeps in versions and gives to containers. */
 import { Command } from 'commander';
-import { behindLines, usersOfVersion, userText } from '../../api/core/secret-text.ts';
+import { behindLines, inUse, usersOfVersion, userText, versionText } from '../../api/core/secret-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type SecretKind, secretNameSchema } from '../../model/secret.ts';
 import { type SecretId, secretText } from '../../model/secret-use.ts';
@@ -191,10 +191,7 @@ async function history(cli: Cli, id: SecretId): Promise<undefined> {
   } as const;
   await printListing(cli, {
     columns: [
-      {
-        title: 'VERSION',
-        cell: ({ number, from }) => (from === undefined ? `${number}` : `${number} (as ${from})`),
-      },
+      { title: 'VERSION', cell: (row) => versionText(row) },
       { title: 'AGE', cell: (row) => formatAge(row.at, now), align: 'right' },
       ...(id.kind === 'file' ? [size] : []),
       { title: 'SET BY', cell: (row) => row.by },
@@ -216,6 +213,8 @@ function removeCommand(host: Host, kind: SecretKind): Command {
     .action((name: string) =>
       runCli(host, command, async (cli) => {
         const secret = await findSecret(cli, { kind, name });
+        const refusal = inUse(secret);
+        if (refusal !== undefined) throw refusal;
         const versions = plural(secret.versions.length, 'version');
         await confirm(
           cli,

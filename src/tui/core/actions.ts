@@ -4,6 +4,7 @@
  * where k9s has them.
  */
 import { logActions } from './log-actions.ts';
+import { secretActions } from './secrets/secret-actions.ts';
 import { paneActions } from './split/pane-actions.ts';
 import type { PageKind } from './subject.ts';
 import { updateActions } from './updates/update-actions.ts';
@@ -26,14 +27,9 @@ export interface Action {
   readonly command?: string;
 }
 
+const views: readonly PageKind[] = ['cells', 'lrps', 'instances', 'tasks', 'routes', 'services', 'events'];
 const lists: readonly PageKind[] = [
-  'cells',
-  'lrps',
-  'instances',
-  'tasks',
-  'routes',
-  'services',
-  'events',
+  ...views,
   'images',
   'messages',
   'consoles',
@@ -43,9 +39,9 @@ const lists: readonly PageKind[] = [
   'drain',
   'update',
   'history',
+  'secrets',
 ];
 const scrolled: readonly PageKind[] = [...lists, 'text', 'logs', 'cell', 'instance', 'task', 'pulses'];
-const views: readonly PageKind[] = ['cells', 'lrps', 'instances', 'tasks', 'routes', 'services', 'events'];
 /** Lists whose rows have CPU and memory. */
 const measured: readonly PageKind[] = ['cells', 'lrps', 'instances', 'tasks'];
 const cells: readonly PageKind[] = ['cells', 'cell'];
@@ -308,11 +304,12 @@ const table = {
     changes: true,
   },
   ...updateActions,
+  ...secretActions,
   delete: {
     hint: 'remove',
     help: 'Remove it; asks first',
     keys: ['ctrl-d'],
-    pages: [...lrps, ...instances, ...tasks, 'images', 'consoles'],
+    pages: [...lrps, ...instances, ...tasks, 'images', 'consoles', 'secrets'],
     changes: true,
   },
   drain: {

@@ -10,6 +10,7 @@ import { settingCommands } from './command-settings.ts';
 import type { LogRequest } from './log-request.ts';
 import type { Effect, Page } from './page.ts';
 import type { ListRequest, PageFactories } from './pages.ts';
+import { secretsCommand } from './secrets/secrets-page.ts';
 import { instanceNamed, type Subject, subjectName, type Target } from './subject.ts';
 import { updateCommands } from './updates/update-commands.ts';
 import { focusedPane } from './workspace-model.ts';
@@ -341,6 +342,7 @@ export const commands: readonly Command[] = [
   about('task', 'task cancel', deleteCommand),
   changeCommand('edit', ['edit'], 'lrp', (targets, pages) => pages.editDialog(only(targets))),
   ...updateCommands,
+  secretsCommand,
   changeCommand('drain', ['drain', 'cell drain'], 'cell', (targets, pages) => pages.drainDialog(targets)),
   changeCommand('cordon', ['cordon', 'cell cordon'], 'cell', (targets, pages) => pages.cordonDialog(targets)),
   changeCommand(

@@ -30,6 +30,7 @@ export const pageKinds = [
   'drain',
   'update',
   'history',
+  'secrets',
   'dialog',
 ] as const;
 export type PageKind = (typeof pageKinds)[number];

@@ -7,6 +7,7 @@ import { roughSpan, spanOf } from '../../../api/core/words.ts';
 import type { Check } from '../../../model/check.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import type { PlacementRules } from '../../../model/placement.ts';
+import { secretFacts } from '../../../model/secret-use.ts';
 import type { Task } from '../../../model/task.ts';
 import { formatMb, grouped } from '../columns-format.ts';
 import type { PageContext } from '../page.ts';
@@ -179,12 +180,15 @@ function placementText(rules: PlacementRules): string {
 
 /** Facts that may take many lines. They come last. */
 function longLines(
-  work: Pick<DesiredLrp, 'env' | 'labels' | 'annotation'> & { readonly routes?: object },
+  work: Pick<DesiredLrp, 'env' | 'secrets' | 'files' | 'labels' | 'annotation'> & {
+    readonly routes?: object;
+  },
 ): readonly TextLine[] {
   const { env, labels, annotation, routes = {} } = work;
   const listed = (title: string, entries: readonly (readonly [string, string])[]): readonly TextLine[] =>
     entries.length === 0 ? [] : [gap, heading(title), ...entries.map(([key, text]) => ({ key, text }))];
   return [
+    ...listed('Secrets and files', secretFacts(work)),
     ...listed('Labels', Object.entries(labels)),
     ...listed(
       'Environment',
