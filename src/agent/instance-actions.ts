@@ -61,12 +61,12 @@ export class InstanceActions {
     const unwanted = AbortSignal.any([cell.signal, instance.launch.signal]);
     try {
       requireRights(cell, desired);
+      await cell.secrets.ensure(instance.key, desired, unwanted);
       this.#at(instance, 'image');
       await cell.images.ensure(imageToRun(desired), { signal: unwanted, pull: desired.pull });
       this.#at(instance, 'devices');
       await cell.devices.reserve(instance.key, desired, unwanted);
       this.#at(instance, 'queued');
-      await cell.secrets.ensure(instance.key, desired, unwanted);
       await cell.creations.run(() => this.#createAndStart(instance, unwanted), unwanted);
     } catch (error) {
       if (unwanted.aborted || (await cell.engine.isAwayAfter(error))) return;

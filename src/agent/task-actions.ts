@@ -100,6 +100,9 @@ export class TaskActions {
   /** The process has ended. Its exit status decides. If the result cannot be read, the task has failed too. */
   async finish(attempt: TaskAttempt, container: Container): Promise<void> {
     const path = attempt.definition?.resultFile;
+    // The result may hold a secret. After a restart of the host, the cell must ask what to hide.
+    if (path !== undefined)
+      await this.#cell.secrets.ensure(attempt.key, attempt.definition ?? {}, this.#cell.signal);
     const result = path === undefined ? undefined : await this.#readResult(container, path);
     const unread = path !== undefined && result === undefined;
     const hasFailed = container.exitCode !== 0 || container.oomKilled;
@@ -128,9 +131,9 @@ export class TaskActions {
     const { images, creations, engine, log } = this.#cell;
     try {
       requireRights(this.#cell, task);
+      await this.#cell.secrets.ensure(attempt.key, task, unwanted);
       await images.ensure(task.image, { signal: unwanted, pull: task.pull });
       await this.#cell.devices.reserve(attempt.key, task, unwanted);
-      await this.#cell.secrets.ensure(attempt.key, task, unwanted);
       return await creations.run(() => this.#create(attempt, task, unwanted), unwanted);
     } catch (error) {
       if (unwanted.aborted || (await engine.isAwayAfter(error))) return undefined;

@@ -154,9 +154,14 @@ test('the output of a check hides the secret', async () => {
   expect(await world.crashReason()).toContain('[secret db] is wrong');
 });
 
-test('the result of a task hides the secret', async () => {
-  const world = await scene({}, { exits: { afterMs: 10, code: 0 }, files: { '/out': 'got value of db' } });
+test('the result of a task hides the secret, also after a restart of the host', async () => {
+  const world = await scene({}, { files: { '/out': 'got value of db' } });
   world.servers.task({ guid: 'job', image: 'app', secrets: [db], resultFile: '/out' });
+  await world.until(() => world.runtime.running().length === 1);
+  await world.stopAgent();
+  world.runtime.exit('c1', 0);
+  for (const owner of world.folder.owners()) world.folder.remove(owner);
+  world.startAgent();
   await world.until(() => world.servers.taskOf('job').state === 'COMPLETED');
   expect(world.servers.taskOf('job').result).toBe('got [secret db]');
   await world.until(() => world.folder.owners().length === 0);

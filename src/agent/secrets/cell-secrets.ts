@@ -110,9 +110,9 @@ export class CellSecrets {
         values.push({ at, use, value: Buffer.from(base64, 'base64') });
       } catch (cause) {
         if (isDefinite(cause)) throw cause;
-        throw new SecretAway('Unavailable', `the cell cannot get ${secretText(use)}: ${messageOf(cause)}`, {
-          cause,
-        });
+        const hint = cause instanceof SkepError && cause.hint !== undefined ? ` (${cause.hint})` : '';
+        const message = `the cell cannot get ${secretText(use)}: ${messageOf(cause)}${hint}`;
+        throw new SecretAway('Unavailable', message, { cause });
       }
     }
     return values;

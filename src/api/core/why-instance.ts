@@ -139,8 +139,9 @@ function definedOf({ desired, definitions }: Surroundings, lrp: ActualLrp): Defi
 const logsHint = (lrp: ActualLrp): string =>
   `see its output so far: skep logs -f ${instanceName(lrp.guid, lrp.index)}`;
 
-function startingHint(lrp: ActualLrp, { phase, engineAway }: InstanceDoing): string {
+function startingHint(lrp: ActualLrp, { phase, engineAway, trouble }: InstanceDoing): string {
   if (engineAway !== undefined) return `look at the container engine of ${lrp.cellId}: skep doctor`;
+  if (phase === 'waiting' && trouble !== undefined) return 'look for what is broken: skep doctor';
   if (phase === 'looking' || phase === 'pulling') {
     return `${lrp.cellId} goes on as long as the pull makes progress; skep registry ls shows logins and mirrors`;
   }

@@ -17,7 +17,7 @@ import { findSecret, requestFor, type StoreFlags, store } from '../secret/store.
 const texts = {
   secret: {
     summary: 'keep passwords and keys, and give them to containers',
-    description: 'Keeps passwords and keys encrypted, and gives them to containers. Nobody can print them.',
+    description: 'Keeps passwords and keys encrypted, and gives them to containers. Skep never prints them.',
     examples: `
   $ skep secret set db-password
   $ skep run web shop:7 --secret db-password,uid=1000,mode=0400

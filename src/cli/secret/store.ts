@@ -45,6 +45,11 @@ export async function store(
     const own = detach === true ? tell(cli, id, user) : await follow(cli, id, user.guid);
     code ||= own;
   }
+  if (code !== exitCodes.done) {
+    cli.warn(
+      `New LRPs and tasks get version ${version}. If it is wrong: skep ${id.kind} rollback ${id.name}`,
+    );
+  }
   return code;
 }
 
