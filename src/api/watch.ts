@@ -10,6 +10,8 @@ import { isAbout } from '../model/event.ts';
 import type { CellId, ProcessGuid, TaskGuid } from '../model/ids.ts';
 import type { ClusterState, Touched } from '../store/core/state.ts';
 import type { ApiContext } from './context.ts';
+import { type Caller, seesValues } from './core/access.ts';
+import { withoutValues } from './core/hidden-values.ts';
 import type { WatchMessage, WatchQuery } from './core/routes.ts';
 import { createOutbox } from './outbox.ts';
 import { instanceWithPull, lrpsTouched, startingOn, tasksTouched, taskWithPull } from './pulls.ts';
@@ -22,20 +24,26 @@ const staleCheckMs = 250;
 type Row = { key: string; row?: unknown };
 
 /** Serves one client until it disconnects. */
-export async function serveWatch(context: ApiContext, query: WatchQuery, socket: Socket): Promise<void> {
+export async function serveWatch(
+  context: ApiContext,
+  query: WatchQuery,
+  socket: Socket,
+  caller: Caller,
+): Promise<void> {
   const { replica, clock, log } = context;
   const outbox = createOutbox(socket, defaults.slowConsumerMaxPending, log);
   const view = views[query.kind];
+  // Instances have no variables, and there are too many of them to search.
+  const isShown = seesValues(caller) || query.kind === 'instances';
+  const send = (message: WatchMessage): void => outbox.push(isShown ? message : withoutValues(message));
   const sendSnapshot = (): void => {
-    for (const message of snapshotMessages(replica.state, view.all(replica.state, query.guid)))
-      outbox.push(message);
+    for (const message of snapshotMessages(replica.state, view.all(replica.state, query.guid))) send(message);
   };
   sendSnapshot();
   const unsubscribe = replica.subscribe((touched, state) => {
     if (touched.all) return sendSnapshot();
     const rows = view.changed(state, touched, query.guid);
-    if (rows.length > 0)
-      outbox.push({ type: 'change', revision: state.revision, rows } satisfies WatchMessage);
+    if (rows.length > 0) send({ type: 'change', revision: state.revision, rows });
   });
   let toldStale = '';
   const over = new AbortController();
@@ -43,7 +51,7 @@ export async function serveWatch(context: ApiContext, query: WatchQuery, socket:
     do {
       await replica.untilCurrent();
       const reason = replica.staleReason ?? '';
-      if (reason !== toldStale) outbox.push({ type: 'stale', reason } satisfies WatchMessage);
+      if (reason !== toldStale) send({ type: 'stale', reason });
       toldStale = reason;
     } while (await pause(clock, staleCheckMs, over.signal));
   };

@@ -127,6 +127,10 @@ const howToBeKnown =
 export const may = ({ how, roles }: Caller, right: Right): boolean =>
   right === 'none' || how === 'open' || mayDo(roles, right);
 
+/** Whether the caller sees the values of variables. Without a caller, the server itself asks. */
+export const seesValues = (caller: Caller | undefined): boolean =>
+  caller === undefined || may(caller, 'change');
+
 /** Throws `Unauthenticated` when nobody knows who asks, and `Unauthorized` when they may not do it. */
 export function authorize(caller: Caller, right: Right): void {
   if (may(caller, right)) return;

@@ -4,6 +4,7 @@ import { defaults } from '../../model/defaults.ts';
 import type { Defined, Definition } from '../../model/definition.ts';
 import { secretFacts } from '../../model/secret-use.ts';
 import type { ExposedPort } from '../../model/service.ts';
+import { shownEnv } from './hidden-values.ts';
 import { optionFacts } from './option-facts.ts';
 import type { Difference } from './plan-shapes.ts';
 
@@ -56,7 +57,7 @@ function factsOf(defined: Defined): Facts {
     ['command', commandText(action.args)],
     ['user', action.user ?? ofImage],
     ['directory', action.dir ?? ofImage],
-    ...defined.env.map(({ name, value }) => [`env ${name}`, value === '' ? '""' : value] as const),
+    ...shownEnv(defined).map(({ name, value }) => [`env ${name}`, value === '' ? '""' : value] as const),
     ...secretFacts(defined),
     ...Object.entries(defined.labels).map(([name, value]) => [`label ${name}`, value || '""'] as const),
     ['memory', sizeText(defined.memoryMb)],

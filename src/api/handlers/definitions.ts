@@ -7,6 +7,8 @@ import { historyOf, inlineDefinition, surplusDefinitions } from '../../store/cor
 import { definitionKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { currentState, type Handler } from '../context.ts';
+import { seesValues } from '../core/access.ts';
+import { withEnvSince } from '../core/hidden-values.ts';
 import { noSuchLrp } from '../lookup.ts';
 import { recordsOf } from '../views.ts';
 import { put } from '../write.ts';
@@ -28,7 +30,10 @@ export const listDefinitions: Handler<'listDefinitions'> = async (context, { par
     isWanted: one.number === desired.generation,
     instances: counts.get(one.number) ?? 0,
   }));
-  return { revision: state.revision, definitions };
+  return {
+    revision: state.revision,
+    definitions: seesValues(call.caller) ? definitions : withEnvSince(definitions),
+  };
 };
 
 /** Who created the LRP, if the journal still has it. */

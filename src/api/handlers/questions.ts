@@ -8,7 +8,9 @@ import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { admitService } from '../admit-service.ts';
 import { type ApiContext, type Call, currentState, type Handler, type Question } from '../context.ts';
+import { seesValues } from '../core/access.ts';
 import { differencesOf } from '../core/definition-diff.ts';
+import { hiddenDifference } from '../core/hidden-values.ts';
 import type { Difference, Plan, PlanRequest } from '../core/plan-shapes.ts';
 import { serviceDifferences } from '../core/service-diff.ts';
 import { explain } from '../core/why.ts';
@@ -45,7 +47,15 @@ export const why: Handler<'why'> = async (context, { params, query }, call) => {
 
 export const plan: Handler<'plan'> = async (context, { body }, call) => {
   const state = await currentState(context, call.signal);
-  return body.kind === 'update' ? planUpdate(context, state, body, call) : planOf(context, state, body, call);
+  if (body.kind !== 'update') return planOf(context, state, body, call);
+  if (seesValues(call.caller)) return planUpdate(context, state, body, call);
+  if (body.change?.env !== undefined) {
+    const message =
+      'a viewer may not plan a change of variables, because the plan would give their values away';
+    throw new SkepError('Unauthorized', message, { hint: 'leave the variables out, or ask an operator' });
+  }
+  const planned = await planUpdate(context, state, body, call);
+  return { ...planned, differences: planned.differences?.map(hiddenDifference) };
 };
 
 /** Refuses what the update itself would refuse. */

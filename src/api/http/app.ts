@@ -8,7 +8,8 @@ import { type FastifyInstance, type FastifyRequest, fastify } from 'fastify';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Right } from '../../model/identity.ts';
 import type { Handler } from '../context.ts';
-import { authorize, routeRights } from '../core/access.ts';
+import { authorize, routeRights, seesValues } from '../core/access.ts';
+import { withoutValues } from '../core/hidden-values.ts';
 import { staleHeader, trustHeader } from '../core/paths.ts';
 import { type RouteName, routes } from '../core/routes.ts';
 import { validate } from '../core/validation.ts';
@@ -108,7 +109,7 @@ function addRoute(app: FastifyInstance, options: ApiOptions, name: RouteName): v
       const trust = options.replica.state.trust?.value.epoch;
       if (trust !== undefined) reply.header(trustHeader, String(trust));
       if (stale) reply.header(staleHeader, encodeURIComponent(stale));
-      return answer;
+      return seesValues(caller) ? answer : withoutValues(answer);
     },
   });
 }

@@ -95,7 +95,7 @@ export async function prepareSocket(
     case socketPaths.watch: {
       const checked = validate(watchQuerySchema, query, 'query');
       await currentState(options, signal);
-      return listening((socket) => serveWatch(options, checked, socket));
+      return listening((socket) => serveWatch(options, checked, socket, caller));
     }
     case socketPaths.events: {
       const checked = validate(eventStreamQuerySchema, query, 'query');

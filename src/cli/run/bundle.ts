@@ -56,6 +56,7 @@ async function environmentValues({ client, signal }: Cli): Promise<readonly stri
   try {
     for (let after: string | undefined; ; ) {
       const page = await client.call('listLrps', { query: after === undefined ? {} : { after } }, { signal });
+      if (page.rows.some(({ desired }) => 'envHidden' in desired)) return undefined;
       for (const { desired } of page.rows) for (const { value } of desired.env) values.add(value);
       if (values.size > valuesMax) return undefined;
       if (page.next === undefined) break;
@@ -67,6 +68,7 @@ async function environmentValues({ client, signal }: Cli): Promise<readonly stri
         { query: after === undefined ? {} : { after } },
         { signal },
       );
+      if (page.rows.some((task) => 'envHidden' in task)) return undefined;
       for (const { env } of page.rows) for (const { value } of env) values.add(value);
       if (values.size > valuesMax) return undefined;
       if (page.next === undefined) return [...values];

@@ -1,5 +1,6 @@
 /** Describes LRPs and tasks in words and with units. The raw page has the exact records. */
 
+import { shownEnv } from '../../../api/core/hidden-values.ts';
 import { optionFacts } from '../../../api/core/option-facts.ts';
 import type { LrpView } from '../../../api/core/routes.ts';
 import { serviceDifferences } from '../../../api/core/service-diff.ts';
@@ -184,7 +185,7 @@ function longLines(
     readonly routes?: object;
   },
 ): readonly TextLine[] {
-  const { env, labels, annotation, routes = {} } = work;
+  const { labels, annotation, routes = {} } = work;
   const listed = (title: string, entries: readonly (readonly [string, string])[]): readonly TextLine[] =>
     entries.length === 0 ? [] : [gap, heading(title), ...entries.map(([key, text]) => ({ key, text }))];
   return [
@@ -192,7 +193,7 @@ function longLines(
     ...listed('Labels', Object.entries(labels)),
     ...listed(
       'Environment',
-      env.map(({ name, value }) => [name, value] as const),
+      shownEnv(work).map(({ name, value }) => [name, value] as const),
     ),
     ...listed(
       'Routes',

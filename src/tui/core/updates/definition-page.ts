@@ -1,5 +1,6 @@
 /** One definition of an LRP: what it changed, and everything that it says. */
 import { differencesOf, differenceText } from '../../../api/core/definition-diff.ts';
+import { shownEnv } from '../../../api/core/hidden-values.ts';
 import type { DefinitionView } from '../../../api/core/rollout-routes.ts';
 import { definedBy } from '../../../model/definition.ts';
 import { personOf } from '../details/event-lines.ts';
@@ -16,7 +17,10 @@ export function definitionPage(
 ): Page {
   const { number, at, by, message, failed } = definition;
   const differences = before === undefined ? [] : differencesOf(before, definition);
-  const records = yaml.stringify(definedBy(definition)).trimEnd().split('\n');
+  const records = yaml
+    .stringify({ ...definedBy(definition), env: shownEnv(definition) })
+    .trimEnd()
+    .split('\n');
   return textPage({
     crumb: `definition(${guid} ${number})`,
     title: `definition ${number} of ${guid}`,
