@@ -24,7 +24,7 @@ import type { Standing } from './core/standing.ts';
 import { lackOf, type TroubledHost } from './core/status-text.ts';
 import type { Figures } from './figures.ts';
 import type { ImageDesk } from './images.ts';
-import type { Vault } from './vault.ts';
+import type { BackupLock, Vault } from './vault.ts';
 import type { ViewHub } from './views/hub.ts';
 
 // The connections between this server and the cells.
@@ -139,6 +139,7 @@ export interface ApiContext {
   readonly reach?: ((address: string) => Promise<string>) | undefined;
   /** The backups of this server. Absent: the routes answer `Unavailable`. */
   readonly backups?: Backups | undefined;
+  readonly backupLock?: BackupLock | undefined;
   /** Checks the host and the store of this server. */
   readonly doctor?: ((call: { readonly signal: AbortSignal }) => Promise<Doctor>) | undefined;
   /** Figures of this server's own etcd member. Absent with an etcd of your own. */

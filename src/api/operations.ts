@@ -29,6 +29,7 @@ import { listDomains, listEvents, upsertDomain } from './handlers/domains.ts';
 import { getDrain } from './handlers/drain.ts';
 import { listImages, removeImage } from './handlers/image-list.ts';
 import { listInstances, retireInstance } from './handlers/instances.ts';
+import { setBackupPassphrase } from './handlers/keyring.ts';
 import { desireLrp, getLrp, listLrps, removeLrp, updateLrp } from './handlers/lrps.ts';
 import { plan, why } from './handlers/questions.ts';
 import { listRegistries, logoutRegistry, setRegistry } from './handlers/registries.ts';
@@ -109,6 +110,7 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   listBackups,
   saveBackup,
   removeBackup,
+  setBackupPassphrase,
   listServers,
   addServer,
   removeServer,

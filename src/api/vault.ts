@@ -1,4 +1,6 @@
-/** Encrypts what the store must not hold in the clear. The key is on the disks of the servers, and never in the store. */
+/** Encrypts what the store must not hold in the clear. Only the disks of the servers hold the key in the clear. */
+import type { PassphraseLock } from '../model/keyring.ts';
+import type { Put } from '../store/bbs.ts';
 
 interface Asking {
   readonly signal: AbortSignal;
@@ -12,4 +14,12 @@ export interface Vault {
   seal(storeKey: string, value: Uint8Array, options: Asking): Promise<string>;
   /** Throws `Unavailable`, with the reason, if this server does not have the key of this text. */
   open(storeKey: string, sealed: string, options: Asking): Promise<Uint8Array>;
+}
+
+export interface BackupLock {
+  /**
+   * Wraps all keys, and later ones too, for this passphrase instead of the one before. Undefined: for none.
+   * @param line of the journal, written in the same transaction
+   */
+  setPassphrase(lock: PassphraseLock | undefined, line: Put, options: Asking): Promise<void>;
 }

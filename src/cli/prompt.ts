@@ -74,12 +74,12 @@ export async function askFor(cli: Cli, question: string, flag: string): Promise<
 }
 
 /** All of standard input, without its last newline. A terminal is asked for one line, and does not show it. */
-export async function readPassword(cli: Cli): Promise<string> {
+export async function readPassword(cli: Cli, what = 'Password'): Promise<string> {
   const { stdin, stderr } = cli.io;
   if (stdin.isTTY !== true) return (await readUntil(cli)).replace(/\r?\n$/, '');
   if (!mayAsk(cli)) throw nobodyAnswers('Password:', '--password-stdin', 'add --password-stdin < FILE');
   stdin.setRawMode?.(true);
-  stderr.write('Password (not shown): ');
+  stderr.write(`${what} (not shown): `);
   const typed = await readUntil(cli, new RegExp(`[\r\n${cancelKeys}]`));
   stdin.setRawMode?.(false);
   stderr.write('\n');

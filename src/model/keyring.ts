@@ -12,7 +12,11 @@ export const recipientSchema = z.object({ publicKey: publicKeySchema, epoch: z.n
 export type Recipient = Readonly<z.infer<typeof recipientSchema>>;
 
 /** The private key to this public key is computed from the passphrase and the salt. Nobody stores it. */
-const passphraseLockSchema = z.object({ publicKey: publicKeySchema, salt: z.string().regex(/^[\w-]{22}$/) });
+export const passphraseLockSchema = z.object({
+  publicKey: publicKeySchema,
+  salt: z.string().regex(/^[\w-]{22}$/),
+});
+export type PassphraseLock = Readonly<z.infer<typeof passphraseLockSchema>>;
 
 export const keyringSchema = z.object({
   v: z.literal(1),
@@ -28,3 +32,9 @@ export const keyringSchema = z.object({
   passphrase: passphraseLockSchema.optional(),
 });
 export type Keyring = Readonly<z.infer<typeof keyringSchema>>;
+
+export const noKeys: Keyring = { v: 1, keys: [] };
+
+/** Whether the newest key is wrapped for this server. */
+export const hasNewestKey = ({ keys }: Keyring, server: Recipient | undefined): boolean =>
+  server !== undefined && keys.at(-1)?.wraps[server.publicKey] !== undefined;

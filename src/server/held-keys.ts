@@ -17,14 +17,7 @@ export class HeldKeys {
     this.#folder = new PkiFolder(dataDir);
     const file = this.#folder.readSecretsKey();
     this.#own = file?.own ?? [];
-    for (const key of file?.keys ?? []) this.add(key);
-  }
-
-  /** Returns its id. */
-  add(key: string): string {
-    const id = idOfKey(key);
-    this.keys.set(id, key);
-    return id;
+    for (const key of file?.keys ?? []) this.keys.set(idOfKey(key), key);
   }
 
   /** Takes the keys that are wrapped for these private keys. */
@@ -32,20 +25,21 @@ export class HeldKeys {
     for (const { wraps } of ring.keys.filter(({ id }) => !this.keys.has(id))) {
       for (const privateKey of privateKeys) {
         const key = unwrapKey(wraps[publicKeyOf(privateKey)] ?? '', privateKey);
-        if (key !== undefined) this.add(key);
+        if (key !== undefined) this.keys.set(idOfKey(key), key);
       }
     }
   }
 
+  get newest(): Recipient | undefined {
+    const own = this.#own.at(-1);
+    return own && { publicKey: publicKeyOf(own.privateKey), epoch: own.epoch };
+  }
+
   /** Makes a new private key when one is due. It is on the disk before anybody learns its public key. */
-  recipient(trust: Trust | undefined): Recipient {
-    let own = this.#own.at(-1);
-    const epoch = wantedEpoch(trust, own?.epoch);
-    if (own?.epoch !== epoch) {
-      own = { epoch, privateKey: randomKey() };
-      this.save([...this.#own, own]);
-    }
-    return { publicKey: publicKeyOf(own.privateKey), epoch };
+  renew(trust: Trust | undefined): void {
+    const has = this.#own.at(-1)?.epoch;
+    const epoch = wantedEpoch(trust, has);
+    if (has !== epoch) this.save([...this.#own, { epoch, privateKey: randomKey() }]);
   }
 
   /** Writes only if the file differs. */

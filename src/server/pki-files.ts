@@ -121,7 +121,7 @@ export class PkiFolder {
   }
 
   readSecretsKey() {
-    const hint = 'move this file away; the other servers then send the key again';
+    const hint = 'move this file away. If another server has the key, it sends it again';
     return this.#read('secrets-key.json', secretsKeySchema, hint);
   }
 

@@ -14,12 +14,13 @@ import type { Bbs } from '../store/bbs.ts';
 import { encode } from '../store/core/codec.ts';
 import { eventKey } from '../store/core/keys.ts';
 import { type RestoredRecords, restoreRecords } from '../store/restore-records.ts';
+import { keysFor, type SecretWishes, secretsIn } from './backup-secrets.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import { checkBackup, type RestoreWishes, restoredRecord, stampOf } from './core/restoring.ts';
 import { readClusterId, writeClusterId } from './data-folder.ts';
 import { adoptAuthorities, endLeftEtcd, etcdFolderOf, holdServer, withEtcd } from './new-store.ts';
 
-export interface RestoreRequest extends RestoreWishes {
+export interface RestoreRequest extends RestoreWishes, SecretWishes {
   readonly config: AgentConfig;
   readonly file: string;
   readonly signal: AbortSignal;
@@ -31,6 +32,8 @@ export interface RestoreRequest extends RestoreWishes {
 export interface Restoration extends RestoredRecords {
   readonly backup: VerifiedBackup;
   readonly skipped: readonly { readonly key: string; readonly reason: string }[];
+  /** Secrets and logins that this host has no key for. */
+  readonly unreadable: readonly string[];
   /** The new place of the old store; undefined: there was none. */
   readonly movedTo: string | undefined;
   readonly restored: Restored;
@@ -44,7 +47,10 @@ export async function restore(request: RestoreRequest): Promise<Restoration> {
   const lock = await holdServer(config, 'restore');
   try {
     const folder = etcdFolderOf(config);
+    const secrets = await secretsIn(backup);
+    const keys = secrets && (await keysFor(secrets, config.dataDir, request));
     await request.confirm(backup, existsSync(folder));
+    keys?.held.save();
     if (await endLeftEtcd(config, folder)) say('The etcd that the agent left running was ended.');
     const { at: asOf, revision } = backup.header;
     const restored = restoredRecord('backup', { asOf, revision }, systemClock.now());
@@ -55,7 +61,7 @@ export async function restore(request: RestoreRequest): Promise<Restoration> {
     const movedTo = await exchange(folder, staging, restored.at);
     writeClusterId(config.dataDir, backup.header.clusterId);
     await syncFolder(config.dataDir);
-    return { ...built, backup, skipped: backup.corrupt, movedTo, restored };
+    return { ...built, backup, skipped: backup.corrupt, unreadable: keys?.closed ?? [], movedTo, restored };
   } finally {
     lock.close();
   }

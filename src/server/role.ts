@@ -16,6 +16,7 @@ import type { AgentContext } from './context.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import { trialLeftMs, whyNoServer } from './core/server-role.ts';
 import { joinAsServer } from './joining.ts';
+import { PkiFolder } from './pki-files.ts';
 import { otherServers, readServers, readServing, writeServers, writeServing } from './serving-file.ts';
 
 /** How long to remember the result of these checks: each heartbeat asks, every two seconds. */
@@ -203,11 +204,16 @@ class Role implements HostRole {
   /** Makes this host only a cell again. If it runs no cell, nothing is left, and the agent ends. */
   async #standDown(handle: RunningServer, ending: AbortController, reason: string): Promise<void> {
     const { config, certificates, clock, log } = this.#context;
+    const forgetKeys = async (): Promise<void> => new PkiFolder(config.dataDir).forget('secrets-key.json');
+    // First, so that a crash cannot leave the keys on a host that is only a cell.
+    await persist(this.#context, this.#signal, forgetKeys);
     if (!config.cell.enabled) throw noServerHere(config, reason);
     log.warn('server.stands_down', { reason });
     await this.#note({ serves: false, reason });
     ending.abort(new SkepError('Cancelled', `this host is no server any more: ${reason}`));
     await handle.stop();
+    // The server may have written the file again while it stopped.
+    await forgetKeys();
     const aside = layDataAside(join(config.dataDir, 'etcd'), clock.now());
     certificates?.forgetStore();
     this.#server = undefined;

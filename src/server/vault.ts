@@ -3,16 +3,19 @@
  * and a key is wrapped for the other servers before it encrypts anything.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { type Check, check } from '../api/core/doctor-shapes.ts';
 import { putJson, read } from '../api/handlers/auth/records.ts';
-import type { Vault } from '../api/vault.ts';
+import { readKeyring } from '../api/handlers/keyring.ts';
+import type { BackupLock, Vault } from '../api/vault.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import { idOfKey, keyIdIn, openValue, randomKey, sealValue, wrapKey } from '../base/node/sealing.ts';
 import { trustSchema } from '../model/auth.ts';
-import { type Keyring, keyringSchema, type Recipient } from '../model/keyring.ts';
-import type { Bbs, CallOptions, Put, StoredRecord } from '../store/bbs.ts';
+import { keyringSchema, noKeys, type PassphraseLock, type Recipient } from '../model/keyring.ts';
+import type { Bbs, CallOptions, Put } from '../store/bbs.ts';
 import { decode, encode } from '../store/core/codec.ts';
 import { keyringKey, sealedPrefix, serverKey, trustKey } from '../store/core/keys.ts';
 import { majorityEpoch, type Recipients, shared } from './core/keyring.ts';
+import { closedNames, keyChecks, sealedName } from './core/sealed-values.ts';
 import { HeldKeys } from './held-keys.ts';
 
 interface VaultOptions {
@@ -21,96 +24,127 @@ interface VaultOptions {
   readonly dataDir: string;
 }
 
-const attempts = 10;
-const ringIn = (record: StoredRecord | undefined): Keyring =>
-  read(keyringSchema, record) ?? { v: 1, keys: [] };
+interface Wish {
+  /** Make a new key if this server lacks the newest one. No value is lost by that, because the old keys stay. */
+  readonly needsKey?: boolean;
+  readonly lock?: { readonly passphrase: PassphraseLock | undefined; readonly line: Put };
+}
 
-export class ServerVault implements Vault {
+interface Settled {
+  readonly servers: Recipients;
+  /** The key that may encrypt now. */
+  readonly key: string | undefined;
+  /** All keys of this server, by id. */
+  readonly keys: ReadonlyMap<string, string>;
+}
+
+const attempts = 10;
+
+export class ServerVault implements Vault, BackupLock {
   readonly #options: VaultOptions;
-  #held: HeldKeys | undefined;
+  #keys: HeldKeys | undefined;
 
   constructor(options: VaultOptions) {
     this.#options = options;
   }
 
   async seal(storeKey: string, value: Uint8Array, call: CallOptions): Promise<string> {
-    const { key, servers } = await this.settle(call, true);
+    const { key, servers } = await this.settle(call, { needsKey: true });
     if (key !== undefined) return sealValue(key, storeKey, value);
     const without = [...servers].flatMap(([name, recipient]) => (recipient === undefined ? [name] : []));
-    throw new SkepError(
-      'Unavailable',
-      `too few servers can keep the key of the secrets: ${without.join(', ')} cannot`,
-      {
-        hint: 'try again in a few seconds; if it stays so: skep doctor',
-      },
-    );
+    const message = `too few servers can keep the key of the secrets: ${without.join(', ')} cannot`;
+    throw new SkepError('Unavailable', message, { hint: 'try again; if it stays so: skep doctor' });
   }
 
   async open(storeKey: string, sealed: string, call: CallOptions): Promise<Uint8Array> {
-    const { bbs, server } = this.#options;
-    const name = storeKey.slice(sealedPrefix.length);
+    const { name } = sealedName(storeKey);
     const id = keyIdIn(sealed);
-    const held = this.#onDisk((keys) => keys);
-    if (id !== undefined && !held.keys.has(id))
-      held.take(ringIn((await bbs.read([keyringKey], call)).records[0]));
-    const key = held.keys.get(id ?? '');
-    if (id !== undefined && key === undefined) {
-      throw new SkepError('Unavailable', `server ${server} does not have the key that encrypted ${name}`, {
-        hint: '`skep doctor` says which server has it; if none has, set the value again',
-      });
-    }
-    const value = key === undefined ? undefined : openValue(key, storeKey, sealed);
-    if (value !== undefined) return value;
-    throw new SkepError('Unavailable', `the stored value of ${name} is damaged`, {
-      hint: 'set the value again',
+    const value = id && openValue(await this.#keyWith(id, name, call), storeKey, sealed);
+    if (value) return value;
+    throw new SkepError('Unavailable', `the stored value of ${name} is damaged`, { hint: 'set it again' });
+  }
+
+  async #keyWith(id: string, name: string, call: CallOptions): Promise<string> {
+    const held = this.#held;
+    if (!held.keys.has(id)) held.take(await readKeyring(this.#options, call));
+    const key = held.keys.get(id);
+    if (key !== undefined) return key;
+    throw new SkepError('Unavailable', `server ${this.#options.server} has no key for ${name}`, {
+      hint: 'set it again, or see where the key is: skep doctor',
     });
   }
 
-  /**
-   * Publishes the public key of this server, takes the keys that wait for it, and passes its own keys on. `key` is the
-   * key that may encrypt now.
-   * @param needsKey make a new key if this server lacks the newest one. No value is lost by that: the old keys stay.
-   */
-  async settle(
-    call: CallOptions,
-    needsKey = false,
-  ): Promise<{ ring: Keyring; servers: Recipients; key: string | undefined }> {
+  async setPassphrase(passphrase: PassphraseLock | undefined, line: Put, call: CallOptions): Promise<void> {
+    try {
+      // A useless public key in the record would make every later write of a key fail.
+      if (passphrase !== undefined) wrapKey(randomKey(), passphrase.publicKey);
+    } catch (cause) {
+      throw new SkepError('InvalidRequest', 'publicKey is not a usable X25519 key', {
+        field: 'publicKey',
+        cause,
+      });
+    }
+    await this.settle(call, { lock: { passphrase, line } });
+  }
+
+  /** Publishes the public key of this server, takes the keys that wait for it, and passes its own keys on. */
+  async settle(call: CallOptions, { needsKey = false, lock }: Wish = {}): Promise<Settled> {
     const { bbs } = this.#options;
+    const held = this.#held;
     for (let attempt = 0; attempt < attempts; attempt++) {
-      const [stored, trust] = (await bbs.read([keyringKey, trustKey], call)).records;
-      const before = ringIn(stored);
-      const held = this.#onDisk((keys) => keys);
+      const [stored, trustRecord] = (await bbs.read([keyringKey, trustKey], call)).records;
+      const before = read(keyringSchema, stored) ?? noKeys;
+      const trust = read(trustSchema, trustRecord);
       held.take(before);
-      const own = this.#onDisk((keys) => keys.recipient(read(trustSchema, trust)));
-      const { servers, compare, puts } = await this.#servers(own, call);
+      this.#onDisk(() => held.renew(trust));
+      const { servers, compare, puts } = await this.#servers(held.newest, call);
       const epoch = majorityEpoch(servers);
       const newest = before.keys.at(-1);
       const keys = new Map(held.keys);
-      const entries = [...before.keys];
-      const isOutdated = newest !== undefined && newest.epoch !== epoch;
-      if (epoch !== undefined && (isOutdated || (needsKey && !keys.has(newest?.id ?? '')))) {
+      const next = { ...before, keys: [...before.keys], ...(lock && { passphrase: lock.passphrase }) };
+      const isMissing = needsKey && !keys.has(newest?.id ?? '');
+      if (epoch !== undefined && (isMissing || (newest !== undefined && newest.epoch < epoch))) {
         const key = randomKey();
         keys.set(idOfKey(key), key);
-        entries.push({ id: idOfKey(key), epoch, wraps: {} });
+        next.keys.push({ id: idOfKey(key), epoch, wraps: {} });
       }
-      const ring = shared({ ...before, keys: entries }, servers, keys, wrapKey);
-      if (!isDeepStrictEqual(ring, before)) puts.push(putJson(keyringKey, ring));
+      const ring = shared(next, servers, keys, wrapKey);
+      if (!isDeepStrictEqual(ring, before))
+        puts.push(putJson(keyringKey, ring), ...(lock ? [lock.line] : []));
       compare.push({ key: keyringKey, revision: stored?.revision ?? 0 });
       if (puts.length > 0 && !(await bbs.commit([{ compare, puts }], call))[0]?.committed) continue;
       held.take(ring);
       this.#onDisk(() => held.save());
-      return { ring, servers, key: epoch === undefined ? undefined : keys.get(entries.at(-1)?.id ?? '') };
+      return { servers, keys, key: epoch === undefined ? undefined : keys.get(ring.keys.at(-1)?.id ?? '') };
     }
-    throw new SkepError('Unavailable', 'other servers keep changing the keys of the secrets', {
-      hint: 'try again',
-    });
+    throw new SkepError('Unavailable', 'other servers keep changing the keys', { hint: 'try again' });
+  }
+
+  /** For `skep doctor`. It writes nothing, and reads the values only if this server lacks a key. */
+  async checks(call: CallOptions): Promise<Check[]> {
+    const { bbs, server, dataDir } = this.#options;
+    let held: HeldKeys;
+    try {
+      // The file counts, because the next start has nothing else.
+      held = new HeldKeys(dataDir);
+    } catch (error) {
+      const { message, hint } = this.#diskError(error);
+      return [check('secrets.key', 'bad', message, hint)];
+    }
+    const ring = await readKeyring({ bbs }, call);
+    held.take(ring);
+    const hasAll = ring.keys.every(({ id }) => held.keys.has(id));
+    const records = hasAll ? [] : (await bbs.list(sealedPrefix, call)).records;
+    const values = records.map(({ key, value }) => ({ key, keyId: keyIdIn(value) }));
+    const { servers } = await this.#servers(held.newest, call);
+    return keyChecks({ server, ring, servers, closed: closedNames(values, held.keys) });
   }
 
   /** The public keys of all servers, and the write that publishes the own one. */
-  async #servers(own: Recipient, call: CallOptions) {
+  async #servers(own: Recipient | undefined, call: CallOptions) {
     const { bbs, server } = this.#options;
     const { records } = await bbs.list(serverKey(''), call);
-    const servers = new Map<string, Recipient | undefined>([[server, own]]);
+    const servers = new Map([[server, own]]);
     const puts: Put[] = [];
     for (const { key, value: text } of records) {
       const decoded = decode('server', text);
@@ -124,20 +158,23 @@ export class ServerVault implements Vault {
   }
 
   /** Reads the file on first use, so that a damaged file stops only the secrets, and not the server. */
-  #onDisk<T>(work: (held: HeldKeys) => T): T {
-    const { server, dataDir } = this.#options;
+  get #held(): HeldKeys {
+    this.#keys ??= this.#onDisk(() => new HeldKeys(this.#options.dataDir));
+    return this.#keys;
+  }
+
+  #onDisk<T>(work: () => T): T {
     try {
-      this.#held ??= new HeldKeys(dataDir);
-      return work(this.#held);
+      return work();
     } catch (error) {
-      throw new SkepError(
-        'Unavailable',
-        `server ${server} cannot keep the key of the secrets: ${messageOf(error)}`,
-        {
-          hint: (error instanceof SkepError ? error.hint : undefined) ?? `on that host: df -h ${dataDir}`,
-          cause: error,
-        },
-      );
+      throw this.#diskError(error);
     }
+  }
+
+  #diskError(cause: unknown): SkepError {
+    const { server, dataDir } = this.#options;
+    const message = `server ${server} cannot keep the key of the secrets: ${messageOf(cause)}`;
+    const hint = (cause instanceof SkepError ? cause.hint : undefined) ?? `on that host: df -h ${dataDir}`;
+    return new SkepError('Unavailable', message, { hint, cause });
   }
 }

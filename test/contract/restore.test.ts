@@ -81,6 +81,8 @@ const run = (
     force: change.force ?? false,
     skipCorrupt: change.skipCorrupt ?? false,
     signal,
+    withoutSecrets: false,
+    passphrase: async () => undefined,
     confirm: async () => undefined,
     say: () => undefined,
   });

@@ -64,6 +64,7 @@ export const routeRights: { readonly [N in RouteName]: Right } = {
   listBackups: 'admin',
   saveBackup: 'admin',
   removeBackup: 'admin',
+  setBackupPassphrase: 'admin',
   listServers: 'read',
   addServer: 'admin',
   removeServer: 'admin',

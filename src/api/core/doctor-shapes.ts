@@ -38,6 +38,8 @@ export const backupViewSchema = z.object({
   version: z.string().optional(),
   /** Why it cannot be restored. '' when nothing is wrong. */
   problem: z.string(),
+  /** Only for a backup that was just saved. `true`: it holds secrets, and no passphrase opens them. */
+  needsServerKey: z.boolean().optional(),
 });
 export type BackupView = z.infer<typeof backupViewSchema>;
 

@@ -56,6 +56,7 @@ export const paths = {
   storeFigures: { method: 'GET', path: '/v1/store' },
   listBackups: { method: 'GET', path: '/v1/backups' },
   saveBackup: { method: 'POST', path: '/v1/backups' },
+  setBackupPassphrase: { method: 'PUT', path: '/v1/backup-passphrase' },
   removeBackup: { method: 'DELETE', path: '/v1/backups/:name' },
   joinServer: { method: 'POST', path: '/v1/servers' },
   listServers: { method: 'GET', path: '/v1/servers' },

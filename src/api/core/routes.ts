@@ -9,6 +9,7 @@ import { defaultDomain } from '../../model/defaults.ts';
 import { desiredLrpSchema, desiredLrpSpecSchema, desiredLrpUpdateSchema } from '../../model/desired-lrp.ts';
 import { journalEventSchema } from '../../model/event.ts';
 import { cellIdSchema, domainNameSchema, processGuidSchema, taskGuidSchema } from '../../model/ids.ts';
+import { passphraseLockSchema } from '../../model/keyring.ts';
 import { taskSchema, taskSpecSchema } from '../../model/task.ts';
 import { authRoutes } from './auth-routes.ts';
 import {
@@ -280,6 +281,12 @@ export const routes = {
   },
   /** Makes a backup on the server that answers, and reads it back. `Busy` while it makes another one. */
   saveBackup: { ...paths.saveBackup, response: backupViewSchema },
+  /** Lets a passphrase open the secrets in new backups. `skep backup passphrase` computes `lock`. `null` removes it. */
+  setBackupPassphrase: {
+    ...paths.setBackupPassphrase,
+    body: z.strictObject({ lock: passphraseLockSchema.nullable() }),
+    response: z.object({}),
+  },
   /** Deletes a backup of the server that answers. */
   removeBackup: { ...paths.removeBackup, params: z.object({ name: z.string() }), response: z.object({}) },
   ...imageListRoutes,

@@ -13,6 +13,7 @@ import { type ApiContext, type Call, currentState, type Handler } from '../conte
 import { lossesNow, refuseAdding, refuseRemoving, refuseWhileChanging } from '../core/quorum-refusals.ts';
 import type { QuorumView, ServerRow, Servers } from '../core/server-shapes.ts';
 import { journal, nounOf, put, write } from '../write.ts';
+import { refuseLastHolder } from './keyring.ts';
 
 export const joinServer: Handler<'joinServer'> = async (context, { body }, call) => {
   const members = membersOf(context);
@@ -63,6 +64,7 @@ export const removeServer: Handler<'removeServer'> = async (context, { params: {
   const isSurplus = voters.length > settings.wantedServers;
   const isCovered = settings.autoServers && (isSurplus || heirOf(state, rows));
   refuseRemoving({ server, voters, isLearner: row.role === 'learner', force: body.force, isCovered });
+  if (!body.force) await refuseLastHolder(context, server, call);
   const reason = row.isReachable ? 'asked for' : 'asked for; it does not answer';
   return await ask(context, call, { kind: 'remove', server, reason });
 };

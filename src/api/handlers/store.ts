@@ -4,6 +4,7 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Backups, StoredBackup } from '../../store/backup-keeper.ts';
 import { type ApiContext, currentState, type Handler } from '../context.ts';
 import type { BackupView, StoreFigures } from '../core/doctor-shapes.ts';
+import { readKeyring } from './keyring.ts';
 
 export const doctor: Handler<'doctor'> = async (context, _input, { signal }) => {
   if (context.doctor !== undefined) return await context.doctor({ signal });
@@ -17,8 +18,12 @@ export const listBackups: Handler<'listBackups'> = async (context) => {
   return { server: context.server, rows: backups.map(viewOf) };
 };
 
-export const saveBackup: Handler<'saveBackup'> = async (context, _input, { signal }) =>
-  viewOf(await backupsOf(context).save({ signal }));
+export const saveBackup: Handler<'saveBackup'> = async (context, _input, { signal }) => {
+  const saved = await backupsOf(context).save({ signal });
+  if (saved.trailer?.counts['sealed'] === undefined) return viewOf(saved);
+  const { passphrase } = await readKeyring(context, { signal });
+  return { ...viewOf(saved), needsServerKey: passphrase === undefined };
+};
 
 export const removeBackup: Handler<'removeBackup'> = async (context, { params }) => {
   await backupsOf(context).remove(params.name);

@@ -9,7 +9,9 @@ import {
   hkdfSync,
   type KeyObject,
   randomBytes,
+  scryptSync,
 } from 'node:crypto';
+import type { PassphraseLock } from '../../model/keyring.ts';
 
 const nonceBytes = 12;
 const tagBytes = 16;
@@ -84,4 +86,15 @@ export function unwrapKey(wrapped: string, privateKey: string): string | undefin
   } catch {
     return undefined;
   }
+}
+
+/** The private key of a passphrase. It takes 128 MiB and some tenths of a second, so that guessing is slow. */
+export const keyOfPassphrase = (passphrase: string, salt: string): string =>
+  scryptSync(passphrase.normalize('NFC'), bytesOf(salt), 32, { N: 2 ** 17, maxmem: 2 ** 28 }).toString(
+    'base64url',
+  );
+
+export function lockOf(passphrase: string): PassphraseLock {
+  const salt = randomBytes(16).toString('base64url');
+  return { salt, publicKey: publicKeyOf(keyOfPassphrase(passphrase, salt)) };
 }

@@ -16,7 +16,7 @@ start    makes new authorities. Every host learns to trust them beside the old o
 status   shows the progress, and which hosts the cluster waits for.
 finish   drops the old authorities. From then on certificates that they signed are
          refused, and older join tokens stop working. Refused while a host still
-         needs the old authorities.
+         needs the old authorities. The secrets get a new key too.
 abort    goes back to the old authorities.
 
 Containers run on all the time. Older backups hold the old authorities, so make a new

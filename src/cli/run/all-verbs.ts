@@ -10,7 +10,7 @@ export const verbs: readonly Verb[] = [
     name: 'backup',
     summary: 'save, verify and restore the state of the cluster',
     group: care,
-    commands: ['save', 'ls', 'verify', 'restore', 'rm'],
+    commands: ['save', 'ls', 'verify', 'restore', 'rm', 'passphrase'],
     reads: ['ls', 'verify'],
     load: async () => (await import('./backup-command.ts')).backupCommand,
   },

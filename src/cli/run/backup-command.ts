@@ -5,6 +5,8 @@ import { Command } from 'commander';
 import type { BackupView } from '../../api/core/doctor-shapes.ts';
 import { backupPath } from '../../api/core/paths.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { type BackupSecrets, needServer, secretsIn, unlock } from '../../server/backup-secrets.ts';
+import { namesText } from '../../server/core/sealed-values.ts';
 import { restore } from '../../server/restore.ts';
 import { verifyBackup, writeBackupFile } from '../../store/backup-file.ts';
 import { type Cli, printData, printListing, runCli } from '../cli.ts';
@@ -16,12 +18,15 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
 import { loadAgentConfig } from './agent-config-file.ts';
+import { type PassphraseFlags, passphraseCommand, readPassphrase } from './backup-passphrase.ts';
 import { backupTexts } from './backup-texts.ts';
 import { printRestoration } from './print-restoration.ts';
 
 /** Enough for 250,000 instances on a busy machine. */
 const saveDeadlineMs = 10 * 60_000;
 const saving = 'Making the backup';
+const noPassphrase =
+  'skep: only the servers can open the secrets in this backup. If all are lost, so are the secrets. To prevent that: skep backup passphrase';
 
 export function backupCommand(host: Host): Command {
   return new Command('backup')
@@ -33,6 +38,7 @@ export function backupCommand(host: Host): Command {
     .addCommand(verifyCommand(host))
     .addCommand(restoreCommand(host))
     .addCommand(removeCommand(host))
+    .addCommand(passphraseCommand(host))
     .addHelpText('after', backupTexts.manual);
 }
 
@@ -55,6 +61,7 @@ async function saveThere(cli: Cli): Promise<number> {
   if (cli.format === 'table') {
     cli.print(escapeText(`${plural(saved.records ?? 0, 'record')}, ${sizeOf(saved.bytes)}: ${saved.path}`));
   } else await printData(cli, saved);
+  if (saved.needsServerKey === true) cli.warn(noPassphrase);
   return 0;
 }
 
@@ -74,15 +81,25 @@ async function saveHere(cli: Cli, file: string): Promise<number> {
     const said = isLost ? `there is no folder ${dirname(path)}` : messageOf(error);
     throw new SkepError('InvalidRequest', `${path}: ${said}`, { field: 'file', cause: error });
   });
-  const { trailer, bytes, corrupt, header } = await verifyBackup(path, cli.signal);
+  const backup = await verifyBackup(path, cli.signal);
+  const { trailer, bytes, corrupt, header } = backup;
   if (cli.format !== 'table') await printData(cli, { path, bytes, header, trailer, corrupt });
   else cli.print(`${plural(trailer.records, 'record')}, ${sizeOf(bytes)}, checked: ${path}`);
+  warnOfSecrets(cli, await secretsIn(backup));
   if (corrupt.length > 0) {
     cli.warn(
       `skep: ${plural(corrupt.length, 'record')} cannot be read; skep backup verify ${file} lists them`,
     );
   }
   return 0;
+}
+
+function warnOfSecrets(cli: Cli, secrets: BackupSecrets | undefined): void {
+  const closed = secrets === undefined ? [] : needServer(secrets);
+  if (closed.length === 0) return;
+  if (secrets?.ring.passphrase === undefined) cli.warn(noPassphrase);
+  else
+    cli.warn(`skep: the passphrase does not open ${escapeText(namesText(closed))}. To see why: skep doctor`);
 }
 
 function listCommand(host: Host): Command {
@@ -122,13 +139,17 @@ function verifyCommand(host: Host): Command {
     .summary('check a backup file and show what is in it')
     .description('Reads a whole backup file, checks it, and shows what is in it.')
     .argument('<file>', 'a backup on this machine')
+    .option('--passphrase-file <file>', 'check that this passphrase opens the secrets')
     .addHelpText('after', backupTexts.verify)
-    .action((file: string) => runCli(host, command, (cli) => verify(cli, file)));
+    .action((file: string, flags: PassphraseFlags) =>
+      runCli(host, command, (cli) => verify(cli, file, flags)),
+    );
   return withGlobals(command);
 }
 
-async function verify(cli: Cli, file: string): Promise<number> {
-  const { header, trailer, corrupt, bytes, path } = await verifyBackup(file, cli.signal);
+async function verify(cli: Cli, file: string, flags: PassphraseFlags): Promise<number> {
+  const backup = await verifyBackup(file, cli.signal);
+  const { header, trailer, corrupt, bytes, path } = backup;
   if (cli.format !== 'table') await printData(cli, { path, bytes, header, trailer, corrupt });
   else {
     const now = cli.io.clock.now();
@@ -143,10 +164,28 @@ async function verify(cli: Cli, file: string): Promise<number> {
       cli.print(`${String(count).padStart(9)} ${escapeText(kind)}`);
   }
   for (const { key, reason } of corrupt) cli.warn(`skep: cannot be read: ${escapeText(`${key}: ${reason}`)}`);
+  await verifySecrets(cli, await secretsIn(backup), flags);
   return corrupt.length === 0 ? 0 : 1;
 }
 
-interface RestoreFlags {
+async function verifySecrets(
+  cli: Cli,
+  secrets: BackupSecrets | undefined,
+  flags: PassphraseFlags,
+): Promise<void> {
+  warnOfSecrets(cli, secrets);
+  const passphrase = flags.passphraseFile === undefined ? undefined : await readPassphrase(cli, flags);
+  if (passphrase === undefined) {
+    if (secrets?.ring.passphrase) cli.note('It has a passphrase. To test yours, add --passphrase-file FILE');
+  } else if (secrets === undefined) cli.note('It holds no secrets, so the passphrase was not tested.');
+  else {
+    unlock(secrets, passphrase);
+    cli.note('The passphrase is right.');
+  }
+}
+
+interface RestoreFlags extends PassphraseFlags {
+  readonly withoutSecrets?: boolean;
   readonly config?: string;
   readonly dataDir?: string;
   readonly force?: boolean;
@@ -160,6 +199,8 @@ function restoreCommand(host: Host): Command {
     .argument('<file>', 'a backup on this machine')
     .option('--config <file>', "the agent's settings (default: /etc/skep/agent.yaml if it exists)")
     .option('--data-dir <dir>', "the agent's data folder, instead of the one in the settings")
+    .option('--passphrase-file <file>', 'open the secrets with this passphrase instead of asking')
+    .option('--without-secrets', 'restore even if this host cannot open the secrets')
     .option('--skip-corrupt', 'leave out records that cannot be read')
     .option('--force', 'restore even if this host was in another cluster')
     .addHelpText('after', backupTexts.restore)
@@ -170,13 +211,16 @@ function restoreCommand(host: Host): Command {
 }
 
 async function runRestore(cli: Cli, file: string, flags: RestoreFlags): Promise<number> {
-  const { config: path, dataDir, force = false, skipCorrupt = false } = flags;
+  const { config: path, dataDir, force = false, skipCorrupt = false, withoutSecrets = false } = flags;
   const config = loadAgentConfig(path, dataDir === undefined ? {} : { dataDir });
   const done = await restore({
     config,
     file,
     force,
     skipCorrupt,
+    withoutSecrets,
+    passphrase: async () =>
+      withoutSecrets && flags.passphraseFile === undefined ? undefined : await readPassphrase(cli, flags),
     signal: cli.signal,
     confirm: async ({ header }, hasOldStore) => {
       if (!hasOldStore) return;

@@ -4,8 +4,9 @@ export const backupTexts = {
   manual: `
 Every server makes a backup each hour. It keeps the newest 24, and the last one of each of
 the past seven days, in the folder "backups" of its data folder. A backup holds every record
-of the store at one moment: LRPs with their environment, and so maybe secrets, instances,
-tasks, settings, the journal. Only its owner can read it.
+of the store at one moment: LRPs with their environment, instances, tasks, settings, the
+journal. Only its owner can read it. Secrets and logins stay encrypted in it: a server of
+the cluster opens them, or the passphrase that you set with 'skep backup passphrase'.
 
 Examples:
   $ skep backup save /mnt/nas/cluster.skep-backup
@@ -31,6 +32,14 @@ exit status is 1 when the file is complete but holds records that Skep cannot re
 
 Example:
   $ skep backup verify cluster.skep-backup`,
+  passphrase: `
+Without a passphrase, only the servers of this cluster can open the secrets and logins in a
+backup. Set it once: it counts for all later backups, the hourly ones too. Older backups
+keep the passphrase that they had. It never leaves this machine, and Skep does not store it.
+
+Examples:
+  $ skep backup passphrase
+  $ skep backup passphrase --passphrase-file /root/passphrase`,
   restore: `
 This host becomes the only server of its cluster, with the state of the backup and the same
 cluster id. Skep moves the old store aside and does not delete it. No container stops: when
@@ -39,6 +48,8 @@ the agent runs again, the cells come back by themselves and adopt what runs.
 The backup does not know containers that started after it was made. They run on for 24
 hours, and 'skep events' lists them. Skep starts again what ran at the time of the backup
 and no longer runs.
+
+A server of the cluster has the key of the secrets. Any other host asks for the passphrase.
 
 Stop the agents of the other servers first, because they still have the old state. At the
 end, this command prints what to type on those hosts.

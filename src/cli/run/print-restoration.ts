@@ -2,6 +2,7 @@
 import { withPort } from '../../model/address.ts';
 import { serversRejoinMs } from '../../model/quorum.ts';
 import type { AgentConfig } from '../../server/core/agent-config.ts';
+import { howToSetAgain, namesText } from '../../server/core/sealed-values.ts';
 import type { Restoration } from '../../server/restore.ts';
 import { type Cli, printData } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
@@ -39,11 +40,11 @@ export function rejoinLines({ config, others }: RejoinOptions): string[] {
 }
 
 export async function printRestoration(cli: Cli, config: AgentConfig, done: Restoration): Promise<void> {
-  const { backup, records, leftOut, servers, skipped, movedTo, restored } = done;
+  const { backup, records, leftOut, servers, skipped, unreadable, movedTo, restored } = done;
   const others = servers.filter((name) => name !== config.name);
   if (cli.format !== 'table') {
     const { header, path } = backup;
-    const data = { file: path, header, records, leftOut, skipped, movedTo, restored, others };
+    const data = { file: path, header, records, leftOut, skipped, unreadable, movedTo, restored, others };
     return await printData(cli, data);
   }
   const age = formatAge(backup.header.at, restored.at);
@@ -51,6 +52,10 @@ export async function printRestoration(cli: Cli, config: AgentConfig, done: Rest
     `${plural(records, 'record')} restored${onPurpose(leftOut)}. The state is ${age} old (revision ${backup.header.revision}).`,
   );
   for (const { key, reason } of skipped) cli.print(`left out: ${escapeText(`${key}: ${reason}`)}`);
+  if (unreadable.length > 0) {
+    cli.print(`This host has no key for ${escapeText(namesText(unreadable))}.`);
+    cli.print(`New containers that need them cannot start. Set them again: ${howToSetAgain}`);
+  }
   if (movedTo !== undefined) cli.print(`The old store is now in ${movedTo}`);
   const until = new Date(restored.keepUntil).toISOString();
   cli.print(`Containers that started after the backup run on until ${until}. To see them: skep events`);

@@ -29,6 +29,7 @@ import type { AgentConfig } from '../../server/core/agent-config.ts';
 import type { StoreAccess } from '../../server/etcd-member.ts';
 import { hostCertificates } from '../../server/host-certificates.ts';
 import { type HostPki, PkiFolder } from '../../server/pki-files.ts';
+import type { ServerVault } from '../../server/vault.ts';
 import type { Backups } from '../../store/backup-keeper.ts';
 import type { EtcdFigures } from '../../store/members.ts';
 import type { Replica } from '../../store/replica.ts';
@@ -92,6 +93,7 @@ interface ServerDoctorOptions {
   readonly store: StoreAccess;
   readonly replica: Replica;
   readonly backups: Backups;
+  readonly vault: ServerVault;
 }
 
 /** Everybody who asks during a check gets the same answer, because a check writes to the disk. */
@@ -138,14 +140,23 @@ function ownCertificates(config: AgentConfig): Check[] {
 
 async function examine(options: ServerDoctorOptions, signal: AbortSignal): Promise<Doctor> {
   const { config, version, clock, lacks } = options.context;
-  const [host, etcd, backups, ways] = await Promise.all([
+  const [host, etcd, backups, keys, ways] = await Promise.all([
     probeThisHost(config, process.pid, signal).then((probe) => hostChecks(probe, lacks.troubles)),
     config.etcdEndpoints.length > 0 ? [] : memberChecks(config, signal),
     keptChecks(options),
+    vaultChecks(options, signal),
     waysToOthers(options, signal),
   ]);
   const trust = trustChecks(options.replica.state.trust?.value, clock.now());
-  const checks = [...etcd, ...backups, ...ownCertificates(config), ...trust, ...reachChecks(ways), ...host];
+  const checks = [
+    ...etcd,
+    ...backups,
+    ...keys,
+    ...ownCertificates(config),
+    ...trust,
+    ...reachChecks(ways),
+    ...host,
+  ];
   return { server: config.name, version, now: clock.now(), checks };
 }
 
@@ -198,6 +209,12 @@ async function keptChecks({ context, backups }: ServerDoctorOptions): Promise<Ch
   } catch (error) {
     return [check('backups', 'bad', messageOf(error), `ls -l ${backupFolderOf(config.dataDir)}`)];
   }
+}
+
+async function vaultChecks({ vault, replica }: ServerDoctorOptions, signal: AbortSignal): Promise<Check[]> {
+  const unknown = (reason: unknown): Check[] => [check('secrets.key', 'unknown', messageOf(reason))];
+  // Without a majority the doctor is needed most, so it must not wait for the store.
+  return replica.staleReason ? unknown(replica.staleReason) : await vault.checks({ signal }).catch(unknown);
 }
 
 async function waysToOthers(

@@ -174,7 +174,9 @@ class Server implements RunningServer {
     const { config, clock, rng, log } = this.#context;
     const vault = new ServerVault({ bbs, server: config.name, dataDir: config.dataDir });
     // Before the server is ready, the store may still turn out to be that of another cluster.
-    void this.#guard(this.ready.then(() => keepVault({ vault, replica, clock, rng, log }, this.#signal)));
+    void this.#guard(
+      this.ready.then(() => keepVault({ vault, bbs, replica, clock, rng, log }, this.#signal)),
+    );
     return vault;
   }
 
@@ -209,7 +211,8 @@ class Server implements RunningServer {
     const options = {
       ...common,
       backups: backups.keeper,
-      doctor: serverDoctor({ context: this.#context, store, replica, backups: backups.keeper }),
+      backupLock: vault,
+      doctor: serverDoctor({ context: this.#context, store, replica, backups: backups.keeper, vault }),
       etcdFigures:
         members === undefined
           ? undefined

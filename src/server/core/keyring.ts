@@ -11,7 +11,9 @@ export type Recipients = ReadonlyMap<string, Recipient | undefined>;
  */
 export function wantedEpoch(trust: Trust | undefined, has: number | undefined): number {
   const isChanging = trust?.phase === 'spread' || trust?.phase === 'reissue';
-  return (isChanging ? has : undefined) ?? trust?.epoch ?? 0;
+  const epoch = trust?.epoch ?? 0;
+  // After a restore, the epoch of the cluster can be lower than that of the server.
+  return isChanging ? Math.min(has ?? epoch, epoch) : epoch;
 }
 
 /**

@@ -1,0 +1,83 @@
+/** `skep backup passphrase`, and how the commands about backups read a passphrase. */
+import { Command, Option } from 'commander';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { lockOf } from '../../base/node/sealing.ts';
+import { type Cli, runCli } from '../cli.ts';
+import { withGlobals } from '../flags.ts';
+import type { Host } from '../io.ts';
+import { confirm, mayAsk, readPassword } from '../prompt.ts';
+import { backupTexts } from './backup-texts.ts';
+
+export interface PassphraseFlags {
+  readonly passphraseFile?: string;
+}
+
+/** Whoever has a backup can guess without a limit. */
+const passphraseMinChars = 12;
+
+export function passphraseCommand(host: Host): Command {
+  const command = new Command('passphrase')
+    .summary('let a passphrase open the secrets in all new backups')
+    .description('Sets the passphrase that opens the secrets in a backup on any host.')
+    .option('--passphrase-file <file>', 'take it from this file instead of asking')
+    .addOption(new Option('--remove', 'make new backups without a passphrase').conflicts('passphraseFile'))
+    .addHelpText('after', backupTexts.passphrase)
+    .action((flags: PassphraseFlags & { remove?: boolean }) =>
+      runCli(host, command, (cli) => (flags.remove === true ? remove(cli) : set(cli, flags))),
+    );
+  return withGlobals(command);
+}
+
+async function set(cli: Cli, flags: PassphraseFlags): Promise<undefined> {
+  const passphrase = await readPassphrase(cli, flags, 'New passphrase');
+  if (passphrase === undefined) {
+    throw new SkepError('InvalidRequest', 'there is no terminal to ask for the passphrase', {
+      hint: 'add --passphrase-file FILE',
+    });
+  }
+  if (passphrase.length < passphraseMinChars) {
+    throw new SkepError('InvalidRequest', `the passphrase needs at least ${passphraseMinChars} characters`, {
+      hint: 'use five or more random words',
+    });
+  }
+  if (flags.passphraseFile === undefined && passphrase !== (await readPassphrase(cli, flags, 'Once more')))
+    throw new SkepError('InvalidRequest', 'the two passphrases differ: nothing was changed');
+  await cli.client.call(
+    'setBackupPassphrase',
+    { body: { lock: lockOf(passphrase) } },
+    { signal: cli.signal },
+  );
+  cli.note('The passphrase is set. Skep does not store it, so keep it outside the cluster.');
+  cli.note('It opens only new backups. Make one now: skep backup save FILE');
+}
+
+async function remove(cli: Cli): Promise<undefined> {
+  await confirm(cli, 'Remove the passphrase? Then only the servers can open the secrets in new backups.');
+  await cli.client.call('setBackupPassphrase', { body: { lock: null } }, { signal: cli.signal });
+  cli.note('The passphrase is removed. It still opens older backups.');
+}
+
+/** From the file, or else from the terminal. Undefined: there is neither. */
+export async function readPassphrase(
+  cli: Cli,
+  { passphraseFile }: PassphraseFlags,
+  question = 'Passphrase of the backup',
+): Promise<string | undefined> {
+  if (passphraseFile === undefined)
+    return mayAsk(cli) ? oneLine(await readPassword(cli, question)) : undefined;
+  const field = '--passphrase-file';
+  let text: string;
+  try {
+    text = cli.io.readFile(passphraseFile);
+  } catch (cause) {
+    throw new SkepError('InvalidRequest', `${field}: ${messageOf(cause)}`, { field, cause });
+  }
+  // An editor adds these, and nobody would type them at a restore.
+  return oneLine(text.replace(/^\ufeff|[\r\n]+$/g, ''));
+}
+
+/** An arrow key would become part of it unseen. */
+function oneLine(passphrase: string): string {
+  if (!/[\p{Cc}\ufffd]/u.test(passphrase)) return passphrase;
+  throw new SkepError('InvalidRequest', 'the passphrase must be one line of text, without special keys');
+}

@@ -1,0 +1,81 @@
+/** The secrets in a backup file: what opens them, and how a restore gets their keys. */
+import { read } from '../api/handlers/auth/records.ts';
+import { SkepError } from '../base/core/errors.ts';
+import { keyIdIn, keyOfPassphrase, publicKeyOf } from '../base/node/sealing.ts';
+import { type Keyring, keyringSchema, noKeys } from '../model/keyring.ts';
+import { type BackupFile, readBackup } from '../store/backup-file.ts';
+import { keyringKey, sealedPrefix } from '../store/core/keys.ts';
+import { closedNames, namesText, type SealedValue } from './core/sealed-values.ts';
+import { HeldKeys } from './held-keys.ts';
+
+export interface BackupSecrets {
+  readonly ring: Keyring;
+  readonly values: readonly SealedValue[];
+}
+
+/** Undefined: the backup holds no encrypted value. */
+export async function secretsIn(file: BackupFile): Promise<BackupSecrets | undefined> {
+  if (file.trailer.counts['sealed'] === undefined) return undefined;
+  let ring = noKeys;
+  const values: SealedValue[] = [];
+  for await (const portion of readBackup(file)) {
+    for (const { key, value } of portion) {
+      if (key === keyringKey) ring = read(keyringSchema, { key, value, revision: 0 }) ?? ring;
+      else if (key.startsWith(sealedPrefix)) values.push({ key, keyId: keyIdIn(value) });
+    }
+  }
+  return { ring, values };
+}
+
+/** The names that the passphrase of the backup does not open: all of them, if it has none. */
+export function needServer({ ring, values }: BackupSecrets): string[] {
+  const wrapped = ring.keys.filter(({ wraps }) => ring.passphrase && ring.passphrase.publicKey in wraps);
+  return closedNames(values, new Set(wrapped.map(({ id }) => id)));
+}
+
+/** The private key of the passphrase. Throws unless it is the passphrase of this backup. */
+export function unlock({ ring: { passphrase: lock } }: BackupSecrets, passphrase: string): string {
+  if (lock === undefined) throw new SkepError('InvalidRequest', 'this backup was made without a passphrase');
+  const privateKey = keyOfPassphrase(passphrase, lock.salt);
+  if (publicKeyOf(privateKey) === lock.publicKey) return privateKey;
+  throw new SkepError('InvalidRequest', 'this is not the passphrase of the backup', {
+    hint: 'a backup needs the passphrase that was set when it was made. If it is lost, restore with --without-secrets',
+  });
+}
+
+export interface SecretWishes {
+  /** Restore even if secrets cannot be opened. */
+  readonly withoutSecrets: boolean;
+  /** Called only if this host lacks a key. Undefined: nobody gives a passphrase. */
+  passphrase(): Promise<string | undefined>;
+}
+
+/**
+ * Finds the keys for a restore, and writes nothing. `closed` names what stays unreadable.
+ * @throws SkepError if something would stay unreadable, and the operator has not agreed to that
+ */
+export async function keysFor(
+  secrets: BackupSecrets,
+  dataDir: string,
+  wishes: SecretWishes,
+): Promise<{ held: HeldKeys; closed: string[] }> {
+  const { ring, values } = secrets;
+  const held = new HeldKeys(dataDir);
+  held.take(ring);
+  const wouldHelp = ring.passphrase !== undefined && values.some(({ keyId = '' }) => !held.keys.has(keyId));
+  const passphrase = wouldHelp ? await wishes.passphrase() : undefined;
+  if (passphrase !== undefined) held.take(ring, [unlock(secrets, passphrase)]);
+  const closed = closedNames(values, held.keys);
+  if (closed.length === 0 || wishes.withoutSecrets) return { held, closed };
+  const way =
+    wouldHelp && passphrase === undefined
+      ? 'give the passphrase of the backup: --passphrase-file FILE'
+      : `no passphrase opens them. Restore on a server of the cluster, or copy its pki/secrets-key.json to ${dataDir}/pki`;
+  throw new SkepError(
+    'InvalidRequest',
+    `this host has no key for ${namesText(closed)}: nothing was restored`,
+    {
+      hint: `${way}. To restore all the rest and set them again, add --without-secrets`,
+    },
+  );
+}

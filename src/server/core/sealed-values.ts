@@ -1,0 +1,73 @@
+/** Which encrypted values can be opened, and what the doctor says about their key. */
+import { type Check, check } from '../../api/core/doctor-shapes.ts';
+import { hasNewestKey, type Keyring } from '../../model/keyring.ts';
+import { sealedPrefix } from '../../store/core/keys.ts';
+import type { Recipients } from './keyring.ts';
+
+export interface SealedValue {
+  readonly key: string;
+  /** Of the key that encrypted it. */
+  readonly keyId: string | undefined;
+}
+
+/** `name` is such as `secret db` or `login example.com`. */
+export function sealedName(key: string): { readonly name: string; readonly version: number } {
+  const [kind, name, version = 0] = key.slice(sealedPrefix.length).split('/');
+  return { name: `${kind} ${name}`, version: Number(version) };
+}
+
+/** The names whose newest version none of these keys opens. So a value that was set again is not among them. */
+export function closedNames(values: readonly SealedValue[], keys: { has(id: string): boolean }): string[] {
+  const named = values.map(({ key, keyId = '' }) => ({ ...sealedName(key), keyId }));
+  const newest = new Map(named.sort((a, b) => a.version - b.version).map(({ name, keyId }) => [name, keyId]));
+  return [...newest].flatMap(([name, keyId]) => (keys.has(keyId) ? [] : [name])).sort();
+}
+
+const namedMax = 10;
+export const namesText = (names: readonly string[]): string =>
+  names.slice(0, namedMax).join(', ') +
+  (names.length > namedMax ? ` and ${names.length - namedMax} more` : '');
+
+export const howToSetAgain = 'skep secret set NAME < FILE, skep registry login HOST';
+
+interface KeyFacts {
+  readonly server: string;
+  readonly ring: Keyring;
+  readonly servers: Recipients;
+  /** What this server cannot open. */
+  readonly closed: readonly string[];
+}
+
+export function keyChecks(facts: KeyFacts): Check[] {
+  const { keys, passphrase } = facts.ring;
+  if (keys.length === 0) return [];
+  return [
+    keyCheck(facts),
+    passphrase === undefined
+      ? check(
+          'secrets.backups',
+          'warn',
+          'backups have no passphrase: if all servers are lost, the secrets are lost too',
+          'skep backup passphrase',
+        )
+      : check('secrets.backups', 'ok', 'a passphrase opens the secrets in new backups'),
+  ];
+}
+
+function keyCheck({ server, ring, servers, closed }: KeyFacts): Check {
+  const id = 'secrets.key';
+  const names = [...servers.keys()].sort();
+  const holders = names.filter((name) => hasNewestKey(ring, servers.get(name)));
+  if (closed.length > 0) {
+    const remedy =
+      holders.length > 0 && !holders.includes(server)
+        ? `start the agent of ${holders.join(' or ')}, which passes the key on`
+        : `restore a backup with its passphrase, or set them again: ${howToSetAgain}`;
+    return check(id, 'bad', `server ${server} has no key for ${namesText(closed)}`, remedy);
+  }
+  const without = names.filter((name) => !holders.includes(name));
+  if (without.length === 0) return check(id, 'ok', 'every server has the key of the secrets');
+  if (holders.length === 0) return check(id, 'ok', 'no secret needs the key that was lost');
+  const remedy = 'its agent must run, have this release, and be able to write to its disk';
+  return check(id, 'warn', `the key of the secrets has not reached server ${without.join(', ')}`, remedy);
+}
