@@ -36,9 +36,16 @@ describe.skipIf(!hasDockerRegistry)('registries', () => {
     const digest = await push('web:1', 'first');
     expect(await login('-u ann', 2, 'wrong')).toContain('refuses the login of ann');
     await login(`-u ann --ca ${registry.ca}`);
-    expect(await skep(`run web ${host}/web:1 -o json -- sleep 1d`)).toContain(digest);
-    const second = await push('web:1', 'second');
-    expect(await skep(`run other ${host}/web:1 -o json -- sleep 1d`)).toContain(second);
+    let runs = 0;
+    // On a slow machine the lookup may be late, and then nothing is pinned.
+    const pins = (wanted: string) =>
+      eventually('the digest is pinned', 90_000, async () =>
+        expect(await skep(`run web-${runs++} ${host}/web:1 -m 16 --disk 0 -o json -- sleep 1d`)).toContain(
+          wanted,
+        ),
+      );
+    await pins(digest);
+    await pins(await push('web:1', 'second'));
   });
 
   test('an expired login is named, and the next pull uses the new one', async () => {

@@ -19,19 +19,32 @@ interface Asking {
 export const basicHeader = ({ username, password }: NonNullable<Source['login']>): string =>
   `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`;
 
+const trustedMax = 4;
+/** By CA. To make one stops the thread for a moment, and a server may share it. */
+const trusted = new Map<string, SecureContext>();
+
+/** With the usual authorities, because layers often lie at a public service. */
+function trusting(ca: string): SecureContext {
+  const known = trusted.get(ca);
+  if (known !== undefined) return known;
+  const all = new Set([ca, ...getCACertificates('default'), ...getCACertificates('system')]);
+  const made = createSecureContext({ ca: [...all], allowPartialTrustChain: true });
+  if (trusted.size >= trustedMax) trusted.clear();
+  trusted.set(ca, made);
+  return made;
+}
+
 export class RegistryClient {
   readonly #origin: string;
   readonly #basic: string | undefined;
-  readonly #trusted: SecureContext;
+  readonly #ca: string;
   /** What the registry asked for last. */
   #authorization: string | undefined;
 
   constructor({ host, login, ca = '', plainHttp }: Source) {
     this.#origin = `${plainHttp ? 'http' : 'https'}://${host === 'docker.io' ? 'registry-1.docker.io' : host}`;
     this.#basic = login && basicHeader(login);
-    // Layers often lie at a public service.
-    const usual = [...getCACertificates('default'), ...getCACertificates('system')];
-    this.#trusted = createSecureContext({ ca: [ca, ...usual], allowPartialTrustChain: true });
+    this.#ca = ca;
   }
 
   /** Resolves with an answer of any status. Throws when there is none. */
@@ -81,10 +94,11 @@ export class RegistryClient {
 
   #send(url: URL, { method, headers = {}, signal }: Asking): Promise<IncomingMessage> {
     const given = Object.entries({ ...headers, 'user-agent': 'skep' }).filter(([, value]) => value);
+    const isTls = url.protocol === 'https:';
     // A shared agent would reuse a connection that another CA has vouched for.
-    const own = { agent: false, secureContext: this.#trusted };
+    const own = { agent: false, ...(isTls && { secureContext: trusting(this.#ca) }) };
     const options = { method, headers: Object.fromEntries(given), signal, ...own };
-    const request = url.protocol === 'https:' ? tlsRequest : plainRequest;
+    const request = isTls ? tlsRequest : plainRequest;
     return new Promise((resolve, reject) => void request(url, options, resolve).on('error', reject).end());
   }
 }
