@@ -43,7 +43,7 @@ hostTest(
     await build(image, 'two');
     await net.rig.must('h1', `docker save ${image} | gzip -1 >web.tar.gz; docker rmi ${image}`);
     await skep('image load /root/web.tar.gz --cell h2');
-    await skep(`update web --image ${image} --yes -d`);
+    await skep(`update web --image ${image} --healthy-for 0s --yes -d`);
     await runs('h3', 'web', 'two');
 
     await eventually('h3 gives up the old image', 60_000, () =>

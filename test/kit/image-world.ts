@@ -34,6 +34,7 @@ class ImageCell {
   /** What the registry was asked for. */
   readonly pulls: string[] = [];
   pullFails: CrashCode = 'image-unreachable';
+  beforeRemoval = async (): Promise<unknown> => undefined;
   /** Sees each piece that is pushed to this cell, and may change it or cut the connection. */
   onPiece = (piece: Uint8Array, _cut: () => void): Uint8Array => piece;
 
@@ -54,7 +55,8 @@ class ImageCell {
           isUsed: false,
           bytes: 1,
         })),
-      async removeImage(id: string) {
+      removeImage: async (id: string) => {
+        await this.beforeRemoval();
         for (const [name, image] of engine.held) if (image.id === id) engine.held.delete(name);
         return true;
       },

@@ -117,8 +117,12 @@ test('on a full disk, what nothing names goes first, then what older definitions
 
 test('two disks that fill at once keep a copy between them', async () => {
   const { a, b, on } = await withHistory();
-  for (let round = 0; round < 3; round++) await Promise.all([a.exchange.makeRoom(), b.exchange.makeRoom()]);
-  expect([...on(a), ...on(b)]).toContain(1);
+  await Promise.all([a.exchange.makeRoom(), b.exchange.makeRoom()]);
+  // b asks when a may delete its copy, but still has it.
+  a.beforeRemoval = () => b.exchange.makeRoom();
+  await a.exchange.makeRoom();
+  expect(on(a)).toEqual([2, 3]);
+  expect(on(b)).toEqual([1, 2, 3]);
 });
 
 test('two cells on one engine have one copy', async () => {
