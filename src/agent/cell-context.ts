@@ -1,4 +1,5 @@
 /** The settings of a cell, and the parts that all of its code shares. */
+
 import type { Check } from '../api/core/doctor-shapes.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Metrics } from '../base/core/metrics.ts';
@@ -7,6 +8,7 @@ import type { Log } from '../base/log.ts';
 import type { Dial } from '../base/socket.ts';
 import type { Allowed } from '../model/container-rights.ts';
 import type { CellId } from '../model/ids.ts';
+import type { Edge } from '../router/edge.ts';
 import type { Router } from '../router/ports.ts';
 import type { CellDevices } from './cell-devices.ts';
 import type { CellNetwork } from './cell-network.ts';
@@ -81,6 +83,8 @@ export interface CellOptions {
   readonly onServers?: ((servers: readonly string[]) => void) | undefined;
   /** Gives services their names and addresses on this host. Absent: this host has none. */
   readonly router?: Router | undefined;
+  /** Takes visitors when the servers make this host an edge host. */
+  readonly edge?: Edge | undefined;
   /** Runs the checks of the doctor on this host. */
   readonly doctor?: (() => Promise<readonly Check[]>) | undefined;
   readonly clock: Clock;

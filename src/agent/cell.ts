@@ -2,6 +2,7 @@
  * A cell: runs containers on a host as the servers assign them, checks them, and reports. It never stops a container
  * only because no server answers. It never calls a container dead only because the engine does not answer.
  */
+
 import { SkepError } from '../base/core/errors.ts';
 import { noMetrics } from '../base/core/metrics.ts';
 import { randomName } from '../base/core/rng.ts';
@@ -10,6 +11,7 @@ import { type CellPresence, newFields, serviceAddresses } from '../model/cell.ts
 import { defaults } from '../model/defaults.ts';
 import type { CellContext, CellOptions } from './cell-context.ts';
 import { CellDevices } from './cell-devices.ts';
+import { followEdge } from './cell-edge.ts';
 import { CellNetwork, type HeldContainer } from './cell-network.ts';
 import { startConfirmer } from './confirmer.ts';
 import { Consoles } from './console/consoles.ts';
@@ -116,6 +118,7 @@ class RunningCell implements Cell {
     this.#presence = keepPresence({ links: this.#links, clock, rng, log, signal, current });
     options.lacks?.onChange(() => this.#presence.wake());
     this.#cell.network.follow(this.#links, () => this.#presence.wake());
+    followEdge(this.#links, options);
     const events = followEvents(this.#cell, (event) => this.#onEvent(event));
     this.done = this.#untilDone(events);
   }

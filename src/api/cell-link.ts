@@ -3,6 +3,7 @@
  * message at a time. While the cell is slow, changes are only noted, and the next message contains all of them. So no
  * queue grows.
  */
+
 import { type Timer, within } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import type { Socket } from '../base/socket.ts';
@@ -19,7 +20,9 @@ import {
   type MeasureOrder,
   type ServerMessage,
 } from './core/cell-protocol.ts';
+import { type TrafficMessage, trafficMessageSchema } from './core/edge-shapes.ts';
 import { type RoutingMessage, routingMessageSchema } from './core/service-list.ts';
+import type { EdgeFeed } from './edge/feed.ts';
 import type { Figures } from './figures.ts';
 
 /** A cell that takes no message for so long is disconnected, and connects again. */
@@ -40,6 +43,7 @@ export interface LinkOptions {
   readonly heard: () => void;
   /** Receives what the cell measures. Absent: the cell is not asked for it. */
   readonly figures?: Figures | undefined;
+  readonly edge: EdgeFeed;
   readonly services: {
     /** Sends the list of services until the connection ends. */
     readonly follow: (send: (text: string) => Promise<void>) => Promise<void>;
@@ -136,6 +140,10 @@ export class CellLink {
         this.#takeRouting(message);
         continue;
       }
+      if (message.type === 'traffic') {
+        this.#options.edge.take(this.#context.cellId, message, this.#sendOrClose);
+        continue;
+      }
       const request: Promise<void> = this.#answer(message).finally(() => open.delete(request));
       open.add(request);
       if (open.size >= maxOpenRequests) await Promise.race(open);
@@ -159,6 +167,9 @@ export class CellLink {
     this.#isFollowing = true;
     follow((text) => this.#sendText(text)).catch((error: unknown) => this.#failed(error));
   }
+
+  readonly #sendOrClose = (message: ServerMessage): Promise<void> =>
+    this.send(message).catch((error: unknown) => this.#failed(error));
 
   #failed(error: unknown): void {
     const { log, signal } = this.#context;
@@ -242,10 +253,16 @@ export class CellLink {
 const restoreOf = ({ restored }: ClusterState): { readonly epoch?: number } =>
   restored === undefined ? {} : { epoch: restored.value.at };
 
-const schemas = { figures: figuresMessageSchema, routing: routingMessageSchema } as const;
+const schemas = {
+  figures: figuresMessageSchema,
+  routing: routingMessageSchema,
+  traffic: trafficMessageSchema,
+} as const;
 
 /** The message, or why it cannot be read. */
-function parseMessage(data: string | Uint8Array): CellMessage | FiguresMessage | RoutingMessage | string {
+function parseMessage(
+  data: string | Uint8Array,
+): CellMessage | FiguresMessage | RoutingMessage | TrafficMessage | string {
   if (typeof data !== 'string') return 'a cell speaks text messages';
   let json: unknown;
   try {
@@ -254,7 +271,8 @@ function parseMessage(data: string | Uint8Array): CellMessage | FiguresMessage |
     return 'a message is not JSON';
   }
   const type = typeof json === 'object' && json !== null && 'type' in json ? json.type : undefined;
-  const schema = type === 'figures' || type === 'routing' ? schemas[type] : cellMessageSchema;
+  const schema =
+    type === 'figures' || type === 'routing' || type === 'traffic' ? schemas[type] : cellMessageSchema;
   const parsed = schema.safeParse(json);
   if (parsed.success) return parsed.data;
   const issue = parsed.error.issues[0];

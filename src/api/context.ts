@@ -1,4 +1,5 @@
 /** What every handler gets, and the interfaces to the parts that the API uses but does not contain. */
+
 import type { z } from 'zod';
 import type { CertificateMaker } from '../base/certificates.ts';
 import type { Clock } from '../base/clock.ts';
@@ -22,6 +23,7 @@ import type { RouteName, RouteOutput, routes } from './core/routes.ts';
 import type { Shortfall } from './core/shortfall.ts';
 import type { Standing } from './core/standing.ts';
 import { lackOf, type TroubledHost } from './core/status-text.ts';
+import type { EdgeReports } from './edge/feed.ts';
 import type { Figures } from './figures.ts';
 import type { ImageDesk } from './images.ts';
 import type { BackupLock, Vault } from './vault.ts';
@@ -49,6 +51,8 @@ export interface Dispatcher {
   acceptStream(streamId: string, socket: Socket, dialler?: string): void;
   /** Present cells whose hosts do not follow the list of services. Connections from there may go to old instances. */
   lateCells(): readonly LateCell[];
+  /** What edge hosts say about their visitors. */
+  readonly edge?: EdgeReports;
   /** Ends all connections when the server stops. */
   close(): void;
 }

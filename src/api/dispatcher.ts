@@ -2,6 +2,7 @@
  * The connections between this server and all cells. It keeps one for each cell, tells cells when their assignments
  * change, and connects streams with cells.
  */
+
 import type { Clock } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import type { Rng } from '../base/core/rng.ts';
@@ -21,6 +22,7 @@ import { type StreamRoom, streamRoom } from './cell-streams.ts';
 import type { Dispatcher, Hearing, LateCell } from './context.ts';
 import { linkCodes, type StreamRequest } from './core/cell-protocol.ts';
 import type { RoutingMessage } from './core/service-list.ts';
+import { EdgeFeed } from './edge/feed.ts';
 import type { Figures } from './figures.ts';
 import { RoutingCells } from './routing-cells.ts';
 import { ServiceFeed } from './service-feed.ts';
@@ -59,6 +61,7 @@ export function createDispatcher(options: DispatcherOptions): Dispatcher & Heari
 }
 
 class CellDispatcher implements Dispatcher, Hearing {
+  readonly edge: EdgeFeed;
   readonly #options: DispatcherOptions;
   readonly #lifetime = new AbortController();
   readonly #commits: CommitQueue;
@@ -82,12 +85,14 @@ class CellDispatcher implements Dispatcher, Hearing {
       gatherMs: () => gatherMsFor(this.#links.size),
       onChange: () => this.#routing.listed(),
     });
+    this.edge = new EdgeFeed(options);
     this.#routing = new RoutingCells({ ...options, feed: this.#services });
     this.#unsubscribe = options.replica.subscribe((touched, state) => this.#wake(touched, state));
   }
 
   #wake(touched: Touched, state: ClusterState): void {
     this.#services.hear(touched, state);
+    this.edge.hear(touched, state);
     if (touched.all || touched.cells.size > 0) this.#routing.presenceChanged();
     if (touched.all || touched.servers || touched.trust) {
       for (const link of this.#links.values()) link.wake();
@@ -125,6 +130,7 @@ class CellDispatcher implements Dispatcher, Hearing {
       heard,
       figures,
       services,
+      edge: this.edge,
     });
     this.#links.set(cellId, link);
     this.#hearing.opened(cellId, socket);
@@ -139,6 +145,7 @@ class CellDispatcher implements Dispatcher, Hearing {
         this.#streams.abandon(cellId);
         this.#services.accuse(cellId, undefined);
         this.#routing.ended(cellId);
+        this.edge.ended(cellId);
       }
       log.info('cell.link_ended', { code: end.code, reason: end.reason });
     }

@@ -1,6 +1,6 @@
 /** A route leads visitors from a host name or a port of the edge hosts to the instances of LRPs. */
 import { z } from 'zod';
-import { processGuidSchema } from './ids.ts';
+import { cellIdSchema, processGuidSchema } from './ids.ts';
 import { networkRangeSchema } from './service.ts';
 
 const port = z.number().int().min(1).max(65_535);
@@ -84,3 +84,16 @@ export const routeName = ({
   listen,
 }: Pick<RouteSpec, 'host' | 'path' | 'listen'>): string =>
   listen === undefined ? `${host}${path}` : `${host}:${listen}`;
+
+/** The record: `at` and `by` say when it was last changed, and by whom. */
+export const routeSchema = z.object({ v: z.literal(1), ...routeShape, at: z.number(), by: z.string() });
+export type Route = Readonly<z.infer<typeof routeSchema>>;
+
+export const edgeSettingsSchema = z.object({
+  v: z.literal(1),
+  /** The hosts that take visitors. Absent: the servers. */
+  hosts: z.array(cellIdSchema).min(1).max(64).optional(),
+  /** Load balancers in front of them, which send the PROXY protocol. */
+  proxyFrom: z.array(networkRangeSchema).max(64).default([]),
+});
+export type EdgeSettings = Readonly<z.infer<typeof edgeSettingsSchema>>;

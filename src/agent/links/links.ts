@@ -2,6 +2,7 @@
  * Keeps one connection to each server, and opens it again when it ends. A request goes to the server that answers best.
  * If that fails, it goes to the next one.
  */
+
 import {
   type Assignments,
   type CellRequestName,
@@ -14,6 +15,7 @@ import {
   type NamedFigures,
   type StreamRequest,
 } from '../../api/core/cell-protocol.ts';
+import type { EdgeMessage, TrafficMessage } from '../../api/core/edge-shapes.ts';
 import type { Routing, ServicesMessage } from '../../api/core/service-list.ts';
 import { type Clock, pause, withDeadline } from '../../base/clock.ts';
 import { backoffMs } from '../../base/core/backoff.ts';
@@ -24,6 +26,7 @@ import type { Dial } from '../../base/socket.ts';
 import { defaults } from '../../model/defaults.ts';
 import { type Connection, openConnection, type UnaskedMessage } from './connection.ts';
 import { inTurn } from './in-turn.ts';
+import { dialDeadlineMs, dialTooLate, failed, type Link, newLink, noServer } from './link.ts';
 import { newestOnly } from './newest-only.ts';
 
 /**
@@ -31,9 +34,6 @@ import { newestOnly } from './newest-only.ts';
  * them lost.
  */
 const reconnect = { firstMs: 100, maxMs: 1_000 } as const;
-const dialDeadlineMs = 5_000;
-/** After so many timeouts in a row the connection is opened again, because it may be broken. */
-const maxTimeoutsInRow = 3;
 /** A busy server still answers a ping. A server without power answers nothing. */
 const silenceMs = 1_500;
 const pingAfterMs = 500;
@@ -95,27 +95,6 @@ export function isDefinite(error: unknown): error is SkepError {
   return !undecided && error.code !== 'Cancelled';
 }
 
-interface Link {
-  readonly address: string;
-  readonly stop: AbortController;
-  connection: Connection | undefined;
-  /** The name of the server, as it told it. */
-  server: string | undefined;
-  /** The server has greeted the cell, so it can be asked. */
-  live: boolean;
-  reason: string | undefined;
-  /** Failures in a row. The server with the fewest is asked first. */
-  penalty: number;
-  timeouts: number;
-  takesFigures: boolean;
-  /** Figures are on their way. */
-  isTelling: boolean;
-  /** The containers whose names the server knows, on this connection. */
-  named: string | undefined;
-  /** Undefined: the server is older, and would disconnect. */
-  tellRouting: ((text: string) => void) | undefined;
-}
-
 export class Links {
   readonly #options: LinksOptions;
   readonly #links = new Map<string, Link>();
@@ -125,7 +104,10 @@ export class Links {
   /** The servers of the cluster, from the last list. */
   #listed: ReadonlySet<string> = new Set();
   #clusterId: string | undefined;
-  #routing: string | undefined;
+  /** The newest message of each type that has no answer. */
+  readonly #told = new Map<string, string>();
+  /** Receives the list of routes, after `traffic` has asked for it. */
+  onEdge: ((message: EdgeMessage) => void) | undefined;
   /** Resolves when the signal has aborted and all connections have ended. */
   readonly done: Promise<void>;
 
@@ -198,9 +180,16 @@ export class Links {
    */
   tellRouting(routing: Routing): void {
     const text = JSON.stringify({ type: 'routing', ...routing });
-    if (text === this.#routing) return;
-    this.#routing = text;
-    for (const link of this.#links.values()) link.tellRouting?.(text);
+    if (text !== this.#told.get('routing')) this.#tell('routing', text);
+  }
+
+  tellTraffic(message: TrafficMessage): void {
+    this.#tell(message.type, JSON.stringify(message));
+  }
+
+  #tell(type: string, text: string): void {
+    this.#told.set(type, text);
+    for (const link of this.#links.values()) link.tell?.(text, type);
   }
 
   /** Waits until the server has been silent for too long. Later requests then try other servers first. */
@@ -219,20 +208,7 @@ export class Links {
 
   #add(address: string): void {
     if (this.#links.has(address) || this.#aliases.has(address)) return;
-    const link: Link = {
-      address,
-      stop: new AbortController(),
-      connection: undefined,
-      server: undefined,
-      live: false,
-      reason: 'not dialled yet',
-      penalty: 0,
-      timeouts: 0,
-      takesFigures: false,
-      isTelling: false,
-      named: undefined,
-      tellRouting: undefined,
-    };
+    const link = newLink(address);
     this.#links.set(address, link);
     const run = this.#keepOpen(link).finally(() => this.#runs.delete(run));
     this.#runs.add(run);
@@ -294,7 +270,7 @@ export class Links {
     // When a host starts, its own server answers later than the cell asks.
     if (isNews && link.server === undefined) this.#options.log.info('link.waits', said);
     else if (isNews) this.#options.log.warn('link.down', said);
-    const none = { connection: undefined, named: undefined, tellRouting: undefined };
+    const none = { connection: undefined, named: undefined, tell: undefined };
     Object.assign(link, { ...none, live: false, reason, timeouts: 0 });
     if (wasLive) this.#options.onDown?.(link.address);
     return wasLive;
@@ -310,6 +286,8 @@ export class Links {
         return this.#options.onOpen(link.address, message.streamId, message.request);
       case 'measure':
         return this.#options.onMeasure(message);
+      case 'edge':
+        return this.onEdge?.(message);
       case 'services':
         return this.#options.onServiceList?.(link.address, message);
     }
@@ -337,9 +315,9 @@ export class Links {
   /** A server says welcome several times. */
   #startRouting(link: Link): void {
     const { connection } = link;
-    if (connection === undefined || link.tellRouting !== undefined) return;
-    link.tellRouting = newestOnly((text) => connection.tell(text));
-    if (this.#routing !== undefined) link.tellRouting(this.#routing);
+    if (connection === undefined || link.tell !== undefined) return;
+    link.tell = newestOnly((text) => connection.tell(text));
+    for (const [type, text] of this.#told) link.tell(text, type);
   }
 
   /** A server that has left the cluster is not connected again when its connection ends. */
@@ -375,21 +353,6 @@ async function askThrough<R>(link: Link, ask: () => Promise<R>, signal: AbortSig
     if (!signal.aborted && !isDefinite(error)) failed(link, error);
     throw error;
   }
-}
-
-function failed(link: Link, error: unknown): void {
-  link.penalty += 1;
-  link.timeouts = error instanceof SkepError && error.code === 'Timeout' ? link.timeouts + 1 : 0;
-  if (link.timeouts >= maxTimeoutsInRow) link.connection?.close('it does not answer');
-}
-
-function noServer(links: readonly Link[]): SkepError {
-  const why = links.map((link) => `${link.address}: ${link.reason ?? 'live'}`).join('; ');
-  return new SkepError('Unavailable', `no server can be reached (${why === '' ? 'none is known' : why})`);
-}
-
-function dialTooLate(address: string): SkepError {
-  return new SkepError('Unavailable', `server ${address} does not answer within ${dialDeadlineMs / 1000}s`);
 }
 
 function untilAborted(signal: AbortSignal): Promise<void> {

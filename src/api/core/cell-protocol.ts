@@ -3,6 +3,7 @@
  * objects with a `type`. A request of the cell has an `id`, which the `response` repeats. The cell may send every
  * request again, to any server.
  */
+
 import { z } from 'zod';
 import { type ErrorBody } from '../../base/core/errors.ts';
 import { actualLrpSchema, netInfoSchema } from '../../model/actual-lrp.ts';
@@ -14,6 +15,7 @@ import { cellIdSchema, instanceGuidSchema, processGuidSchema, taskGuidSchema } f
 import { secretRequest } from '../../model/secret.ts';
 import { taskSchema } from '../../model/task.ts';
 import { consoleSessionSchema } from './console-shapes.ts';
+import { edgeMessageSchema } from './edge-shapes.ts';
 import { imageMaxChars, imageQuestions, sourcesRequest } from './image-shapes.ts';
 import { wantedPortSchema } from './listener-shapes.ts';
 import { upgradeActionSchema } from './server-shapes.ts';
@@ -382,6 +384,7 @@ export const serverMessageSchema = z.discriminatedUnion('type', [
    */
   z.object({ type: z.literal('measure'), ...measureOrder.shape }),
   servicesMessageSchema,
+  edgeMessageSchema,
   /** Asks the cell to open a stream: it connects to `cellStreamPath + streamId` on this server. */
   z.object({
     type: z.literal('open'),

@@ -41,3 +41,28 @@ export const edgeTrafficSchema = z.array(
   }),
 );
 export type EdgeTraffic = Readonly<z.infer<typeof edgeTrafficSchema>>;
+
+/** Names a list. `epoch` is the time of the last restore, after which revisions began again. */
+const markSchema = z.object({ epoch: z.number(), revision: z.number(), digest: z.string().max(64) });
+export type ListMark = Readonly<z.infer<typeof markSchema>>;
+
+export const isNewerList = (one: ListMark, other: ListMark | undefined): boolean =>
+  other === undefined || (one.epoch - other.epoch || one.revision - other.revision) > 0;
+
+/** Only cells that have sent `traffic` on this connection get it, because others disconnect. */
+export const edgeMessageSchema = z.object({
+  type: z.literal('edge'),
+  mark: markSchema,
+  list: edgeListSchema,
+});
+export type EdgeMessage = Readonly<z.infer<typeof edgeMessageSchema>>;
+
+export const trafficMessageSchema = z.object({
+  type: z.literal('traffic'),
+  /** The list that the host has. */
+  holds: markSchema.optional(),
+  rows: edgeTrafficSchema,
+  /** Why the proxy does not work. */
+  problem: z.string().max(500).optional(),
+});
+export type TrafficMessage = Readonly<z.infer<typeof trafficMessageSchema>>;

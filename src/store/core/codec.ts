@@ -1,4 +1,5 @@
 /** Turns records into text and back. It never throws: a text that is not a valid record gives the reason. */
+
 import type { z } from 'zod';
 import { actualLrpSchema } from '../../model/actual-lrp.ts';
 import { revocationSchema, trustSchema } from '../../model/auth.ts';
@@ -14,6 +15,7 @@ import { rebalanceSchema } from '../../model/rebalance.ts';
 import { restoredSchema, strayEndSchema, straysSchema } from '../../model/restored.ts';
 import { rolloutSchema } from '../../model/rollout.ts';
 import { rosterSchema } from '../../model/roster.ts';
+import { edgeSettingsSchema, routeSchema } from '../../model/route.ts';
 import { secretSchema } from '../../model/secret.ts';
 import { hasSecrets } from '../../model/secret-use.ts';
 import { defaultServiceRange, serviceSchema } from '../../model/service.ts';
@@ -27,6 +29,8 @@ const schemas = {
   actual: actualLrpSchema,
   rollout: rolloutSchema,
   service: serviceSchema,
+  route: routeSchema,
+  edgeSettings: edgeSettingsSchema,
   task: taskSchema,
   secret: secretSchema,
   presence: cellPresenceSchema,

@@ -2,6 +2,7 @@
  * Keeps the state of the cluster in memory: it starts with a snapshot and applies each change. A record that cannot be
  * read goes to `corrupt`, so that nobody takes it for deleted.
  */
+
 import type { Revocation, Trust } from '../../model/auth.ts';
 import type { CellPresence, Domain, Leader, ServerRecord } from '../../model/cell.ts';
 import type { BrainSettings, CellSpec } from '../../model/cell-spec.ts';
@@ -22,6 +23,7 @@ import type { Task } from '../../model/task.ts';
 import { Claims, claimant, isSameClaim, logKeeper, taskHolder } from './claims.ts';
 import { decode, type Noun } from './codec.ts';
 import { type ClusterCounts, Counts } from './counts.ts';
+import { EdgeRecords, isEdgeKey } from './edge-records.ts';
 import { Journal } from './journal.ts';
 import { type Key, parseKey, taskKey } from './keys.ts';
 import { LrpWatch } from './lrp-watch.ts';
@@ -47,6 +49,7 @@ export class MutableState implements ClusterState {
   actual = new Map<ProcessGuid, Map<number, ActualSlots>>();
   rollouts = new Map<ProcessGuid, Versioned<Rollout>>();
   services = new Map<ProcessGuid, Versioned<Service>>();
+  edge = new EdgeRecords();
   tasks = new Map<TaskGuid, Versioned<Task>>();
   cells = new Map<CellId, Versioned<CellPresence>>();
   cellSpecs = new Map<CellId, Versioned<CellSpec>>();
@@ -152,6 +155,7 @@ export class MutableState implements ClusterState {
     const key = parseKey(text);
     if (key === undefined) return;
     if (this.corrupt.size > 0) this.corrupt.delete(text);
+    if (isEdgeKey(key)) return this.edge.set(key, this.#read(key, record), touched);
     switch (key.kind) {
       case 'desired':
         return this.#setDesired(key, this.#read(key, record), touched);

@@ -15,6 +15,8 @@ export type Key =
   | { readonly kind: 'actual'; readonly guid: ProcessGuid; readonly index: number; readonly slot: ActualSlot }
   | { readonly kind: 'rollout'; readonly guid: ProcessGuid }
   | { readonly kind: 'service'; readonly guid: ProcessGuid }
+  | { readonly kind: 'route'; readonly name: string }
+  | { readonly kind: 'edgeSettings' }
   | { readonly kind: 'task'; readonly guid: TaskGuid }
   | { readonly kind: 'secret'; readonly id: SecretId }
   | { readonly kind: 'presence'; readonly cellId: CellId }
@@ -45,6 +47,8 @@ export function actualKey(guid: ProcessGuid, index: number, slot: ActualSlot = '
 export const rolloutKey = (guid: ProcessGuid): string => `${root}rollout/${guid}`;
 /** The addresses of an LRP. */
 export const serviceKey = (guid: ProcessGuid): string => `${root}service/${guid}`;
+export const routeKey = (name: string): string => `${root}route/${name}`;
+export const edgeSettingsKey = `${root}edge/settings`;
 export const taskKey = (guid: TaskGuid): string => `${root}task/${guid}`;
 export const secretKey = ({ kind, name }: SecretId): string => `${root}${kind}/${name}`;
 /** `parseKey` does not know these keys, so no replica holds a value. */
@@ -135,6 +139,10 @@ export function parseKey(key: string): Key | undefined {
     case 'secret':
     case 'file':
       return rest.length === 1 ? { kind: 'secret', id: { kind, name: first } } : undefined;
+    case 'route':
+      return { kind, name: rest.join('/') };
+    case 'edge':
+      return key === edgeSettingsKey ? { kind: 'edgeSettings' } : undefined;
     case 'cell':
       return parseCell(first as CellId, second, rest.length);
     case 'domain':

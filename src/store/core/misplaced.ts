@@ -2,6 +2,7 @@
  * Checks that a record belongs to its key. Code finds a record by its key and then acts on its content, so the two must
  * agree.
  */
+import { type Route, routeName } from '../../model/route.ts';
 import type { Noun } from './codec.ts';
 import type { Key } from './keys.ts';
 
@@ -43,6 +44,9 @@ function contradiction(key: Key, said: Said): string | undefined {
       return differs('server', said, key.server);
     case 'revoked':
       return differs('serial', said, key.serial);
+    case 'route':
+      return differs('name', { name: routeName(said as Route) }, key.name);
+    case 'edgeSettings':
     case 'leader':
     case 'settings':
     case 'roster':

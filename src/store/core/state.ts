@@ -2,6 +2,7 @@
  * The whole cluster in memory: one map for each kind of record, and indexes for frequent questions. Readers get
  * `ClusterState`. Its maps change while the cluster does, but a record object never changes.
  */
+
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { Revocation, Trust } from '../../model/auth.ts';
 import type { CellPresence, Domain, Leader, ServerRecord } from '../../model/cell.ts';
@@ -19,6 +20,7 @@ import type { Secret } from '../../model/secret.ts';
 import type { Service } from '../../model/service.ts';
 import type { Task } from '../../model/task.ts';
 import type { ClusterCounts } from './counts.ts';
+import type { EdgeState } from './edge-records.ts';
 import type { ActualSlot } from './keys.ts';
 import type { LrpWatch } from './lrp-watch.ts';
 import type { KeysInOrder } from './sorted-keys.ts';
@@ -65,6 +67,7 @@ export interface ClusterState {
   readonly rollouts: ReadonlyMap<ProcessGuid, Versioned<Rollout>>;
   /** The addresses of LRPs with ports. */
   readonly services: ReadonlyMap<ProcessGuid, Versioned<Service>>;
+  readonly edge: EdgeState;
   readonly tasks: ReadonlyMap<TaskGuid, Versioned<Task>>;
   readonly cells: ReadonlyMap<CellId, Versioned<CellPresence>>;
   /** Operators' settings of cells, also of cells that are not present. */
@@ -131,6 +134,8 @@ export interface Touched {
   readonly leader: boolean;
   readonly settings: boolean;
   readonly servers: boolean;
+  /** A record that edge hosts follow changed. */
+  readonly edge: boolean;
   /** A certificate was revoked. */
   readonly revoked: boolean;
   /** The change of the authorities made a step. */

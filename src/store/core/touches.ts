@@ -47,6 +47,7 @@ export class Touches implements Touched {
   leader = false;
   settings = false;
   servers = false;
+  edge = false;
   revoked = false;
   trust = false;
   definitions = false;

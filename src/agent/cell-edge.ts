@@ -1,0 +1,62 @@
+/** Brings the newest list of routes to the proxy of this host, and its figures to all servers. */
+import { type EdgeMessage, isNewerList, type TrafficMessage } from '../api/core/edge-shapes.ts';
+import { type Clock, type Timer, within } from '../base/clock.ts';
+import { messageOf, SkepError } from '../base/core/errors.ts';
+import type { Edge } from '../router/edge.ts';
+
+const reportEveryMs = 2_000;
+const trafficDeadlineMs = 4_000;
+
+export interface EdgeLinks {
+  tellTraffic(message: TrafficMessage): void;
+  onEdge: ((message: EdgeMessage) => void) | undefined;
+}
+
+interface Options {
+  readonly edge?: Edge | undefined;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+}
+
+/** No timer runs while the host has no routes. */
+export function followEdge(links: EdgeLinks, { edge, clock, signal }: Options): void {
+  if (edge === undefined) return;
+  let newest: EdgeMessage | undefined;
+  let timer: Timer | undefined;
+  let isAsking = false;
+  let isDue = false;
+  const hasRoutes = (): boolean => (newest?.list.routes.length ?? 0) > 0;
+  const late = (): Error => new SkepError('Timeout', 'the proxy does not answer');
+
+  const figures = async (): Promise<Pick<TrafficMessage, 'rows' | 'problem'>> => {
+    try {
+      return { rows: hasRoutes() ? [...(await within(clock, trafficDeadlineMs, late, edge.traffic()))] : [] };
+    } catch (error) {
+      return { rows: [], problem: messageOf(error).slice(0, 500) };
+    }
+  };
+
+  async function report(): Promise<void> {
+    isDue = true;
+    if (isAsking) return;
+    isAsking = true;
+    timer?.cancel();
+    while (isDue && !signal.aborted) {
+      isDue = false;
+      links.tellTraffic({ type: 'traffic', holds: newest?.mark, ...(await figures()) });
+    }
+    isAsking = false;
+    if (hasRoutes() && !signal.aborted) timer = clock.after(reportEveryMs, () => void report());
+  }
+
+  links.onEdge = (message) => {
+    if (!isNewerList(message.mark, newest?.mark)) return;
+    const isOther = message.mark.digest !== newest?.mark.digest;
+    newest = message;
+    if (isOther) edge.take(message.list);
+    void report();
+  };
+  edge.onWaiting(() => void report());
+  signal.addEventListener('abort', () => timer?.cancel(), { once: true });
+  void report();
+}

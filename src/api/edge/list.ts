@@ -1,0 +1,30 @@
+/** What the servers tell one host about routes. */
+import type { CellId, ProcessGuid } from '../../model/ids.ts';
+import type { Route, RouteSpec } from '../../model/route.ts';
+import { chosenEdgeHosts } from '../../store/core/edge-hosts.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import type { EdgeList } from '../core/edge-shapes.ts';
+
+/** Servers with the same state must make the same text of it, so every list in it is sorted. */
+export function edgeListOf(state: ClusterState, cellId: CellId): EdgeList {
+  if (!chosenEdgeHosts(state).includes(cellId)) return { routes: [], certificates: [], proxyFrom: [] };
+  return {
+    routes: sortedRoutes(state).map((route) => served(state, route)),
+    certificates: [],
+    proxyFrom: state.edge.settings?.value.proxyFrom ?? [],
+  };
+}
+
+export const sortedRoutes = ({ edge }: ClusterState): Route[] =>
+  [...edge.routes].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, { value }]) => value);
+
+export function isLiving(state: ClusterState, guid: ProcessGuid): boolean {
+  const lrp = state.desired.get(guid)?.value;
+  return lrp !== undefined && lrp.removedAt === undefined;
+}
+
+/** The other targets take the share of a removed LRP. Without others, the error page names it. */
+export function served(state: ClusterState, { v: _v, at: _at, by: _by, ...route }: Route): RouteSpec {
+  const targets = route.targets.filter(({ guid }) => isLiving(state, guid));
+  return targets.some(({ weight }) => weight > 0) ? { ...route, targets } : route;
+}

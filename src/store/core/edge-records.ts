@@ -1,0 +1,52 @@
+/** The records that edge hosts follow. */
+import type { ProcessGuid } from '../../model/ids.ts';
+import type { EdgeSettings, Route } from '../../model/route.ts';
+import type { Noun } from './codec.ts';
+import type { Key } from './keys.ts';
+
+interface Stored<T> {
+  readonly key: string;
+  readonly revision: number;
+  readonly value: T;
+}
+
+const kinds = ['route', 'edgeSettings'] as const;
+type EdgeKey = Extract<Key, { kind: (typeof kinds)[number] }>;
+export const isEdgeKey = (key: Key): key is EdgeKey => (kinds as readonly string[]).includes(key.kind);
+
+export interface EdgeState {
+  /** By `routeName`. */
+  readonly routes: ReadonlyMap<string, Stored<Route>>;
+  /** The names of the routes that lead to each LRP. They stay when it is removed. */
+  readonly routesTo: ReadonlyMap<ProcessGuid, ReadonlySet<string>>;
+  readonly settings: Stored<EdgeSettings> | undefined;
+}
+
+export class EdgeRecords implements EdgeState {
+  readonly routes = new Map<string, Stored<Route>>();
+  readonly routesTo = new Map<ProcessGuid, Set<string>>();
+  settings: Stored<EdgeSettings> | undefined;
+
+  /** @param record of the kind that the key says. Undefined: it is gone. */
+  set(key: EdgeKey, record: Stored<Noun> | undefined, touched: { edge: boolean }): void {
+    touched.edge = true;
+    switch (key.kind) {
+      case 'route':
+        return this.#setRoute(key.name, record as Stored<Route> | undefined);
+      case 'edgeSettings':
+        this.settings = record as Stored<EdgeSettings> | undefined;
+    }
+  }
+
+  #setRoute(name: string, record: Stored<Route> | undefined): void {
+    for (const { guid } of this.routes.get(name)?.value.targets ?? []) {
+      const names = this.routesTo.get(guid);
+      names?.delete(name);
+      if (names?.size === 0) this.routesTo.delete(guid);
+    }
+    for (const { guid } of record?.value.targets ?? [])
+      this.routesTo.set(guid, (this.routesTo.get(guid) ?? new Set<string>()).add(name));
+    if (record === undefined) this.routes.delete(name);
+    else this.routes.set(name, record);
+  }
+}
