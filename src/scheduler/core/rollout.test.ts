@@ -150,6 +150,16 @@ describe('where both cannot run', () => {
     expect(play.slots(0).ordinary?.value).toMatchObject({ state: 'CLAIMED', cellId: 'c1' });
   });
 
+  test('nothing stops when its cell has lost a tag that it needs', () => {
+    const placement = { tags: ['ssd'], volumeDrivers: [], notWith: [], sticky: true };
+    const play = new LrpPlay({ ...roomy, desired: { placement } });
+    for (const { key, value } of play.records) play.put(key, { ...value, home: value.cellId });
+    play.restart();
+    play.decide().after(2_000).decide();
+    expect(play.ready).toBe(3);
+    expect(play.rollout?.ended?.problem?.text).toContain('lacks tag');
+  });
+
   test('nothing stops when its cell takes nothing new: it ends and says why', () => {
     const play = new LrpPlay(full);
     const who = { by: 'ann', at: builtAt, reason: '' };

@@ -33,8 +33,8 @@ export function mayStopFirst({ state, rollout, desired }: Work, old: ActualLrp):
   if (!isOpen(state, old.cellId)) return false;
   const { change } = rollout;
   const work = lrpWork(desired, old.index);
-  // A restart takes the same room, but the cell may have lost a device or a right since.
-  if (change === undefined) return work.needs === undefined || lackInPlaceOf(state, old, work) === undefined;
+  // A restart takes the same room, but the cell may have lost a tag, a device or a right since.
+  if (change === undefined) return lackInPlaceOf(state, old, work) === undefined;
   if (lacksImage(rollout, old)) return false;
   // Without its only instance the LRP serves nobody, so an operator must allow it.
   const isAlone = wantedInstances(desired) === 1 && old.routable && !isSticky(state, desired, old);
