@@ -34,6 +34,8 @@ test('the newest two definitions need their images, and so does what instances r
     'web:2',
     'web:4',
   ]);
+  const newer = buildState({ desired: [buildDesired({ image: 'web:5', generation: 5 })], actual, raw });
+  expect(needed(newer, asked).older).toEqual(['web:1', 'web:3']);
 });
 
 test('other LRPs and tasks need theirs, and what is removed or over needs none', () => {

@@ -54,7 +54,8 @@ function definitionsInUse(state: ClusterState, desired: DesiredLrp): readonly De
   if (known === undefined) return [desired];
   const running = new Set<number>();
   for (const { ordinary, suspect, evacuating } of state.actual.get(guid)?.values() ?? []) {
-    for (const record of [ordinary, suspect, evacuating]) running.add(record?.value.definition ?? 1);
+    for (const record of [ordinary, suspect, evacuating])
+      if (record) running.add(record.value.definition ?? 1);
   }
   const kept = [...known.values()]
     .map(({ value }) => value)
