@@ -22,6 +22,8 @@ function project(name: string, include: string[], { groupOrder, ...rest }: Extra
       environment: 'node' as const,
       testTimeout: limitMs,
       hookTimeout: limitMs,
+      // Node runs the sources itself, as in `bin/skep`. Through Vite they take a fifth more processor time.
+      experimental: { viteModuleRunner: false, nodeLoader: false },
       sequence: { groupOrder },
       ...rest,
     },

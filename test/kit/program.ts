@@ -14,7 +14,7 @@ const built = process.env[builtVariable];
 export const skepProgram: readonly [string, ...string[]] =
   built === undefined
     ? [process.execPath, '--disable-warning=ExperimentalWarning', join(root, 'src/cli/main.ts')]
-    : [process.execPath, '--enable-source-maps', join(built, 'skep.mjs')];
+    : [process.execPath, join(built, 'skep.mjs')];
 
 /** Builds the checkout's sources into a folder, whose `skep.mjs` starts them. */
 export async function buildProgram(folder: string): Promise<void> {
