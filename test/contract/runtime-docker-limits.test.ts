@@ -90,7 +90,10 @@ describe('limits', () => {
 
   test('[diego 192] that are exceeded kill, and say why', async () => {
     // A string that doubles takes any amount of memory within milliseconds.
-    const id = await containers.run(sh('a=x; while :; do a=$a$a; done'), { memoryMb: 16 });
+    // Docker hears of the kill and of the end by two ways, and drops the kill if the end comes first. So the end waits.
+    const id = await containers.run(sh('(a=x; while :; do a=$a$a; done); s=$?; sleep 3; exit $s'), {
+      memoryMb: 16,
+    });
     expect(await containers.exited(id)).toMatchObject({ oomKilled: true, exitCode: 137 });
   });
 });
