@@ -52,7 +52,7 @@ export function readDump(text: string): DumpedCluster {
   const engines = new Engines(cells, desired);
   const records = rows.flatMap((row) => {
     const value = engines.take(row);
-    return value === undefined ? [] : [{ key: row.key, value: JSON.stringify(value) }];
+    return value === undefined ? [] : [{ key: row.key, value: JSON.stringify(value, withoutSecrets) }];
   });
   return {
     at: pages[0]?.at ?? 0,
@@ -67,6 +67,10 @@ export function readDump(text: string): DumpedCluster {
     guids: desired.flatMap(({ guid, removedAt }) => (removedAt === undefined ? [guid] : [])),
   };
 }
+
+/** A dump has no values of secrets and files, so nothing could start with them. */
+const withoutSecrets = (field: string, value: unknown): unknown =>
+  field === 'secrets' || field === 'files' ? undefined : value;
 
 const valuesOf = (rows: readonly Row[], kind: string): unknown[] =>
   rows.flatMap(({ key, value }) => (parseKey(key)?.kind === kind ? [value] : []));

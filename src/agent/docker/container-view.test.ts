@@ -27,6 +27,7 @@ const view = (state: Partial<Docker.ContainerInspectInfo['State']>, rest: object
         ...state,
       },
       NetworkSettings: { Networks: {} },
+      Config: { Labels: {} },
       HostConfig: {},
       ...rest,
     } as unknown as Docker.ContainerInspectInfo,

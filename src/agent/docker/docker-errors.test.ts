@@ -130,7 +130,7 @@ test.each([
   [broken('ENOENT'), 'systemctl enable --now podman.socket'],
   [broken('EACCES'), 'run the agent as root'],
   [broken('ECONNRESET'), 'systemctl status podman; journalctl -u podman'],
-  [answer(500, 'toomanyrequests: limit'), 'podman login'],
+  [answer(500, 'toomanyrequests: limit'), 'skep registry login'],
 ])('%s has a hint with the commands of Podman where that listens', (error, words) => {
   const { hint } = engineError(error, 'x', '/run/podman/podman.sock');
   expect(hint).toContain(words);
