@@ -70,6 +70,7 @@ const workloadFiles = [
   'src/model/placement.ts',
   'src/model/check.ts',
   'src/model/service.ts',
+  'src/model/autoscale.ts',
   'src/model/container-options.ts',
 ];
 

@@ -11,10 +11,12 @@ import {
 } from '../model/desired-lrp.ts';
 import type { Millis } from '../model/ids.ts';
 import { type Rollout, rolloutAtOnceMax } from '../model/rollout.ts';
+import { refuseAutoscale } from '../store/core/autoscale.ts';
 import { historyOf, newNumber } from '../store/core/definitions.ts';
 import { refuseScaling } from '../store/core/every-cell.ts';
 import { rolloutCounts } from '../store/core/rollouts.ts';
 import type { ClusterState } from '../store/core/state.ts';
+import { autoscaleDifferences, isAsleep } from './core/autoscale-text.ts';
 import { serviceDifferences } from './core/service-diff.ts';
 import type { UpdateWish } from './core/update-shapes.ts';
 import { pinSecrets } from './secrets/pin.ts';
@@ -54,7 +56,8 @@ export function wishedOf(
   const fields = changedFields(desired, defined);
   const isSame = number === desired.generation || (!isKnown && fields.length === 0);
   const scaled = scaledAs(desired, wish, now);
-  const next = isSame ? scaled : redefineLrp(scaled, defined, number, now);
+  const next = isSame ? scaled : redefineLrp(awake(scaled, now), defined, number, now);
+  refuseAutoscale(next);
   if (next.service !== desired.service || fields.some((field) => portFields.has(field)))
     refuseReached(state, next);
   refuseCanary(next, wish);
@@ -72,17 +75,26 @@ export function wishedOf(
   };
 }
 
+/** Only an instance shows whether a definition works. Otherwise the next visitor would find out, with no way back. */
+const awake = (lrp: DesiredLrp, now: Millis): DesiredLrp =>
+  isAsleep(lrp) ? updateLrp(lrp, { instances: 1 }, now) : lrp;
+
 const portFields: ReadonlySet<string> = new Set(['expose', 'fixedPorts']);
 
 /** The LRP with the instances and names that it is to have. The same object when nothing changes. */
 function scaledAs(desired: DesiredLrp, wish: UpdateWish, now: Millis): DesiredLrp {
   const before = desired.everyCell === true;
-  const { everyCell = before, instances = desired.instances } = wish;
+  const { everyCell = before, instances, autoscale } = wish;
   if (wish.instances !== undefined) refuseScaling({ guid: desired.guid, everyCell });
   const service = serviceDifferences(desired.service, wish.service ?? undefined);
   const isReached = wish.service !== undefined && service.length > 0;
-  if (everyCell === before && instances === desired.instances && !isReached) return desired;
-  const scaled = updateLrp(desired, { instances, ...(isReached ? { service: wish.service } : {}) }, now);
+  const scaled = updateLrp(
+    desired,
+    { instances, autoscale, ...(isReached ? { service: wish.service } : {}) },
+    now,
+  );
+  const isScaled = scaled.instances !== desired.instances || autoscaleDifferences(desired, scaled).length > 0;
+  if (everyCell === before && !isScaled && !isReached) return desired;
   return everyCell === before ? scaled : switchEveryCell(scaled, everyCell);
 }
 

@@ -139,7 +139,7 @@ function steadiness({ io: { clock } }: Cli, { wanted, desired }: Wait, look: () 
 interface Change {
   /** What somebody else did to the LRP. */
   readonly by?: string;
-  /** Another number of cells fits an LRP that runs on every cell. */
+  /** Skep itself chose another number: for the load, or for the cells that fit. */
   readonly wanted?: number;
 }
 
@@ -154,9 +154,11 @@ async function changeOf(
     const isNewer = desired.epoch !== ours.epoch || desired.modificationIndex > ours.modificationIndex;
     if (!isNewer) return undefined;
     if (desired.removedAt !== undefined) return removed;
-    const { instances, everyCell } = desired;
+    const { instances, everyCell, autoscaled } = desired;
     if (instances === wanted) return undefined;
-    return everyCell === true ? { wanted: instances } : { by: `scaled it to ${instances}` };
+    return everyCell === true || autoscaled !== undefined
+      ? { wanted: instances }
+      : { by: `scaled it to ${instances}` };
   } catch (error) {
     if (error instanceof SkepError && error.code === 'ResourceNotFound') return removed;
     if (signal.aborted || (error instanceof SkepError && error.retryable)) return undefined;

@@ -91,6 +91,8 @@ const fieldFlags: Readonly<Record<string, string>> = {
   ports: '-p',
   expose: '--expose',
   domain: '--app',
+  'autoscale.downAfterMs': '--down-after',
+  'autoscale.sleepAfterMs': '--sleep-after',
   'service.name': '--service',
   'service.aliases': '--alias',
   'service.publish': '-p',

@@ -1,5 +1,6 @@
 /** An LRP: a long-running process that somebody wants, and how many instances of it. */
 import { z } from 'zod';
+import { autoscaledSchema, autoscaleSchema, withinRange } from './autoscale.ts';
 import { updatedOptionsShape } from './container-options.ts';
 import { defaultDomain, defaults } from './defaults.ts';
 import { type Defined, definedBy, definitionShape, withoutDefinition } from './definition.ts';
@@ -31,6 +32,8 @@ const specShape = {
   instances: instancesSchema.default(1),
   /** `true`: one instance on every cell that fits, also on cells that join later. */
   everyCell: z.boolean().optional(),
+  /** Skep changes `instances` with the load. It leaves an LRP alone that somebody has scaled to 0. */
+  autoscale: autoscaleSchema.optional(),
   ...askedShape,
   annotation: workloadShape.annotation,
   /** How others reach it: names, published ports, and who may connect. */
@@ -85,6 +88,8 @@ export const desiredLrpUpdateSchema = z.strictObject({
   annotation: workloadShape.annotation.unwrap().optional(),
   /** Replaces all of it. Null: none. */
   service: serviceSettingsSchema.nullable().optional(),
+  /** Replaces all of it. Null: the number of instances is fixed again. */
+  autoscale: autoscaleSchema.nullable().optional(),
 });
 export type DesiredLrpUpdate = z.infer<typeof desiredLrpUpdateSchema>;
 
@@ -97,6 +102,8 @@ export const desiredLrpSchema = z.object({
    * all instances stay.
    */
   cells: z.array(cellIdSchema.nullable()).optional(),
+  /** When and why autoscaling chose `instances`. With 0 instances, the LRP sleeps. Absent: somebody else chose it. */
+  autoscaled: autoscaledSchema.optional(),
   /** The number of the definition that should run. The fields above are those of this definition. */
   generation: z.number().int().min(1),
   /** Drawn at random when the record is made. `modificationIndex` rises with every write. */
@@ -111,7 +118,9 @@ export type DesiredLrp = Readonly<z.infer<typeof desiredLrpSchema>>;
 
 /** A fresh record from a checked spec. With `everyCell`, the brain finds out how many instances it has. */
 export function desireLrp(spec: DesiredLrpSpec, now: number, epoch: string): DesiredLrp {
-  const instances = spec.everyCell === true ? 0 : spec.instances;
+  // 1 is the default.
+  const first = spec.autoscale && spec.instances === 1 ? withinRange(spec.autoscale, 1) : spec.instances;
+  const instances = spec.everyCell === true ? 0 : first;
   const times = { createdAt: now, updatedAt: now };
   return { ...spec, instances, v: 1, generation: 1, epoch, modificationIndex: 0, ...times };
 }
@@ -128,17 +137,30 @@ export function isDefinitionOf({ epoch }: DesiredLrp, definition: string | undef
 
 /** Applies an update. An empty update also raises the modification index, as in Diego. */
 export function updateLrp(lrp: DesiredLrp, update: DesiredLrpUpdate, now: number): DesiredLrp {
-  const { service: before, ...rest } = lrp;
+  const { service: before, autoscale: _policy, autoscaled: _step, ...rest } = lrp;
   const service = (update.service === undefined ? before : update.service) ?? {};
   return {
     ...rest,
     ...(Object.keys(service).length === 0 ? {} : { service }),
-    instances: update.instances ?? lrp.instances,
+    ...scaledBy(lrp, update),
     routes: update.routes ?? lrp.routes,
     annotation: update.annotation ?? lrp.annotation,
     modificationIndex: lrp.modificationIndex + 1,
     updatedAt: now,
   };
+}
+
+/** A new range moves the number of instances into it, and may end a sleep. What somebody has stopped stays stopped. */
+function scaledBy(
+  { instances, autoscaled, autoscale: before }: DesiredLrp,
+  { instances: named, autoscale = before }: DesiredLrpUpdate,
+): Pick<DesiredLrp, 'instances' | 'autoscale' | 'autoscaled'> {
+  const chosen = named ?? (instances === 0 && autoscaled === undefined ? 0 : undefined);
+  if (!autoscale) return { instances: chosen ?? Math.max(1, instances) };
+  if (chosen !== undefined) return { autoscale, instances: chosen };
+  const fits = instances >= autoscale.min && instances <= autoscale.max;
+  if (fits) return { autoscale, instances, ...(autoscaled && { autoscaled }) };
+  return { autoscale, instances: withinRange(autoscale, instances) };
 }
 
 /**

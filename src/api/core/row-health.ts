@@ -19,6 +19,7 @@ import {
   type Trouble,
   troubleOf,
 } from '../../model/trouble.ts';
+import { asleepWords, isAsleep } from './autoscale-text.ts';
 import { type LostWith, refusalShort, taskEndText } from './cause-text.ts';
 import { crashText } from './crash-text.ts';
 import type { Severity } from './view-columns.ts';
@@ -209,6 +210,7 @@ export function lrpHealth(lrp: LrpSituation, facts: RowFacts): RowHealth {
 function restText({ desired, records }: LrpSituation): string {
   if (desired.removedAt !== undefined) return 'is being removed';
   if (desired.everyCell === true) return 'no cell fits';
+  if (isAsleep(desired)) return asleepWords;
   return records === 0 ? 'stopped' : 'stopping';
 }
 

@@ -16,6 +16,8 @@ export const updateShape = {
   service: desiredLrpUpdateSchema.shape.service,
   /** `true`: one instance on every cell that fits. `false`: a number of them, as many as now without `instances`. */
   everyCell: z.boolean().optional(),
+  /** How the number of instances follows the load. It replaces all of the old value and no instance. Null: not at all. */
+  autoscale: desiredLrpUpdateSchema.shape.autoscale,
   /** A note for the history. */
   message: z.string().max(1_024).default(''),
   /** The definition that was shown before somebody decided. If another one should run now, nothing changes. */

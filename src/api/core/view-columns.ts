@@ -294,7 +294,14 @@ function arranged(kind: ViewKind): readonly ViewColumn[] {
 /** `bad` needs somebody. `warn` is not finished. `idle` rests on purpose. */
 export type Severity = 'ok' | 'warn' | 'bad' | 'idle';
 
-const lrpStates = { ok: 'ok', starting: 'warn', degraded: 'bad', stopping: 'warn', stopped: 'idle' } as const;
+const lrpStates = {
+  ok: 'ok',
+  starting: 'warn',
+  degraded: 'bad',
+  stopping: 'warn',
+  stopped: 'idle',
+  asleep: 'idle',
+} as const;
 
 /**
  * The possible states of each list. `faults` shows rows that are `warn` or `bad`. Lists without a state column have

@@ -15,6 +15,7 @@ import { keepsCrashing } from '../../model/restart-policy.ts';
 import type { Roster } from '../../model/roster.ts';
 import { isShortOfAddresses, noAddressLeft, type Service } from '../../model/service.ts';
 import type { Task } from '../../model/task.ts';
+import { isAsleep } from './autoscale-text.ts';
 import { lastCrashText } from './crash-text.ts';
 import type { Told } from './instance-doing.ts';
 import { atText } from './moments.ts';
@@ -57,6 +58,8 @@ export interface WhyQuestion {
   readonly now: Millis;
   /** The restart or update of the LRP, if there is one. */
   readonly rollout?: RolloutView | undefined;
+  /** What autoscaling does with the LRP. */
+  readonly scaling?: string | undefined;
   /** What cells said about their instances just now, by instance guid. */
   readonly told?: ReadonlyMap<string, Told> | undefined;
 }
@@ -149,14 +152,14 @@ const isWell = (lrp: ActualLrp): boolean =>
 function summarise(
   desired: DesiredLrp | undefined,
   instances: readonly Instance[],
-  { guid, index, now, rollout }: WhyQuestion,
+  { guid, index, now, rollout, scaling = '' }: WhyQuestion,
   address: string,
 ): Pick<Why, 'summary' | 'head'> {
   const [first] = instances;
   if (index !== undefined && first !== undefined) return { summary: first.summary, head: '' };
   const counted = countedText(desired, instances, now);
   const changes = rollout === undefined ? '' : rolloutText(guid, rollout);
-  const head = [counted.text, changes, address].filter((text) => text !== '').join('; ');
+  const head = [counted.text, changes, address, scaling].filter((text) => text !== '').join('; ');
   if (counted.isAll || first === undefined) return { summary: head };
   const name = instanceName(first.actual.guid, first.actual.index);
   return { summary: `${head}; ${name} ${first.summary}`, head };
@@ -182,6 +185,7 @@ function countedText(
     );
   }
   const wanted = wantedInstances(desired);
+  if (isAsleep(desired)) return all('it sleeps');
   if (wanted === 0) {
     const isNowhere = desired.everyCell === true;
     const needs = needsOf(desired);

@@ -11,14 +11,17 @@ import {
 } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import type { StoredRecord } from '../../store/bbs.ts';
+import { refuseAutoscale } from '../../store/core/autoscale.ts';
 import { refuseScaling } from '../../store/core/every-cell.ts';
 import { desiredKey, strayEndKey } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { keepsStrays, straysOfLrp } from '../../store/core/restore-plan.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { admitService } from '../admit-service.ts';
+import { autoscaleNotes, withNotes } from '../autoscale/explain.ts';
 import { asKnown } from '../away-cells.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
+import { autoscaleChanges } from '../core/autoscale-text.ts';
 import type { LrpView } from '../core/routes.ts';
 import { usageField } from '../figures.ts';
 import { pinImage } from '../images.ts';
@@ -56,6 +59,7 @@ function knownView({ figures }: ApiContext, state: ClusterState, desired: Desire
 export const desireLrp: Handler<'desireLrp'> = async (context, { body }, call) => {
   if (hasOptionsOrDevices(body)) refuseOlderHosts(context.replica.state, 'container options and devices');
   if (body.entrypoint !== undefined) refuseOlderHosts(context.replica.state, 'an entrypoint');
+  if (body.autoscale) refuseOlderHosts(context.replica.state, 'autoscaling');
   if (body.everyCell === true) await allowEveryCell(context, body, call);
   const notes = await admitService(context, body, undefined, call.signal);
   const key = desiredKey(body.guid);
@@ -69,13 +73,15 @@ export const desireLrp: Handler<'desireLrp'> = async (context, { body }, call) =
     refuseReached(context.replica.state, body);
     const fresh = freshLrp(pinSecrets(state, body), context.clock.now(), randomName(context.rng));
     const desired = imageDigest === undefined ? fresh : { ...fresh, imageDigest };
+    refuseAutoscale(desired);
     const wanted =
       body.everyCell === true ? 'one instance on every cell that fits' : instancesOf(desired.instances);
     const message = `wants ${wanted} of ${desired.image}`;
     const event = journal(context, call, { type: 'lrp.desired', subject: body.guid, message });
     return { puts: [put(key, desired), event], result: desired };
   });
-  return { revision: written.revision, desired: written.result, ...notes };
+  const told = withNotes(notes, autoscaleNotes(state, undefined, written.result));
+  return { revision: written.revision, desired: written.result, ...told };
 };
 
 async function allowEveryCell(
@@ -105,6 +111,7 @@ function refuseExisting(guid: string, record: StoredRecord | undefined): void {
 
 export const updateLrp: Handler<'updateLrp'> = async (context, { params, query, body }, call) => {
   const key = desiredKey(params.guid);
+  if (body.autoscale) refuseOlderHosts(context.replica.state, 'autoscaling');
   const shown = context.replica.state.desired.get(params.guid)?.value;
   const service = body.service ?? undefined;
   const notes = shown && service && (await admitService(context, { ...shown, service }, shown, call.signal));
@@ -114,11 +121,13 @@ export const updateLrp: Handler<'updateLrp'> = async (context, { params, query, 
     if (body.instances !== undefined) refuseScaling(before);
     const desired = applyUpdate(before, body, context.clock.now());
     if (service !== undefined) refuseReached(context.replica.state, desired);
-    const message = describeUpdate(before, body);
+    refuseAutoscale(desired);
+    const message = describeUpdate(before, desired, body);
     const event = journal(context, call, { type: 'lrp.changed', subject: params.guid, message });
     return { puts: [put(key, desired), event], result: desired };
   });
-  return { revision: written.revision, desired: written.result, ...notes };
+  const told = withNotes(notes, autoscaleNotes(context.replica.state, shown, written.result));
+  return { revision: written.revision, desired: written.result, ...told };
 };
 
 /** Whoever decided saw another number of instances, so they decided about something else. */
@@ -150,9 +159,10 @@ export function refuseRemoved(
   });
 }
 
-function describeUpdate(before: DesiredLrp, update: DesiredLrpUpdate): string {
-  const changes: string[] = [];
-  if (update.instances !== undefined) changes.push(`instances ${before.instances} → ${update.instances}`);
+function describeUpdate(before: DesiredLrp, next: DesiredLrp, update: DesiredLrpUpdate): string {
+  const changes = autoscaleChanges(before, next);
+  if (update.instances !== undefined || next.instances !== before.instances)
+    changes.push(`instances ${before.instances} → ${next.instances}`);
   if (update.routes !== undefined) changes.push('routes changed');
   if (update.annotation !== undefined) changes.push('annotation changed');
   if (update.service !== undefined) changes.push('names and published ports changed');

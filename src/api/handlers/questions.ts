@@ -7,8 +7,10 @@ import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { admitService } from '../admit-service.ts';
+import { autoscaleNotes, explainAutoscale } from '../autoscale/explain.ts';
 import { type ApiContext, type Call, currentState, type Handler, type Question } from '../context.ts';
 import { seesValues } from '../core/access.ts';
+import { autoscaleDifferences } from '../core/autoscale-text.ts';
 import { differencesOf } from '../core/definition-diff.ts';
 import { hiddenDifference } from '../core/hidden-values.ts';
 import type { Difference, Plan, PlanRequest } from '../core/plan-shapes.ts';
@@ -30,7 +32,8 @@ export const why: Handler<'why'> = async (context, { params, query }, call) => {
   const now = context.clock.now();
   const held = state.rollouts.get(params.guid as ProcessGuid)?.value;
   const rollout = held && rolloutView(state, held);
-  const answer = explain(state, { ...question, now, told, rollout });
+  const scaling = explainAutoscale(context, params.guid as ProcessGuid);
+  const answer = explain(state, { ...question, now, told, rollout, scaling });
   if (answer === undefined) throw noSuchLrp(state, params.guid);
   const { index } = query;
   const standing =
@@ -76,11 +79,13 @@ async function planUpdate(
   differences.push(...shapeDifferences(desired, next));
   const reached = serviceDifferences(desired.service, next.service);
   const isScaled = differences.length > 0;
-  differences.push(...reached);
+  differences.push(...reached, ...autoscaleDifferences(desired, next));
   const { notes = [] } = reached.length === 0 ? {} : await admitService(context, next, desired, call.signal);
+  notes.push(...autoscaleNotes(state, desired, next));
   const known = { definition, differences, ...(notes.length === 0 ? {} : { warnings: notes }) };
   if (isDone && next !== desired && !isScaled) {
-    const summary = 'no instance would be replaced: names and published ports change at once';
+    const what = reached.length === 0 ? 'autoscaling changes' : 'names and published ports change';
+    const summary = `no instance would be replaced: ${what} at once`;
     return { summary, moves: [], stops: [], unplaced: [], tasks: 0, ...known };
   }
   if (isDone && next !== desired) {

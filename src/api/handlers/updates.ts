@@ -8,6 +8,7 @@ import { definitionKey, desiredKey, rolloutKey, taskKey } from '../../store/core
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { admitService } from '../admit-service.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
+import { autoscaleChanges } from '../core/autoscale-text.ts';
 import { serviceDifferences } from '../core/service-diff.ts';
 import type { UpdateWish } from '../core/update-shapes.ts';
 import { cellsWithout, pinWished } from '../images.ts';
@@ -118,6 +119,7 @@ function scaledText(before: DesiredLrp, next: DesiredLrp): string[] {
 function describe(before: DesiredLrp, { next, fields, isDone }: Wished, { to, message }: UpdateWish): string {
   const isReached = serviceDifferences(before.service, next.service).length > 0;
   const scaled = [...scaledText(before, next), ...(isReached ? ['names and published ports changed'] : [])];
+  scaled.push(...autoscaleChanges(before, next));
   if (isDone) return scaled.join(', ');
   const what = `${to === undefined ? 'update' : 'rollback'} to definition ${next.generation}`;
   const image =

@@ -3,6 +3,7 @@ import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { wantedInstances } from '../../model/desired-lrp.ts';
 import type { CellId, InstanceGuid, ProcessGuid } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { isAsleep } from '../core/autoscale-text.ts';
 import { lrpHealth, type RowHealth } from '../core/row-health.ts';
 import { lrpsTouched } from '../pulls.ts';
 import { recordsOf } from '../views.ts';
@@ -16,6 +17,7 @@ export const desiredOf = (state: ClusterState, guid: string): DesiredLrp | undef
 /** One of the states in view-columns.ts. */
 function lrpState(desired: DesiredLrp, { counts, records }: LrpTally): string {
   const wanted = wantedInstances(desired);
+  if (isAsleep(desired)) return 'asleep';
   if (wanted === 0) return records === 0 && desired.removedAt === undefined ? 'stopped' : 'stopping';
   if (counts.crashed + counts.suspect + counts.unplaced > 0) return 'degraded';
   return counts.ready >= wanted ? 'ok' : 'starting';

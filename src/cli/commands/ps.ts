@@ -1,5 +1,6 @@
 /** `skep ps`: lists LRPs, or the instances of one. */
 import { Command } from 'commander';
+import { asleepWords, isAsleep } from '../../api/core/autoscale-text.ts';
 import type { LrpView } from '../../api/core/routes.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { instanceName } from '../../model/instance-name.ts';
@@ -53,7 +54,8 @@ async function listAll(cli: Cli, watch: boolean): Promise<undefined> {
 
 async function listOne(cli: Cli, name: string, watch: boolean): Promise<undefined> {
   const target = parseTarget(name);
-  const { guid } = (await findLrp(cli, target.name)).desired;
+  const { desired } = await findLrp(cli, target.name);
+  const { guid } = desired;
   const nameOf = (lrp: ActualLrp): string => instanceName(lrp.guid, lrp.index);
   const isMeant = (lrp: ActualLrp): boolean => target.index === undefined || lrp.index === target.index;
   if (watch) {
@@ -64,7 +66,9 @@ async function listOne(cli: Cli, name: string, watch: boolean): Promise<undefine
   const rows = all.filter(isMeant);
   if (rows.length === 0 && target.index !== undefined) noSuchInstance(guid, target.index, all);
   const columns = instanceColumns(cli.io.clock.now(), all);
-  const none = `${guid} has no instance. To start some: skep scale ${guid} N`;
+  const none = isAsleep(desired)
+    ? `${guid} ${asleepWords}: skep why ${guid}`
+    : `${guid} has no instance. To start some: skep scale ${guid} N`;
   await printListing(cli, { columns, rows, nameOf, none });
   return undefined;
 }

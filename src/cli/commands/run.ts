@@ -2,6 +2,7 @@
 import { Command } from 'commander';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { maxInstances } from '../../model/instance-name.ts';
+import { type AutoscaleFlags, autoscaleOf, withAutoscaleFlags } from '../autoscale-flags.ts';
 import { awaitEveryCell } from '../await-every-cell.ts';
 import { awaitLrp } from '../await-lrp.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
@@ -11,7 +12,7 @@ import type { Host } from '../io.ts';
 import { type LrpFlags, lrpFieldsOf, withLrpFlags } from '../lrp-flags.ts';
 import { inFlags } from '../spec-flags.ts';
 
-interface Flags extends LrpFlags, WaitFlags {
+interface Flags extends AutoscaleFlags, LrpFlags, WaitFlags {
   readonly instances: number;
   readonly everyCell?: boolean;
   readonly app?: string;
@@ -43,6 +44,7 @@ Examples:
   $ skep run shop nginx:1.27 -n 2 -p 8080:80 --allow-from 10.0.0.0/8
   $ skep run mail postfix:3 --app office -p 25:25 --egress tcp:0.0.0.0/0:25
   $ skep run edge haproxy:3 -n 3 --tag edge --max-per-cell 1 --host-port 80:80 --spread-by rack
+  $ skep run coder registry.local/coder:2 --autoscale 2..10 --cpu-percent 70
   $ skep run shipper fluent-bit:3 --every-cell`;
 
 export function runCommand(host: Host): Command {
@@ -64,6 +66,7 @@ export function runCommand(host: Host): Command {
       '--app <app>',
       'the application that it belongs to; its containers reach each other by name (default: default)',
     );
+  withAutoscaleFlags(command);
   withLrpFlags(command);
   withWaitFlags(command);
   command
@@ -96,12 +99,14 @@ async function run(cli: Cli, input: Input): Promise<number> {
   const { name, image, args, flags } = input;
   const { instances, everyCell, app } = flags;
   const fields = lrpFieldsOf(cli, flags, args);
+  const autoscale = autoscaleOf(flags);
   const body = {
     guid: name,
     image,
     instances,
     ...(everyCell === true ? { everyCell } : {}),
     ...(app === undefined ? {} : { domain: app }),
+    ...(autoscale && { autoscale }),
     ...fields,
   };
   if (app !== undefined) await ensureApplication(cli, app);

@@ -11,7 +11,8 @@ import { findLrp, requireWholeName } from '../lookup.ts';
 
 const manual = `
 A smaller N stops the instances with the highest indexes. The command waits as 'skep run'
-does.
+does. With --autoscale, N must be in its range, and Skep follows the load from there.
+0 stops the LRP until you scale it again.
 
 Examples:
   $ skep scale hello 10
@@ -37,7 +38,12 @@ async function scale(cli: Cli, name: string, instances: number, flags: WaitFlags
   const { client, signal } = cli;
   const { guid, instances: before } = (await findLrp(cli, name)).desired;
   requireWholeName(name, guid);
-  const { desired } = await client.call('updateLrp', { params: { guid }, body: { instances } }, { signal });
+  const { desired, notes = [] } = await client.call(
+    'updateLrp',
+    { params: { guid }, body: { instances } },
+    { signal },
+  );
+  for (const note of notes) cli.warn(note);
   if (cli.format === 'name') cli.print(guid);
   const takeBack = `skep scale ${guid} ${before}`;
   if (flags.detach !== true)

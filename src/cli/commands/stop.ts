@@ -44,7 +44,7 @@ async function stop(cli: Cli, name: string, flags: WaitFlags): Promise<number> {
     { params: { guid }, body: { instances: 0 } },
     { signal },
   );
-  const back = `skep scale ${guid} ${Math.max(1, instances)}`;
+  const back = `skep scale ${guid} ${Math.max(1, instances, desired.autoscale?.min ?? 0)}`;
   cli.note(`${guid} keeps its definition. To start it again: ${back}`);
   if (flags.detach === true) return 0;
   return await awaitLrp(cli, { guid, wanted: 0, desired, timeoutMs: flags.timeout, takeBack: back });

@@ -4,6 +4,12 @@ import type { RouteInput } from '../../api/core/routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { maxInstances } from '../../model/instance-name.ts';
+import {
+  type AutoscaleFlags,
+  autoscaleOf,
+  withAutoscaleFlags,
+  withAutoscaleResets,
+} from '../autoscale-flags.ts';
 import { type Cli, runCli } from '../cli.ts';
 import { parseWhole, wrongValue } from '../core/quantity.ts';
 import { changeOf, unknownNames } from '../core/update-change.ts';
@@ -17,7 +23,7 @@ import { type PolicyFlags, policyOf, withPolicyFlags } from '../update/policy-fl
 import { resetFields, withResetFlags } from '../update/reset-flags.ts';
 import { type SteerFlags, steer, withSteerFlags } from '../update/steer.ts';
 
-interface Flags extends LrpFlags, PolicyFlags, SteerFlags {
+interface Flags extends AutoscaleFlags, LrpFlags, PolicyFlags, SteerFlags {
   readonly image?: string;
   readonly instances?: number;
   readonly everyCell?: boolean;
@@ -35,7 +41,7 @@ one; any other option that may be repeated replaces the whole list. --no-… ret
 to its default: --no-memory, --no-check, --no-env, --no-entrypoint. --no-command runs the
 image's own command again.
 --secret and --file add or replace one too, in its newest version. NAME alone keeps its options.
-Names, -p 8080:80, --may-reach and --egress change at once, and replace no instance.
+Names, -p 8080:80, --may-reach, --egress and --autoscale change at once, and replace no instance.
 
 Shows what will happen and asks. Then Skep replaces one instance after another: a new one
 starts first, and the old one stops when the new one is healthy. If a new instance crashes,
@@ -54,6 +60,7 @@ Examples:
   $ skep update web --image registry.local/web:9 --canary 1 --before 'bin/migrate'
   $ skep update web --no-every-cell -n 3
   $ skep update web -p 8080:80 --allow-from 10.0.0.0/8
+  $ skep update web --autoscale 0..10 --requests 50 --sleep-after 30m
   $ skep update --continue web`;
 
 export function updateCommand(host: Host): Command {
@@ -69,6 +76,7 @@ export function updateCommand(host: Host): Command {
     )
     .option('--every-cell', 'run one instance on every cell that fits, also on cells that join later')
     .option('--no-every-cell', 'run a number of instances again: as many as now, or -n');
+  withAutoscaleResets(withAutoscaleFlags(command));
   withResetFlags(withLrpFlags(command));
   command
     .option('--env-rm <name>', 'remove this variable; may be repeated', collect)
@@ -124,13 +132,15 @@ function wishOf(cli: Cli, desired: DesiredLrp, args: readonly string[], flags: F
   const named = { given, reset: resetFields(flags), envRm, labelRm, secretRm, fileRm };
   for (const line of unknownNames(desired, named)) cli.warn(line);
   const { service, ...change } = changeOf(desired, named);
-  const isSame = Object.keys(change).length === 0 && service === undefined;
+  const autoscale = autoscaleOf(flags, desired.autoscale);
+  const isSame = Object.keys(change).length === 0 && service === undefined && autoscale === undefined;
   if (isSame && (instances ?? everyCell) === undefined) return undefined;
   const wish: RouteInput<'startUpdate'>['body'] = {
     change,
     ...(service === undefined ? {} : { service }),
     ...(instances === undefined ? {} : { instances }),
     ...(everyCell === undefined ? {} : { everyCell }),
+    ...(autoscale === undefined ? {} : { autoscale }),
     ...policyOf(flags),
     ...(canary === undefined ? {} : { canary }),
     ...(before === undefined ? {} : { before: ['/bin/sh', '-c', before] }),

@@ -1,5 +1,6 @@
 /** The columns of `ps`, `cells` and `task ls`. table.ts escapes the text of their cells. */
 
+import { asleepWords, isAsleep } from '../../api/core/autoscale-text.ts';
 import type { AwayCell } from '../../api/core/cell-shapes.ts';
 import { lastCrashText } from '../../api/core/crash-text.ts';
 import type { CellView, InstanceView, LrpView } from '../../api/core/routes.ts';
@@ -63,7 +64,7 @@ export function lrpColumns(now: number): Column<LrpView>[] {
 
 function lrpState({ desired, counts, rollout, pull }: LrpView): string {
   if (desired.removedAt !== undefined) return 'removing';
-  const parts: string[] = [];
+  const parts = isAsleep(desired) ? [asleepWords] : [];
   if (rollout?.to !== undefined && rollout.endedAt === undefined) parts.push(updateWord(rollout.phase));
   if (counts.crashed > 0) parts.push(`${counts.crashed} crashed`);
   const { crashing = 0 } = counts;
@@ -76,7 +77,8 @@ function lrpState({ desired, counts, rollout, pull }: LrpView): string {
   if (counts.evacuating > 0) parts.push(`${counts.evacuating} evacuating`);
   if (counts.suspect > 0) parts.push(`${counts.suspect} ${desired.everyCell === true ? 'away' : 'suspect'}`);
   if (parts.length > 0) return parts.join(', ');
-  if (desired.instances > 0) return 'running';
+  const range = desired.autoscale && `, autoscale ${desired.autoscale.min}..${desired.autoscale.max}`;
+  if (desired.instances > 0) return `running${range ?? ''}`;
   return desired.everyCell === true ? 'no cell fits' : 'stopped';
 }
 

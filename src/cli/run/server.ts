@@ -3,6 +3,8 @@
  * candidate for leader. It starts in the background, so that a cell works while there is no majority. The API answers
  * as soon as the cluster's id is known, and says what is missing.
  */
+
+import { autoscale } from '../../api/autoscale/loop.ts';
 import { createDispatcher } from '../../api/dispatcher.ts';
 import { Figures } from '../../api/figures.ts';
 import { leavingOf } from '../../api/handlers/auth/leave.ts';
@@ -232,6 +234,7 @@ class Server implements RunningServer {
     };
     const api = createApi(options);
     void this.#guard(updateForSecrets(options, this.#campaign.signal));
+    void this.#guard(autoscale(options, this.#campaign.signal));
     serveMetrics(api, { metrics, log });
     readServer(metrics, { replica, dispatcher, health: () => store.health(), memberStatuses, clock });
     this.#closers.push(async () => dispatcher.close());

@@ -8,6 +8,7 @@ import type { AuctionCell, LrpWork, Work } from '../../model/auction.ts';
 import { type DesiredLrp, wantedIndexes } from '../../model/desired-lrp.ts';
 import type { CellId, Millis, ProcessGuid } from '../../model/ids.ts';
 import { type RosterMember, stormsOf } from '../../model/roster.ts';
+import { refuseAutoscale } from '../../store/core/autoscale.ts';
 import { lrpToStart } from '../../store/core/definitions.ts';
 import { refuseScaling } from '../../store/core/every-cell.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -93,6 +94,7 @@ function* planScale(world: World, guid: ProcessGuid, instances: number): Generat
     throw new SkepError('ResourceNotFound', message, { field: 'guid', hint: '`skep ps` lists the LRPs' });
   }
   refuseScaling(desired);
+  refuseAutoscale({ ...desired, instances });
   return yield* planNumber(world, { ...desired, instances });
 }
 

@@ -71,6 +71,7 @@ function needsFormat2(value: Noun): boolean {
   if ('definition' in value && value.definition !== undefined) return true;
   if ('privileged' in value && hasOptionsOrDevices(value)) return true;
   if ('generation' in value) {
+    if (value.autoscale !== undefined) return true;
     const { generation, everyCell, service, expose } = value;
     if (generation > 1 || everyCell === true || service !== undefined || expose !== undefined) return true;
   }

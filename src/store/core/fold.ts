@@ -43,6 +43,7 @@ export class MutableState implements ClusterState {
   revision = 0;
   desired = new Map<ProcessGuid, Versioned<DesiredLrp>>();
   everyCellLrps = new Set<ProcessGuid>();
+  autoscaleLrps = new Set<ProcessGuid>();
   secretLrps = new Set<ProcessGuid>();
   secrets = new Map<string, Versioned<Secret>>();
   definitions = new Map<ProcessGuid, Map<number, Versioned<Definition>>>();
@@ -245,6 +246,7 @@ export class MutableState implements ClusterState {
     this.#counts.desired(before, record?.value);
     if (record?.value.everyCell === true) this.everyCellLrps.add(key.guid);
     else this.everyCellLrps.delete(key.guid);
+    this.autoscaleLrps[record?.value.autoscale === undefined ? 'delete' : 'add'](key.guid);
     if (record !== undefined && hasSecrets(record.value)) this.secretLrps.add(key.guid);
     else this.secretLrps.delete(key.guid);
     this.lrpWatch.desired(key.guid, before, record?.value);

@@ -56,6 +56,8 @@ export interface ClusterState {
   readonly desired: ReadonlyMap<ProcessGuid, Versioned<DesiredLrp>>;
   /** LRPs that run one instance on every cell that fits. */
   readonly everyCellLrps: ReadonlySet<ProcessGuid>;
+  /** LRPs whose number of instances follows the load. */
+  readonly autoscaleLrps: ReadonlySet<ProcessGuid>;
   /** LRPs that are to have secrets or files. */
   readonly secretLrps: ReadonlySet<ProcessGuid>;
   /** Secrets and files by their keys, without values. */

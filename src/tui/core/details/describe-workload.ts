@@ -1,5 +1,6 @@
 /** Describes LRPs and tasks in words and with units. The raw page has the exact records. */
 
+import { asleepWords, autoscaleText, isAsleep } from '../../../api/core/autoscale-text.ts';
 import { shownEnv } from '../../../api/core/hidden-values.ts';
 import { optionFacts } from '../../../api/core/option-facts.ts';
 import type { LrpView } from '../../../api/core/routes.ts';
@@ -29,6 +30,9 @@ export function lrpLines({ desired, counts }: LrpView, context: PageContext): re
       role: isWhole ? 'ok' : 'bad',
     },
     countsLine(counts),
+    fact('state', isAsleep(desired) ? asleepWords : undefined),
+    fact('autoscale', desired.autoscale && autoscaleText(desired.autoscale)),
+    fact('last step', desired.autoscaled?.text),
     ...workloadLines(desired),
     { key: 'all together', text: `${amount(memoryMb * instances)} of memory` },
     ...lrpOnlyLines(desired),

@@ -16,8 +16,11 @@ export function changeSpec(
   const replacesNone = Object.keys(change).length === 0;
   if (replacesNone && switched.everyCell === undefined) return lightSpec(desired, light);
   const { guid } = desired;
-  const { instances, ...rest } = light;
-  const counted = instances === undefined ? {} : { instances };
+  const { instances, autoscale, ...rest } = light;
+  const counted = {
+    ...(instances === undefined ? {} : { instances }),
+    ...(autoscale === undefined ? {} : { autoscale }),
+  };
   const onlyImage =
     change.image !== undefined && Object.keys({ ...change, ...light, ...switched }).length === 1;
   const spec = updateSpec({
@@ -59,7 +62,7 @@ const lightCall = (desired: DesiredLrp, light: DesiredLrpUpdate): CallEffect =>
 
 function lightSpec(desired: DesiredLrp, light: DesiredLrpUpdate): ActionSpec {
   const { guid } = desired;
-  const { instances } = light;
+  const { instances, autoscale } = light;
   return {
     title: `Change ${guid}`,
     verb: 'Change',
@@ -70,9 +73,11 @@ function lightSpec(desired: DesiredLrp, light: DesiredLrpUpdate): ActionSpec {
       survives: survivesLines(status, (instances ?? 0) > desired.instances),
     }),
     plan: () =>
-      instances === undefined
-        ? undefined
-        : call('plan', 'plan', { body: { kind: 'scale', guid, instances } }),
+      autoscale !== undefined
+        ? call('plan', 'plan', { body: { kind: 'update', guid, instances, autoscale } })
+        : instances === undefined
+          ? undefined
+          : call('plan', 'plan', { body: { kind: 'scale', guid, instances } }),
     act: () => [lightCall(desired, light)],
     // Routes and the annotation have no command of their own.
     command: () =>

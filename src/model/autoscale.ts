@@ -1,0 +1,36 @@
+/** How the number of instances follows the load. It belongs to the LRP and not to a definition, so it replaces nothing. */
+import { z } from 'zod';
+import { maxInstances } from './instance-name.ts';
+
+const waitSchema = z
+  .number()
+  .int()
+  .min(5_000, 'must be 5 s or more')
+  .max(7 * 86_400_000, 'must be at most 7 days');
+
+export const autoscaleSchema = z.strictObject({
+  /** The fewest instances. 0: it sleeps without requests, and the next request on one of its routes wakes it. */
+  min: z.number().int().min(0).max(maxInstances),
+  /** The most instances. */
+  max: z.number().int().min(1).max(maxInstances),
+  /** Requests a second that one instance should get through routes. */
+  requests: z.number().int().min(1).max(1_000_000).optional(),
+  /** CPU that one instance should use. 100 is one core. */
+  cpuPercent: z.number().int().min(1).max(102_400).optional(),
+  /** For so long fewer instances must have been enough before some stop, in ms. */
+  downAfterMs: waitSchema.default(300_000),
+  /** With `min` 0, it sleeps after so long without a request, in ms. */
+  sleepAfterMs: waitSchema.default(900_000),
+});
+export type Autoscale = Readonly<z.infer<typeof autoscaleSchema>>;
+
+export const autoscaledSchema = z.object({ at: z.number(), text: z.string() });
+
+/** Instances start when the load is above this share of what the present ones should take. */
+export const upAbove = 1.1;
+/** Instances stop when the load is below this share of what the others should take. The gap absorbs noise. */
+export const downBelow = 0.8;
+
+/** The nearest number of instances that an LRP may have while it is awake. */
+export const withinRange = ({ min, max }: Autoscale, instances: number): number =>
+  Math.min(max, Math.max(1, min, instances));
