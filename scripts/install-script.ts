@@ -20,6 +20,7 @@ const templates = [
   'etc-hosts.sh',
   'network.sh',
   'skep-dns@.service',
+  'skep-proxy.service',
   'skep-rules.service',
   'skep.openrc',
   'skep.service',

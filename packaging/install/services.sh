@@ -4,6 +4,7 @@
 
 RULES_UNIT=$(dirname "$UNIT")/skep-rules.service
 DNS_UNIT=$(dirname "$UNIT")/skep-dns@.service
+PROXY_UNIT=$(dirname "$UNIT")/skep-proxy.service
 SERVICE_UNITS='skep-rules.service skep-dns@1.service skep-dns@2.service'
 
 # The agent keeps there what it needs for services.
@@ -19,8 +20,34 @@ wants_services() {
 # Does not end the installation when it fails: the host may have no network.
 service_packages() {
   if ! wants_services; then return 0; fi
+  try_packages 'services have no names and addresses' \
+    nft:nftables dnsmasq:dnsmasq-base conntrack:conntrack ip:iproute2 iptables:iptables
+  # These two bring services of their own, which Skep does not use. One that was here before is the admin's.
+  for daemon in haproxy keepalived; do
+    if [ -z "${DRY_RUN:-}" ] && ! have $daemon; then made package-service $daemon; fi
+  done
+  try_packages 'routes or public addresses do not work' haproxy:haproxy keepalived:keepalived
+  for daemon in haproxy keepalived; do
+    if [ -z "${DRY_RUN:-}" ] && was_made package-service $daemon; then disable_package_service $daemon; fi
+  done
+}
+
+disable_package_service() {
+  if have "$1" && [ "$INIT" = systemd ]; then
+    quietly systemctl disable --now "$1.service" || note "Skep does not need $1.service. Stop it: systemctl disable --now $1"
+  elif have "$1" && [ -x "$ROOT/etc/init.d/$1" ]; then
+    quietly "$ROOT/etc/init.d/$1" stop || true
+    quietly update-rc.d "$1" disable || true
+  fi
+  forget package-service "$1"
+}
+
+# try_packages LOSS COMMAND:PACKAGE...: installs those whose command is missing, or says what is lost without them.
+try_packages() {
+  loss=$1
+  shift
   absent=
-  for pair in nft:nftables dnsmasq:dnsmasq-base conntrack:conntrack ip:iproute2 iptables:iptables; do
+  for pair in "$@"; do
     have "${pair%:*}" || absent="$absent ${pair#*:}"
   done
   if [ -z "$absent" ] || ! change "apt-get install$absent"; then return 0; fi
@@ -29,7 +56,7 @@ service_packages() {
   if have apt-get && apt_try package $absent; then
     note "installed$absent"
   else
-    note "services have no names and addresses here before you install$absent"
+    note "$loss here before you install$absent"
   fi
   APT_OPTIONS=
 }
@@ -37,7 +64,8 @@ service_packages() {
 service_units() {
   service_unit "$RULES_UNIT"
   service_unit "$DNS_UNIT"
-  for unit in $SERVICE_UNITS; do
+  service_unit "$PROXY_UNIT"
+  for unit in $SERVICE_UNITS skep-proxy.service; do
     if ! systemctl is-enabled --quiet "$unit" 2>/dev/null && change "enable $unit"; then
       undo_by disable "$unit"
       quietly systemctl enable "$unit" || note "$unit could not be enabled: $(tail -n 1 "$WORK/step.log")"
@@ -46,7 +74,7 @@ service_units() {
 }
 
 service_unit() {
-  sed "s|@CURRENT@|$CURRENT|g; s|@NETWORK@|$(network_folder)|g" "$KIT/packaging/${1##*/}" >"$WORK/service-unit"
+  sed "s|@CURRENT@|$CURRENT|g; s|@PROXY@|$(data_folder)/proxy|g; s|@NETWORK@|$(network_folder)|g" "$KIT/packaging/${1##*/}" >"$WORK/service-unit"
   if ! same_file "$WORK/service-unit" "$1" && change "write $1"; then
     undo_by unit
     put_file "$WORK/service-unit" "$1" 644
@@ -56,6 +84,7 @@ service_unit() {
 
 # remove_services: when no container needs them any more.
 remove_services() {
+  remove_proxy
   if [ "$INIT" = systemd ] && [ -e "$DNS_UNIT" ] && change "disable and remove $RULES_UNIT and $DNS_UNIT"; then
     # shellcheck disable=SC2086 # a list of names
     systemctl disable --now $SERVICE_UNITS >/dev/null 2>&1 || true
@@ -77,6 +106,20 @@ remove_services() {
   rm -rf "$network"
   if [ ! -e "$ROOT/etc/hosts" ]; then return 0; fi
   quietly sh "${script%/*}/etc-hosts.sh" "$ROOT/etc/hosts" || note "the names of services stay in /etc/hosts: $(tail -n 1 "$WORK/step.log")"
+}
+
+remove_proxy() {
+  if [ "$INIT" = systemd ] && [ -e "$PROXY_UNIT" ] && change "disable and remove $PROXY_UNIT"; then
+    systemctl disable --now skep-proxy.service >/dev/null 2>&1 || true
+    nft delete table inet skep-proxy 2>/dev/null || true
+    rm -f "$PROXY_UNIT" "$PROXY_UNIT.skep-before" "$PROXY_UNIT.skep-new"
+    systemctl daemon-reload
+  fi
+  proxy=$(data_folder)/proxy
+  if [ ! -d "$proxy" ] || ! change "stop Skep's HAProxy, and remove $proxy"; then return 0; fi
+  grep -lz -e "^$proxy/master[.]sock," /proc/[0-9]*/cmdline 2>/dev/null | cut -d / -f 3 |
+    while read -r pid; do end_process "$pid" 5; done
+  rm -rf "$proxy"
 }
 
 remove_networks() {

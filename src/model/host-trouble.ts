@@ -26,6 +26,10 @@ export const hostTroubleCodes = [
   'network.names',
   /** A published port belongs to another program. `figure`: the port. `reason`: the program. */
   'network.port',
+  /** The same for a port that routes need. */
+  'network.route-port',
+  /** HAProxy does not serve all routes as they are. `reason`: why. */
+  'network.proxy',
 ] as const;
 export type HostTroubleCode = (typeof hostTroubleCodes)[number];
 

@@ -1,4 +1,5 @@
 /** The parts that the router joins. Each is in a file of its own; a test may bring others. */
+import type { HostTrouble } from '../model/host-trouble.ts';
 import type { CellId } from '../model/ids.ts';
 import type { EngineNetwork, LocalContainer, Newcomer } from './ports.ts';
 
@@ -21,6 +22,14 @@ export interface Places {
   /** Receives all containers of the cell. Networks that stay empty are removed. */
   holds(containers: readonly LocalContainer[]): void;
   /** Calls back each time `networks` changes. */
+  onChange(changed: () => void): void;
+}
+
+/** HAProxy on an edge host. */
+export interface ProxyState {
+  readonly troubles: readonly HostTrouble[];
+  /** The list whose instances it still has, while it takes in a newer one. Until then no instance may stop. */
+  readonly behind: { readonly revision: number; readonly epoch: number } | undefined;
   onChange(changed: () => void): void;
 }
 

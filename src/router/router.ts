@@ -19,7 +19,7 @@ import type { PortHolder } from './held-ports.ts';
 import type { Kernel } from './kernel-port.ts';
 import type { ServiceList } from './list.ts';
 import type { Names } from './names.ts';
-import type { Neighbours, Places, Spot } from './parts.ts';
+import type { Neighbours, Places, ProxyState, Spot } from './parts.ts';
 import type { LocalContainer, Newcomer, Place, Router } from './ports.ts';
 import { type PublishedPorts, watchPublishedPorts } from './published-ports.ts';
 import { RuleKeeper } from './rule-keeper.ts';
@@ -34,6 +34,7 @@ export interface RouterOptions {
   readonly names: Names;
   readonly list: ServiceList;
   readonly neighbours: Neighbours;
+  readonly proxy?: ProxyState;
   readonly clock: Clock;
   readonly rng: Rng;
   readonly log: Log;
@@ -109,6 +110,10 @@ class HostRouter implements Router {
       this.#tellRouting();
     });
     names.onTroubles(() => this.#tellTroubles());
+    options.proxy?.onChange(() => {
+      this.#tellTroubles();
+      this.#tellRouting();
+    });
     const checked = this.#keeper.checked.then(() => {
       this.#isChecked = true;
       this.#tellTroubles();
@@ -124,13 +129,16 @@ class HostRouter implements Router {
   }
 
   get routing(): Routing {
-    return { ...this.#inForce, silent: [...this.#options.neighbours.unanswered] };
+    const { behind = this.#inForce } = this.#options.proxy ?? {};
+    const { revision, epoch } = behind.revision < this.#inForce.revision ? behind : this.#inForce;
+    return { revision, epoch, silent: [...this.#options.neighbours.unanswered] };
   }
 
   get troubles(): readonly HostTrouble[] {
     const reason = this.#isChecked ? this.#keeper.off?.slice(0, longestReason) : undefined;
     const off = reason === undefined ? [] : [{ code: 'network.off', reason }];
-    return [...off, ...this.#ports.troubles, ...this.#options.names.troubles];
+    const { names, proxy } = this.#options;
+    return [...off, ...this.#ports.troubles, ...names.troubles, ...(proxy?.troubles ?? [])];
   }
 
   onRouting(changed: () => void): void {

@@ -33,6 +33,7 @@ function run(what: string, settings: Readonly<Record<string, string>> = {}): str
     COMMANDS: all,
     CONFIG: join(folder, 'agent.yaml'),
     CURRENT: '/opt/skep/current',
+    DAEMONS: 'haproxy keepalived',
     ENGINE: '',
     HERE: folder,
     INIT: 'none',
@@ -44,13 +45,16 @@ function run(what: string, settings: Readonly<Record<string, string>> = {}): str
     ...settings,
   };
   const script = `
-    have() { case " $COMMANDS " in *" $1 "*) ;; *) return 1 ;; esac; }
+    have() { case " $COMMANDS $DAEMONS " in *" $1 "*) ;; *) return 1 ;; esac; }
     runs_containers() { [ "$ROLE" != server ]; }
     data_folder() { echo "$ROOT"; }
     setting() { sed -n "s/^$1: //p" "$CONFIG"; }
     note() { echo "note: $1"; }
     change() { echo "change: $1"; [ -z "\${DRY_RUN:-}" ]; }
-    apt_try() { echo "apt-get: $*"; [ -z "\${OFFLINE:-}" ]; }
+    apt_try() { echo "apt-get: $*"; [ -z "\${OFFLINE:-}" ] && DAEMONS="$DAEMONS $*"; }
+    made() { touch "$WORK/made-$2"; }
+    was_made() { [ -e "$WORK/made-$2" ]; }
+    forget() { rm "$WORK/made-$2"; }
     undo_by() { echo "undo: $*"; }
     put_file() { cp "$1" "$2"; }
     same_file() { cmp -s "$1" "$2"; }
@@ -106,6 +110,15 @@ describe('the packages for services', () => {
     expect(run('service_packages', settings)).toEqual(expected);
   });
 
+  it("bring no service of their own, and leave the admin's HAProxy alone", () => {
+    const said = run('service_packages; cat "$WORK/systemctl"', { DAEMONS: 'haproxy', INIT: 'systemd' });
+    expect(said).toEqual([
+      ...installs('keepalived'),
+      'note: installed keepalived',
+      'systemctl disable --now keepalived.service',
+    ]);
+  });
+
   it('are not for a host whose settings say so', () => {
     writeFileSync(join(folder, 'agent.yaml'), 'address: 10.0.0.1\ncell:\n  services: false # by hand\n');
     expect(run('service_packages', { COMMANDS: '' })).toEqual([]);
@@ -118,7 +131,7 @@ describe('the units for services', () => {
     const named = (name: string): string => join(folder, 'systemd', name);
     expect(said).toContain(`change: write ${named('skep-dns@.service')}`);
     expect(said).toContain('undo: disable skep-dns@2.service');
-    expect(run(`cat "$DNS_UNIT" "$RULES_UNIT"`).join('\n')).not.toMatch(/@[A-Z]+@/);
+    expect(run(`cat "$DNS_UNIT" "$RULES_UNIT" "$PROXY_UNIT"`).join('\n')).not.toMatch(/@[A-Z]+@/);
     expect(run('service_units', { INIT: 'systemd' }).filter((line) => line.includes('write'))).toEqual([]);
   });
 });
@@ -157,6 +170,17 @@ describe('a removal', () => {
     expect(execFileSync('cat', [join(folder, 'removed')], { encoding: 'utf8' })).toBe(
       `${join(folder, 'network')} remove\n`,
     );
+  });
+
+  it('ends the HAProxy of the agent, and removes its keys', async () => {
+    mkdirSync(join(folder, 'proxy/certificates'), { recursive: true });
+    const socket = join(folder, 'proxy/master.sock,mode,600');
+    server = spawn('sh', ['-c', 'read -r line', 'haproxy', socket], { stdio: ['pipe', 'ignore', 'ignore'] });
+    await once(server, 'spawn');
+    const ended = once(server, 'exit');
+    run('remove_services');
+    expect(await ended).toEqual([null, 'SIGTERM']);
+    expect(existsSync(join(folder, 'proxy'))).toBe(false);
   });
 
   it('finds nothing to do on a host that never had services', () => {

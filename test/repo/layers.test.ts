@@ -35,9 +35,9 @@ const adapters = [
   'src/agent/terminal/',
   'src/base/node/',
   'src/api/http/',
-  'src/router/haproxy/',
   'src/router/kernel/',
   'src/router/dns/',
+  'src/router/proxy/',
   'src/tui/blessed/',
   'src/tui/terminal/',
 ];

@@ -102,6 +102,15 @@ const says: Readonly<Record<HostTroubleCode, Say>> = {
     what: `a name server for services does not work: ${reason}`,
     remedy: "install dnsmasq (apt-get install dnsmasq-base), or see what it says: journalctl -u 'skep-dns@*'",
   }),
+  'network.route-port': ({ reason, figure }) => ({
+    what: `routes do not answer at port ${figure} here, because it belongs to ${reason || 'another program'}`,
+    remedy: 'stop that program, or choose other edge hosts: skep route --help',
+  }),
+  'network.proxy': ({ reason }) => ({
+    what: `not all routes work here: ${reason}`,
+    remedy:
+      'install HAProxy 2.6 or later (apt-get install haproxy), or see why: journalctl -u skep -u skep-proxy',
+  }),
   'network.port': ({ reason, figure }) => ({
     what: `the published port ${figure} does not answer here, because ${reason ? `it belongs to ${reason}` : 'Skep cannot listen on it'}`,
     remedy:

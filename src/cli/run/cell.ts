@@ -62,7 +62,8 @@ export async function runCell(
     signal,
   });
   const own = config.server ? [withPort(config.address, config.ports.api)] : [];
-  const router = hostRouter(context, places, signal);
+  const certificate = (): Promise<string> => Promise.reject(new Error('no server gives certificates'));
+  const { router, edge } = hostRouter(context, places, certificate, signal) ?? {};
   const cell: Cell = startCell({
     config: {
       cellId: config.name,
@@ -101,6 +102,7 @@ export async function runCell(
     doctor: cellDoctor(context, router),
     serverRole: server,
     router,
+    edge,
     onServers: rememberServers(config.dataDir, log),
     clock,
     rng,

@@ -11,6 +11,7 @@ import { isAddress } from '../../router/core/ranges.ts';
 import { ask } from '../../router/dns/ask.ts';
 import { HostNames } from '../../router/dns/host-names.ts';
 import { isUnderSystemd } from '../../router/dns/name-server.ts';
+import type { Edge } from '../../router/edge.ts';
 import { linuxKernel } from '../../router/kernel/linux-kernel.ts';
 import { probeNetwork } from '../../router/kernel/network-probe.ts';
 import { ownListeners, socketUnits } from '../../router/kernel/port-holders.ts';
@@ -19,6 +20,7 @@ import { keepServiceList } from '../../router/list.ts';
 import { listFile } from '../../router/list-file.ts';
 import type { RunningPlaces } from '../../router/places.ts';
 import type { Router } from '../../router/ports.ts';
+import { HostProxy, type HostProxyOptions } from '../../router/proxy/host-proxy.ts';
 import { startRouter } from '../../router/router.ts';
 import { askHost, watchNeighbours } from '../../router/watch.ts';
 import type { BaseContext } from '../../server/context.ts';
@@ -30,8 +32,9 @@ const unit = '/etc/systemd/system/skep-rules.service';
 export function hostRouter(
   { config, clock, rng, log }: BaseContext,
   places: RunningPlaces,
+  certificate: HostProxyOptions['certificate'],
   signal: AbortSignal,
-): Router | undefined {
+): { readonly router: Router; readonly edge: Edge } | undefined {
   const { address, cell, dataDir, name } = config;
   // On loopback addresses several cells may share one kernel.
   if (!cell.services || isLoopback(address)) return undefined;
@@ -49,8 +52,18 @@ export function hostRouter(
     return (await kernel.obstacle(how)) ?? (await places.obstacle(how));
   };
   const list = keepServiceList({ ...common, memory: listFile(dataDir, log) });
-  return startRouter({
+  const proxy = new HostProxy({
     ...common,
+    folder: join(dataDir, 'proxy'),
+    unit: isUnderSystemd() ? 'skep-proxy.service' : undefined,
+    services: list,
+    kernel,
+    certificate,
+    holdMs: 30_000,
+  });
+  const router = startRouter({
+    ...common,
+    proxy,
     cellId: name,
     address,
     kernel: { ...kernel, obstacle },
@@ -65,6 +78,7 @@ export function hostRouter(
     list,
     neighbours: watchNeighbours({ cellId: name, list, ask: askHost, clock, signal }),
   });
+  return { router, edge: proxy };
 }
 
 /**

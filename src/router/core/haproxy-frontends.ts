@@ -1,0 +1,187 @@
+/** The ports of an edge host, and how HAProxy finds the route of a request or a connection. */
+import type { EdgeList } from '../../api/core/edge-shapes.ts';
+import type { RouteSpec } from '../../model/route.ts';
+import { addressAcl, cookieName, type Line, page, quoted, section } from './haproxy-backends.ts';
+import { routeId, type Target } from './haproxy-targets.ts';
+
+export interface Entrance {
+  readonly list: EdgeList;
+  /** The targets that get requests. */
+  readonly open: ReadonlyMap<RouteSpec, readonly Target[]>;
+  readonly ports: readonly number[];
+  readonly hasIpv6: boolean;
+  readonly folder: string;
+  /** The file that lists the certificates. */
+  readonly certificates: string;
+  /** Returns the name of a file with these lines. */
+  file(lines: readonly string[]): string;
+}
+
+export const frontendName = (port: number): string => `port-${port}`;
+export const wildcardOf = (host: string): string => host.replace(/^[^.]+/, '*');
+const isHttp = ({ protocol }: RouteSpec): boolean => protocol === 'http';
+
+export function portsOf({ protocol, listen, https }: RouteSpec): number[] {
+  if (protocol === 'tcp') return listen === undefined ? [] : [listen];
+  return https === 'off' ? [80] : [80, 443];
+}
+
+export function frontends(entrance: Entrance): string[] {
+  const { list, ports, folder, certificates } = entrance;
+  const web = list.routes.filter(isHttp);
+  const routing = [...findRoute(web, entrance), ...web.flatMap((route) => byWeight(route, entrance))];
+  const serve = (scheme: string): Line[] => [
+    ...forwarded(scheme),
+    ...routing,
+    'use_backend %[var(txn.route)]',
+    'default_backend no-route',
+  ];
+  // With strict-sni nobody sees the certificate of another host.
+  const tls = ` ssl crt-list ${certificates} strict-sni alpn h2,http/1.1`;
+  const inner = quoted(`unix@${folder}/https.sock`);
+  const onPort = (port: number): Line[] => {
+    const streams = list.routes.filter((route) => !isHttp(route) && route.listen === port);
+    const isWeb = web.some((route) => portsOf(route).includes(port));
+    if (port === 80 && (isWeb || streams.length === 0))
+      return [...listen(port, '', entrance), ...ownAnswers(list), ...serve('http')];
+    if (streams.length === 0) return [...listen(port, tls, entrance), ...serve('https')];
+    return ['mode tcp', ...listen(port, '', entrance), ...findStream(streams, isWeb ? web : [], entrance)];
+  };
+  return [
+    ...ports.map((port) => section(`frontend ${frontendName(port)}`, onPort(port))),
+    // HTTPS takes this way when it shares its port with TCP routes.
+    section('backend to-https', ['mode tcp', `server https ${inner} send-proxy-v2`]),
+    section('frontend https', [`bind ${inner} user haproxy mode 600 accept-proxy${tls}`, ...serve('https')]),
+    section('backend no-route', [
+      `http-request return status 404 ${page('No route has this host name and path.')}`,
+    ]),
+  ];
+}
+
+function listen(port: number, options: string, { hasIpv6, list }: Entrance): Line[] {
+  const balancers = [
+    ...addressAcl('balancer', list.proxyFrom),
+    'tcp-request connection expect-proxy layer4 if balancer',
+  ];
+  return [
+    `bind :${port}${options}`,
+    hasIpv6 && `bind :::${port} v6only${options}`,
+    ...(list.proxyFrom.length === 0 ? [] : balancers),
+  ];
+}
+
+const alive = '/.well-known/skep/alive';
+const challenges = '/.well-known/acme-challenge/';
+const token = '%[path,field(4,/)]';
+
+const ownAnswers = ({ acmeThumbprint }: EdgeList): Line[] => [
+  `http-request return status 200 ${page('alive')} if { path ${alive} }`,
+  acmeThumbprint !== undefined &&
+    `http-request return status 200 content-type text/plain lf-string '${token}.${acmeThumbprint}' if { path_beg ${challenges} } { path_reg '^${challenges}[A-Za-z0-9_-]+$' }`,
+];
+
+/** Some frameworks read `_` in the name of a header as `-`. */
+const forwarded = (scheme: string): Line[] => [
+  'http-request del-header x-forwarded -m beg',
+  'http-request del-header x_forwarded -m beg',
+  'http-request del-header forwarded',
+  'http-request del-header x-real-ip',
+  'http-request add-header X-Forwarded-For %[src]',
+  `http-request add-header X-Forwarded-Proto ${scheme}`,
+  'http-request add-header X-Forwarded-Host %[req.fhdr(host)]',
+];
+
+/** The backend that gets what `byWeight` leaves. */
+const lastBackend = (route: RouteSpec, { open }: Entrance): string =>
+  open.get(route)?.at(-1)?.backend ?? `${routeId(route)}:closed`;
+
+function byWeight(route: RouteSpec, entrance: Entrance): Line[] {
+  const targets = entrance.open.get(route) ?? [];
+  if (targets.length < 2) return [];
+  const use = ({ backend }: Target, condition: string): string =>
+    `use_backend ${backend} if { var(txn.route) -m str -- ${lastBackend(route, entrance)} } { ${condition} }`;
+  const remembered = route.sticky === true && isHttp(route) ? targets : [];
+  const weightFrom = (at: number): number => targets.slice(at).reduce((all, one) => all + one.weight, 0);
+  return [
+    ...remembered.map((one) => use(one, `req.cook(${cookieName(one)}) -m found`)),
+    ...targets.slice(0, -1).map((one, at) => use(one, `rand(${weightFrom(at)}) lt ${one.weight}`)),
+  ];
+}
+
+/** Actions that set `txn.route` by a host name. The name itself wins over a wildcard. */
+function byHost(sample: string, hosts: ReadonlyMap<string, string>, entrance: Entrance): string[] {
+  const lines = [...hosts].map(([host, value]) => `${host} ${value}`);
+  const wild = lines.filter((line) => line.startsWith('*.')).map((line) => line.slice(2));
+  const exact = `set-var(txn.route) ${sample},map_str(${entrance.file(lines)})`;
+  return wild.length === 0
+    ? [exact]
+    : [`set-var(txn.route) ${sample},field(2,.,0),map_str(${entrance.file(wild)})`, exact];
+}
+
+/** A host leads to a backend at once, or to a site: a key that begins with `/`, which the path completes. */
+function findRoute(routes: readonly RouteSpec[], entrance: Entrance): Line[] {
+  const ofHost = Map.groupBy(routes, ({ host = '' }) => host);
+  const hosts = new Map<string, string>();
+  const paths = new Map<string, string>();
+  for (const [host, own] of ofHost) {
+    const isLeft = ({ path }: RouteSpec): boolean =>
+      !own.some((one) => `${path}/`.startsWith(`${one.path}/`));
+    const all = [...own, ...(ofHost.get(wildcardOf(host)) ?? []).filter(isLeft)];
+    const isGuarded = all.some(({ users, allowFrom }) => users !== undefined || allowFrom !== undefined);
+    const site = `/${isGuarded ? 'guarded' : 'open'}/${host}`;
+    hosts.set(host, site);
+    for (const route of all) {
+      if (all.length === 1 && route.path === '') hosts.set(host, lastBackend(route, entrance));
+      else paths.set(`${site}${route.path}/`, lastBackend(route, entrance));
+    }
+  }
+  const lines = [...paths].sort(([a], [b]) => b.length - a.length).map((pair) => pair.join(' '));
+  return [
+    ...byHost('req.fhdr(host),host_only,rtrim(.)', hosts, entrance).map((action) => `http-request ${action}`),
+    ...(lines.length === 0 ? [] : byPath(entrance.file(lines))),
+  ];
+}
+
+/** `//admin`, `/x/../admin` and `/%61dmin` must not pass by the route for `/admin`. */
+function byPath(map: string): Line[] {
+  const steps = ['path-merge-slashes', 'path-strip-dot', 'path-strip-dotdot full'];
+  const routeOf = (path: string): string => `var(req.site),concat(,${path},/),map_beg(${map},no-route)`;
+  const refuse = `http-request deny status 400 ${page('This path can be read in more than one way.')} if guarded`;
+  return [
+    'acl site var(txn.route) -m beg /',
+    'acl guarded var(req.site) -m beg /guarded/',
+    // Without `strict`, HAProxy 2.6 decodes nothing in a rule that has a condition.
+    'http-request normalize-uri percent-decode-unreserved strict if site { path_sub % }',
+    ...steps.map((step) => `http-request normalize-uri ${step} if site`),
+    'http-request set-var(req.site) var(txn.route) if site',
+    'http-request set-var(req.path) path if site',
+    `http-request set-var(txn.route) ${routeOf('req.path')} if site`,
+    // Some applications also take `/admin%2Fx`, `/admin\x` and `/admin;a/x` for `/admin/x`.
+    `http-request set-var(req.loose) ${quoted("path,url_dec,regsub('(;[^/]*|/|\\x5c)+',/,g)")} if guarded`,
+    `${refuse} { var(req.loose),concat(/) -m sub /../ /./ }`,
+    `${refuse} !{ ${routeOf('req.loose')},strcmp(txn.route) eq 0 }`,
+  ];
+}
+
+/** @param web the HTTP routes that share the port */
+function findStream(routes: readonly RouteSpec[], web: readonly RouteSpec[], entrance: Entrance): Line[] {
+  const hosts = new Map([
+    ...web.map(({ host = '' }) => [host, 'to-https'] as const),
+    ...routes.map((route) => [route.host ?? '', lastBackend(route, entrance)] as const),
+  ]);
+  const others = hosts.get('');
+  hosts.delete('');
+  const byName = (): Line[] => [
+    'tcp-request inspect-delay 5s',
+    // A condition waits for the client's first message. An action alone does not.
+    ...byHost('req.ssl_sni,lower', hosts, entrance).map(
+      (action) => `tcp-request content ${action} if { req.ssl_hello_type 1 }`,
+    ),
+  ];
+  return [
+    others !== undefined && `tcp-request content set-var(txn.route) str(${others})`,
+    ...(hosts.size === 0 ? [] : byName()),
+    ...routes.flatMap((route) => byWeight(route, entrance)),
+    'use_backend %[var(txn.route)]',
+  ];
+}

@@ -1,0 +1,159 @@
+/**
+ * HAProxy as a process. systemd has a unit for it. Without systemd the agent starts it, and it outlives the agent.
+ * Its sockets are in our folder, so nothing here can reach another HAProxy of the host.
+ */
+import { execFile } from 'node:child_process';
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { type Clock, pause } from '../../base/clock.ts';
+import { readStats, type Stats } from '../core/haproxy-stats.ts';
+
+export interface ProcessOptions {
+  /** For the configuration, the certificates and the sockets. */
+  readonly folder: string;
+  /** Undefined: there is no systemd. */
+  readonly unit: string | undefined;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+}
+
+/** The process that takes new connections. */
+export interface Worker {
+  readonly pid: number;
+  /** Of its configuration. */
+  readonly mark: string;
+}
+
+const answerMs = 5_000;
+const startMs = 20_000;
+const pollMs = 25;
+/** A line to HAProxy may have 16 KiB. */
+const commandsPerLine = 12;
+
+export class HaproxyProcess {
+  readonly #options: ProcessOptions;
+
+  constructor(options: ProcessOptions) {
+    this.#options = options;
+  }
+
+  /** What HAProxy has against a configuration. Undefined: nothing. */
+  check(path: string): Promise<string | undefined> {
+    return this.#run(['-c', '-f', path]);
+  }
+
+  /** Undefined: HAProxy does not run. */
+  async worker(): Promise<Worker | undefined> {
+    const info = await this.#ask('worker', 'show info');
+    if (info === undefined) return undefined;
+    const pid = /^Pid: (\d+)/m.exec(info)?.[1];
+    if (pid === undefined) throw new Error('HAProxy does not answer');
+    return { pid: Number(pid), mark: /^description: (\S+)/im.exec(info)?.[1] ?? '' };
+  }
+
+  async stats(): Promise<Stats> {
+    return readStats(await this.tell(['show stat']));
+  }
+
+  /** By pid, also of the processes that only finish their requests. */
+  async allStats(): Promise<Map<number, Stats>> {
+    const all = new Map<number, Stats>();
+    for (const pid of await this.pids('worker')) all.set(pid, readStats(await this.tell(['show stat'], pid)));
+    return all;
+  }
+
+  /** @param pid absent: the process that takes new connections */
+  async tell(commands: readonly string[], pid?: number): Promise<string> {
+    let said = '';
+    for (let at = 0; at < commands.length; at += commandsPerLine) {
+      const some = commands.slice(at, at + commandsPerLine);
+      const line = some.map((one) => (pid === undefined ? one : `@!${pid} ${one}`)).join(';');
+      said += (await this.#ask(pid === undefined ? 'worker' : 'master', line)) ?? '';
+    }
+    return said;
+  }
+
+  async pids(kind: 'master' | 'worker'): Promise<number[]> {
+    const text = (await this.#ask('master', 'show proc')) ?? '';
+    return [...text.matchAll(/^(\d+)\s+(\w+)/gm)]
+      .filter((found) => found[2] === kind)
+      .map(([, pid]) => Number(pid));
+  }
+
+  async start(): Promise<void> {
+    const { folder, unit } = this.#options;
+    if (unit !== undefined) return await this.#systemctl('start', unit);
+    const master = `${join(folder, 'master.sock')},mode,600`;
+    const complaint = await this.#run(['-W', '-D', '-f', join(folder, 'haproxy.cfg'), '-S', master]);
+    if (complaint !== undefined) throw new Error(`HAProxy does not start: ${complaint}`);
+  }
+
+  /** Starts or reloads HAProxy, and waits until the configuration with this mark is in force. */
+  async load(mark: string): Promise<void> {
+    const { clock, signal } = this.#options;
+    if ((await this.worker()) === undefined) await this.start();
+    if ((await this.worker())?.mark === mark) return;
+    // The master may hang up in place of an answer.
+    await this.#ask('master', 'reload').catch(() => undefined);
+    const until = clock.monotonic() + startMs;
+    while ((await this.worker().catch(() => undefined))?.mark !== mark) {
+      if (clock.monotonic() > until || !(await pause(clock, pollMs, signal)))
+        throw new Error(`HAProxy has not loaded the new routes within ${startMs / 1_000} s`);
+    }
+  }
+
+  async stop(): Promise<void> {
+    const { unit } = this.#options;
+    if (unit !== undefined) await this.#systemctl('stop', unit);
+    else for (const pid of await this.pids('master')) process.kill(pid);
+  }
+
+  async #systemctl(verb: string, unit: string): Promise<void> {
+    const limits = { timeout: startMs, signal: this.#options.signal };
+    await promisify(execFile)('systemctl', [verb, unit], limits).catch(
+      (cause: { readonly stderr?: string }) => {
+        throw new Error(cause.stderr?.split('\n')[0] || `${unit} does not ${verb}`, { cause });
+      },
+    );
+  }
+
+  /** Returns the first complaint. */
+  async #run(args: readonly string[]): Promise<string | undefined> {
+    const env = { PATH: `${process.env['PATH'] ?? ''}:/usr/local/sbin:/usr/sbin` };
+    try {
+      await promisify(execFile)('haproxy', args, {
+        env,
+        cwd: '/',
+        timeout: startMs,
+        signal: this.#options.signal,
+      });
+      return undefined;
+    } catch (error) {
+      const { code, stderr = '' } = error as { readonly code?: unknown; readonly stderr?: string };
+      if (code === 'ENOENT') throw new Error('haproxy is not installed', { cause: error });
+      const complaint = /^\[ALERT\].*? : (?:config : )?(.*)/m.exec(stderr)?.[1];
+      if (complaint === undefined) throw error;
+      return complaint;
+    }
+  }
+
+  /** Undefined: nobody listens. */
+  #ask(whom: 'master' | 'worker', line: string): Promise<string | undefined> {
+    return new Promise((resolve, reject) => {
+      let said = '';
+      const socket = connect(join(this.#options.folder, `${whom}.sock`));
+      socket.setTimeout(answerMs, () =>
+        socket.destroy(new Error(`HAProxy did not answer within ${answerMs / 1_000} s`)),
+      );
+      socket.setEncoding('utf8').on('data', (chunk: string) => {
+        said += chunk;
+      });
+      socket.on('error', (error: NodeJS.ErrnoException) =>
+        error.code === 'ENOENT' || error.code === 'ECONNREFUSED' ? resolve(undefined) : reject(error),
+      );
+      socket.on('close', () => resolve(said));
+      socket.write(whom === 'master' ? `${line};quit\n` : `${line}\n`);
+    });
+  }
+}

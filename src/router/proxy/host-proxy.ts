@@ -1,0 +1,291 @@
+/** Keeps HAProxy on this host as the routes and the list of services say. Nothing runs here before the first route. */
+import { existsSync } from 'node:fs';
+import type { EdgeList, EdgeTraffic } from '../../api/core/edge-shapes.ts';
+import { pause } from '../../base/clock.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import type { Rng } from '../../base/core/rng.ts';
+import type { Log } from '../../base/log.ts';
+import { type Loop, startLoop } from '../../base/loop.ts';
+import type { HostTrouble } from '../../model/host-trouble.ts';
+import { routeName } from '../../model/route.ts';
+import { blamedRoute, type ProxyConfig, type ProxyFacts, proxyConfig } from '../core/haproxy.ts';
+import { frontendName, portsOf } from '../core/haproxy-frontends.ts';
+import type { Stats } from '../core/haproxy-stats.ts';
+import { hasSlots, routeId, serverCommands, type Target, targetsOf } from '../core/haproxy-targets.ts';
+import type { KnownServices, ListChange } from '../core/list.ts';
+import type { Edge } from '../edge.ts';
+import type { Kernel } from '../kernel-port.ts';
+import type { ServiceList } from '../list.ts';
+import type { ProxyState } from '../parts.ts';
+import { HaproxyProcess, type ProcessOptions, type Worker } from './haproxy-process.ts';
+import { digest, ProxyFolder } from './proxy-folder.ts';
+import { TrafficMeter } from './traffic-meter.ts';
+
+export interface HostProxyOptions extends ProcessOptions {
+  readonly services: Pick<ServiceList, 'current' | 'onChange'>;
+  readonly kernel: Pick<Kernel, 'listeners'>;
+  /** Fetches chain and key as PEM. */
+  readonly certificate: (name: string, options: { readonly signal: AbortSignal }) => Promise<string>;
+  /** How long a request waits for an instance. */
+  readonly holdMs: number;
+  readonly log: Log;
+  readonly rng: Rng;
+}
+
+const lookMs = 2_000;
+const certificatesLookMs = 10_000;
+/** A host that loses its routes serves on for this time, while its public addresses move. */
+const lingerMs = 2_000;
+/** How long the figures wait for a new list to come into force. */
+const settleMs = 3_000;
+const pollMs = 25;
+const mostPortTroubles = 8;
+
+export class HostProxy implements Edge, ProxyState {
+  readonly #options: HostProxyOptions;
+  readonly #haproxy: HaproxyProcess;
+  readonly #folder: ProxyFolder;
+  readonly #meter: TrafficMeter;
+  #loops: { readonly proxy: Loop; readonly certificates: Loop; readonly end: AbortController } | undefined;
+  #list: EdgeList | undefined;
+  #takenAt = 0;
+  /** The list of the last pass that has ended. */
+  #tried: EdgeList | undefined;
+  /** The LRPs of the routes. True: HAProxy knows their instances. */
+  readonly #guids = new Map<string, boolean>();
+  #seen: KnownServices | undefined;
+  #isStale = true;
+  /** Of the worker that was right after the last pass. */
+  #pid: number | undefined;
+  /** What HAProxy has against routes of this list, by their ids. */
+  #refused = new Map<string, string>();
+  #takenPorts: readonly HostTrouble[] = [];
+  #failure: string | undefined;
+  #certificateFailure: string | undefined;
+  #changed = (): void => undefined;
+  troubles: readonly HostTrouble[] = [];
+  behind: ProxyState['behind'];
+
+  constructor(options: HostProxyOptions) {
+    this.#options = options;
+    this.#haproxy = new HaproxyProcess(options);
+    this.#folder = new ProxyFolder(options.folder, (path) => this.#haproxy.check(path));
+    this.#meter = new TrafficMeter(this.#haproxy, options.clock, options.signal);
+    options.services.onChange((change) => this.#servicesChanged(change));
+    if (this.#folder.hasConfig) this.#wake();
+  }
+
+  take(list: EdgeList): void {
+    this.#list = list;
+    this.#takenAt = this.#options.clock.monotonic();
+    this.#refused = new Map();
+    this.#guids.clear();
+    for (const route of list.routes)
+      for (const { guid } of route.targets)
+        this.#guids.set(guid, hasSlots(route) || this.#guids.get(guid) === true);
+    if (list.routes.length > 0 || this.#loops !== undefined) this.#wake();
+    this.#loops?.certificates.wake();
+  }
+
+  /** Servers take an answer as the word that the newest list is in force. */
+  async traffic(): Promise<EdgeTraffic> {
+    const { clock, signal } = this.#options;
+    const until = clock.monotonic() + settleMs;
+    while (this.#loops !== undefined && this.#tried !== this.#list) {
+      if (clock.monotonic() > until || !(await pause(clock, pollMs, signal)))
+        throw new SkepError('Unavailable', this.#failure ?? 'HAProxy is still loading the routes');
+    }
+    const rows = await this.#meter.read();
+    if (rows === undefined) throw new SkepError('Unavailable', this.#failure ?? 'HAProxy does not run');
+    // Figures go first: the routes that work need them to scale. The troubles of the host tell the rest.
+    if (rows.length === 0 && this.#failure !== undefined) throw new SkepError('Unavailable', this.#failure);
+    return rows;
+  }
+
+  onWaiting(changed: () => void): void {
+    this.#meter.onWaiting = changed;
+  }
+
+  onChange(changed: () => void): void {
+    this.#changed = changed;
+  }
+
+  #servicesChanged({ services, cells, range }: ListChange): void {
+    const before = this.#seen;
+    this.#seen = this.#options.services.current;
+    if (this.#loops === undefined) return;
+    const touched = [...services].flatMap((guid) => this.#guids.get(guid) ?? []);
+    if (touched.includes(true)) this.behind ??= before ?? { revision: 0, epoch: 0 };
+    if (touched.length > 0 || cells || range) this.#wake();
+  }
+
+  #wake(): void {
+    this.#isStale = true;
+    if (this.#loops === undefined) {
+      const end = new AbortController();
+      const common = {
+        ...this.#options,
+        signal: AbortSignal.any([this.#options.signal, end.signal]),
+        debounceMs: 5,
+        maxDelayMs: 50,
+      };
+      this.#loops = {
+        end,
+        proxy: startLoop({ ...common, name: 'proxy', everyMs: lookMs, pass: () => this.#pass() }),
+        certificates: startLoop({
+          ...common,
+          name: 'proxy-certificates',
+          everyMs: certificatesLookMs,
+          pass: () => this.#fetch(),
+        }),
+      };
+    }
+    this.#loops.proxy.wake();
+  }
+
+  /** Apart from the routes, so that a slow server does not hold them up. */
+  async #fetch(): Promise<void> {
+    const { certificate, signal } = this.#options;
+    let failure: string | undefined;
+    let isNew = false;
+    for (const one of this.#list?.certificates ?? []) {
+      try {
+        if (await this.#folder.has(one)) continue;
+        await this.#folder.putCertificate(one, await certificate(one.name, { signal }));
+        isNew = true;
+      } catch (error) {
+        failure ??= `the certificate ${one.name} is not in use: ${messageOf(error)}`;
+      }
+    }
+    this.#certificateFailure = failure;
+    if (isNew) this.#wake();
+    this.#report();
+    if (failure !== undefined) throw new Error(failure);
+  }
+
+  async #pass(): Promise<void> {
+    const { services, log, signal } = this.#options;
+    const [list, known, isStale] = [this.#list, services.current, this.#isStale];
+    this.#isStale = false;
+    try {
+      const worker = await this.#haproxy.worker();
+      const isRight =
+        !isStale && worker !== undefined && worker.pid === this.#pid && this.#takenPorts.length === 0;
+      if (list === undefined || known === undefined) {
+        // No server has spoken yet. The routes of the last agent count.
+        if (worker === undefined && this.#folder.hasConfig) await this.#haproxy.start();
+      } else if (list.routes.length === 0) await this.#retire(list, known, worker);
+      else if (!isRight) await this.#apply(list, known, worker);
+      this.#failure = undefined;
+    } catch (error) {
+      if (signal.aborted) return;
+      if (this.#failure !== messageOf(error)) log.warn('proxy.failed', { reason: messageOf(error) });
+      this.#failure = messageOf(error);
+      this.#pid = undefined;
+    }
+    if (known !== undefined) this.#tried = list;
+    this.#report();
+    if (this.behind === undefined) return;
+    // Also after a failure: a broken proxy must not hold up every update.
+    this.behind = this.#isStale ? known : undefined;
+    this.#changed();
+  }
+
+  async #apply(list: EdgeList, known: KnownServices, worker: Worker | undefined): Promise<void> {
+    const { folder, holdMs, log } = this.#options;
+    const targets = targetsOf(list.routes, known);
+    this.#meter.follow(targets);
+    const stats = worker && (await this.#moveServers(targets, worker));
+    const ports = await this.#freePorts(list, stats);
+    if ((await this.#haproxy.worker())?.pid !== worker?.pid) return this.#wake();
+    const certificates = await this.#folder.held(list.certificates);
+    const hasIpv6 = existsSync('/proc/net/if_inet6');
+    const config = await this.#write(
+      { list, targets, certificates, ports, stats, folder, hasIpv6, holdMs, digest },
+      worker,
+    );
+    if (config.mark === worker?.mark) {
+      this.#pid = worker.pid;
+      return;
+    }
+    await this.#haproxy.load(config.mark);
+    log.info('proxy.loaded', { routes: list.routes.length, certificates: certificates.length });
+    await this.#folder.sweep(config, [...list.certificates, ...(this.#list?.certificates ?? [])]);
+  }
+
+  /** Returns the figures of the worker. Old workers are told too, because requests may wait in them. */
+  async #moveServers(targets: readonly Target[], worker: Worker): Promise<Stats> {
+    const commands = (stats: Stats): string[] =>
+      targets.flatMap((one) => serverCommands(one, stats.get(one.backend)));
+    const own = await this.#haproxy.stats();
+    const moves = commands(own);
+    if (moves.length === 0) return own;
+    await this.#haproxy.tell(moves);
+    for (const [pid, stats] of await this.#haproxy.allStats())
+      if (pid !== worker.pid) await this.#haproxy.tell(commands(stats), pid);
+    return own;
+  }
+
+  /** With one port that it cannot have, HAProxy would serve none. */
+  async #freePorts({ routes }: EdgeList, stats: Stats | undefined): Promise<number[]> {
+    const needed = new Set(routes.flatMap(portsOf));
+    // Port 80 also tells load balancers that this host is alive.
+    const wanted = routes.length === 0 ? [] : [...new Set([80, ...needed])].sort((a, b) => a - b);
+    const missing = wanted.filter((port) => stats?.has(frontendName(port)) !== true);
+    const listeners =
+      missing.length === 0 ? [] : await this.#options.kernel.listeners({ signal: this.#options.signal });
+    const taken = missing.flatMap(
+      (port) => listeners.find((one) => one.port === port && one.protocol === 'tcp') ?? [],
+    );
+    this.#takenPorts = taken
+      .filter(({ port }) => needed.has(port))
+      .map(({ port, program }) => ({ code: 'network.route-port', figure: port, reason: program }));
+    return wanted.filter((port) => !taken.some((one) => one.port === port));
+  }
+
+  /** A route that HAProxy refuses is closed, so that the others can still change. */
+  async #write(facts: Omit<ProxyFacts, 'refused'>, worker: Worker | undefined): Promise<ProxyConfig> {
+    const refused = facts.list === this.#list ? this.#refused : new Map<string, string>();
+    for (;;) {
+      const config = proxyConfig({ ...facts, refused: new Set(refused.keys()) });
+      const complaint = await this.#folder.putConfig(config, facts.ports, config.mark !== worker?.mark);
+      if (complaint === undefined) return config;
+      const route = blamedRoute(facts.list.routes, config.text, complaint);
+      if (route === undefined || refused.has(routeId(route)))
+        throw new Error(`HAProxy refuses the new routes: ${complaint.replace(/^.*?\] ?: /, '')}`);
+      // Its words may hold a header or the hash of a password, and every viewer reads troubles.
+      this.#options.log.warn('proxy.route_refused', { route: routeName(route), reason: complaint });
+      refused.set(routeId(route), `HAProxy refuses the settings of ${routeName(route)}`);
+    }
+  }
+
+  /** Frees the ports and removes the keys. HAProxy ends after its last request. */
+  async #retire(list: EdgeList, known: KnownServices, worker: Worker | undefined): Promise<void> {
+    const { clock, signal } = this.#options;
+    if (worker !== undefined) {
+      await clock.sleep(Math.max(0, this.#takenAt + lingerMs - clock.monotonic()), signal);
+      if (list !== this.#list) return;
+      await this.#apply(list, known, worker);
+      if ((await this.#haproxy.pids('worker')).length > 1) return;
+    }
+    if (this.#folder.hasConfig) await this.#haproxy.stop();
+    await this.#folder.remove();
+    if (list !== this.#list) return this.#loops?.certificates.wake();
+    this.#meter.follow([]);
+    this.#takenPorts = [];
+    this.#certificateFailure = undefined;
+    this.#loops?.end.abort();
+    this.#loops = undefined;
+  }
+
+  #report(): void {
+    const reason = this.#failure ?? [...this.#refused.values()][0] ?? this.#certificateFailure;
+    const troubles = [
+      ...(reason === undefined ? [] : [{ code: 'network.proxy', reason: reason.slice(0, 256) }]),
+      ...this.#takenPorts.slice(0, mostPortTroubles),
+    ];
+    if (JSON.stringify(troubles) === JSON.stringify(this.troubles)) return;
+    this.troubles = troubles;
+    this.#changed();
+  }
+}

@@ -1,0 +1,156 @@
+/**
+ * Runs `HostProxy` and web servers in the network namespace that a test has made, and does what the test says: one JSON
+ * array a line, the name of the deed first. It answers each line with one line.
+ */
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
+import {
+  Agent,
+  createServer,
+  type IncomingMessage,
+  request,
+  type Server,
+  type ServerResponse,
+} from 'node:http';
+import { createServer as createTcpServer } from 'node:net';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { text } from 'node:stream/consumers';
+import { WebSocket, WebSocketServer } from 'ws';
+import { edgeListSchema } from '../../src/api/core/edge-shapes.ts';
+import { servicesMessageSchema } from '../../src/api/core/service-list.ts';
+import { systemClock as clock } from '../../src/base/node/system-clock.ts';
+import { systemRng as rng } from '../../src/base/node/system-rng.ts';
+import { linuxKernel } from '../../src/router/kernel/linux-kernel.ts';
+import { keepServiceList } from '../../src/router/list.ts';
+import { HaproxyProcess } from '../../src/router/proxy/haproxy-process.ts';
+import { HostProxy } from '../../src/router/proxy/host-proxy.ts';
+import { recordingLog } from '../kit/recording-log.ts';
+
+const [folder = ''] = process.argv.slice(2);
+const { log } = recordingLog();
+const common = {
+  clock,
+  log,
+  rng,
+  folder: join(folder, 'proxy'),
+  unit: undefined,
+  signal: new AbortController().signal,
+};
+const services = keepServiceList({
+  ...common,
+  memory: { read: () => undefined, write: async () => undefined },
+});
+const haproxy = new HaproxyProcess(common);
+const servers = new Map<string, Server>();
+let agent = new AbortController();
+let proxy: HostProxy;
+let waiting = 0;
+let revision = 0;
+let socket: WebSocket;
+let stopLoad: () => Promise<Record<string, number>>;
+
+async function answer(name: string, asked: IncomingMessage, response: ServerResponse): Promise<void> {
+  const { url, headers } = asked;
+  if (url === '/silent') return;
+  if (url === '/events') return void response.write('data: first\n\n');
+  const bytes = (await text(asked)).length;
+  response
+    .setHeader('x-name', name)
+    .end(JSON.stringify({ name, url, headers, bytes, port: asked.socket.remotePort }));
+}
+
+/** Clients that keep their connections, and send nothing twice. Counts who has answered. */
+function startLoad(host: string): typeof stopLoad {
+  const counts: Record<string, number> = {};
+  const options = { method: 'POST', agent: new Agent({ keepAlive: true }), headers: { host } };
+  const end = new AbortController();
+  const ask = async (): Promise<string> => {
+    const [response] = (await once(request('http://127.0.0.1/', options).end('x'), 'response')) as [
+      IncomingMessage,
+    ];
+    await text(response);
+    return String(response.headers['x-name'] ?? response.statusCode);
+  };
+  const clients = Array.from({ length: 4 }, async () => {
+    while (!end.signal.aborted) {
+      const result = await ask().catch(String);
+      counts[result] = (counts[result] ?? 0) + 1;
+      await clock.sleep(5, common.signal);
+    }
+  });
+  return async () => {
+    end.abort();
+    await Promise.all(clients);
+    options.agent.destroy();
+    return counts;
+  };
+}
+
+const deeds = {
+  agent(holdMs: number) {
+    agent.abort();
+    agent = new AbortController();
+    const certificate = (name: string) => readFile(join(folder, `${name}.pem`), 'utf8');
+    const kernel = linuxKernel({ ...common, script: '' });
+    proxy = new HostProxy({ ...common, signal: agent.signal, services, kernel, certificate, holdMs });
+    proxy.onWaiting(() => waiting++);
+  },
+  take: (list: unknown) => proxy.take(edgeListSchema.parse(list)),
+  /** Returns whether the proxy holds the new revision back. */
+  services(listed: unknown) {
+    const cells = [{ cell: 'h1', address: '127.0.0.9' }];
+    const whole = { type: 'services', full: true, last: true, range: '198.19.0.0/16', gone: [], cells };
+    services.take('h1', servicesMessageSchema.parse({ ...whole, revision: ++revision, services: listed }));
+    return proxy.behind !== undefined;
+  },
+  state: async () => ({
+    troubles: proxy.troubles,
+    waiting,
+    isBehind: proxy.behind !== undefined,
+    ...(await haproxy.worker()),
+  }),
+  traffic: () => proxy.traffic(),
+  async serve(name: string, address: string, port: number) {
+    const server = createServer(
+      (asked, response) => void answer(name, asked, response).catch(() => undefined),
+    );
+    new WebSocketServer({ server }).on('connection', (one) => one.on('message', (data) => one.send(data)));
+    servers.set(name, server);
+    await once(server.listen(port, address), 'listening');
+  },
+  /** Sends back what it gets first. */
+  async echo(address: string, port: number) {
+    const server = createTcpServer((one) =>
+      one.on('error', () => undefined).once('data', (data) => one.end(data)),
+    );
+    await once(server.listen(port, address), 'listening');
+  },
+  close: (name: string) => void servers.get(name)?.close(),
+  load(host: string) {
+    stopLoad = startLoad(host);
+  },
+  counts: () => stopLoad(),
+  async openSocket(host: string) {
+    socket = new WebSocket('ws://127.0.0.1/', { headers: { host } });
+    await once(socket, 'open');
+  },
+  async lastWord(word: string) {
+    socket.send(word);
+    const [heard] = (await once(socket, 'message')) as [Buffer];
+    socket.close();
+    return heard.toString();
+  },
+};
+export type Deeds = typeof deeds;
+
+for await (const line of createInterface({ input: process.stdin })) {
+  const [deed, ...args] = JSON.parse(line) as [keyof Deeds, ...unknown[]];
+  const act = async () => ({ value: await (deeds[deed] as (...all: unknown[]) => unknown)(...args) });
+  process.stdout.write(
+    `${JSON.stringify(await act().catch((error: unknown) => ({ error: String(error) })))}\n`,
+  );
+}
+agent.abort();
+await haproxy.stop();
+process.exit();
