@@ -30,12 +30,14 @@ const modules = realpathSync(join(root, 'node_modules'));
 
 /**
  * What Skep never calls. Of dockerode: an engine behind SSH (ssh2, which takes 15 MB of an agent's memory as soon as it
- * is loaded) and BuildKit. Of gRPC: the reader of .proto files, for services that tell of gRPC itself. Calling one throws.
+ * is loaded) and BuildKit. Of gRPC: the reader of .proto files, for services that tell of gRPC itself. Of acme-client: its old
+ * cryptography. Calling one throws.
  */
 const leftOut = [
   'docker-modem/lib/ssh.js',
   'dockerode/lib/session.js',
   'dockerode/lib/buildkit.js',
+  'acme-client/src/crypto/forge.js',
   '@grpc/proto-loader/build/src/index.js',
 ];
 

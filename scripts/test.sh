@@ -90,6 +90,7 @@ system_packages() {
     missing iptables iptables
     missing shellcheck shellcheck
     missing docker-registry docker-registry
+    missing pebble pebble
     missing ps procps
     missing ip iproute2
     missing nft nftables

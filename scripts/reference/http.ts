@@ -14,6 +14,7 @@ const files = [
   'routes',
   'auth-routes',
   'image-list-routes',
+  'https-routes',
   'registry-routes',
   'rollout-routes',
   'secret-routes',

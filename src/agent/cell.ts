@@ -2,7 +2,6 @@
  * A cell: runs containers on a host as the servers assign them, checks them, and reports. It never stops a container
  * only because no server answers. It never calls a container dead only because the engine does not answer.
  */
-
 import { SkepError } from '../base/core/errors.ts';
 import { noMetrics } from '../base/core/metrics.ts';
 import { randomName } from '../base/core/rng.ts';
@@ -57,6 +56,7 @@ export interface Cell {
   /** Resolves when the signal has aborted and all work has ended. */
   readonly done: Promise<void>;
   status(): CellStatus;
+  readonly request: Links['request'];
   /** Call this before the agent restarts: the cell stays present for so long. */
   stayFor(ttlMs: number): Promise<void>;
 }
@@ -89,6 +89,7 @@ class RunningCell implements Cell {
   /** The engine has changed, so its containers may be on another disk now. */
   #areFactsOld = false;
   #hasSwept = false;
+  readonly request: Links['request'] = (...all) => this.#links.request(...all);
   readonly done: Promise<void>;
 
   constructor(options: CellOptions) {

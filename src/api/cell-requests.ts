@@ -18,6 +18,7 @@ import {
   cellRequests,
 } from './core/cell-protocol.ts';
 import { cellOfConsole } from './core/console-shapes.ts';
+import { certificateForCell } from './https/sealed.ts';
 import { sourcesForCell } from './registry-sources.ts';
 import { valueForCell } from './secrets/values.ts';
 
@@ -63,6 +64,7 @@ const handlers: Handlers = {
   startTask: (context, params) => emptyAfter(reportTaskStarted(context, params)),
   completeTask: (context, params) => emptyAfter(reportTaskCompleted(context, params)),
   rejectTask: (context, params) => emptyAfter(reportTaskRejected(context, params)),
+  certificate: certificateForCell,
   sources: sourcesForCell,
   confirm: confirmClaims,
   consoleEvent: (context, params) => emptyAfter(recordConsole(context, params)),

@@ -27,6 +27,14 @@ import { debugState } from './handlers/debug-state.ts';
 import { listDefinitions } from './handlers/definitions.ts';
 import { listDomains, listEvents, upsertDomain } from './handlers/domains.ts';
 import { getDrain } from './handlers/drain.ts';
+import {
+  addRouteCertificate,
+  getHttpsSettings,
+  listRouteCertificates,
+  removeRouteCertificate,
+  renewRouteCertificate,
+  setHttpsSettings,
+} from './handlers/https.ts';
 import { listImages, removeImage } from './handlers/image-list.ts';
 import { listInstances, retireInstance } from './handlers/instances.ts';
 import { setBackupPassphrase } from './handlers/keyring.ts';
@@ -96,6 +104,12 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   listDomains,
   listImages,
   removeImage,
+  listRouteCertificates,
+  addRouteCertificate,
+  renewRouteCertificate,
+  removeRouteCertificate,
+  getHttpsSettings,
+  setHttpsSettings,
   listRegistries,
   setRegistry,
   logoutRegistry,

@@ -6,6 +6,7 @@ import type { ClusterState } from '../store/core/state.ts';
 import type { ApiContext } from './context.ts';
 import type { Status, Verdict } from './core/status-shapes.ts';
 import { type VerdictFacts, verdictOf } from './core/verdict.ts';
+import { certificateVerdict } from './https/views.ts';
 
 type Known = Pick<VerdictFacts, 'storms' | 'hasLeader' | 'survives' | 'rollouts'> & {
   readonly lost: VerdictFacts['cells']['lost'];
@@ -50,6 +51,7 @@ export function verdict(context: ApiContext, state: ClusterState, now: Millis, k
         first: waiting?.kind === 'task' ? waiting.guid : undefined,
       },
     },
+    certificates: certificateVerdict(state, now),
     corrupt: state.corrupt.size,
     rollouts,
     survives,

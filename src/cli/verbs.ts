@@ -260,6 +260,14 @@ export const clusterVerbs: readonly Verb[] = [
     load: async () => (await import('./commands/registry.ts')).registryCommand,
   },
   {
+    name: 'https',
+    summary: 'manage the certificates of routes',
+    group: access,
+    commands: ['ls', 'add', 'renew', 'rm', 'set', 'root'],
+    reads: ['ls'],
+    load: async () => (await import('./commands/https.ts')).httpsCommand,
+  },
+  {
     name: 'cert',
     summary: 'list and revoke certificates',
     group: access,

@@ -346,6 +346,7 @@ export class FakeServers {
         tasks: tasks.filter(({ guid, attempt }) => this.#runs(guid, attempt)).map(({ guid }) => guid),
       }),
       consoleEvent: () => ({}),
+      certificate: () => ({}),
       sources: () => ({}),
     };
     return (handlers[method] as (params: unknown) => unknown)(params);

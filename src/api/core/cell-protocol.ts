@@ -3,7 +3,6 @@
  * objects with a `type`. A request of the cell has an `id`, which the `response` repeats. The cell may send every
  * request again, to any server.
  */
-
 import { z } from 'zod';
 import { type ErrorBody } from '../../base/core/errors.ts';
 import { actualLrpSchema, netInfoSchema } from '../../model/actual-lrp.ts';
@@ -12,6 +11,7 @@ import { crashCauseSchema } from '../../model/crash-cause.ts';
 import { defaults } from '../../model/defaults.ts';
 import { desiredLrpSchema } from '../../model/desired-lrp.ts';
 import { cellIdSchema, instanceGuidSchema, processGuidSchema, taskGuidSchema } from '../../model/ids.ts';
+import { certificateRequest } from '../../model/route-certificate.ts';
 import { secretRequest } from '../../model/secret.ts';
 import { taskSchema } from '../../model/task.ts';
 import { consoleSessionSchema } from './console-shapes.ts';
@@ -162,6 +162,7 @@ export const cellRequests = {
       olderImages: z.array(z.string()).optional(),
     }),
   },
+  certificate: certificateRequest,
   sources: sourcesRequest,
   /** A console began, was joined again or ended. The journal gets one line, however often this is sent. */
   consoleEvent: {

@@ -21,6 +21,7 @@ import {
 } from './cell-shapes.ts';
 import { consoleSessionSchema } from './console-shapes.ts';
 import { backupViewSchema, doctorSchema, storeFiguresSchema } from './doctor-shapes.ts';
+import { httpsRoutes } from './https-routes.ts';
 import { imageListRoutes } from './image-list-routes.ts';
 import { paths } from './paths.ts';
 import { ifShownSchema, planRequestSchema, planSchema } from './plan-shapes.ts';
@@ -290,6 +291,7 @@ export const routes = {
   /** Deletes a backup of the server that answers. */
   removeBackup: { ...paths.removeBackup, params: z.object({ name: z.string() }), response: z.object({}) },
   ...imageListRoutes,
+  ...httpsRoutes,
   ...registryRoutes,
   ...rolloutRoutes,
   ...secretRoutes,

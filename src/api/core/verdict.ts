@@ -46,6 +46,7 @@ export interface VerdictFacts {
     readonly failed: readonly { readonly guid: string; readonly at: Millis }[];
     readonly unplaced: Some;
   };
+  readonly certificates?: readonly Item[];
   readonly corrupt: number;
   /** Updates and restarts that wait for an operator, and those that have failed lately. */
   readonly rollouts: { readonly waiting: Some; readonly failed: Some };
@@ -66,6 +67,7 @@ export function verdictOf(facts: VerdictFacts): Verdict {
     ...engines,
     ...stormItems(facts),
     ...tasks.filter(isBad),
+    ...(facts.certificates ?? []),
     ...[...lrps, ...cells, ...tasks].filter((item) => !isBad(item)),
     ...(facts.corrupt === 0 ? [] : [warn(`${plural(facts.corrupt, 'record')} cannot be read`)]),
   ];

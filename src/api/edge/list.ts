@@ -2,6 +2,7 @@
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import type { Route, RouteSpec } from '../../model/route.ts';
 import { chosenEdgeHosts } from '../../store/core/edge-hosts.ts';
+import { edgeCertificates } from '../../store/core/route-certificates.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { EdgeList } from '../core/edge-shapes.ts';
 
@@ -10,7 +11,7 @@ export function edgeListOf(state: ClusterState, cellId: CellId): EdgeList {
   if (!chosenEdgeHosts(state).includes(cellId)) return { routes: [], certificates: [], proxyFrom: [] };
   return {
     routes: sortedRoutes(state).map((route) => served(state, route)),
-    certificates: [],
+    ...edgeCertificates(state),
     proxyFrom: state.edge.settings?.value.proxyFrom ?? [],
   };
 }

@@ -14,6 +14,7 @@ import { type ApiContext, currentState, type Handler } from '../context.ts';
 import type { AwayCell } from '../core/cell-shapes.ts';
 import { problemsOf, type Situation } from '../core/problems.ts';
 import type { Status } from '../core/status-shapes.ts';
+import { certificateProblems } from '../https/views.ts';
 import { rolloutNeeds } from '../rollout-needs.ts';
 import { runningChanges } from '../running-changes.ts';
 import { verdict } from '../verdict.ts';
@@ -93,7 +94,7 @@ export const status: Handler<'status'> = async (context, _input, call) => {
       survives,
     }),
     changes: runningChanges(state),
-    problems,
+    problems: [...problems, ...certificateProblems(state, now)],
     ...statusNotes(state, away, now),
   };
 };

@@ -11,7 +11,7 @@ import { rotateCommand } from './rotate-ca.ts';
 const manual = `
 A host's certificate is valid for 30 days, and the host renews it after 20. If you revoke
 the certificates of a host, its connections end at once. It needs a new join token to
-come back.
+come back. For the certificates that visitors of routes see: skep https
 
 Examples:
   $ skep cert ls

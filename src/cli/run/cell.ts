@@ -62,7 +62,7 @@ export async function runCell(
     signal,
   });
   const own = config.server ? [withPort(config.address, config.ports.api)] : [];
-  const certificate = (): Promise<string> => Promise.reject(new Error('no server gives certificates'));
+  const certificate = async (name: string) => (await cell.request('certificate', { name }, { signal })).pem;
   const { router, edge } = hostRouter(context, places, certificate, signal) ?? {};
   const cell: Cell = startCell({
     config: {

@@ -4,7 +4,9 @@
  * as soon as the cluster's id is known, and says what is missing.
  */
 
+import { nodeAcme } from '../../api/acme/node-acme.ts';
 import { autoscale } from '../../api/autoscale/loop.ts';
+import type { ApiContext } from '../../api/context.ts';
 import { createDispatcher } from '../../api/dispatcher.ts';
 import { Figures } from '../../api/figures.ts';
 import { leavingOf } from '../../api/handlers/auth/leave.ts';
@@ -14,6 +16,7 @@ import { listenApi } from '../../api/http/listen.ts';
 import { localTickets } from '../../api/http/local-tickets.ts';
 import { meteredAccept, serveMetrics } from '../../api/http/metrics.ts';
 import { groupIdOf, socketGroup } from '../../api/http/unix-socket.ts';
+import { keepCertificates } from '../../api/https/keeper.ts';
 import { updateForSecrets } from '../../api/secrets/updater.ts';
 import { readServer } from '../../api/server-metrics.ts';
 import { serverOrders } from '../../api/server-orders.ts';
@@ -172,6 +175,12 @@ class Server implements RunningServer {
     void this.#guard(keepTrust({ ...keeping, etcd: this.#quorum?.trust }, this.#signal));
   }
 
+  #keepCertificates(context: ApiContext): void {
+    const { dnsCommand, nameServers } = this.#context.config.acme;
+    const acme = nodeAcme({ ...context, nameServers, httpPort: 80 });
+    keepCertificates({ ...context, maker: x509Maker, acme, dnsCommand }, this.#campaign.signal);
+  }
+
   #keepVault(bbs: Bbs, replica: Replica): ServerVault {
     const { config, clock, rng, log } = this.#context;
     const vault = new ServerVault({ bbs, server: config.name, dataDir: config.dataDir });
@@ -235,6 +244,7 @@ class Server implements RunningServer {
     const api = createApi(options);
     void this.#guard(updateForSecrets(options, this.#campaign.signal));
     void this.#guard(autoscale(options, this.#campaign.signal));
+    this.#keepCertificates(options);
     serveMetrics(api, { metrics, log });
     readServer(metrics, { replica, dispatcher, health: () => store.health(), memberStatuses, clock });
     this.#closers.push(async () => dispatcher.close());

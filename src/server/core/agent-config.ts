@@ -131,6 +131,21 @@ const backupsSchema = z.strictObject({
   days: z.number().int().min(0, 'must be 0 or more').max(366).default(7),
 });
 
+const acmeSchema = z.strictObject({
+  /** Program that sets TXT records, to prove names over DNS. See [certificates](../certificates.md). */
+  dnsCommand: absolutePath.optional(),
+  /** Name servers for the check that a name leads to an edge host, such as `[192.0.2.53:53]`. Default: those of the host. */
+  nameServers: z
+    .array(
+      hostAndPort.refine(
+        (text) => ipAddress(splitPort(text)?.host ?? '') !== undefined,
+        'must have an IP address',
+      ),
+    )
+    .max(4)
+    .default([]),
+});
+
 export const agentConfigSchema = z.strictObject({
   /** Name of the host in the cluster. Do not change it after the first start. */
   name: cellIdSchema,
@@ -191,6 +206,7 @@ export const agentConfigSchema = z.strictObject({
     .optional(),
   cell: cellSchema.prefault({}),
   backups: backupsSchema.prefault({}),
+  acme: acmeSchema.prefault({}),
   /** How much the agent logs. */
   logLevel: z.enum(['debug', 'info', 'warn', 'error']).default('info'),
   /** `true`: a server that leads writes each decision to `explain.jsonl` in the data folder. */

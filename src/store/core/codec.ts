@@ -16,6 +16,7 @@ import { restoredSchema, strayEndSchema, straysSchema } from '../../model/restor
 import { rolloutSchema } from '../../model/rollout.ts';
 import { rosterSchema } from '../../model/roster.ts';
 import { edgeSettingsSchema, routeSchema } from '../../model/route.ts';
+import { httpsSettingsSchema, routeCertificateSchema } from '../../model/route-certificate.ts';
 import { secretSchema } from '../../model/secret.ts';
 import { hasSecrets } from '../../model/secret-use.ts';
 import { defaultServiceRange, serviceSchema } from '../../model/service.ts';
@@ -33,6 +34,8 @@ const schemas = {
   edgeSettings: edgeSettingsSchema,
   task: taskSchema,
   secret: secretSchema,
+  routeCertificate: routeCertificateSchema,
+  httpsSettings: httpsSettingsSchema,
   presence: cellPresenceSchema,
   cellSpec: cellSpecSchema,
   settings: brainSettingsSchema,

@@ -1,6 +1,7 @@
 /** The records that edge hosts follow. */
 import type { ProcessGuid } from '../../model/ids.ts';
 import type { EdgeSettings, Route } from '../../model/route.ts';
+import type { HttpsSettings, RouteCertificate } from '../../model/route-certificate.ts';
 import type { Noun } from './codec.ts';
 import type { Key } from './keys.ts';
 
@@ -10,7 +11,7 @@ interface Stored<T> {
   readonly value: T;
 }
 
-const kinds = ['route', 'edgeSettings'] as const;
+const kinds = ['route', 'routeCertificate', 'httpsSettings', 'edgeSettings'] as const;
 type EdgeKey = Extract<Key, { kind: (typeof kinds)[number] }>;
 export const isEdgeKey = (key: Key): key is EdgeKey => (kinds as readonly string[]).includes(key.kind);
 
@@ -19,12 +20,16 @@ export interface EdgeState {
   readonly routes: ReadonlyMap<string, Stored<Route>>;
   /** The names of the routes that lead to each LRP. They stay when it is removed. */
   readonly routesTo: ReadonlyMap<ProcessGuid, ReadonlySet<string>>;
+  readonly certificates: ReadonlyMap<string, Stored<RouteCertificate>>;
+  readonly https: Stored<HttpsSettings> | undefined;
   readonly settings: Stored<EdgeSettings> | undefined;
 }
 
 export class EdgeRecords implements EdgeState {
   readonly routes = new Map<string, Stored<Route>>();
   readonly routesTo = new Map<ProcessGuid, Set<string>>();
+  readonly certificates = new Map<string, Stored<RouteCertificate>>();
+  https: Stored<HttpsSettings> | undefined;
   settings: Stored<EdgeSettings> | undefined;
 
   /** @param record of the kind that the key says. Undefined: it is gone. */
@@ -33,6 +38,13 @@ export class EdgeRecords implements EdgeState {
     switch (key.kind) {
       case 'route':
         return this.#setRoute(key.name, record as Stored<Route> | undefined);
+      case 'routeCertificate':
+        if (record === undefined) this.certificates.delete(key.name);
+        else this.certificates.set(key.name, record as Stored<RouteCertificate>);
+        return;
+      case 'httpsSettings':
+        this.https = record as Stored<HttpsSettings> | undefined;
+        return;
       case 'edgeSettings':
         this.settings = record as Stored<EdgeSettings> | undefined;
     }

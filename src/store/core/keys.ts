@@ -19,6 +19,8 @@ export type Key =
   | { readonly kind: 'edgeSettings' }
   | { readonly kind: 'task'; readonly guid: TaskGuid }
   | { readonly kind: 'secret'; readonly id: SecretId }
+  | { readonly kind: 'routeCertificate'; readonly name: string }
+  | { readonly kind: 'httpsSettings' }
   | { readonly kind: 'presence'; readonly cellId: CellId }
   | { readonly kind: 'cellSpec'; readonly cellId: CellId }
   | { readonly kind: 'settings' }
@@ -60,6 +62,8 @@ export const domainKey = (name: string): string => `${root}domain/${name}`;
 /** `parseKey` does not know these: servers read them when a cell pulls. */
 export const registryPrefix = `${root}registry/`;
 export const registryKey = (host: string): string => `${registryPrefix}${host}`;
+export const routeCertificateKey = (name: string): string => `${root}https/certificate/${name}`;
+export const httpsSettingsKey = `${root}https/settings`;
 export const leaderKey = `${root}brain/leader`;
 export const settingsKey = `${root}brain/settings`;
 export const rosterKey = `${root}brain/roster`;
@@ -93,7 +97,8 @@ export const keyringKey = `${root}auth/keyring`;
 /** Values that the vault has encrypted. `parseKey` does not know these keys, so no replica holds them. */
 export const sealedPrefix = `${root}sealed/`;
 /** @param name may have several parts, such as `NAME/VERSION` */
-export const sealedKey = (kind: 'secret' | 'login', name: string): string => `${sealedPrefix}${kind}/${name}`;
+export const sealedKey = (kind: 'secret' | 'login' | 'certificate' | 'authority', name: string): string =>
+  `${sealedPrefix}${kind}/${name}`;
 
 /** Has no content. copy-check.ts writes it so that a change arrives. `parseKey` does not know it. */
 export const markKey = `${root}mark`;
@@ -145,6 +150,8 @@ export function parseKey(key: string): Key | undefined {
       return key === edgeSettingsKey ? { kind: 'edgeSettings' } : undefined;
     case 'cell':
       return parseCell(first as CellId, second, rest.length);
+    case 'https':
+      return parseHttps(key, second);
     case 'domain':
       return rest.length === 1 ? { kind, name: first } : undefined;
     case 'brain':
@@ -176,6 +183,11 @@ function parseCell(cellId: CellId, what: string | undefined, parts: number): Key
   if (parts !== 2) return undefined;
   if (what === 'presence') return { kind: 'presence', cellId };
   return what === 'spec' ? { kind: 'cellSpec', cellId } : undefined;
+}
+
+function parseHttps(key: string, name: string | undefined): Key | undefined {
+  if (key === httpsSettingsKey) return { kind: 'httpsSettings' };
+  return name && key === routeCertificateKey(name) ? { kind: 'routeCertificate', name } : undefined;
 }
 
 function parseStray(what: string, name: string): Key | undefined {

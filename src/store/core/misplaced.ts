@@ -39,6 +39,7 @@ function contradiction(key: Key, said: Said): string | undefined {
     case 'strays':
       return differs('cellId', said, key.cellId);
     case 'domain':
+    case 'routeCertificate':
       return differs('name', said, key.name);
     case 'server':
       return differs('server', said, key.server);
@@ -49,6 +50,7 @@ function contradiction(key: Key, said: Said): string | undefined {
     case 'edgeSettings':
     case 'leader':
     case 'settings':
+    case 'httpsSettings':
     case 'roster':
     case 'rebalance':
     case 'restored':

@@ -1,0 +1,68 @@
+/** The Acme port over the real network. It loads acme-client at the first order. */
+import { randomBytes } from 'node:crypto';
+import { Resolver } from 'node:dns/promises';
+import { get, type IncomingMessage } from 'node:http';
+import { type Clock, withDeadline } from '../../base/clock.ts';
+import { messageOf } from '../../base/core/errors.ts';
+import type { Log } from '../../base/log.ts';
+import type { Knock } from '../core/acme-text.ts';
+import type { Acme } from '../https/acme.ts';
+
+interface Options {
+  readonly clock: Clock;
+  readonly log: Log;
+  /** Empty: those of the host. */
+  readonly nameServers: readonly string[];
+  readonly httpPort: number;
+}
+
+const knockMs = 5_000;
+
+export const nodeAcme = ({ clock, log, nameServers, httpPort }: Options): Acme => ({
+  async addresses(host) {
+    // Not the lookup of the system, because the authority does not see /etc/hosts.
+    const resolver = new Resolver({ timeout: 3_000, tries: 2 });
+    if (nameServers.length > 0) resolver.setServers(nameServers);
+    const answers = await Promise.allSettled([resolver.resolve4(host), resolver.resolve6(host)]);
+    const found = answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : []));
+    const fault = answers
+      .flatMap((answer) => (answer.status === 'rejected' ? String(answer.reason.code) : []))
+      .find((code) => code !== 'ENODATA' && code !== 'ENOTFOUND');
+    if (found.length > 0 || fault === undefined) return found.sort();
+    throw new Error(
+      `the name server ${resolver.getServers().join(', ')} gives no answer for ${host} (${fault})`,
+    );
+  },
+
+  async knock(address, host, thumbprint, outer) {
+    const token = randomBytes(32).toString('base64url');
+    const path = `/.well-known/acme-challenge/${token}`;
+    const ask = async (signal: AbortSignal): Promise<Knock> => {
+      const request = { host: address, port: httpPort, path, headers: { host }, agent: false, signal };
+      const response = await new Promise<IncomingMessage>((resolve, reject) =>
+        get(request, resolve).on('error', reject),
+      );
+      let body = '';
+      for await (const chunk of response) {
+        body += String(chunk);
+        if (body.length > 1_000) break;
+      }
+      const answer = body.trim() === `${token}.${thumbprint}` ? 'edge' : 'other';
+      return { address, answer, detail: `status ${response.statusCode}` };
+    };
+    try {
+      return await withDeadline(
+        clock,
+        knockMs,
+        outer,
+        () => new Error(`silent for ${knockMs / 1_000} s`),
+        ask,
+      );
+    } catch (error) {
+      const { code = messageOf(error) } = error as NodeJS.ErrnoException;
+      return { address, answer: 'none', detail: code === 'ECONNREFUSED' ? 'connection refused' : code };
+    }
+  },
+
+  order: async (order, signal) => (await import('./order.ts')).placeOrder(order, { clock, log, signal }),
+});

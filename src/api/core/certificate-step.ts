@@ -1,0 +1,79 @@
+/** Decides what a certificate needs next, and how long Skep waits after a failure. */
+import {
+  type Attempt,
+  dayMs,
+  type HttpsSettings,
+  type RouteCertificate,
+  renewsAt,
+  sourceFor,
+  warnsAt,
+} from '../../model/route-certificate.ts';
+
+export interface CertificateStep {
+  readonly deed: 'obtain' | 'warn' | 'delete';
+  /** Not before this time. */
+  readonly at: number;
+}
+
+export function certificateStep(
+  certificate: RouteCertificate,
+  isUsed: boolean,
+  settings: HttpsSettings,
+): CertificateStep | undefined {
+  const { name, held, renew, isKeyLost, warnedAt = -dayMs } = certificate;
+  const { retryAt, orders } = attemptOf(certificate, settings);
+  const warning = held && ({ deed: 'warn', at: Math.max(warnsAt(held), warnedAt + dayMs) } as const);
+  if (held?.source === 'own') return isUsed ? warning : undefined;
+  // The route may come back, and authorities limit how often they are asked for one name.
+  if (!isUsed) return { deed: 'delete', at: held?.notAfter ?? (orders > 0 ? retryAt : 0) };
+  const hasOldRoot = held?.source === 'internal' && (!settings.root || held.issuer !== settings.rootName);
+  const isGood = held?.source === sourceFor(name, settings) && !hasOldRoot && !renew && !isKeyLost;
+  const at = Math.max(retryAt, isGood ? renewsAt(held) : 0);
+  return warning !== undefined && warning.at < at ? warning : { deed: 'obtain', at };
+}
+
+export function attemptOf({ attempt }: RouteCertificate, { changedAt }: HttpsSettings): Attempt {
+  return attempt?.settingsAt === changedAt
+    ? attempt
+    : { settingsAt: changedAt, failures: 0, orders: 0, retryAt: 0 };
+}
+
+const minuteMs = 60_000;
+const doubled = (firstMs: number, times: number, maxMs: number): number =>
+  Math.min(firstMs * 2 ** times, maxMs);
+
+/** Let's Encrypt blocks a name after five failures in an hour. These waits allow four. */
+const afterOrderMs = (orders: number): number => doubled(5 * minuteMs, orders, 360 * minuteMs);
+
+/** Stored before the order, so that leaders that keep dying do not flood the authority. */
+export function ordering(attempt: Attempt, now: number): Attempt {
+  const { orders } = attempt;
+  return { ...attempt, orders: orders + 1, retryAt: now + (orders === 0 ? minuteMs : afterOrderMs(orders)) };
+}
+
+export interface Failure {
+  readonly reason: string;
+  /** `check`: the authority was not asked. `contact`: it took no order. `order`: it may count this try. */
+  readonly stage: 'check' | 'contact' | 'order';
+  /** How long the authority wants Skep to wait. */
+  readonly waitMs?: number | undefined;
+}
+
+/** HAProxy needs a moment after the first route. That is no news. */
+const quietChecks = 2;
+
+export function failed(attempt: Attempt, { reason, stage, waitMs = 0 }: Failure, now: number): Attempt {
+  const { failures, orders } = attempt;
+  const ownMs = {
+    check: doubled(2_000, failures, 2 * minuteMs),
+    contact: doubled(10_000, failures, 30 * minuteMs),
+    order: afterOrderMs(orders),
+  }[stage];
+  return {
+    ...attempt,
+    failures: failures + 1,
+    orders: stage === 'order' ? orders + 1 : orders,
+    retryAt: now + Math.max(ownMs, Math.min(waitMs, 7 * dayMs)),
+    reason: stage === 'check' && failures < quietChecks ? attempt.reason : reason.slice(0, 700),
+  };
+}

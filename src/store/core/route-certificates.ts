@@ -1,0 +1,57 @@
+/** Which certificate serves which host. */
+import {
+  defaultHttpsSettings,
+  type HttpsSettings,
+  namesFor,
+  type RouteCertificate,
+} from '../../model/route-certificate.ts';
+import type { ClusterState } from './state.ts';
+
+export const httpsSettingsOf = (state: ClusterState): HttpsSettings =>
+  state.edge.https?.value ?? defaultHttpsSettings;
+
+/** A certificate, or the wish for one, and the hosts of routes that depend on it. */
+export interface CertificateUse {
+  readonly certificate: RouteCertificate;
+  readonly hosts: string[];
+}
+
+/** By name. An operator's certificate comes before Skep's, and among these the one that lasts longest. */
+export function certificateUses(state: ClusterState): ReadonlyMap<string, CertificateUse> {
+  const uses = new Map<string, CertificateUse>();
+  const own = new Map<string, CertificateUse[]>();
+  for (const { value: certificate } of state.edge.certificates.values()) {
+    const use = { certificate, hosts: [] };
+    uses.set(certificate.name, use);
+    if (certificate.held?.source !== 'own') continue;
+    for (const host of certificate.held.hosts) own.set(host, [...(own.get(host) ?? []), use]);
+  }
+  for (const host of httpsHosts(state)) {
+    const [brought] = namesFor(host)
+      .flatMap((name) => own.get(name) ?? [])
+      .sort((a, b) => endOf(b) - endOf(a) || (a.certificate.name < b.certificate.name ? -1 : 1));
+    const use: CertificateUse = brought ?? uses.get(host) ?? { certificate: { v: 1, name: host }, hosts: [] };
+    use.hosts.push(host);
+    uses.set(use.certificate.name, use);
+  }
+  return uses;
+}
+
+const endOf = ({ certificate }: CertificateUse): number => certificate.held?.notAfter ?? 0;
+
+function httpsHosts(state: ClusterState): string[] {
+  const hosts = [...state.edge.routes.values()].flatMap(({ value: { protocol, https, host } }) =>
+    protocol === 'http' && https !== 'off' ? (host ?? []) : [],
+  );
+  return [...new Set(hosts)].sort();
+}
+
+/** What edge hosts are told. They get no key that no route needs. */
+export function edgeCertificates(state: ClusterState) {
+  const certificates = [...certificateUses(state).values()].flatMap(
+    ({ certificate: { name, held }, hosts }) =>
+      held === undefined || hosts.length === 0 ? [] : [{ name, hosts, serial: held.fingerprint }],
+  );
+  certificates.sort((a, b) => (a.name < b.name ? -1 : 1));
+  return { certificates, acmeThumbprint: httpsSettingsOf(state).thumbprint };
+}

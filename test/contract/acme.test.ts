@@ -1,0 +1,172 @@
+/** The keeper of certificates against pebble, with a name server of its own. Everything is on loopback. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type ServerResponse } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import { nodeAcme } from '../../src/api/acme/node-acme.ts';
+import { validityFrom } from '../../src/base/certificates.ts';
+import type { Clock } from '../../src/base/clock.ts';
+import { silentLog } from '../../src/base/log.ts';
+import { systemClock } from '../../src/base/node/system-clock.ts';
+import { tcpProblem } from '../../src/base/node/tcp-probe.ts';
+import { x509Maker } from '../../src/base/node/x509-maker.ts';
+import { dayMs } from '../../src/model/route-certificate.ts';
+import { httpsScene, soon } from '../kit/https-scene.ts';
+import { freePorts } from '../kit/ports.ts';
+import { virtualClock } from '../kit/virtual-clock.ts';
+
+const [httpPort = 0, badPort, ...ports] = await freePorts(6);
+const [pebble = '', dns = '', zone = '', nobody] = ports.map((port) => `127.0.0.1:${port}`);
+let clock: Clock = systemClock;
+const { lead, state, record, skep, route, issued, reason, pem, journal } = httpsScene(() =>
+  nodeAcme({ clock, log: silentLog, nameServers: [dns], httpPort }),
+);
+
+const folder = mkdtempSync(join(tmpdir(), 'skep-acme-'));
+function file(name: string, text: string): string {
+  writeFileSync(join(folder, name), text, { mode: 0o700 });
+  return join(folder, name);
+}
+const validity = validityFrom(Date.now(), dayMs);
+const ca = await x509Maker.authority('test', validity);
+const { key, request } = await x509Maker.request('pebble');
+const { certificate } = await x509Maker.issue(
+  ca,
+  request,
+  { name: 'pebble', addresses: ['127.0.0.1'], hostNames: [] },
+  validity,
+);
+
+/** Answers as HAProxy does. A firewall keeps the authority from `closed.test`. */
+const edge = createServer(({ url = '', headers }, response) => {
+  if (headers.host?.startsWith('closed.') && headers['user-agent']) response.destroy();
+  else response.end(`${url.split('/').at(-1)}.${state().edge.https?.value.thumbprint}`);
+});
+const waiting: ServerResponse[] = [];
+const badAuthority = createTlsServer(
+  { cert: certificate, key },
+  (_, response) => void waiting.push(response),
+);
+const children: ChildProcess[] = [];
+
+beforeAll(async () => {
+  edge.listen(httpPort, '127.0.0.1');
+  badAuthority.listen(badPort, '127.0.0.1');
+  const files = { certificate: file('cert', certificate), privateKey: file('key', key) };
+  const config = {
+    ...files,
+    listenAddress: pebble,
+    httpPort,
+    domainBlocklist: ['blocked.test'],
+    certificateValidityPeriod: 90 * 86_400,
+  };
+  const how = { stdio: 'ignore', env: { ...process.env, PEBBLE_VA_NOSLEEP: '1' } } as const;
+  const off = ['-http01=', '-https01=', '-tlsalpn01=', '-defaultIPv6='];
+  children.push(
+    spawn('pebble-challtestsrv', [...off, '-dns01', dns, '-management', zone], how),
+    spawn('pebble', ['-config', file('config', JSON.stringify({ pebble: config })), '-dnsserver', dns], how),
+  );
+  for (const address of [pebble, dns, zone]) await soon(async () => (await tcpProblem(address)) === '');
+});
+afterAll(() => {
+  for (const child of children) child.kill('SIGKILL');
+  for (const server of [edge, badAuthority]) server.close().closeAllConnections();
+  rmSync(folder, { recursive: true });
+});
+beforeEach(async () => {
+  const flags = `--ca ${file('ca', ca.certificate)} --acme-for test --email ann@shop.test`;
+  expect(await skep(`https set --directory https://${pebble}/dir ${flags}`)).toMatchObject({
+    code: 0,
+    err: '',
+  });
+});
+
+test('it issues, renews on request, and the next leader renews in time', async () => {
+  await route('shop.test');
+  const first = await issued('shop.test');
+  const leaf = new X509Certificate(await pem('shop.test'));
+  expect(leaf).toMatchObject({ subjectAltName: 'DNS:shop.test', issuer: expect.stringContaining('Pebble') });
+  await skep('https renew shop.test');
+  const second = await issued('shop.test', first);
+  lead({ aheadMs: 61 * dayMs });
+  await issued('shop.test', second);
+  // By this clock the new one is due too.
+  expect(record('shop.test')?.attempt?.retryAt).toBeGreaterThan(Date.now() + 61 * dayMs);
+});
+
+test('refusals are explained, and the next leader keeps the wait', async () => {
+  for (const host of ['blocked.test', 'closed.test']) await route(host);
+  expect(await reason('blocked.test')).toContain('the authority does not sign this name');
+  expect(await reason('closed.test')).toContain('Open it in the firewall');
+  const before = record('blocked.test');
+  lead();
+  await route('other.test');
+  await issued('other.test');
+  expect(record('blocked.test')).toEqual(before);
+  expect(journal('certificate.failed')).toHaveLength(2);
+});
+
+test('the authority is not asked for a name that leads elsewhere, unless that is a NAT address', async () => {
+  await fetch(`http://${zone}/add-a`, {
+    method: 'POST',
+    body: JSON.stringify({ host: 'far.test', addresses: ['127.0.0.2'] }),
+  });
+  await route('far.test');
+  expect(await reason('far.test')).toContain('leads to 127.0.0.2, where nobody answers');
+  expect(record('far.test')?.attempt?.orders).toBe(0);
+  await skep('https set --nat-address 127.0.0.2');
+  await soon(() => record('far.test')?.attempt?.orders === 1);
+});
+
+test('a command proves a wildcard, and cleans up', async () => {
+  lead({ dnsCommand: file('broken', '#!/bin/sh\necho wrong token >&2; exit 1') });
+  await route('*.apps.test');
+  expect(await reason('*.apps.test')).toMatch(/DNS command .* failed: wrong token/);
+  const script = `#!${process.execPath}
+    const [deed, host, value] = process.argv.slice(2);
+    require('fs').appendFileSync(__dirname + '/deeds', deed + ' ');
+    fetch('http://${zone}/' + (deed === 'present' ? 'set' : 'clear') + '-txt', { method: 'POST', body: JSON.stringify({ host, value }) });`;
+  lead({ dnsCommand: file('dns.cjs', script), aheadMs: dayMs });
+  await issued('*.apps.test');
+  expect(readFileSync(join(folder, 'deeds'), 'utf8')).toBe('present cleanup ');
+});
+
+test.each(
+  [
+    [`--directory https://${nobody}/dir`, 'does not answer (connection refused)'],
+    [`--directory https://${pebble}/typo`, 'is no ACME directory'],
+    ['--no-ca', 'does not trust the authority'],
+  ].map(([flags, words]) => ({ flags, words })),
+)('the old certificate serves on: $words', async ({ flags, words }) => {
+  await route('shop.test');
+  const first = await issued('shop.test');
+  await skep(`https set ${flags}`);
+  await skep('https renew shop.test');
+  await reason('shop.test');
+  expect((await skep('https ls')).err).toContain(words);
+  expect(record('shop.test')?.held?.fingerprint).toBe(first);
+});
+
+test('a slow authority holds up no other name, and a rate limit is kept', async () => {
+  const time = virtualClock();
+  clock = time;
+  lead();
+  clock = systemClock;
+  await skep(`https set --directory https://127.0.0.1:${badPort}/dir`);
+  await route('shop.test');
+  await soon(() => waiting[0]);
+  await route('wiki.internal');
+  await issued('wiki.internal');
+  await time.advance(30_000);
+  expect(await reason('shop.test')).toContain('silent for 30 s');
+  lead({ aheadMs: 60_000 });
+  (await soon(() => waiting[1]))
+    .writeHead(429, { 'retry-after': '172800' })
+    .end('{"type":"urn:ietf:params:acme:error:rateLimited"}');
+  await soon(() => record('shop.test')?.attempt?.reason?.includes('asked too often'));
+  expect(record('shop.test')?.attempt?.retryAt).toBeGreaterThan(Date.now() + dayMs);
+});
