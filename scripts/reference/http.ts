@@ -17,6 +17,7 @@ const files = [
   'https-routes',
   'registry-routes',
   'rollout-routes',
+  'edge-routes',
   'secret-routes',
   'server-routes',
 ].map((name) => `src/api/core/${name}.ts`);

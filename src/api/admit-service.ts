@@ -1,6 +1,8 @@
 /** Looks at the names and ports that an LRP is to have, before anything is written. */
+
 import { serviceAddresses } from '../model/cell.ts';
 import { type ApiContext, currentState } from './context.ts';
+import { refuseRoutedPorts } from './edge/ports.ts';
 import { refuseListeners } from './listeners.ts';
 import { type Reached, refuseReached } from './service-refusals.ts';
 
@@ -27,6 +29,6 @@ export async function admitService(
   const isReached = (lrp.service ?? lrp.expose) !== undefined;
   if (isReached && cells.length > 0 && routing.length === 0) return { notes: [noAddresses] };
   const ids = routing.map(({ cellId }) => cellId);
-  const notes = await refuseListeners(context, ids, fresh, signal);
+  const notes = [...refuseRoutedPorts(state, lrp), ...(await refuseListeners(context, ids, fresh, signal))];
   return notes.length === 0 ? {} : { notes };
 }

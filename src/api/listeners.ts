@@ -21,8 +21,9 @@ interface Listener {
 export async function refuseListeners(
   asking: Asking,
   cells: Iterable<CellId>,
-  publish: readonly PublishedPort[],
+  publish: readonly Omit<PublishedPort, 'containerPort'>[],
   signal: AbortSignal,
+  refusal = notPublished,
 ): Promise<string[]> {
   if (publish.length === 0) return [];
   const ports = publish.map(({ hostPort: port, protocol, hostOnly }) => ({
@@ -43,19 +44,23 @@ export async function refuseListeners(
   };
   await Promise.all([...cells].map(ask));
   signal.throwIfAborted();
-  if (taken.length > 0) throw takenError(taken);
+  if (taken.length > 0) throw takenError(taken, refusal);
   if (silent.length === 0) return [];
   const which = ports.map(({ port }) => port).join(', ');
   return [`${someOf(silent)} did not say whether a program there has port ${which}`];
 }
 
-function takenError(taken: readonly Listener[]): SkepError {
+function takenError(taken: readonly Listener[], refusal: typeof notPublished): SkepError {
   const [first] = taken.toSorted((a, b) => a.port - b.port);
-  const port = first?.port;
+  const port = first?.port ?? 0;
   const places = taken
     .filter((one) => one.port === port)
     .map(({ cellId, program }) => `${program || 'a program'} on ${cellId}`);
-  return new SkepError('ResourceExists', `port ${port} cannot be published: ${someOf(places)} has it`, {
+  return refusal(port, someOf(places));
+}
+
+function notPublished(port: number, who: string): SkepError {
+  return new SkepError('ResourceExists', `port ${port} cannot be published: ${who} has it`, {
     field: 'service.publish',
     hint: 'stop that program, or publish another port',
   });

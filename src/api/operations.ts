@@ -1,6 +1,8 @@
 /** The handler of every route. A route without a handler does not compile. */
+
 import type { Handler } from './context.ts';
 import type { RouteName } from './core/routes.ts';
+import { traceRoute } from './edge/trace.ts';
 import { challenge, enter, whoAmI } from './handlers/auth/enter.ts';
 import { join, renewCertificate } from './handlers/auth/joining.ts';
 import { listCertificates, revokeCertificates } from './handlers/auth/revoke.ts';
@@ -42,6 +44,7 @@ import { desireLrp, getLrp, listLrps, removeLrp, updateLrp } from './handlers/lr
 import { plan, why } from './handlers/questions.ts';
 import { listRegistries, logoutRegistry, setRegistry } from './handlers/registries.ts';
 import { restart, stopRestart } from './handlers/restarts.ts';
+import { addRoute, changeRoute, checkRoute, listRoutes, removeRoute, setEdge } from './handlers/routes.ts';
 import { getSecret, listSecrets, readFile, removeSecret, setSecret } from './handlers/secrets.ts';
 import {
   addServer,
@@ -100,6 +103,13 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   getDrain,
   getSettings,
   updateSettings,
+  listRoutes,
+  addRoute,
+  changeRoute,
+  removeRoute,
+  checkRoute,
+  traceRoute,
+  setEdge,
   upsertDomain,
   listDomains,
   listImages,

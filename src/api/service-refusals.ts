@@ -1,9 +1,11 @@
 /** Refuses names and ports that an LRP cannot have. */
+
 import { SkepError } from '../base/core/errors.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
 import { applicationZone, hasPorts, type ServiceSettings, serviceNames } from '../model/service.ts';
 import { refuseOlderHosts } from '../store/core/older-hosts.ts';
 import type { ClusterState } from '../store/core/state.ts';
+import { refuseRoutedPorts } from './edge/ports.ts';
 import type { Unique } from './write.ts';
 
 export type Reached = Pick<DesiredLrp, 'guid' | 'domain' | 'fixedPorts' | 'expose' | 'service'>;
@@ -17,6 +19,7 @@ const ownPorts: ReadonlySet<number> = new Set([7_400, 7_401, 7_402, 7_453, 7_454
 export function refuseReached(state: ClusterState, lrp: Reached): void {
   if ((lrp.service ?? lrp.expose) !== undefined) refuseOlderHosts(state, 'names and ports of services');
   refuseTwice(lrp);
+  refuseRoutedPorts(state, lrp);
   for (const port of portsOf(lrp)) if (port.isPublished) refuseReserved(port.hostPort);
   if (portsOf(lrp).length === 0 && chosenNames(lrp.service).length === 0) return;
   const had = chosenNames(state.desired.get(lrp.guid)?.value.service);
@@ -71,15 +74,21 @@ const repeated = (names: readonly string[]): string | undefined =>
 const twice = (what: string, field: string): SkepError =>
   new SkepError('InvalidRequest', `${what} is there twice`, { field, hint: 'leave one of them out' });
 
+const isChosen = (port: number): boolean => port >= chosenPorts.from && port <= chosenPorts.to;
+
+/** Undefined: operators may use this port of the hosts. */
+export function whyReserved(port: number): string | undefined {
+  if (isChosen(port))
+    return `Skep gives the ports ${chosenPorts.from} to ${chosenPorts.to} to containers by itself`;
+  return ownPorts.has(port) ? 'Skep itself uses it' : undefined;
+}
+
 function refuseReserved(port: number): void {
-  const isChosen = port >= chosenPorts.from && port <= chosenPorts.to;
-  if (!isChosen && !ownPorts.has(port)) return;
-  const why = isChosen
-    ? `Skep gives the ports ${chosenPorts.from} to ${chosenPorts.to} to containers by itself`
-    : 'Skep itself uses it';
+  const why = whyReserved(port);
+  if (why === undefined) return;
   throw new SkepError('InvalidRequest', `port ${port} cannot be published: ${why}`, {
     field: 'service.publish',
-    hint: `publish a port below ${chosenPorts.from}${isChosen ? '' : ' that is free'}`,
+    hint: `publish a port below ${chosenPorts.from}${isChosen(port) ? '' : ' that is free'}`,
   });
 }
 

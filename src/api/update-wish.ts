@@ -1,4 +1,5 @@
 /** What an update would make of an LRP, and why it is refused. The plan of an update asks the same. */
+
 import { SkepError } from '../base/core/errors.ts';
 import { changedFields, type Defined, definedBy } from '../model/definition.ts';
 import {
@@ -19,6 +20,7 @@ import type { ClusterState } from '../store/core/state.ts';
 import { autoscaleDifferences, isAsleep } from './core/autoscale-text.ts';
 import { serviceDifferences } from './core/service-diff.ts';
 import type { UpdateWish } from './core/update-shapes.ts';
+import { refuseLostPort } from './edge/ports.ts';
 import { pinSecrets } from './secrets/pin.ts';
 import { refuseReached } from './service-refusals.ts';
 import { recordsOf } from './views.ts';
@@ -60,6 +62,7 @@ export function wishedOf(
   refuseAutoscale(next);
   if (next.service !== desired.service || fields.some((field) => portFields.has(field)))
     refuseReached(state, next);
+  refuseLostPort(state, desired, next);
   refuseCanary(next, wish);
   const isDone = isSame && allRun(state, desired);
   if (running !== undefined && !wish.takeOver && !isDone) throw goesOn(state, running);

@@ -48,6 +48,21 @@ export const clusterVerbs: readonly Verb[] = [
     load: async () => (await import('./commands/services.ts')).servicesCommand,
   },
   {
+    name: 'route',
+    summary: 'lead a host name or a port to LRPs',
+    group: lrps,
+    commands: ['add', 'set', 'ls', 'rm', 'edge'],
+    reads: ['ls'],
+    load: async () => (await import('./commands/route.ts')).routeCommand,
+  },
+  {
+    name: 'routes',
+    summary: 'list routes: requests, errors and certificates',
+    group: lrps,
+    reads: true,
+    load: async () => (await import('./commands/routes.ts')).routesCommand,
+  },
+  {
     name: 'scale',
     summary: 'change how many instances run',
     group: lrps,

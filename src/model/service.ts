@@ -173,6 +173,20 @@ interface Reached {
 export const hasPorts = ({ ports, fixedPorts, expose = [], service }: Reached): boolean =>
   ports.length + fixedPorts.length + expose.length + (service?.publish?.length ?? 0) > 0;
 
+interface Declared {
+  readonly ports?: readonly number[] | undefined;
+  readonly fixedPorts?: readonly { readonly containerPort: number }[] | undefined;
+  readonly expose?: readonly ExposedPort[] | undefined;
+  readonly service?: ServiceSettings | undefined;
+}
+
+/** The TCP ports that answer at the address of the service, without those that only the image names. */
+export function tcpPortsOf({ ports = [], fixedPorts = [], expose = [], service }: Declared): number[] {
+  const isTcp = ({ protocol }: { readonly protocol: Protocol }): boolean => protocol === 'tcp';
+  const behind = [...fixedPorts, ...(service?.publish ?? []).filter(isTcp)].map((one) => one.containerPort);
+  return [...new Set([...ports, ...behind, ...expose.filter(isTcp).map(({ port }) => port)])];
+}
+
 interface Scaled extends Reached {
   readonly guid: string;
   readonly instances: number;

@@ -19,7 +19,7 @@ export const edgeListSchema = z.object({
 });
 export type EdgeList = Readonly<z.infer<typeof edgeListSchema>>;
 
-const trafficShape = {
+export const trafficShape = {
   /** Requests a second in the last seconds. For TCP, new connections. */
   rate: z.number().min(0),
   /** Of these, the ones that ended with status 5xx or found no instance. */

@@ -2,6 +2,7 @@
  * The table of all routes, with the schemas of input and output. The server, the client and the reference are made from
  * it.
  */
+
 import { z } from 'zod';
 import { domainSchema } from '../../model/cell.ts';
 import { brainSettingsSchema } from '../../model/cell-spec.ts';
@@ -21,6 +22,7 @@ import {
 } from './cell-shapes.ts';
 import { consoleSessionSchema } from './console-shapes.ts';
 import { backupViewSchema, doctorSchema, storeFiguresSchema } from './doctor-shapes.ts';
+import { edgeRoutes } from './edge-routes.ts';
 import { httpsRoutes } from './https-routes.ts';
 import { imageListRoutes } from './image-list-routes.ts';
 import { paths } from './paths.ts';
@@ -88,12 +90,12 @@ export const routes = {
     body: desiredLrpUpdateSchema,
     response: z.object({ revision: z.number(), desired: desiredLrpSchema, notes }),
   },
-  /** Stops all instances of an LRP, then removes it. */
+  /** Stops all instances of an LRP, then removes it. Its `routes` stay. */
   removeLrp: {
     ...paths.removeLrp,
     params: z.object({ guid: processGuidSchema }),
     query: ifShownSchema,
-    response: written,
+    response: written.extend({ routes: z.array(z.string()).optional() }),
   },
   /** Instances, by name and index. */
   listInstances: {
@@ -294,6 +296,7 @@ export const routes = {
   ...httpsRoutes,
   ...registryRoutes,
   ...rolloutRoutes,
+  ...edgeRoutes,
   ...secretRoutes,
   ...serverRoutes,
   ...authRoutes,

@@ -131,11 +131,11 @@ function reachStep(service: ServiceView, { from, mayReach }: TraceFacts): TraceS
   return { ok: false, text, hint };
 }
 
-function instanceSteps(
+export function instanceSteps(
   { guid, instances, wanted }: ServiceView,
   index: number | undefined,
-  { port, protocol }: Dialled,
-  { withoutAddresses, listening }: TraceFacts,
+  { port, protocol }: Omit<Dialled, 'name'>,
+  { withoutAddresses, listening }: Pick<TraceFacts, 'withoutAddresses' | 'listening'>,
 ): TraceStep[] {
   const asked = instances.filter((one) => index === undefined || one.index === index);
   const serves = (one: ListedInstance): boolean =>

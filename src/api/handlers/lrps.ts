@@ -1,4 +1,5 @@
 /** Creates, lists, changes and removes LRPs. */
+
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { hasOptionsOrDevices } from '../../model/container-options.ts';
@@ -23,6 +24,7 @@ import { asKnown } from '../away-cells.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
 import { autoscaleChanges } from '../core/autoscale-text.ts';
 import type { LrpView } from '../core/routes.ts';
+import { refuseLostPort } from '../edge/ports.ts';
 import { usageField } from '../figures.ts';
 import { pinImage } from '../images.ts';
 import { noSuchLrp } from '../lookup.ts';
@@ -121,6 +123,7 @@ export const updateLrp: Handler<'updateLrp'> = async (context, { params, query, 
     if (body.instances !== undefined) refuseScaling(before);
     const desired = applyUpdate(before, body, context.clock.now());
     if (service !== undefined) refuseReached(context.replica.state, desired);
+    refuseLostPort(context.replica.state, before, desired);
     refuseAutoscale(desired);
     const message = describeUpdate(before, desired, body);
     const event = journal(context, call, { type: 'lrp.changed', subject: params.guid, message });
@@ -189,7 +192,8 @@ export const removeLrp: Handler<'removeLrp'> = async (context, { params: { guid 
     const removed = desired === undefined ? [] : [put(key, markRemoved(desired, now))];
     return { puts: [...removed, ...strayEnd, event], result: undefined };
   });
-  return { revision };
+  const routes = state.edge.routesTo.get(guid);
+  return { revision, ...(routes && { routes: [...routes].sort() }) };
 };
 
 function instancesOf(count: number): string {

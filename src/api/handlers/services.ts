@@ -5,10 +5,10 @@ import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { listeningOf, withConnections } from '../connections.ts';
-import { currentState, type Handler } from '../context.ts';
+import { type ApiContext, currentState, type Handler } from '../context.ts';
 import { listedHead, listedInstance } from '../core/listed-service.ts';
-import type { ServiceView } from '../core/service-shapes.ts';
-import { findService, parseDialled, traceService } from '../core/service-trace.ts';
+import type { ServiceView, TraceStep } from '../core/service-shapes.ts';
+import { findService, instanceSteps, parseDialled, traceService } from '../core/service-trace.ts';
 import { inOrder, pageOf } from '../paging.ts';
 import { recordsOf } from '../views.ts';
 
@@ -63,11 +63,38 @@ export const traceConnection: Handler<'traceConnection'> = async (context, { que
     from: query.from,
     mayReach,
     lateCells: context.dispatcher.lateCells().map(({ cellId }) => cellId),
-    withoutAddresses: new Set(
-      [...state.cells]
-        .filter(([, { value }]) => value.knows?.includes(serviceAddresses) !== true)
-        .map(([cell]) => cell),
-    ),
+    withoutAddresses: withoutAddresses(state),
     troubles: new Map([...state.cells].map(([cell, { value }]) => [cell, value.troubles ?? []])),
   });
 };
+
+const withoutAddresses = (state: ClusterState) =>
+  new Set(
+    [...state.cells]
+      .filter(([, { value }]) => value.knows?.includes(serviceAddresses) !== true)
+      .map(([cell]) => cell),
+  );
+
+/** The last steps of a TCP connection: from the address of an LRP to its instances. */
+export async function traceInstances(
+  context: ApiContext,
+  lrp: DesiredLrp,
+  port: number,
+  signal: AbortSignal,
+): Promise<TraceStep[]> {
+  const { state } = context.replica;
+  const service = viewOf(state, lrp);
+  if (service === undefined)
+    return [
+      {
+        ok: false,
+        text: `${lrp.guid} has no service address`,
+        hint: `skep update ${lrp.guid} --expose ${port}`,
+      },
+    ];
+  const facts = {
+    listening: await listeningOf(context, service, signal),
+    withoutAddresses: withoutAddresses(state),
+  };
+  return instanceSteps(service, undefined, { port, protocol: 'tcp' }, facts);
+}

@@ -103,7 +103,11 @@ async function find(cli: Cli, name: string): Promise<Doomed> {
 async function removeOne(cli: Cli, doomed: Doomed, flags: WaitFlags): Promise<number> {
   const { guid } = doomed;
   try {
-    await cli.client.call('removeLrp', { params: { guid } }, { signal: cli.signal });
+    const { routes = [] } = await cli.client.call('removeLrp', { params: { guid } }, { signal: cli.signal });
+    for (const route of routes.map((name) => escapeText(name)))
+      cli.warn(
+        `The route ${route} stays, and a new ${guid} would get its visitors. To change that: skep route set|rm ${route}`,
+      );
     if (flags.detach === true) cli.note(`${guid} is being removed.`);
     else await untilGone(cli, doomed, flags.timeout);
     return exitCodes.done;

@@ -1,7 +1,10 @@
 /** `skep run`: starts a new LRP. */
+
 import { Command } from 'commander';
+import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { maxInstances } from '../../model/instance-name.ts';
+import { tcpPortsOf } from '../../model/service.ts';
 import { type AutoscaleFlags, autoscaleOf, withAutoscaleFlags } from '../autoscale-flags.ts';
 import { awaitEveryCell } from '../await-every-cell.ts';
 import { awaitLrp } from '../await-lrp.ts';
@@ -10,9 +13,18 @@ import { parseWhole } from '../core/quantity.ts';
 import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { type LrpFlags, lrpFieldsOf, withLrpFlags } from '../lrp-flags.ts';
+import {
+  addRoutes,
+  checkRoutes,
+  portOfNew,
+  type RouteOption,
+  tellRoutes,
+  thenAddRoutes,
+  withRouteOption,
+} from '../route/of-lrp.ts';
 import { inFlags } from '../spec-flags.ts';
 
-interface Flags extends AutoscaleFlags, LrpFlags, WaitFlags {
+interface Flags extends AutoscaleFlags, LrpFlags, RouteOption, WaitFlags {
   readonly instances: number;
   readonly everyCell?: boolean;
   readonly app?: string;
@@ -42,6 +54,7 @@ Examples:
   $ skep run worker registry.local/worker:7 -m 512 -e QUEUE=mail -- worker --verbose
   $ skep run db postgres:17 --expose 5432 --env-file db.env --ready tcp:5432 -d
   $ skep run shop nginx:1.27 -n 2 -p 8080:80 --allow-from 10.0.0.0/8
+  $ skep run blog ghost:5 --route blog.example.com
   $ skep run mail postfix:3 --app office -p 25:25 --egress tcp:0.0.0.0/0:25
   $ skep run edge haproxy:3 -n 3 --tag edge --max-per-cell 1 --host-port 80:80 --spread-by rack
   $ skep run coder registry.local/coder:2 --autoscale 2..10 --cpu-percent 70
@@ -68,6 +81,7 @@ export function runCommand(host: Host): Command {
     );
   withAutoscaleFlags(command);
   withLrpFlags(command);
+  withRouteOption(command);
   withWaitFlags(command);
   command
     .addHelpText('after', manual)
@@ -100,6 +114,12 @@ async function run(cli: Cli, input: Input): Promise<number> {
   const { instances, everyCell, app } = flags;
   const fields = lrpFieldsOf(cli, flags, args);
   const autoscale = autoscaleOf(flags);
+  const routes = await checkRoutes(cli, name, flags);
+  const declared = tcpPortsOf(fields);
+  const port =
+    routes.length === 0
+      ? undefined
+      : portOfNew(declared, flags.routePort, flags.detach !== true && instances > 0);
   const body = {
     guid: name,
     image,
@@ -108,10 +128,27 @@ async function run(cli: Cli, input: Input): Promise<number> {
     ...(app === undefined ? {} : { domain: app }),
     ...(autoscale && { autoscale }),
     ...fields,
+    ...(port === undefined || declared.includes(port)
+      ? {}
+      : { expose: [...(fields.expose ?? []), { port }] }),
   };
   if (app !== undefined) await ensureApplication(cli, app);
   const { desired, notes = [] } = await inFlags(client.call('desireLrp', { body }, { signal }));
   for (const note of notes) cli.warn(note);
+  if (port !== undefined) await addRoutes(cli, name, routes, port);
+  const code = await thenAddRoutes(
+    cli,
+    name,
+    port === undefined ? routes : [],
+    port,
+    follow(cli, desired, flags),
+  );
+  if (code === 0) await tellRoutes(cli, routes);
+  return code;
+}
+
+async function follow(cli: Cli, desired: DesiredLrp, flags: Flags): Promise<number> {
+  const { client, signal } = cli;
   const guid = desired.guid;
   if (cli.format === 'name') cli.print(guid);
   if (flags.detach === true) {

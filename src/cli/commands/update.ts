@@ -1,4 +1,5 @@
 /** `skep update`: changes what an LRP runs. The cluster replaces the instances, and this command watches it. */
+
 import { Command, Option } from 'commander';
 import type { RouteInput } from '../../api/core/routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -17,13 +18,20 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { findLrp, requireWholeName } from '../lookup.ts';
 import { type LrpFlags, lrpFieldsOf, withLrpFlags } from '../lrp-flags.ts';
+import {
+  checkRoutes,
+  type RouteOption,
+  tellRoutes,
+  thenAddRoutes,
+  withRouteOption,
+} from '../route/of-lrp.ts';
 import { collect } from '../spec-flags.ts';
 import { carryOut } from '../update/begin.ts';
 import { type PolicyFlags, policyOf, withPolicyFlags } from '../update/policy-flags.ts';
 import { resetFields, withResetFlags } from '../update/reset-flags.ts';
 import { type SteerFlags, steer, withSteerFlags } from '../update/steer.ts';
 
-interface Flags extends AutoscaleFlags, LrpFlags, PolicyFlags, SteerFlags {
+interface Flags extends AutoscaleFlags, LrpFlags, RouteOption, PolicyFlags, SteerFlags {
   readonly image?: string;
   readonly instances?: number;
   readonly everyCell?: boolean;
@@ -42,6 +50,7 @@ to its default: --no-memory, --no-check, --no-env, --no-entrypoint. --no-command
 image's own command again.
 --secret and --file add or replace one too, in its newest version. NAME alone keeps its options.
 Names, -p 8080:80, --may-reach, --egress and --autoscale change at once, and replace no instance.
+--route adds a route when the update is done. 'skep route' changes and removes routes.
 
 Shows what will happen and asks. Then Skep replaces one instance after another: a new one
 starts first, and the old one stops when the new one is healthy. If a new instance crashes,
@@ -78,7 +87,7 @@ export function updateCommand(host: Host): Command {
     .option('--no-every-cell', 'run a number of instances again: as many as now, or -n');
   withAutoscaleResets(withAutoscaleFlags(command));
   withResetFlags(withLrpFlags(command));
-  command
+  withRouteOption(command)
     .option('--env-rm <name>', 'remove this variable; may be repeated', collect)
     .option('--secret-rm <name>', 'take this secret away; may be repeated', collect)
     .option('--file-rm <name>', 'take this file away; may be repeated', collect)
@@ -99,14 +108,32 @@ export function updateCommand(host: Host): Command {
       runCli(host, command, async (cli) => {
         const { desired } = await findLrp(cli, name);
         const wish = wishOf(cli, desired, args, flags);
-        const steered = await steer(cli, desired.guid, flags, { name, changes: wish !== undefined });
+        const steered = await steer(cli, desired.guid, flags, {
+          name,
+          changes: (wish ?? flags.route) !== undefined,
+        });
         if (steered !== undefined) return steered;
         requireWholeName(name, desired.guid);
-        if (wish === undefined) throw nothingNamed(desired.guid);
-        return await carryOut(cli, desired.guid, wish, flags);
+        return await update(cli, desired, wish, flags);
       }),
     );
   return withGlobals(command);
+}
+
+async function update(
+  cli: Cli,
+  { guid }: DesiredLrp,
+  wish: ReturnType<typeof wishOf>,
+  flags: Flags,
+): Promise<number> {
+  const routes = await checkRoutes(cli, guid, flags);
+  if (wish === undefined && routes.length === 0) throw nothingNamed(guid);
+  for (const route of routes) cli.note(`The route ${route} is to lead to ${guid}.`);
+  const work = wish === undefined ? Promise.resolve(0) : carryOut(cli, guid, wish, flags);
+  if (flags.plan === true) return await work;
+  const code = await thenAddRoutes(cli, guid, routes, flags.routePort, work);
+  if (code === 0) await tellRoutes(cli, routes);
+  return code;
 }
 
 function parseScript(text: string): string {

@@ -1,0 +1,153 @@
+/** What a route is after a change, and what speaks against it. */
+import { SkepError } from '../../base/core/errors.ts';
+import type { ProcessGuid } from '../../model/ids.ts';
+import { type RouteSpec, routeName, routeSpecSchema } from '../../model/route.ts';
+import type { RouteChange } from './edge-routes.ts';
+
+export type RoutePlace = Pick<RouteSpec, 'protocol' | 'host' | 'path' | 'listen'>;
+/** The TCP ports behind the service address of an LRP. `declared` leaves out those that only its image names. */
+export type PortsOf = (guid: ProcessGuid) => { readonly declared: number[]; readonly all: number[] };
+
+const refusal = (field: string, message: string, hint: string): SkepError =>
+  new SkepError('InvalidRequest', message, { field, hint });
+
+export function changedRoute(
+  place: RoutePlace,
+  before: RouteSpec | undefined,
+  change: RouteChange,
+  portsOf: PortsOf,
+): RouteSpec {
+  const inSmall = (name: string): string => name.toLowerCase();
+  const fields = {
+    ...(place.protocol === 'tcp' && { https: 'off' }),
+    ...before,
+    ...change,
+    ...place,
+    targets: targetsOf(before?.targets ?? [], change, portsOf),
+    users: usersOf(before?.users, change),
+    requestHeaders: merged(before?.requestHeaders, change.requestHeaders, inSmall),
+    responseHeaders: merged(before?.responseHeaders, change.responseHeaders, inSmall),
+  };
+  const set = Object.entries(fields).filter(([, value]) => (value ?? false) !== false);
+  const { data: route } = routeSpecSchema.safeParse(Object.fromEntries(set));
+  if (route === undefined)
+    throw refusal(
+      'name',
+      'a route can have 256 users, and 32 headers in each direction',
+      'remove some first',
+    );
+  refuseUseless(route);
+  return route;
+}
+
+function merged<T extends { readonly name: string }>(
+  before: T[] | undefined,
+  given: T[] | null | undefined,
+  keyOf: (name: string) => string = String,
+): T[] | undefined {
+  if (given === null) return undefined;
+  if (given === undefined) return before;
+  return [...new Map([...(before ?? []), ...given].map((one) => [keyOf(one.name), one])).values()];
+}
+
+function targetsOf(
+  before: RouteSpec['targets'],
+  change: RouteChange,
+  portsOf: PortsOf,
+): RouteSpec['targets'] {
+  const named = change.targets ?? before.map(({ guid, weight }) => ({ guid, weight, port: undefined }));
+  const targets = named.map(({ guid, port = change.port, weight = 100 }, at) => {
+    if (named.findIndex((one) => one.guid === guid) !== at)
+      throw refusal('targets', `${guid} is named twice`, 'leave one of them out');
+    const had = before.find((one) => one.guid === guid)?.port;
+    const stays = had !== undefined && (port ?? had) === had;
+    return { guid, port: stays ? had : portFor(guid, port, portsOf(guid)), weight };
+  });
+  if (targets.some(({ weight }) => weight > 0)) return targets;
+  throw refusal(
+    'targets',
+    'every weight is 0, so no LRP would get a request',
+    'give one of them a weight above 0',
+  );
+}
+
+function portFor(guid: string, port: number | undefined, { declared, all }: ReturnType<PortsOf>): number {
+  const expose = `skep update ${guid} --expose ${port ?? 'PORT'}`;
+  const [only, second] = declared.length > 0 ? declared : all;
+  if (only === undefined)
+    throw refusal('port', `${guid} has no TCP port that a route could lead to`, `give it one: ${expose}`);
+  if (port === undefined && second === undefined) return only;
+  if (port === undefined)
+    throw refusal('port', `${guid} has several ports: ${all.join(', ')}`, `name one, as in: --port ${only}`);
+  if (all.includes(port)) return port;
+  throw refusal(
+    'port',
+    `${guid} does not expose port ${port}, only ${all.join(', ')}`,
+    `name another port, or expose this one: ${expose}`,
+  );
+}
+
+/** HAProxy computes the hash again for each request, with crypt(3). These take it 3 ms at most. */
+const cheapHashes = [
+  /^\$5\$(rounds=([1-4]\d{3}|5000)\$)?[\w./]{1,16}\$[\w./]{43}$/,
+  /^\$6\$(rounds=([1-4]\d{3}|5000)\$)?[\w./]{1,16}\$[\w./]{86}$/,
+  /^\$2[aby]\$0[45]\$[\w./]{53}$/,
+];
+
+export function refuseHash({ name, hash }: { readonly name: string; readonly hash: string }): void {
+  if (cheapHashes.some((form) => form.test(hash))) return;
+  const why = /^\$(2[aby]\$|[56]\$rounds|y\$)/.test(hash)
+    ? 'is too slow, because HAProxy computes it for each request'
+    : 'is neither SHA-crypt nor bcrypt';
+  throw refusal(
+    'users',
+    `the password hash of ${name} ${why}`,
+    `make it with \`htpasswd -5\`, or let Skep ask for the password: --user ${name}`,
+  );
+}
+
+function usersOf(before: RouteSpec['users'], { users, removeUsers = [] }: RouteChange): RouteSpec['users'] {
+  for (const user of users ?? []) refuseHash(user);
+  const names = (before ?? []).map(({ name }) => name);
+  const unknown = removeUsers.find((name) => !names.includes(name));
+  if (unknown !== undefined)
+    throw refusal(
+      'removeUsers',
+      `the route has no user ${JSON.stringify(unknown)}`,
+      `its users: ${names.join(', ') || 'none'}`,
+    );
+  const left = merged(before, users)?.filter(({ name }) => !removeUsers.includes(name));
+  if (left?.length !== 0) return left;
+  throw refusal(
+    'removeUsers',
+    'without its last user, the route would be open to everybody',
+    'if you want that: --no-password',
+  );
+}
+
+const onlyHttp = {
+  stripPath: 'path',
+  sticky: 'cookies',
+  maxBodyBytes: 'limit for bodies',
+  users: 'passwords',
+  requestHeaders: 'headers',
+  responseHeaders: 'headers',
+} as const;
+
+/** A setting without effect would look like protection. */
+function refuseUseless(route: RouteSpec): void {
+  const name = routeName(route);
+  if (route.protocol === 'http') {
+    if (route.stripPath !== true || route.path !== '') return;
+    throw refusal(
+      'stripPath',
+      `${name} has no path to remove`,
+      `leave that out, or name a path: ${name}/api`,
+    );
+  }
+  const hint = 'leave that out. A name without a port makes an HTTP route';
+  if (route.https !== 'off')
+    throw refusal('https', `${name} is a TCP route, so its instances do TLS themselves`, hint);
+  for (const [field, what] of Object.entries(onlyHttp))
+    if (field in route) throw refusal(field, `${name} is a TCP route, which has no ${what}`, hint);
+}

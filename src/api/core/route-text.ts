@@ -1,0 +1,111 @@
+/** Routes in words, for commands, the terminal UI and the journal. */
+import { withPort } from '../../model/address.ts';
+import type { RouteSpec } from '../../model/route.ts';
+import type { EdgeView, RouteView, Traffic } from './edge-routes.ts';
+
+/** `web:80`, or `blue:80 90%, green:80 10%`. */
+export function targetsText({ targets }: Pick<RouteSpec, 'targets'>): string {
+  const sum = targets.reduce((all, { weight }) => all + weight, 0);
+  const share = (weight: number): string =>
+    targets.length === 1 ? '' : ` ${Number(((100 * weight) / sum).toFixed(1))}%`;
+  return targets.map(({ guid, port, weight }) => `${withPort(guid, port)}${share(weight)}`).join(', ');
+}
+
+/** Reads `LRP[:PORT][=WEIGHT]`. Undefined: it is something else. */
+export function parseRouteTarget(text: string): { guid: string; port?: number; weight?: number } | undefined {
+  const [, guid, port, weight] = /^([\w-]+)(?::([1-9]\d*))?(?:=(\d+)%?)?$/.exec(text) ?? [];
+  if (guid === undefined || Number(port) > 65_535 || Number(weight) > 256) return undefined;
+  return {
+    guid,
+    ...(port !== undefined && { port: Number(port) }),
+    ...(weight !== undefined && { weight: Number(weight) }),
+  };
+}
+
+/** Of the targets that get requests. */
+export function readyText({ targets }: Pick<RouteView, 'targets'>): string {
+  const sum = (field: 'ready' | 'wanted'): number =>
+    targets.reduce((all, one) => all + (one.weight > 0 ? (one[field] ?? 0) : 0), 0);
+  return `${sum('ready')}/${sum('wanted')}`;
+}
+
+/** What differs from a plain route. */
+export function settingsOf(route: Omit<RouteSpec, 'users'> & Pick<RouteView, 'users'>): string[] {
+  const headers = (of: string, list: RouteSpec['requestHeaders'] = []): string[] =>
+    list.map(({ name, value }) => `${value === '' ? 'removes' : 'sets'} ${of} header ${name}`);
+  const https = { redirect: undefined, both: 'HTTP and HTTPS', off: 'HTTP only' }[route.https];
+  return [
+    route.protocol === 'http' ? https : route.host === undefined ? 'TCP' : 'TCP by TLS server name',
+    route.stripPath && `removes ${route.path}`,
+    route.sticky && 'sticky',
+    route.perInstance && 'counts per instance',
+    route.timeoutMs && `timeout ${route.timeoutMs / 1_000}s`,
+    route.maxBodyBytes !== undefined && `bodies up to ${route.maxBodyBytes} bytes`,
+    route.rateLimit && `${route.rateLimit} requests a second from one address`,
+    route.users && `password for ${route.users.join(', ')}`,
+    route.allowFrom && `only from ${route.allowFrom.join(', ')}`,
+    ...headers('request', route.requestHeaders),
+    ...headers('response', route.responseHeaders),
+    route.proxyProtocol && `PROXY protocol ${route.proxyProtocol}`,
+  ].filter((text) => typeof text === 'string');
+}
+
+const figure = (value: number | undefined): string =>
+  value === undefined ? '-' : String(Number(value.toFixed(value < 10 ? 1 : 0)));
+
+export interface Counted {
+  readonly traffic?: Traffic | undefined;
+}
+
+export const trafficColumns = [
+  { title: 'REQ/S', align: 'right', cell: ({ traffic }: Counted) => figure(traffic?.rate) },
+  { title: 'ERR/S', align: 'right', cell: ({ traffic }: Counted) => figure(traffic?.errorRate) },
+  {
+    title: 'MS',
+    align: 'right',
+    cell: ({ traffic }: Counted) => figure(traffic?.rate ? traffic.latencyMs : undefined),
+  },
+  { title: 'OPEN', align: 'right', cell: ({ traffic }: Counted) => figure(traffic?.open) },
+] as const;
+
+export interface Part extends Counted {
+  readonly name: string;
+  readonly weight?: string;
+  readonly ready?: string;
+}
+
+/** Each target, and below it the instances that are counted. */
+export const partsOf = ({ targets }: RouteView): Part[] =>
+  targets.flatMap(({ guid, port, weight, ready, wanted, traffic, instances = [] }) => [
+    {
+      name: withPort(guid, port),
+      weight: String(weight),
+      ready: wanted === undefined ? 'removed' : `${ready}/${wanted}`,
+      traffic,
+    },
+    ...instances.map((one) => ({ name: `  ${guid}/${one.index}`, traffic: one })),
+  ]);
+
+export const partColumns = [
+  { title: 'LRP', cell: ({ name }: Part) => name },
+  { title: 'WEIGHT', align: 'right', cell: ({ weight = '' }: Part) => weight },
+  { title: 'READY', align: 'right', cell: ({ ready = '' }: Part) => ready },
+  ...trafficColumns,
+] as const;
+
+export const hostsText = (hosts: EdgeView['hosts']): string =>
+  hosts.map(({ cellId, address = 'away' }) => `${cellId} (${address})`).join(', ');
+
+export function edgeLines({ hosts, proxyFrom, trust }: EdgeView): string[] {
+  if (hosts.length === 0) return [];
+  return [
+    `Edge hosts: ${hostsText(hosts)}`,
+    ...(proxyFrom.length === 0 ? [] : [`Load balancers with the PROXY protocol: ${proxyFrom.join(', ')}`]),
+    `Proxies that applications must trust: ${trust.join(', ')}`,
+  ];
+}
+
+export const edgeProblems = ({ hosts, problem }: EdgeView): string[] => [
+  ...(problem === undefined ? [] : [problem]),
+  ...hosts.flatMap((host) => (host.problem === undefined ? [] : `edge host ${host.cellId}: ${host.problem}`)),
+];

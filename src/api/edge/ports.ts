@@ -1,0 +1,125 @@
+/** The ports that routes need, on the edge hosts and in containers. Routes and LRPs must not take them from each other. */
+import { SkepError } from '../../base/core/errors.ts';
+import { type DesiredLrp } from '../../model/desired-lrp.ts';
+import type { CellId, ProcessGuid } from '../../model/ids.ts';
+import { routeName } from '../../model/route.ts';
+import { tcpPortsOf } from '../../model/service.ts';
+import { canBeEdge, edgeHosts } from '../../store/core/edge-hosts.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import type { ApiContext } from '../context.ts';
+import type { RoutePlace } from '../core/route-change.ts';
+import { refuseListeners } from '../listeners.ts';
+import { recordsOf } from '../views.ts';
+
+/** HAProxy has 80 and 443 from the first route on. */
+export const hostPortsOf = ({ listen = 80 }: RoutePlace): number[] => [...new Set([80, 443, listen])];
+
+/** Each with a route that needs it. */
+export const routedPorts = ({ edge }: ClusterState): Map<number, string> =>
+  new Map(
+    [...edge.routes].flatMap(([name, { value }]) => hostPortsOf(value).map((port) => [port, name] as const)),
+  );
+
+export const instancesOf = (state: ClusterState, guid: ProcessGuid) =>
+  [...(state.actual.get(guid)?.values() ?? [])].flatMap((slots) => recordsOf(slots));
+
+export function containerPortsOf(
+  state: ClusterState,
+  lrp: DesiredLrp,
+): { declared: number[]; all: number[] } {
+  const declared = tcpPortsOf(lrp);
+  const running = instancesOf(state, lrp.guid)
+    .flatMap(({ netInfo }) => netInfo?.exposed ?? [])
+    .flatMap(({ containerPort, protocol }) => (protocol === 'tcp' ? containerPort : []));
+  return { declared, all: [...new Set([...declared, ...running])] };
+}
+
+/** Throws when an LRP has one of the ports on these hosts. */
+export function refuseLrpPorts(
+  state: ClusterState,
+  ports: readonly number[],
+  hosts: readonly CellId[],
+): void {
+  if (ports.length === 0) return;
+  for (const { value } of state.desired.values()) {
+    const { guid, service, fixedPorts, removedAt } = value;
+    if (removedAt !== undefined) continue;
+    const published = service?.publish?.find(
+      ({ hostPort, protocol }) => protocol === 'tcp' && ports.includes(hostPort),
+    );
+    const port = published ?? fixedPorts.find(({ hostPort }) => ports.includes(hostPort));
+    if (port === undefined) continue;
+    const host = instancesOf(state, guid).find(
+      ({ cellId }) => cellId !== undefined && hosts.includes(cellId),
+    )?.cellId;
+    if (published === undefined && host === undefined) continue;
+    const [how, flag] = published ? ['publishes it', '--no-port'] : [`has it on ${host}`, '--no-host-port'];
+    throw new SkepError('ResourceExists', `the edge hosts need port ${port.hostPort}, but ${guid} ${how}`, {
+      hint: `free it, and give ${guid} a route too: skep update ${guid} ${flag} --expose ${port.containerPort}`,
+    });
+  }
+}
+
+/** Throws when an LRP or another program has one. Returns sentences about hosts that did not answer. */
+export function refuseTaken(
+  context: ApiContext,
+  ports: readonly number[],
+  hosts: readonly CellId[],
+  signal: AbortSignal,
+): Promise<string[]> {
+  const { state } = context.replica;
+  refuseLrpPorts(state, ports, hosts);
+  const wanted = ports.map((hostPort) => ({ hostPort, protocol: 'tcp' as const }));
+  const hint = 'stop that program, or choose other edge hosts: skep route edge HOST…';
+  return refuseListeners(
+    context,
+    hosts.filter((host) => canBeEdge(state, host)),
+    wanted,
+    signal,
+    (port, who) =>
+      new SkepError('ResourceExists', `the edge hosts need port ${port}, but ${who} has it`, { hint }),
+  );
+}
+
+/** Throws when an LRP asks for a port of routes. Returns a warning for one that it can have on other hosts. */
+export function refuseRoutedPorts(
+  state: ClusterState,
+  { guid, service, fixedPorts }: Pick<DesiredLrp, 'guid' | 'service' | 'fixedPorts'>,
+): string[] {
+  const published = (service?.publish ?? []).filter(({ protocol }) => protocol === 'tcp');
+  if (published.length + fixedPorts.length === 0) return [];
+  const routed = routedPorts(state);
+  const isRouted = ({ hostPort }: { readonly hostPort: number }): boolean => routed.has(hostPort);
+  const port = published.find(isRouted) ?? fixedPorts.find(isRouted);
+  if (port === undefined) return [];
+  const hosts = edgeHosts(state);
+  if (!published.some(isRouted) && [...state.cells.keys()].some((cellId) => !hosts.includes(cellId)))
+    return [
+      `routes have port ${port.hostPort} on the edge hosts, so ${guid} cannot start there. Keep it away with --tag`,
+    ];
+  throw new SkepError(
+    'ResourceExists',
+    `port ${port.hostPort} is taken: the route ${routed.get(port.hostPort)} needs it`,
+    {
+      field: 'service.publish',
+      hint: `choose another port, or give ${guid} a route too: --expose ${port.containerPort} --route NAME`,
+    },
+  );
+}
+
+/** Throws when a change takes away the port that a route leads to. */
+export function refuseLostPort({ edge }: ClusterState, before: DesiredLrp, next: DesiredLrp): void {
+  for (const name of edge.routesTo.get(next.guid) ?? []) {
+    const route = edge.routes.get(name)?.value;
+    const port = route?.targets.find(({ guid }) => guid === next.guid)?.port ?? 0;
+    if (route === undefined || !tcpPortsOf(before).includes(port) || tcpPortsOf(next).includes(port))
+      continue;
+    throw new SkepError(
+      'InvalidRequest',
+      `${next.guid} would lose port ${port}, and the route ${routeName(route)} leads there`,
+      {
+        hint: `keep it with --expose ${port} until the route has another port: skep route set ${name} --port PORT`,
+      },
+    );
+  }
+}

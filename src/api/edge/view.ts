@@ -1,0 +1,123 @@
+/** Routes and edge hosts as operators see them: the records, with what the hosts report. */
+import { defaultBrainSettings } from '../../model/cell-spec.ts';
+import { wantedInstances } from '../../model/desired-lrp.ts';
+import type { CellId } from '../../model/ids.ts';
+import { type Route, routeName } from '../../model/route.ts';
+import { addressAt } from '../../model/service.ts';
+import { canBeEdge, chosenEdgeHosts, edgeHosts } from '../../store/core/edge-hosts.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import type { EdgeView, RouteView, Traffic } from '../core/edge-routes.ts';
+import { listedInstance } from '../core/listed-service.ts';
+import type { EdgeReport } from './feed.ts';
+import { isLiving, served } from './list.ts';
+import { instancesOf } from './ports.ts';
+
+type Reports = ReadonlyMap<CellId, EdgeReport>;
+
+export const edgeNeeds =
+  'An edge host needs Docker and an IPv4 address other than 127.0.0.1. To see what a host lacks, run there: skep doctor';
+
+export function edgeView(state: ClusterState, reports: Reports = new Map()): EdgeView {
+  const { hosts: named, proxyFrom = [] } = state.edge.settings?.value ?? {};
+  const hosts = (named ?? edgeHosts(state)).map((cellId) => ({
+    cellId,
+    address: state.cells.get(cellId)?.value.address,
+    problem: hostProblem(state, cellId, reports.get(cellId)),
+  }));
+  const { serviceRange } = state.settings?.value ?? defaultBrainSettings;
+  // On its own host, a request comes from the gateway of the container's network.
+  const trust = [...hosts.flatMap(({ address }) => address ?? []), `${addressAt(serviceRange, 32_768)}/17`];
+  return { hosts, areServers: named === undefined, proxyFrom, trust, problem: whyNoEdge(state) };
+}
+
+function whyNoEdge(state: ClusterState): string | undefined {
+  if (edgeHosts(state).length > 0) return undefined;
+  const able = [...state.cells.keys()].find((cellId) => canBeEdge(state, cellId));
+  if (able === undefined) return `no host can be an edge host, so no route answers. ${edgeNeeds}`;
+  return `no route answers, because ${chosenEdgeHosts(state).join(', ')} cannot take visitors. Choose other edge hosts: skep route edge ${able}`;
+}
+
+function hostProblem(
+  state: ClusterState,
+  cellId: CellId,
+  report: EdgeReport | undefined,
+): string | undefined {
+  if (!state.cells.has(cellId)) return 'its agent is away';
+  if (!canBeEdge(state, cellId)) return 'it has no service addresses';
+  if (state.edge.routes.size === 0) return undefined;
+  if (report === undefined) return 'it does not report to this server';
+  return report.problem ?? (report.isCurrent ? undefined : 'it does not have the newest routes yet');
+}
+
+function total(parts: readonly Traffic[]): Traffic {
+  const sum = (of: (part: Traffic) => number): number => parts.reduce((all, part) => all + of(part), 0);
+  const rate = sum((part) => part.rate);
+  const latencyMs = rate === 0 ? 0 : sum((part) => part.latencyMs * part.rate) / rate;
+  return { rate, errorRate: sum((part) => part.errorRate), latencyMs, open: sum((part) => part.open) };
+}
+
+/** Sorts the reports once, for many routes. */
+export function routeViewer(state: ClusterState, reports: Reports = new Map()): (route: Route) => RouteView {
+  const working = [...reports.values()].filter(({ problem }) => problem === undefined);
+  const rowsOf = Map.groupBy(
+    working.flatMap(({ rows }) => rows),
+    (row) => row.route,
+  );
+  const known = (rows: readonly Traffic[]) => (working.length === 0 ? undefined : total(rows));
+  const noEdge = edgeHosts(state).length === 0 ? 'there is no edge host' : 'no edge host says that it works';
+  return (route) => {
+    const { v: _v, users, ...fields } = route;
+    const name = routeName(route);
+    const rows = rowsOf.get(name) ?? [];
+    const targets = route.targets.map((target) => {
+      const own = rows.filter(({ guid }) => guid === target.guid);
+      const instances = [
+        ...Map.groupBy(
+          own.flatMap((row) => row.instances ?? []),
+          ({ index }) => index,
+        ),
+      ]
+        .map(([index, parts]) => ({ index, ...total(parts) }))
+        .sort((a, b) => a.index - b.index);
+      return {
+        ...target,
+        ...countsOf(state, target),
+        traffic: known(own),
+        ...(instances.length > 0 && { instances }),
+      };
+    });
+    const problem = working.length === 0 ? noEdge : targetProblems(state, route)[0];
+    return {
+      name,
+      ...fields,
+      users: users?.map((user) => user.name),
+      targets,
+      traffic: known(rows),
+      problem,
+    };
+  };
+}
+
+function countsOf(
+  state: ClusterState,
+  { guid, port }: Route['targets'][number],
+): { ready: number; wanted?: number } {
+  const [lrp, service] = [state.desired.get(guid)?.value, state.services.get(guid)?.value];
+  if (lrp === undefined || !isLiving(state, guid)) return { ready: 0 };
+  const ready = instancesOf(state, guid).filter((actual) => {
+    const listed = service && listedInstance(actual, service);
+    return listed?.ready && listed.ports.some((one) => one.containerPort === port && one.protocol === 'tcp');
+  });
+  return { ready: ready.length, wanted: wantedInstances(lrp) };
+}
+
+/** The targets that get requests and cannot answer them. */
+export const targetProblems = (state: ClusterState, route: Route): string[] =>
+  served(state, route).targets.flatMap((target) => {
+    const { ready, wanted } = countsOf(state, target);
+    if (target.weight === 0 || ready > 0) return [];
+    if (wanted === undefined) return `${target.guid} was removed`;
+    return wanted === 0
+      ? `${target.guid} is stopped`
+      : `no instance of ${target.guid} is ready on port ${target.port}`;
+  });
