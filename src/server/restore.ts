@@ -3,7 +3,7 @@
  * another folder and then renames it. The old store stays, with the time in its name.
  */
 import { existsSync } from 'node:fs';
-import { open, rename, rm } from 'node:fs/promises';
+import { rename, rm } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { randomName } from '../base/core/rng.ts';
 import { systemClock } from '../base/node/system-clock.ts';
@@ -19,6 +19,7 @@ import type { AgentConfig } from './core/agent-config.ts';
 import { checkBackup, type RestoreWishes, restoredRecord, stampOf } from './core/restoring.ts';
 import { readClusterId, writeClusterId } from './data-folder.ts';
 import { adoptAuthorities, endLeftEtcd, etcdFolderOf, holdServer, withEtcd } from './new-store.ts';
+import { syncFolder } from './pki-files.ts';
 
 export interface RestoreRequest extends RestoreWishes, SecretWishes {
   readonly config: AgentConfig;
@@ -60,7 +61,7 @@ export async function restore(request: RestoreRequest): Promise<Restoration> {
     const built = await build({ request, backup, staging, restored });
     const movedTo = await exchange(folder, staging, restored.at);
     writeClusterId(config.dataDir, backup.header.clusterId);
-    await syncFolder(config.dataDir);
+    syncFolder(config.dataDir);
     return { ...built, backup, skipped: backup.corrupt, unreadable: keys?.closed ?? [], movedTo, restored };
   } finally {
     lock.close();
@@ -121,13 +122,4 @@ async function exchange(folder: string, staging: string, at: number): Promise<st
   }
   await rename(staging, folder);
   return movedTo;
-}
-
-async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path, 'r');
-  try {
-    await folder.sync();
-  } finally {
-    await folder.close();
-  }
 }
