@@ -5,9 +5,10 @@ import { virtualClock } from '../../test/kit/virtual-clock.ts';
 import { silentLog } from '../base/log.ts';
 import { defaults } from '../model/defaults.ts';
 import type { CellId } from '../model/ids.ts';
+import { rolloutRecords } from '../model/rollout.ts';
 import type { Mutation } from '../store/bbs.ts';
 import { encode } from '../store/core/codec.ts';
-import { actualKey, presenceKey } from '../store/core/keys.ts';
+import { actualKey, presenceKey, serverKey } from '../store/core/keys.ts';
 import { createReplica } from '../store/follow-replica.ts';
 import type { CellContext } from './cell-report.ts';
 import { answerCellRequest, recordConsole } from './cell-requests.ts';
@@ -38,6 +39,23 @@ describe('presence', () => {
     await s().clock.settle();
     expect(await s().ask('heartbeat', told)).toBe('ResourceNotFound');
     expect(await s().ask('heartbeat', late)).toBe('');
+  });
+
+  test('that an older server may have cut is registered again, once, when the last server is upgraded', async () => {
+    const server = { v: 1, server: 'a', apiAddress: '', memberId: '', version: '', startedAt: 0 } as const;
+    const register = async () => {
+      const answer = await answerCellRequest(s().contextOf(), 'register', {
+        presence: { ...presence, knows: undefined },
+      });
+      await s().clock.settle();
+      return (answer as { result: { leaseId: string; revision: number } }).result;
+    };
+    const cut = await register();
+    await s().put(serverKey('a'), encode(server));
+    expect(await s().ask('heartbeat', cut)).toBe('');
+    await s().put(serverKey('a'), encode({ ...server, knows: [rolloutRecords] }));
+    expect(await s().ask('heartbeat', cut)).toBe('ResourceNotFound');
+    expect(await s().ask('heartbeat', await register())).toBe('');
   });
 
   test('[diego 265] registers again under the lease it has, or a new one when that has ended', async () => {

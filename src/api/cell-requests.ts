@@ -7,6 +7,7 @@ import { type ErrorBody, messageOf, SkepError } from '../base/core/errors.ts';
 import { defaults } from '../model/defaults.ts';
 import { encode } from '../store/core/codec.ts';
 import { eventKey, presenceKey } from '../store/core/keys.ts';
+import { mayBeCut } from '../store/core/older-hosts.ts';
 import { confirmClaims } from './cell-confirm.ts';
 import { reportCrashed, reportStarted, reportStopped } from './cell-instances.ts';
 import { type CellContext, slotOf } from './cell-report.ts';
@@ -161,7 +162,7 @@ async function register(context: CellContext, params: CellRequestParams<'registe
 async function heartbeat(context: CellContext, params: CellRequestParams<'heartbeat'>) {
   const lives = await extendLease(context, params.leaseId);
   if (lives && isPresentAs(context, params.revision)) return {};
-  const what = lives ? 'presence was written by another request' : 'lease has run out';
+  const what = lives ? 'presence was written by another request or an older server' : 'lease has run out';
   throw new SkepError('ResourceNotFound', `the ${what}: cell ${context.cellId} must register again`);
 }
 
@@ -182,8 +183,9 @@ async function storedLease({ bbs, cellId, signal }: CellContext): Promise<string
   return slot === undefined || slot === 'corrupt' ? undefined : slot.value.leaseId;
 }
 
-/** Whether the presence is the one that was written at this revision, as far as this server knows. */
+/** Whether the presence is whole, and the one that was written at this revision, as far as this server knows. */
 function isPresentAs({ replica, cellId }: CellContext, revision: number): boolean {
   const { cells, revision: known } = replica.state;
-  return known < revision || cells.get(cellId)?.revision === revision;
+  const stored = cells.get(cellId);
+  return known < revision || (stored?.revision === revision && !mayBeCut(replica.state, stored));
 }

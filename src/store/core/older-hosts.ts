@@ -1,8 +1,8 @@
 /** Hosts of older releases. They would drop what they do not know, so some changes must wait until they are upgraded. */
 import { SkepError } from '../../base/core/errors.ts';
-import { newFields } from '../../model/cell.ts';
+import { type CellPresence, newFields } from '../../model/cell.ts';
 import { serverWithoutRollouts } from './rollouts.ts';
-import type { ClusterState } from './state.ts';
+import type { ClusterState, Versioned } from './state.ts';
 
 function olderHost(state: ClusterState): string | undefined {
   const server = serverWithoutRollouts(state);
@@ -27,4 +27,13 @@ export function refuseOlderHosts(state: ClusterState, what: string): void {
       hint: 'upgrade it first: `skep upgrade`',
     },
   );
+}
+
+/**
+ * An older server drops the new fields of a presence, so an upgraded cell would look old for ever. True when such a
+ * server may have written it, and none is left. `quorum` changes when a server is removed.
+ */
+export function mayBeCut(state: ClusterState, presence: Versioned<CellPresence>): boolean {
+  if (presence.value.knows !== undefined || serverWithoutRollouts(state) !== undefined) return false;
+  return [...state.servers.values(), state.quorum].some((one) => (one?.revision ?? 0) > presence.revision);
 }
