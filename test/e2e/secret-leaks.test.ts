@@ -11,10 +11,12 @@ import { join, relative } from 'node:path';
 import { Readable } from 'node:stream';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { secretFolder } from '../../src/agent/host/secret-folder.ts';
 import { createClient } from '../../src/api/client.ts';
 import { metricsPath } from '../../src/api/core/paths.ts';
 import { type RouteName, routes, watchQuerySchema } from '../../src/api/core/routes.ts';
 import { viewKinds } from '../../src/api/core/view-shapes.ts';
+import type { SkepError } from '../../src/base/core/errors.ts';
 import { proveUser } from '../../src/base/node/prove-user.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import { wsDial } from '../../src/base/node/ws-socket.ts';
@@ -31,6 +33,8 @@ const [secret, password, passphrase] = [draw(), draw(), draw()] as const;
 const plain = draw();
 
 let cluster: TlsCluster;
+/** Where the cell keeps the files of its containers. It outlives the agent. */
+let inMemory: ReturnType<typeof secretFolder>;
 let registryHost: string;
 const limits = { signal: new AbortController().signal, deadlineMs: 60_000 };
 const waitMs = 120_000;
@@ -105,6 +109,7 @@ beforeAll(async () => {
   await once(registry.listen(0, '127.0.0.1'), 'listening');
   registryHost = `127.0.0.1:${(registry.address() as AddressInfo).port}`;
   cluster = await tlsCluster();
+  inMemory = secretFolder({ socket: at('a/s.sock'), dataDir: at('a/data') });
   await until('listCells', '"cellId":"a"');
   for (const name of ['db', 'rotated', 'restored'])
     await until('setSecret', '"version":1', { params: { name }, body: { base64: btoa(secret) } });
@@ -122,6 +127,7 @@ afterEach(({ task }) => {
 afterAll(async () => {
   registry.close();
   await cluster?.close();
+  for (const owner of inMemory?.owners() ?? []) inMemory.remove(owner);
 }, waitMs);
 
 const keysIn = async (file: string) =>
@@ -167,18 +173,22 @@ test('a server that joins gets the key, and deletes it when it is removed', asyn
   expect(existsSync(at(keyFile('b/data')))).toBe(false);
 }, 600_000);
 
-/** Every route that reads must answer, so a new one cannot escape the search. */
+/** Asks every route that reads, so a new one cannot escape the search. Refusals are searched too. */
 async function readAnswers(): Promise<void> {
   const inputs: Partial<Record<RouteName, object>> = {
     getTask: { params: { guid: 'job' } },
     getDrain: { params: { id: 'b' } },
     getUsage: { query: { guid: 'db' } },
     traceConnection: { query: { to: 'db:80' } },
+    checkRoute: { query: { name: 'db.internal', guid: 'db' } },
+    traceRoute: { query: { name: 'db.internal' } },
     listEvents: { query: { limit: 10_000 } },
   };
   for (const name of Object.keys(routes) as RouteName[]) {
     if (routes[name].method === 'GET' && name !== 'view')
-      await ask(name, inputs[name] ?? { params: { guid: 'db', name: 'db', id: 'a' } });
+      await ask(name, inputs[name] ?? { params: { guid: 'db', name: 'db', id: 'a' } }).catch(
+        (error: SkepError) => seen.push([`API ${name}`, JSON.stringify(error.toBody())]),
+      );
   }
   await ask('plan', { body: { kind: 'update', guid: 'db', change: { secrets: [] } } });
   await ask('saveBackup');
@@ -205,7 +215,7 @@ async function readContainers(): Promise<void> {
 
 async function readFiles(): Promise<void> {
   for (const entry of readdirSync(cluster.folder, { recursive: true, withFileTypes: true })) {
-    if (!entry.isFile()) continue;
+    if (!entry.isFile() || entry.parentPath.startsWith(inMemory.pathOf('', ''))) continue;
     const path = join(entry.parentPath, entry.name);
     const bytes = readFileSync(path);
     const text = path.endsWith('.skep-backup')
@@ -270,5 +280,6 @@ test('only the container has the secret, and only the registry has the password'
   ];
   expect(placesOf(plain)).toEqual(expect.arrayContaining([...ofEtcd, ...others]));
   expect(placesOf(cluster.folder)).toEqual(expect.arrayContaining(['ps', 'a/agent.log', 'bundle.tar.gz']));
-  expect(placesOf(registryHost)).toContain('API listEvents');
+  expect(placesOf(registryHost)).toEqual(expect.arrayContaining(['API listEvents', 'API listRegistries']));
+  expect(placesOf('"kind":"secret"')).toEqual(expect.arrayContaining(['API listSecrets', 'API getSecret']));
 }, 600_000);
