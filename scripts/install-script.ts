@@ -19,6 +19,7 @@ const templates = [
   'dns-steer.sh',
   'etc-hosts.sh',
   'network.sh',
+  'skep-address.service',
   'skep-dns@.service',
   'skep-proxy.service',
   'skep-rules.service',

@@ -2,6 +2,7 @@
 # What the names and addresses of services need: some programs, and with systemd units that do their work while no
 # agent runs. A host that lacks them runs containers all the same.
 
+ADDRESS_UNIT=$(dirname "$UNIT")/skep-address.service
 RULES_UNIT=$(dirname "$UNIT")/skep-rules.service
 DNS_UNIT=$(dirname "$UNIT")/skep-dns@.service
 PROXY_UNIT=$(dirname "$UNIT")/skep-proxy.service
@@ -62,6 +63,7 @@ try_packages() {
 }
 
 service_units() {
+  service_unit "$ADDRESS_UNIT"
   service_unit "$RULES_UNIT"
   service_unit "$DNS_UNIT"
   service_unit "$PROXY_UNIT"
@@ -84,6 +86,7 @@ service_unit() {
 
 # remove_services: when no container needs them any more.
 remove_services() {
+  remove_addresses
   remove_proxy
   if [ "$INIT" = systemd ] && [ -e "$DNS_UNIT" ] && change "disable and remove $RULES_UNIT and $DNS_UNIT"; then
     # shellcheck disable=SC2086 # a list of names
@@ -128,4 +131,18 @@ remove_networks() {
   for name in $("$ENGINE" network ls -q --filter "label=skep.cluster=$id"); do
     quietly "$ENGINE" network rm "$name" || note "the network $name stays: $(tail -n 1 "$WORK/step.log")"
   done
+}
+
+# A keepalived that ends hands its addresses to the other hosts.
+remove_addresses() {
+  if [ "$INIT" = systemd ] && [ -e "$ADDRESS_UNIT" ] && change "stop and remove $ADDRESS_UNIT"; then
+    systemctl stop skep-address.service >/dev/null 2>&1 || true
+    rm -f "$ADDRESS_UNIT" "$ADDRESS_UNIT.skep-before" "$ADDRESS_UNIT.skep-new"
+    systemctl daemon-reload
+  fi
+  addresses=$(network_folder)/address
+  if [ ! -d "$addresses" ] || ! change 'give up the public addresses'; then return 0; fi
+  grep -lz -e "^$addresses/main[.]pid" /proc/[0-9]*/cmdline 2>/dev/null | cut -d / -f 3 |
+    while read -r pid; do end_process "$pid" 5; done
+  nft delete table ip skep-address 2>/dev/null || true
 }

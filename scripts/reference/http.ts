@@ -12,6 +12,7 @@ import { fieldsOf, plain, table } from './fields.ts';
 
 const files = [
   'routes',
+  'address-routes',
   'auth-routes',
   'image-list-routes',
   'https-routes',

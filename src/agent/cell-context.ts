@@ -8,6 +8,7 @@ import type { Log } from '../base/log.ts';
 import type { Dial } from '../base/socket.ts';
 import type { Allowed } from '../model/container-rights.ts';
 import type { CellId } from '../model/ids.ts';
+import type { Addresses } from '../router/addresses.ts';
 import type { Edge } from '../router/edge.ts';
 import type { Router } from '../router/ports.ts';
 import type { CellDevices } from './cell-devices.ts';
@@ -83,6 +84,8 @@ export interface CellOptions {
   readonly onServers?: ((servers: readonly string[]) => void) | undefined;
   /** Gives services their names and addresses on this host. Absent: this host has none. */
   readonly router?: Router | undefined;
+  /** Holds public addresses on an edge host. */
+  readonly addresses?: Addresses | undefined;
   /** Takes visitors when the servers make this host an edge host. */
   readonly edge?: Edge | undefined;
   /** Runs the checks of the doctor on this host. */

@@ -2,6 +2,7 @@
 import { type EdgeMessage, isNewerList, type TrafficMessage } from '../api/core/edge-shapes.ts';
 import { type Clock, type Timer, within } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
+import { type Addresses, shareList } from '../router/addresses.ts';
 import type { Edge } from '../router/edge.ts';
 
 const reportEveryMs = 2_000;
@@ -14,12 +15,13 @@ export interface EdgeLinks {
 
 interface Options {
   readonly edge?: Edge | undefined;
+  readonly addresses?: Addresses | undefined;
   readonly clock: Clock;
   readonly signal: AbortSignal;
 }
 
 /** No timer runs while the host has no routes. */
-export function followEdge(links: EdgeLinks, { edge, clock, signal }: Options): void {
+export function followEdge(links: EdgeLinks, { edge, addresses, clock, signal }: Options): void {
   if (edge === undefined) return;
   let newest: EdgeMessage | undefined;
   let timer: Timer | undefined;
@@ -53,7 +55,7 @@ export function followEdge(links: EdgeLinks, { edge, clock, signal }: Options): 
     if (!isNewerList(message.mark, newest?.mark)) return;
     const isOther = message.mark.digest !== newest?.mark.digest;
     newest = message;
-    if (isOther) edge.take(message.list);
+    if (isOther) shareList(message.list, edge, addresses);
     void report();
   };
   edge.onWaiting(() => void report());

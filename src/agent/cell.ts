@@ -118,6 +118,7 @@ class RunningCell implements Cell {
     const current = (): CellPresence | undefined => this.#currentPresence();
     this.#presence = keepPresence({ links: this.#links, clock, rng, log, signal, current });
     options.lacks?.onChange(() => this.#presence.wake());
+    options.addresses?.onReports(() => this.#presence.wake());
     this.#cell.network.follow(this.#links, () => this.#presence.wake());
     followEdge(this.#links, options);
     const events = followEvents(this.#cell, (event) => this.#onEvent(event));
@@ -370,11 +371,10 @@ class RunningCell implements Cell {
   /** Undefined until the host and the engine have answered. A presence without them would be useless. */
   #currentPresence(): CellPresence | undefined {
     if (this.#facts === undefined || !this.#engine.isKnown) return undefined;
-    const { config } = this.#options;
+    const { config, lacks, router, addresses } = this.#options;
     const { capacity, reserveMemoryMb } = config;
     const serving = this.#options.serverRole?.capability();
     const { ok, name, reason, volumeDrivers = [], runtimes = [] } = this.#engine.status;
-    const { lacks, router } = this.#options;
     const troubles = [...(lacks?.troubles ?? []), ...(router?.troubles ?? [])];
     return {
       v: 1,
@@ -391,6 +391,7 @@ class RunningCell implements Cell {
       ...(serving === undefined ? {} : { serving }),
       ...(this.#options.hostShell === undefined ? {} : { hostShell: true }),
       ...(troubles.length === 0 ? {} : { troubles }),
+      ...(addresses?.reports.length ? { addresses: addresses.reports } : {}),
       ...this.#cell.images.forPresence(),
       registeredAt: this.#startedAt,
     };

@@ -3,6 +3,7 @@
 import type { Handler } from './context.ts';
 import type { RouteName } from './core/routes.ts';
 import { traceRoute } from './edge/trace.ts';
+import { addAddress, listAddresses, removeAddress } from './handlers/addresses.ts';
 import { challenge, enter, whoAmI } from './handlers/auth/enter.ts';
 import { join, renewCertificate } from './handlers/auth/joining.ts';
 import { listCertificates, revokeCertificates } from './handlers/auth/revoke.ts';
@@ -112,6 +113,9 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   setEdge,
   upsertDomain,
   listDomains,
+  listAddresses,
+  addAddress,
+  removeAddress,
   listImages,
   removeImage,
   listRouteCertificates,

@@ -6,6 +6,7 @@ import type { ClusterState } from '../store/core/state.ts';
 import type { ApiContext } from './context.ts';
 import type { Status, Verdict } from './core/status-shapes.ts';
 import { type VerdictFacts, verdictOf } from './core/verdict.ts';
+import { addressViews } from './edge/addresses.ts';
 import { certificateVerdict } from './https/views.ts';
 
 type Known = Pick<VerdictFacts, 'storms' | 'hasLeader' | 'survives' | 'rollouts'> & {
@@ -40,6 +41,7 @@ export function verdict(context: ApiContext, state: ClusterState, now: Millis, k
       }),
     },
     hosts: context.troubledHosts?.() ?? [],
+    addresses: addressViews(state),
     storms,
     hasLeader,
     hasQuorum: hasQuorum(servers),

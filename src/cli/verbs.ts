@@ -185,6 +185,14 @@ export const clusterVerbs: readonly Verb[] = [
     load: async () => (await import('./commands/cells.ts')).cellsCommand,
   },
   {
+    name: 'address',
+    summary: 'keep a public address on a healthy edge host',
+    group: cluster,
+    commands: ['add', 'ls', 'rm'],
+    reads: ['ls'],
+    load: async () => (await import('./commands/address.ts')).addressCommand,
+  },
+  {
     name: 'image',
     summary: 'send images to cells without a registry',
     group: cluster,

@@ -6,6 +6,7 @@ import { z } from 'zod';
 import { hostTroubleSchema } from './host-trouble.ts';
 import { type CellId, cellIdSchema } from './ids.ts';
 import { recipientSchema } from './keyring.ts';
+import { addressReportSchema, publicAddressesMax } from './public-address.ts';
 import { resourcesSchema } from './resources.ts';
 
 export const defaultZone = 'default';
@@ -63,6 +64,8 @@ export const cellPresenceSchema = z.object({
   hostShell: z.boolean().optional(),
   /** What the host lacks now. Absent: nothing, or its agent is older. */
   troubles: z.array(hostTroubleSchema).max(32).optional(),
+  /** The public addresses that it holds or could hold. */
+  addresses: z.array(addressReportSchema).max(publicAddressesMax).readonly().optional(),
   /** Images that take more than some seconds to pull here. Instances that wait for one do not count as late. */
   slowImages: z.array(z.string()).optional(),
   /** The pulls that go on. `progress` is for people, such as `3 of 7 layers, 45 of 210 MB`. */

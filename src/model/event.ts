@@ -37,6 +37,7 @@ export const eventTypes = [
   'route.removed',
   'route.edge',
   'domain.changed',
+  'address.changed',
   'image.pushed',
   'registry.changed',
   'image.removed',

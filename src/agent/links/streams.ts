@@ -11,6 +11,7 @@ import { type Clock, pause, withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import type { Dial, Socket } from '../../base/socket.ts';
+import type { Addresses } from '../../router/addresses.ts';
 import type { Router } from '../../router/ports.ts';
 import type { Container } from '../core/container.ts';
 import type { Hide } from '../core/hide-secrets.ts';
@@ -45,6 +46,7 @@ export interface StreamsOptions {
   readonly doctor?: (() => Promise<readonly Check[]>) | undefined;
   /** Absent: this host has no service addresses. */
   readonly router?: Pick<Router, 'listeners' | 'connections'> | undefined;
+  readonly addresses?: Pick<Addresses, 'obstacle'> | undefined;
   readonly witness?: Witness | undefined;
   readonly cellId: string;
   find(query: StreamTarget, previous: boolean): Container | undefined;
@@ -150,6 +152,10 @@ async function serveKind(
       return await serveImage(options.runtime, socket, request, signal);
     case 'listeners':
       return await sendData(socket, await routerOf(options).listeners(request.ports, { signal }));
+    case 'address':
+      return await sendData(socket, {
+        obstacle: await options.addresses?.obstacle(request.wanted, { signal }),
+      });
     case 'listening':
       return await serveListening(options, socket, request);
     case 'imageCopy':

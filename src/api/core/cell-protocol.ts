@@ -17,7 +17,7 @@ import { taskSchema } from '../../model/task.ts';
 import { consoleSessionSchema } from './console-shapes.ts';
 import { edgeMessageSchema } from './edge-shapes.ts';
 import { imageMaxChars, imageQuestions, sourcesRequest } from './image-shapes.ts';
-import { wantedPortSchema } from './listener-shapes.ts';
+import { useQuestions } from './listener-shapes.ts';
 import { upgradeActionSchema } from './server-shapes.ts';
 import { servicesMessageSchema } from './service-list.ts';
 import { hostFiguresSchema, usageRowsMax } from './usage-shapes.ts';
@@ -318,8 +318,7 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
   /** One frame with what the doctor of the cell finds. */
   z.object({ kind: z.literal('doctor') }),
   ...imageQuestions,
-  /** One frame about the programs of the host that listen on these ports. */
-  z.object({ kind: z.literal('listeners'), ports: z.array(wantedPortSchema).max(64) }),
+  ...useQuestions,
   /** `list`: one frame that says which of the images the cell has. The others move one image: see base/image-wire.ts. */
   z.object({
     kind: z.literal('imageCopy'),

@@ -1,5 +1,6 @@
 /** What servers tell an edge host, and what it tells them about its visitors. */
 import { z } from 'zod';
+import { addressDutySchema } from '../../model/public-address.ts';
 import { routeHostSchema, routeSpecSchema } from '../../model/route.ts';
 import { networkRangeSchema } from '../../model/service.ts';
 
@@ -16,6 +17,7 @@ export const edgeListSchema = z.object({
     .optional(),
   /** Load balancers in front of the edge hosts. Their connections begin with the PROXY protocol. */
   proxyFrom: z.array(networkRangeSchema),
+  addresses: z.array(addressDutySchema).optional(),
 });
 export type EdgeList = Readonly<z.infer<typeof edgeListSchema>>;
 

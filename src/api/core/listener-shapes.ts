@@ -1,5 +1,6 @@
 /** The question to a cell which programs of its host listen on some ports, and the answer. */
 import { z } from 'zod';
+import { wantedAddressSchema } from '../../model/public-address.ts';
 import { protocolSchema } from '../../model/service.ts';
 
 const port = z.number().int().min(1).max(65_535);
@@ -26,3 +27,11 @@ export const listenersAnswerSchema = z.object({
     .max(64),
 });
 export type ListenersAnswer = Readonly<z.infer<typeof listenersAnswerSchema>>;
+
+/** What a server asks a cell before it gives out a port or an address. */
+export const useQuestions = [
+  /** One frame about the programs of the host that listen on these ports. */
+  z.object({ kind: z.literal('listeners'), ports: z.array(wantedPortSchema).max(64) }),
+  /** Asks why the host cannot take a new public address. */
+  z.object({ kind: z.literal('address'), wanted: wantedAddressSchema }),
+] as const;

@@ -19,6 +19,8 @@ export interface Situation {
     readonly agentProblem?: string | undefined;
   }[];
   readonly cellsPresent: number;
+  /** Sentences about public addresses. */
+  readonly addresses?: readonly string[];
   readonly engineDown: readonly { readonly cellId: string; readonly reason: string }[];
   /** Why it is not known which servers answer. '' when it is known. */
   readonly untold: string;
@@ -59,6 +61,7 @@ export function problemsOf(situation: Situation): string[] {
   }
   if (untold !== '') problems.push(`it is not known which servers answer: ${untold}`);
   problems.push(...quorumProblems(situation.servers), ...agentProblems(situation.servers));
+  problems.push(...(situation.addresses ?? []));
   if (cellsPresent === 0) problems.push('no cell is present: nothing can run');
   if (engineDown.length > 0) {
     const named = some(engineDown.map(({ cellId, reason }) => `${cellId} (${reason})`));

@@ -12,6 +12,7 @@ import { journalEventSchema } from '../../model/event.ts';
 import { cellIdSchema, domainNameSchema, processGuidSchema, taskGuidSchema } from '../../model/ids.ts';
 import { passphraseLockSchema } from '../../model/keyring.ts';
 import { taskSchema, taskSpecSchema } from '../../model/task.ts';
+import { addressRoutes } from './address-routes.ts';
 import { authRoutes } from './auth-routes.ts';
 import {
   cellReasonSchema,
@@ -295,6 +296,7 @@ export const routes = {
   ...imageListRoutes,
   ...httpsRoutes,
   ...registryRoutes,
+  ...addressRoutes,
   ...rolloutRoutes,
   ...edgeRoutes,
   ...secretRoutes,

@@ -2,6 +2,7 @@
 import type { HostTrouble } from '../../model/host-trouble.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import type { Storm } from '../../model/roster.ts';
+import type { AddressView } from './address-routes.ts';
 import { diskBadPercent, diskWarnPercent } from './cell-health.ts';
 import type { Survives } from './plan-shapes.ts';
 import type { Verdict } from './status-shapes.ts';
@@ -37,6 +38,7 @@ export interface VerdictFacts {
     readonly disks: readonly { readonly cellId: string; readonly percent: number }[];
   };
   readonly hosts: readonly TroubledHost[];
+  readonly addresses?: readonly AddressView[];
   readonly storms: readonly Storm[];
   readonly hasLeader: boolean;
   readonly hasQuorum: boolean;
@@ -66,6 +68,7 @@ export function verdictOf(facts: VerdictFacts): Verdict {
     ...serverItems(facts),
     ...engines,
     ...stormItems(facts),
+    ...(facts.addresses ?? []).flatMap(addressItems),
     ...tasks.filter(isBad),
     ...(facts.certificates ?? []),
     ...[...lrps, ...cells, ...tasks].filter((item) => !isBad(item)),
@@ -155,6 +158,12 @@ function diskItems(disks: VerdictFacts['cells']['disks'], hosts: readonly Troubl
 
 const wordOf = ({ code }: HostTrouble): string | undefined =>
   Object.hasOwn(diskWords, code) ? diskWords[code] : undefined;
+
+function addressItems({ address, holders, away, problems }: AddressView): Item[] {
+  if (holders.length > 1) return [bad(`${holders.length} hosts hold ${address}`)];
+  if (holders.length + away.length === 0) return [bad(`no host holds ${address}`)];
+  return problems.length === 0 ? [] : [warn(`${address} needs a look`)];
+}
 
 const stormItems = ({ storms }: VerdictFacts): Item[] =>
   storms.map(({ zone }) => bad(`Skep waits for zone ${zone} and replaces nothing`, 'cells'));

@@ -131,6 +131,8 @@ export class EdgeFeed implements EdgeReports {
 
 function concerns(touched: Touched, state: ClusterState): boolean {
   if (touched.all || touched.edge || touched.servers) return true;
+  // A former edge host may still hand an address over.
+  if (touched.cells.size > 0 && state.edge.addresses !== undefined) return true;
   if (touched.cells.size > 0 && chosenEdgeHosts(state).some((cellId) => touched.cells.has(cellId)))
     return true;
   const { routesTo } = state.edge;

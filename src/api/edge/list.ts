@@ -5,14 +5,18 @@ import { chosenEdgeHosts } from '../../store/core/edge-hosts.ts';
 import { edgeCertificates } from '../../store/core/route-certificates.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { EdgeList } from '../core/edge-shapes.ts';
+import { addressDuties } from './addresses.ts';
 
 /** Servers with the same state must make the same text of it, so every list in it is sorted. */
 export function edgeListOf(state: ClusterState, cellId: CellId): EdgeList {
-  if (!chosenEdgeHosts(state).includes(cellId)) return { routes: [], certificates: [], proxyFrom: [] };
+  const addresses = addressDuties(state, cellId);
+  if (!chosenEdgeHosts(state).includes(cellId))
+    return { routes: [], certificates: [], proxyFrom: [], ...addresses };
   return {
     routes: sortedRoutes(state).map((route) => served(state, route)),
     ...edgeCertificates(state),
     proxyFrom: state.edge.settings?.value.proxyFrom ?? [],
+    ...addresses,
   };
 }
 

@@ -14,6 +14,7 @@ import { type ApiContext, currentState, type Handler } from '../context.ts';
 import type { AwayCell } from '../core/cell-shapes.ts';
 import { problemsOf, type Situation } from '../core/problems.ts';
 import type { Status } from '../core/status-shapes.ts';
+import { addressViews } from '../edge/addresses.ts';
 import { certificateProblems } from '../https/views.ts';
 import { rolloutNeeds } from '../rollout-needs.ts';
 import { runningChanges } from '../running-changes.ts';
@@ -53,6 +54,7 @@ export const status: Handler<'status'> = async (context, _input, call) => {
     servers: told,
     untold: asked.reason,
     cellsPresent: state.cells.size,
+    addresses: addressViews(state).flatMap((view) => view.problems),
     engineDown,
     ...missing,
     draining,
@@ -72,9 +74,7 @@ export const status: Handler<'status'> = async (context, _input, call) => {
     now,
     revision: state.revision,
     stale,
-    ...(leader === undefined
-      ? {}
-      : { leader: { server: leader.server, since: leader.since, raftTerm: leader.raftTerm } }),
+    ...(leader && { leader: { server: leader.server, since: leader.since, raftTerm: leader.raftTerm } }),
     servers,
     cells: { present: state.cells.size, engineDown: engineDown.length, lost: lost.length },
     lrps,

@@ -63,7 +63,7 @@ export async function runCell(
   });
   const own = config.server ? [withPort(config.address, config.ports.api)] : [];
   const certificate = async (name: string) => (await cell.request('certificate', { name }, { signal })).pem;
-  const { router, edge } = hostRouter(context, places, certificate, signal) ?? {};
+  const network = hostRouter(context, places, certificate, signal);
   const cell: Cell = startCell({
     config: {
       cellId: config.name,
@@ -99,10 +99,9 @@ export async function runCell(
     installer: installerOf(config.dataDir, clock),
     createEmulator,
     hostShell: config.cell.hostShell ? ptyShell({ clock, log }) : undefined,
-    doctor: cellDoctor(context, router),
+    doctor: cellDoctor(context, network?.router),
     serverRole: server,
-    router,
-    edge,
+    ...network,
     onServers: rememberServers(config.dataDir, log),
     clock,
     rng,

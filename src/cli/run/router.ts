@@ -6,12 +6,15 @@ import type { Check } from '../../api/core/doctor-shapes.ts';
 import { systemClock } from '../../base/node/system-clock.ts';
 import { isLoopback } from '../../model/address.ts';
 import { defaultServiceRange, serviceZone } from '../../model/service.ts';
+import type { Addresses } from '../../router/addresses.ts';
 import { networkChecks } from '../../router/core/network-doctor.ts';
 import { isAddress } from '../../router/core/ranges.ts';
 import { ask } from '../../router/dns/ask.ts';
 import { HostNames } from '../../router/dns/host-names.ts';
 import { isUnderSystemd } from '../../router/dns/name-server.ts';
+import { putText } from '../../router/dns/text-file.ts';
 import type { Edge } from '../../router/edge.ts';
+import { AddressKeeper } from '../../router/kernel/address-keeper.ts';
 import { linuxKernel } from '../../router/kernel/linux-kernel.ts';
 import { probeNetwork } from '../../router/kernel/network-probe.ts';
 import { ownListeners, socketUnits } from '../../router/kernel/port-holders.ts';
@@ -34,7 +37,7 @@ export function hostRouter(
   places: RunningPlaces,
   certificate: HostProxyOptions['certificate'],
   signal: AbortSignal,
-): { readonly router: Router; readonly edge: Edge } | undefined {
+): { readonly router: Router; readonly edge: Edge; readonly addresses: Addresses } | undefined {
   const { address, cell, dataDir, name } = config;
   // On loopback addresses several cells may share one kernel.
   if (!cell.services || isLoopback(address)) return undefined;
@@ -78,7 +81,8 @@ export function hostRouter(
     list,
     neighbours: watchNeighbours({ cellId: name, list, ask: askHost, clock, signal }),
   });
-  return { router, edge: proxy };
+  const here = { folder: join(folder, 'address'), own: address, hasSystemd: isUnderSystemd(), putText };
+  return { router, edge: proxy, addresses: new AddressKeeper({ ...common, ...here }) };
 }
 
 /**

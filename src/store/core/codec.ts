@@ -10,6 +10,7 @@ import { definitionSchema } from '../../model/definition.ts';
 import { type DesiredLrp, desiredLrpSchema } from '../../model/desired-lrp.ts';
 import { journalEventSchema } from '../../model/event.ts';
 import { imageToRun } from '../../model/image-name.ts';
+import { publicAddressesSchema } from '../../model/public-address.ts';
 import { quorumSchema } from '../../model/quorum.ts';
 import { rebalanceSchema } from '../../model/rebalance.ts';
 import { restoredSchema, strayEndSchema, straysSchema } from '../../model/restored.ts';
@@ -30,6 +31,7 @@ const schemas = {
   actual: actualLrpSchema,
   rollout: rolloutSchema,
   service: serviceSchema,
+  publicAddresses: publicAddressesSchema,
   route: routeSchema,
   edgeSettings: edgeSettingsSchema,
   task: taskSchema,

@@ -1,5 +1,6 @@
 /** The records that edge hosts follow. */
 import type { ProcessGuid } from '../../model/ids.ts';
+import type { PublicAddresses } from '../../model/public-address.ts';
 import type { EdgeSettings, Route } from '../../model/route.ts';
 import type { HttpsSettings, RouteCertificate } from '../../model/route-certificate.ts';
 import type { Noun } from './codec.ts';
@@ -11,11 +12,12 @@ interface Stored<T> {
   readonly value: T;
 }
 
-const kinds = ['route', 'routeCertificate', 'httpsSettings', 'edgeSettings'] as const;
+const kinds = ['route', 'publicAddresses', 'routeCertificate', 'httpsSettings', 'edgeSettings'] as const;
 type EdgeKey = Extract<Key, { kind: (typeof kinds)[number] }>;
 export const isEdgeKey = (key: Key): key is EdgeKey => (kinds as readonly string[]).includes(key.kind);
 
 export interface EdgeState {
+  readonly addresses: Stored<PublicAddresses> | undefined;
   /** By `routeName`. */
   readonly routes: ReadonlyMap<string, Stored<Route>>;
   /** The names of the routes that lead to each LRP. They stay when it is removed. */
@@ -26,6 +28,7 @@ export interface EdgeState {
 }
 
 export class EdgeRecords implements EdgeState {
+  addresses: Stored<PublicAddresses> | undefined;
   readonly routes = new Map<string, Stored<Route>>();
   readonly routesTo = new Map<ProcessGuid, Set<string>>();
   readonly certificates = new Map<string, Stored<RouteCertificate>>();
@@ -36,6 +39,9 @@ export class EdgeRecords implements EdgeState {
   set(key: EdgeKey, record: Stored<Noun> | undefined, touched: { edge: boolean }): void {
     touched.edge = true;
     switch (key.kind) {
+      case 'publicAddresses':
+        this.addresses = record as Stored<PublicAddresses> | undefined;
+        return;
       case 'route':
         return this.#setRoute(key.name, record as Stored<Route> | undefined);
       case 'routeCertificate':

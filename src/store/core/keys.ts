@@ -15,6 +15,7 @@ export type Key =
   | { readonly kind: 'actual'; readonly guid: ProcessGuid; readonly index: number; readonly slot: ActualSlot }
   | { readonly kind: 'rollout'; readonly guid: ProcessGuid }
   | { readonly kind: 'service'; readonly guid: ProcessGuid }
+  | { readonly kind: 'publicAddresses' }
   | { readonly kind: 'route'; readonly name: string }
   | { readonly kind: 'edgeSettings' }
   | { readonly kind: 'task'; readonly guid: TaskGuid }
@@ -49,6 +50,7 @@ export function actualKey(guid: ProcessGuid, index: number, slot: ActualSlot = '
 export const rolloutKey = (guid: ProcessGuid): string => `${root}rollout/${guid}`;
 /** The addresses of an LRP. */
 export const serviceKey = (guid: ProcessGuid): string => `${root}service/${guid}`;
+export const publicAddressesKey = `${root}edge/addresses`;
 export const routeKey = (name: string): string => `${root}route/${name}`;
 export const edgeSettingsKey = `${root}edge/settings`;
 export const taskKey = (guid: TaskGuid): string => `${root}task/${guid}`;
@@ -147,6 +149,7 @@ export function parseKey(key: string): Key | undefined {
     case 'route':
       return { kind, name: rest.join('/') };
     case 'edge':
+      if (key === publicAddressesKey) return { kind: 'publicAddresses' };
       return key === edgeSettingsKey ? { kind: 'edgeSettings' } : undefined;
     case 'cell':
       return parseCell(first as CellId, second, rest.length);

@@ -49,6 +49,7 @@ function contradiction(key: Key, said: Said): string | undefined {
       return differs('name', { name: routeName(said as Route) }, key.name);
     case 'edgeSettings':
     case 'leader':
+    case 'publicAddresses':
     case 'settings':
     case 'httpsSettings':
     case 'roster':

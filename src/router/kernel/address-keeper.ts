@@ -1,0 +1,192 @@
+/** Makes keepalived and the kernel follow the duties of this host, and reports which addresses it holds. */
+import { readFileSync } from 'node:fs';
+import { mkdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { messageOf } from '../../base/core/errors.ts';
+import type { Rng } from '../../base/core/rng.ts';
+import type { Log } from '../../base/log.ts';
+import { type Loop, startLoop } from '../../base/loop.ts';
+import {
+  type AddressDuty,
+  type AddressReport,
+  addressDutySchema,
+  type WantedAddress,
+} from '../../model/public-address.ts';
+import type { Addresses } from '../addresses.ts';
+import {
+  addressRules,
+  type HostNetwork,
+  keepalivedConf,
+  type Link,
+  type LinkedDuty,
+  linkFor,
+  type ProxyUse,
+  proxyUseSchema,
+} from '../core/public-address.ts';
+import { hostNetwork, isUp, neighbourAt, proxyAnswers } from './address-probe.ts';
+import { Keepalived, type KeepalivedOptions } from './keepalived.ts';
+import { runProgram } from './program.ts';
+
+export interface AddressKeeperOptions extends KeepalivedOptions {
+  /** The address by which the cluster knows this host. */
+  readonly own: string;
+  readonly rng: Rng;
+  readonly log: Log;
+}
+
+const wishSchema = z.object({ duties: z.array(addressDutySchema), proxy: proxyUseSchema });
+type Wish = z.infer<typeof wishSchema>;
+
+const pace = { everyMs: 1_000, debounceMs: 0, maxDelayMs: 0 };
+/** Somebody may have flushed the rules or changed the interfaces. */
+const renewMs = 30_000;
+/** For so long after a planned move, open connections stay with this host. */
+const finishMs = 600_000;
+
+export class AddressKeeper implements Addresses {
+  reports: readonly AddressReport[] = [];
+  readonly #options: AddressKeeperOptions;
+  readonly #keepalived: Keepalived;
+  /** The next agent goes on with it, even if no server answers. */
+  readonly #wishFile: string;
+  #wish: Wish;
+  /** Runs only while there are duties. */
+  #loop: Loop | undefined;
+  #changed: (() => void) | undefined;
+  #renewAt = 0;
+  #network: HostNetwork | undefined;
+  #rules: string | undefined;
+  /** What keepalived was told to hold. */
+  #offered: readonly LinkedDuty[] = [];
+  readonly #finishAt = new Map<string, number>();
+
+  constructor(options: AddressKeeperOptions) {
+    this.#options = options;
+    this.#keepalived = new Keepalived(options);
+    this.#wishFile = join(options.folder, 'duties.json');
+    this.#wish = readWish(this.#wishFile);
+    this.take(this.#wish.duties, undefined);
+  }
+
+  take(duties: readonly AddressDuty[], proxy: ProxyUse | undefined): void {
+    this.#wish = { duties: [...duties], proxy: proxy ?? this.#wish.proxy };
+    if (duties.length > 0) this.#loop ??= this.#startLoop();
+    this.#loop?.wake();
+  }
+
+  onReports(changed: () => void): void {
+    this.#changed = changed;
+  }
+
+  async obstacle(
+    wanted: WantedAddress,
+    { signal }: { readonly signal: AbortSignal },
+  ): Promise<string | undefined> {
+    const { own, clock } = this.#options;
+    const link = linkFor(wanted, await hostNetwork(own, signal));
+    if (typeof link === 'string') return link;
+    if (isUp(wanted.address)) return 'the host has it already';
+    const other = link.isNeighbour ? await neighbourAt(wanted.address, clock, signal) : undefined;
+    if (other !== undefined) return `the machine with the MAC address ${other} has it`;
+    return await failureOf(this.#keepalived.requireInstalled());
+  }
+
+  #startLoop(): Loop {
+    const end = new AbortController();
+    const pass = async (): Promise<void> => {
+      const wish = this.#wish;
+      const isDone = await this.#pass(wish);
+      if (!isDone || wish.duties.length > 0) return;
+      await rm(this.#options.folder, { recursive: true, force: true });
+      if (wish !== this.#wish) return;
+      this.#loop = undefined;
+      end.abort();
+    };
+    const signal = AbortSignal.any([this.#options.signal, end.signal]);
+    return startLoop({ ...this.#options, ...pace, name: 'addresses', signal, pass });
+  }
+
+  /** Returns whether keepalived follows the wish. */
+  async #pass(wish: Wish): Promise<boolean> {
+    const { duties, proxy } = wish;
+    const { own, clock, signal } = this.#options;
+    const unsaved = await failureOf(this.#save(wish));
+    if (this.#network === undefined || clock.monotonic() >= this.#renewAt) {
+      this.#network = await hostNetwork(own, signal);
+      this.#rules = undefined;
+      this.#renewAt = clock.monotonic() + renewMs;
+    }
+    const network = this.#network;
+    const placed = duties.map((duty) => ({ duty, link: linkFor(duty, network) }));
+    const linked = placed.flatMap(({ duty, link }) => (typeof link === 'string' ? [] : { ...duty, ...link }));
+    const noRules = await failureOf(this.#load(addressRules(linked, proxy.ports)));
+    const offered = linked.filter(({ priority }) => priority !== undefined);
+    const failure = await failureOf(this.#offer(offered, proxy));
+    const isSilent = proxy.ports.length > 0 && offered.length > 0 && !(await proxyAnswers(proxy));
+    const unable = failure ?? (isSilent ? 'HAProxy does not answer on port 80' : undefined);
+    signal.throwIfAborted();
+    const flaw = unsaved ?? (noRules && `a move would end open connections, because ${noRules}`);
+    this.#tell(placed.map(({ duty, link }) => this.#reportOn(duty, link, unable, flaw)));
+    return failure === undefined;
+  }
+
+  async #save(wish: Wish): Promise<void> {
+    if (wish.duties.length === 0) return;
+    await mkdir(this.#options.folder, { recursive: true });
+    await this.#options.putText(this.#wishFile, JSON.stringify(wish));
+  }
+
+  async #load(rules: string): Promise<void> {
+    if (rules === this.#rules) return;
+    const { signal } = this.#options;
+    await runProgram('nft', ['-f', '-'], { input: rules, signal });
+    this.#rules = rules;
+  }
+
+  async #offer(duties: readonly LinkedDuty[], proxy: ProxyUse): Promise<void> {
+    if (duties.length === 0) await this.#keepalived.stop();
+    else await this.#keepalived.run(keepalivedConf(duties, proxy));
+    // A keepalived that was killed leaves its addresses behind.
+    for (const { address, interface: name } of this.#offered) {
+      if (duties.some((duty) => duty.address === address)) continue;
+      await failureOf(runProgram('ip', ['address', 'del', `${address}/32`, 'dev', name], this.#options));
+    }
+    this.#offered = duties;
+  }
+
+  /** @param unable why it cannot hold any address || @param flaw what is wrong although it can */
+  #reportOn(duty: AddressDuty, link: Link | string, unable?: string, flaw?: string): AddressReport {
+    const { address, priority, relayTo } = duty;
+    const { clock, log } = this.#options;
+    const before = this.reports.find((report) => report.address === address);
+    const holds = isUp(address);
+    if (holds !== (before?.holds ?? false)) log.info(holds ? 'address.taken' : 'address.left', { address });
+    if (holds || before === undefined) this.#finishAt.delete(address);
+    else if (before.holds && priority === undefined)
+      this.#finishAt.set(address, clock.monotonic() + finishMs);
+    const known = { address, holds, isFinishing: clock.monotonic() < (this.#finishAt.get(address) ?? 0) };
+    if (typeof link === 'string') return { ...known, isReady: false, problem: link };
+    const obstacle = isUp(link.via) ? unable : `${link.interface} has no link`;
+    const isReady = priority !== undefined && obstacle === undefined;
+    const problem = (obstacle ?? flaw)?.slice(0, 256);
+    return { ...known, isReady, problem, interface: link.interface, via: link.via, relayTo };
+  }
+
+  #tell(reports: readonly AddressReport[]): void {
+    if (JSON.stringify(reports) === JSON.stringify(this.reports)) return;
+    this.reports = reports;
+    this.#changed?.();
+  }
+}
+
+const failureOf = (work: Promise<unknown>): Promise<string | undefined> =>
+  work.then(() => undefined, messageOf);
+
+function readWish(path: string): Wish {
+  try {
+    return wishSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
+  } catch {
+    return { duties: [], proxy: { ports: [], speaksHttp: true } };
+  }
+}

@@ -1,0 +1,105 @@
+/** keepalived as a process. systemd has a unit for it. Without systemd the agent starts it, and it outlives the agent. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, openSync } from 'node:fs';
+import { readFile, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Clock } from '../../base/clock.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { runProgram } from './program.ts';
+
+export interface KeepalivedOptions {
+  readonly folder: string;
+  readonly hasSystemd: boolean;
+  /** Replaces a file in one step, unless it has this text already. */
+  putText(path: string, text: string): Promise<unknown>;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+}
+
+const unit = 'skep-address.service';
+const changeMs = 10_000;
+const pollMs = 50;
+/** keepalived ignores the order to reload while it starts. */
+const startMs = 300;
+
+export class Keepalived {
+  readonly #options: KeepalivedOptions;
+  readonly #conf: string;
+  /** The settings that it has read. An earlier agent may have ended between writing and telling. */
+  #told: string | undefined;
+
+  constructor(options: KeepalivedOptions) {
+    this.#options = options;
+    this.#conf = this.#path('keepalived.conf');
+  }
+
+  /** Makes it run with these settings. It keeps the addresses that it holds. */
+  async run(settings: string): Promise<void> {
+    await this.#options.putText(this.#conf, settings);
+    const pid = await this.#pid('main');
+    if (pid === undefined) await this.#start();
+    else if (settings !== this.#told) process.kill(pid, 'SIGHUP');
+    this.#told = settings;
+  }
+
+  /** It tells the other hosts, which then take over at once. */
+  async stop(): Promise<void> {
+    // Without this file the unit does not start again.
+    await rm(this.#conf, { force: true });
+    const pid = await this.#pid('main');
+    if (pid === undefined) return;
+    if (this.#options.hasSystemd) await runProgram('systemctl', ['stop', unit], this.#options);
+    else process.kill(pid);
+    await this.#until('stop', async () => (await this.#pid('main')) === undefined);
+  }
+
+  async requireInstalled(): Promise<void> {
+    await runProgram('keepalived', ['--version'], this.#options);
+  }
+
+  async #start(): Promise<void> {
+    const { hasSystemd, clock, signal } = this.#options;
+    await this.requireInstalled();
+    if (hasSystemd) await runProgram('systemctl', ['start', unit], { signal });
+    else await this.#launch();
+    await this.#until('start', async () => (await this.#pid('vrrp')) !== undefined);
+    await clock.sleep(startMs, signal);
+  }
+
+  /** As packaging/skep-address.service does. */
+  async #launch(): Promise<void> {
+    await this.#until('stop', async () => (await this.#pid('vrrp')) === undefined);
+    const [main, vrrp] = [this.#path('main.pid'), this.#path('vrrp.pid')];
+    await Promise.all([main, vrrp].map((path) => rm(path, { force: true })));
+    const words = ['--dont-fork', '--vrrp', '--log-console', '-f', this.#conf, '-p', main, '-r', vrrp];
+    const said = openSync(this.#path('keepalived.log'), 'w');
+    try {
+      const child = spawn('keepalived', words, { cwd: '/', detached: true, stdio: ['ignore', said, said] });
+      child.unref();
+      await once(child, 'spawn');
+    } finally {
+      closeSync(said);
+    }
+  }
+
+  async #until(verb: string, isDone: () => Promise<boolean>): Promise<void> {
+    const { hasSystemd, clock, signal } = this.#options;
+    const log = hasSystemd ? 'journalctl -u skep-address' : this.#path('keepalived.log');
+    for (const end = clock.monotonic() + changeMs; !(await isDone()); await clock.sleep(pollMs, signal)) {
+      if (clock.monotonic() > end)
+        throw new SkepError('Unavailable', `keepalived does not ${verb}: see ${log}`);
+    }
+  }
+
+  /** Another process may have its number by now. */
+  async #pid(which: 'main' | 'vrrp'): Promise<number | undefined> {
+    const pid = Number(await readFile(this.#path(`${which}.pid`), 'utf8').catch(() => ''));
+    const words = await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '');
+    return words.split('\0').includes(this.#conf) ? pid : undefined;
+  }
+
+  #path(name: string): string {
+    return join(this.#options.folder, name);
+  }
+}
