@@ -3,7 +3,7 @@
  * never tries again: what it counts is what a user would have seen. A program of its own, because it runs in the
  * network of a host or a container: see network-hosts.ts.
  *
- *     node connection-load.ts URL EVERY_MS PATIENCE_MS
+ *     node connection-load.ts URL EVERY_MS PATIENCE_MS [HOST_HEADER]
  *
  * It ends when its standard input does, and prints its counts as JSON.
  */
@@ -25,6 +25,8 @@ export interface LoadReport {
   readonly slowest: { readonly at: number; readonly ms: number };
   /** When the first answer came. */
   readonly firstAnswerAt?: number;
+  /** The longest time from one answer to the next, or to the end. */
+  readonly longestSilenceMs: number;
   /** How often each answer came: a server answers with its own name. */
   readonly answers: Readonly<Record<string, number>>;
 }
@@ -34,10 +36,19 @@ interface Counts extends LoadReport {
   failed: Failure[];
   slowest: { at: number; ms: number };
   firstAnswerAt?: number;
+  lastAnswerAt?: number;
+  isOver?: boolean;
+  longestSilenceMs: number;
   answers: Record<string, number>;
 }
 
-function ask(url: string, patienceMs: number, counts: Counts): Promise<void> {
+function endSilence(counts: Counts): void {
+  const now = Date.now();
+  counts.longestSilenceMs = Math.max(counts.longestSilenceMs, now - (counts.lastAnswerAt ?? now));
+  counts.lastAnswerAt = now;
+}
+
+function ask(url: string, host: string, patienceMs: number, counts: Counts): Promise<void> {
   const at = Date.now();
   const startedAt = performance.now();
   counts.asked += 1;
@@ -54,12 +65,13 @@ function ask(url: string, patienceMs: number, counts: Counts): Promise<void> {
       } else {
         counts.answers[answer] = (counts.answers[answer] ?? 0) + 1;
         counts.firstAnswerAt ??= Date.now();
+        if (!counts.isOver) endSilence(counts);
         if (ms > counts.slowest.ms) counts.slowest = { at, ms };
       }
       resolve();
     };
     const signal = AbortSignal.timeout(patienceMs);
-    const request = get(url, { agent: false, signal }, (response) => {
+    const request = get(url, { agent: false, signal, headers: host === '' ? {} : { host } }, (response) => {
       let text = '';
       response.setEncoding('utf8').on('data', (chunk: string) => {
         text += chunk;
@@ -78,17 +90,30 @@ function ask(url: string, patienceMs: number, counts: Counts): Promise<void> {
   });
 }
 
-async function main([url = '', everyMs = '50', patienceMs = '10000']: readonly string[]): Promise<void> {
-  const counts: Counts = { asked: 0, failed: [], slowest: { at: 0, ms: 0 }, answers: {} };
+async function main([
+  url = '',
+  everyMs = '50',
+  patienceMs = '10000',
+  host = '',
+]: readonly string[]): Promise<void> {
+  const counts: Counts = {
+    asked: 0,
+    failed: [],
+    slowest: { at: 0, ms: 0 },
+    answers: {},
+    longestSilenceMs: 0,
+  };
   const running = new Set<Promise<void>>();
   const timer = setInterval(() => {
-    const one = ask(url, Number(patienceMs), counts);
+    const one = ask(url, host, Number(patienceMs), counts);
     running.add(one);
     void one.then(() => running.delete(one));
   }, Number(everyMs));
   process.stdin.resume();
   await new Promise((resolve) => process.stdin.once('end', resolve));
   clearInterval(timer);
+  endSilence(counts);
+  counts.isOver = true;
   await Promise.all(running);
   process.stdout.write(JSON.stringify(counts));
 }

@@ -18,6 +18,8 @@ export interface LoadOptions {
   /** Between the begin of one request and the next. */
   readonly everyMs?: number;
   readonly patienceMs?: number;
+  /** The host name that the requests ask for, if it is not that of the URL. */
+  readonly name?: string;
 }
 
 type Program = 'connection-load' | 'udp-talk' | 'stream-talk';
@@ -53,8 +55,8 @@ export function spotsOf(rig: Rig): Spots {
       const id = await containerOf(spot.host, spot.in);
       return rig.attempt(['exec', spot.host, 'docker', 'exec', id, 'sh', '-c', command]);
     },
-    async load(spot, url, { everyMs = 50, patienceMs = 10_000 } = {}) {
-      const load = await start(spot, 'connection-load', url, String(everyMs), String(patienceMs));
+    async load(spot, url, { everyMs = 50, patienceMs = 10_000, name = '' } = {}) {
+      const load = await start(spot, 'connection-load', url, String(everyMs), String(patienceMs), name);
       return { stop: async () => JSON.parse(await load.stop()) as LoadReport };
     },
   };

@@ -4,6 +4,7 @@ import { asymmetric, blips, cellLost, lostTwice, massLoss, zombie } from './cell
 import { diskFull } from './disks.ts';
 import { oldReads } from './reads.ts';
 import { restored, restoredWithout } from './restore.ts';
+import { edgeHostLost, routesMove, visitorsWait } from './routes.ts';
 import { allKilled, leaderKilled, leaderPaused, majorityLost, minority, serverFlaps } from './servers.ts';
 import { serviceHostLost, servicesMove } from './services.ts';
 import { compacted, corruptRecords, memberReplaced, outOfSpace, slowConsumers, upgraded } from './store.ts';
@@ -38,4 +39,7 @@ export const rows: readonly RowDefinition[] = [
   badUpdates,
   servicesMove,
   serviceHostLost,
+  routesMove,
+  edgeHostLost,
+  visitorsWait,
 ];

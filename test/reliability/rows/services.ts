@@ -19,7 +19,7 @@ interface Service {
   readonly visitor: ProcessGuid;
 }
 
-async function desire(row: Row, name: string, body: Omit<DesiredLrpInput, 'guid'>, count: number) {
+export async function desire(row: Row, name: string, body: Omit<DesiredLrpInput, 'guid'>, count: number) {
   const guid = `${row.prefix}-${name}` as ProcessGuid;
   const askedAt = Date.now();
   const full = { ...body, guid, domain: row.prefix };
@@ -52,7 +52,14 @@ async function connect({ visitor }: Service, from: readonly string[]): Promise<(
   return () => Promise.all(loads.map((load) => load.stop()));
 }
 
-async function ended(row: Row, guid: ProcessGuid): Promise<void> {
+export async function update(
+  row: Row,
+  guid: ProcessGuid,
+  colour: string,
+  how: { readonly watchMs: number; readonly stopFirst?: boolean },
+): Promise<void> {
+  const body = { change: { env: [{ name: 'COLOUR', value: colour }] }, steadyMs: 0, ...how };
+  await row.lab.cluster.client('h1').call('startUpdate', { params: { guid }, body }, call());
   await row.took('the update has ended', Date.now(), 180_000, async () => {
     const { rollout } = await row.lab.cluster.client('h1').call('getLrp', { params: { guid } }, call());
     if (rollout?.endedAt === undefined) throw new Error(JSON.stringify(rollout));
@@ -85,8 +92,8 @@ async function killNameServers(row: Row): Promise<void> {
   }
 }
 
-async function drain(row: Row, { web }: Service): Promise<void> {
-  const id = victim as CellId;
+export async function drain(row: Row, web: ProcessGuid, host: string): Promise<void> {
+  const id = host as CellId;
   const client = row.lab.cluster.client('h1');
   const onVictim = async (): Promise<number> =>
     (await row.instances(web)).filter(({ cellId }) => cellId === id).length;
@@ -101,27 +108,46 @@ async function drain(row: Row, { web }: Service): Promise<void> {
   await client.call('undrainCell', { params: { id } }, call());
 }
 
-const steps = (row: Row, service: Service): Record<string, () => Promise<void>> => ({
+type Steps = Record<string, () => Promise<void>>;
+
+export const everydaySteps = (row: Row, web: ProcessGuid): Steps => ({
   'scale 2 → 10 → 2': async () => {
     for (const count of [10, 2]) {
-      await row.scales(service.web, count);
-      await row.untilRunning(service.web, count, 60_000);
+      await row.scales(web, count);
+      await row.untilRunning(web, count, 60_000);
     }
   },
-  update: async () => {
-    const body = { change: { env: [{ name: 'COLOUR', value: 'blue' }] }, steadyMs: 0, watchMs: 5_000 };
-    await row.lab.cluster.client('h1').call('startUpdate', { params: { guid: service.web }, body }, call());
-    await ended(row, service.web);
-  },
-  'drain of a host': () => drain(row, service),
+  update: () => update(row, web, 'blue', { watchMs: 5_000 }),
   'restart of every agent': () => restartAgents(row),
   'restart of every dockerd': async () => {
     for (const host of hosts) await rig('restart-docker', host);
     await row.lab.cluster.whole();
   },
-  'every name server killed': () => killNameServers(row),
   'the leader killed': () => killLeader(row),
 });
+
+/** No request may fail in any step. */
+export async function playSteps(
+  row: Row,
+  steps: Steps,
+  disconnect: () => Promise<LoadReport[]>,
+): Promise<void> {
+  const begun: { what: string; at: number }[] = [];
+  for (const [what, act] of Object.entries(steps)) {
+    begun.push({ what, at: Date.now() });
+    row.say(what);
+    await act();
+  }
+  const reports = await disconnect();
+  const failed = reports.flatMap((report) => report.failed);
+  for (const [place, { what, at }] of begun.entries()) {
+    const until = begun[place + 1]?.at ?? Number.POSITIVE_INFINITY;
+    const mine = failed.filter((one) => one.at >= at && one.at < until);
+    if (mine.length > 0) row.say(shown(mine));
+    row.count(`failed requests: ${what}`, mine.length, 0);
+  }
+  row.say(`${sum(reports)} requests; the slowest took ${slowest(reports)} ms`);
+}
 
 export const servicesMove: RowDefinition = {
   id: 35,
@@ -131,21 +157,12 @@ export const servicesMove: RowDefinition = {
   async play(row) {
     const service = await serve(row, 2);
     const disconnect = await connect(service, hosts);
-    const begun: { what: string; at: number }[] = [];
-    for (const [what, act] of Object.entries(steps(row, service))) {
-      begun.push({ what, at: Date.now() });
-      row.say(what);
-      await act();
-    }
-    const reports = await disconnect();
-    const failed = reports.flatMap((report) => report.failed);
-    for (const [place, { what, at }] of begun.entries()) {
-      const until = begun[place + 1]?.at ?? Number.POSITIVE_INFINITY;
-      const mine = failed.filter((one) => one.at >= at && one.at < until);
-      if (mine.length > 0) row.say(shown(mine));
-      row.count(`failed requests: ${what}`, mine.length, 0);
-    }
-    row.say(`${sum(reports)} requests; the slowest took ${slowest(reports)} ms`);
+    const steps = {
+      ...everydaySteps(row, service.web),
+      'drain of a host': () => drain(row, service.web, victim),
+      'every name server killed': () => killNameServers(row),
+    };
+    await playSteps(row, steps, disconnect);
   },
 };
 
@@ -177,5 +194,5 @@ const sum = (reports: readonly LoadReport[]): number =>
   reports.reduce((total, { asked }) => total + asked, 0);
 const slowest = (reports: readonly LoadReport[]): number =>
   Math.max(...reports.map((report) => report.slowest.ms));
-const shown = (failed: readonly Failure[]): string =>
+export const shown = (failed: readonly Failure[]): string =>
   `${failed.length} failed: ${JSON.stringify(failed.slice(0, 5))}`;

@@ -1,0 +1,113 @@
+/** Rows 37 to 39: visitors ask a route at the public address. The three servers are the edge hosts. */
+import type { ProcessGuid } from '../../../src/model/ids.ts';
+import type { LoadReport } from '../../kit/connection-load.ts';
+import { eventually } from '../../kit/e2e-cluster.ts';
+import type { Running } from '../../kit/spots.ts';
+import { webServer } from '../../kit/web-lrps.ts';
+import { hosts, servers } from '../hosts/cluster.ts';
+import { addressOf, must, spots } from '../hosts/rig.ts';
+import { call, type Row, type RowDefinition } from '../row.ts';
+import { desire, drain, everydaySteps, playSteps, shown, update } from './services.ts';
+
+const address = addressOf('h1').replace(/\d+$/, '150');
+const name = 'shop.test';
+
+/** Waits until one host holds the address and so many others can take it. Returns that host. */
+const holder = (row: Row, standby = servers.length - 1): Promise<string> =>
+  eventually('one host holds the address', 60_000, async () => {
+    const [view] = (await row.lab.cluster.client('h1').call('listAddresses', {}, call())).rows;
+    if (view?.problems.length !== 0 || view.standby.length !== standby) throw new Error(JSON.stringify(view));
+    return view.holders[0]?.host ?? '';
+  });
+
+async function withVisitors(
+  row: Row,
+  instances: number,
+  play: (web: ProcessGuid, visitors: Running<LoadReport>) => Promise<void>,
+): Promise<void> {
+  const web = await desire(row, 'shop', { instances, ...webServer(80), expose: [{ port: 80 }] }, instances);
+  let visitors: Running<LoadReport> | undefined;
+  try {
+    await must('h1', `skep route add ${name} ${web} --port 80 --https off && skep address add ${address}`);
+    await holder(row);
+    // HAProxy lets a request wait for 30 s.
+    visitors = await spots.load('client', `http://${address}/`, { everyMs: 20, patienceMs: 35_000, name });
+    await row.wait(2_000);
+    await play(web, visitors);
+  } finally {
+    await visitors?.stop();
+    const undo = `skep address rm -y ${address}; skep route rm -y ${name}`;
+    await spots.at('h1', undo);
+  }
+}
+
+async function leaveEdge(row: Row): Promise<void> {
+  const client = row.lab.cluster.client('h1');
+  const old = await holder(row);
+  await client.call('setEdge', { body: { hosts: servers.filter((host) => host !== old) } }, call());
+  const next = await holder(row, servers.length - 2);
+  await row.wait(2_000);
+  await client.call('setEdge', { body: { hosts: null } }, call());
+  row.holds('the address moves, and does not jump back', next !== old && next === (await holder(row)));
+}
+
+/** These hosts have no systemd. The master process starts again by itself, with new workers. */
+async function reloadProxies(row: Row): Promise<void> {
+  for (const host of servers)
+    await must(host, 'kill -s USR2 $(pgrep --oldest --full /var/lib/skep/proxy/master[.]sock)');
+  await row.wait(3_000);
+}
+
+export const routesMove: RowDefinition = {
+  id: 37,
+  fault: 'a web service and its edge hosts scale, move and restart while visitors ask at the public address',
+  hasLoad: false,
+  play: (row) =>
+    withVisitors(row, 2, (web, visitors) => {
+      const steps = {
+        ...everydaySteps(row, web),
+        'drain of the host with the address': async () => {
+          const old = await holder(row);
+          await drain(row, web, old);
+          row.holds('the address has left the drained host', old !== (await holder(row)));
+        },
+        'the host with the address stops being an edge host': () => leaveEdge(row),
+        'reload of every HAProxy': () => reloadProxies(row),
+      };
+      return playSteps(row, steps, async () => [await visitors.stop()]);
+    }),
+};
+
+export const edgeHostLost: RowDefinition = {
+  id: 38,
+  fault: 'the edge host with the public address loses its power',
+  hasLoad: false,
+  play: (row) =>
+    withVisitors(row, hosts.length, async (_web, visitors) => {
+      const old = await holder(row);
+      const start = await row.cutPower(old);
+      const cutAt = Date.now();
+      await row.wait(10_000);
+      await start();
+      await row.lab.cluster.whole();
+      row.holds('the address does not jump back', old !== (await holder(row)));
+      const { asked, failed, longestSilenceMs } = await visitors.stop();
+      row.say(`${asked} requests; ${shown(failed)}`);
+      row.time('the longest time without an answer', longestSilenceMs, 1_000);
+      row.count('failed requests that began after the loss', failed.filter(({ at }) => at > cutAt).length, 0);
+    }),
+};
+
+export const visitorsWait: RowDefinition = {
+  id: 39,
+  fault: 'the only instance behind a route must stop before the next one starts',
+  hasLoad: false,
+  play: (row) =>
+    withVisitors(row, 1, (web, visitors) => {
+      const tenUpdates = async (): Promise<void> => {
+        for (let turn = 1; turn <= 10; turn++)
+          await update(row, web, `${turn}`, { stopFirst: true, watchMs: 1_000 });
+      };
+      return playSteps(row, { 'ten updates': tenUpdates }, async () => [await visitors.stop()]);
+    }),
+};
