@@ -6,6 +6,7 @@ import {
   sourceFor,
 } from '../../model/route-certificate.ts';
 import { attemptOf, certificateStep, failed } from './certificate-step.ts';
+import { certificateView } from './certificate-view.ts';
 
 const name = 'shop.skep.org';
 const held = {
@@ -55,4 +56,14 @@ test('an authority sees four failed orders in the first hour', () => {
   while (attempt.retryAt <= 3_600_000)
     attempt = failed(attempt, { stage: 'order', reason: 'no' }, attempt.retryAt);
   expect(attempt.orders).toBe(4);
+});
+
+test('a failure is shown only while a new certificate is needed', () => {
+  const tried = { ...certificate, attempt: { ...fresh, retryAt: 5, reason: 'no' } };
+  expect(certificateView(tried, [name], settings, dayMs)).toMatchObject({
+    renewsAt: 60 * dayMs,
+    reason: undefined,
+  });
+  expect(certificateView(tried, [name], settings, 61 * dayMs).reason).toBe('no');
+  expect(certificateView(tried, [name], { ...settings, changedAt: 1 }, 61 * dayMs).reason).toBeUndefined();
 });

@@ -20,16 +20,21 @@ export function certificateStep(
   isUsed: boolean,
   settings: HttpsSettings,
 ): CertificateStep | undefined {
-  const { name, held, renew, isKeyLost, warnedAt = -dayMs } = certificate;
+  const { held, warnedAt = -dayMs } = certificate;
   const { retryAt, orders } = attemptOf(certificate, settings);
   const warning = held && ({ deed: 'warn', at: Math.max(warnsAt(held), warnedAt + dayMs) } as const);
   if (held?.source === 'own') return isUsed ? warning : undefined;
   // The route may come back, and authorities limit how often they are asked for one name.
   if (!isUsed) return { deed: 'delete', at: held?.notAfter ?? (orders > 0 ? retryAt : 0) };
+  const at = Math.max(retryAt, dueAt(certificate, settings));
+  return warning !== undefined && warning.at < at ? warning : { deed: 'obtain', at };
+}
+
+/** From when on Skep needs the next certificate. */
+export function dueAt({ name, held, renew, isKeyLost }: RouteCertificate, settings: HttpsSettings): number {
   const hasOldRoot = held?.source === 'internal' && (!settings.root || held.issuer !== settings.rootName);
   const isGood = held?.source === sourceFor(name, settings) && !hasOldRoot && !renew && !isKeyLost;
-  const at = Math.max(retryAt, isGood ? renewsAt(held) : 0);
-  return warning !== undefined && warning.at < at ? warning : { deed: 'obtain', at };
+  return isGood ? renewsAt(held) : 0;
 }
 
 export function attemptOf({ attempt }: RouteCertificate, { changedAt }: HttpsSettings): Attempt {
@@ -66,7 +71,7 @@ export function failed(attempt: Attempt, { reason, stage, waitMs = 0 }: Failure,
   const { failures, orders } = attempt;
   const ownMs = {
     check: doubled(2_000, failures, 2 * minuteMs),
-    contact: doubled(10_000, failures, 30 * minuteMs),
+    contact: doubled(10_000, failures, 5 * minuteMs),
     order: afterOrderMs(orders),
   }[stage];
   return {

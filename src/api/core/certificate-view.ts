@@ -1,6 +1,12 @@
 /** The state of a route's certificate, for programs and in words. */
 import { z } from 'zod';
-import { type RouteCertificate, renewsAt, warnsAt } from '../../model/route-certificate.ts';
+import {
+  type HttpsSettings,
+  type RouteCertificate,
+  sourceFor,
+  warnsAt,
+} from '../../model/route-certificate.ts';
+import { attemptOf, dueAt } from './certificate-step.ts';
 import { roughSpan } from './words.ts';
 
 export const routeCertificateViewSchema = z.object({
@@ -19,23 +25,23 @@ export const routeCertificateViewSchema = z.object({
 });
 export type RouteCertificateView = Readonly<z.infer<typeof routeCertificateViewSchema>>;
 
-/** @param source who is to sign the next one */
 export function certificateView(
   certificate: RouteCertificate,
   hosts: string[],
-  source: string,
+  settings: HttpsSettings,
   now: number,
 ): RouteCertificateView {
-  const { name, held, attempt, isKeyLost, renew } = certificate;
+  const { name, held, isKeyLost } = certificate;
   const facts = {
     name,
     hosts,
-    source: held?.source ?? source,
+    source: held?.source ?? sourceFor(name, settings),
     issuer: held?.issuer,
     notAfter: held?.notAfter,
   };
   if (hosts.length === 0) return { ...facts, state: 'unused' };
-  const state = stateOf(certificate, now);
+  const attempt = attemptOf(certificate, settings);
+  const state = stateOf({ ...certificate, attempt }, now);
   if (held?.source === 'own') {
     const why = isKeyLost ? 'the cluster cannot decrypt its key' : 'Skep cannot renew your own certificate';
     return {
@@ -44,13 +50,9 @@ export function certificateView(
       reason: state === 'valid' ? undefined : `${why}. Replace it: skep https add FILE KEY`,
     };
   }
-  const isDue = held === undefined || renew || isKeyLost || held.source !== source;
-  return {
-    ...facts,
-    state,
-    renewsAt: attempt?.retryAt ?? (isDue ? now : renewsAt(held)),
-    reason: attempt?.reason,
-  };
+  const due = dueAt(certificate, settings);
+  const { retryAt, reason } = attempt;
+  return { ...facts, state, renewsAt: Math.max(now, due, retryAt), reason: due <= now ? reason : undefined };
 }
 
 function stateOf({ held, attempt, isKeyLost }: RouteCertificate, now: number): RouteCertificateView['state'] {

@@ -160,7 +160,11 @@ class Job {
 
   async warn(): Promise<void> {
     const now = this.#context.clock.now();
-    const text = certificateText(certificateView(this.certificate, [this.certificate.name], '', now), now);
+    const settings = httpsSettingsOf(this.#context.replica.state);
+    const text = certificateText(
+      certificateView(this.certificate, [this.certificate.name], settings, now),
+      now,
+    );
     await this.#save({ ...this.certificate, warnedAt: now }, [
       'certificate.expiring',
       `its certificate ${text}`,
