@@ -64,7 +64,7 @@ export const httpsSettingsSchema = z.object({
 export type HttpsSettings = Readonly<z.infer<typeof httpsSettingsSchema>>;
 export const defaultHttpsSettings: HttpsSettings = httpsSettingsSchema.parse({ v: 1 });
 
-/** An edge host asks for chain and key. */
+/** An edge host asks for chain and key, by the host of a route. */
 export const certificateRequest = {
   params: z.object({ name: routeHostSchema }),
   result: z.object({ pem: z.string() }),

@@ -5,7 +5,7 @@ import { get, type IncomingMessage } from 'node:http';
 import { type Clock, withDeadline } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
-import type { Knock } from '../core/acme-text.ts';
+import { connectionWords, type Knock } from '../core/acme-text.ts';
 import type { Acme } from '../https/acme.ts';
 
 interface Options {
@@ -60,7 +60,7 @@ export const nodeAcme = ({ clock, log, nameServers, httpPort }: Options): Acme =
       );
     } catch (error) {
       const { code = messageOf(error) } = error as NodeJS.ErrnoException;
-      return { address, answer: 'none', detail: code === 'ECONNREFUSED' ? 'connection refused' : code };
+      return { address, answer: 'none', detail: connectionWords(code) };
     }
   },
 

@@ -6,7 +6,7 @@ import type { KeyPair } from '../../base/certificates.ts';
 import { type Clock, withDeadline } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
-import { refusalText } from '../core/acme-text.ts';
+import { connectionWords, refusalText } from '../core/acme-text.ts';
 import type { Failure } from '../core/certificate-step.ts';
 import type { Order } from '../https/acme.ts';
 import { runDnsCommand } from './dns-command.ts';
@@ -151,6 +151,5 @@ function contactText(host: string, error: unknown): string {
   const { code = messageOf(error) } = error as NodeJS.ErrnoException;
   if (/CERT|SIGNATURE/.test(code))
     return `Skep does not trust the authority at ${host} (${code}). If it has a private CA: skep https set --ca FILE`;
-  const why = { ECONNREFUSED: 'connection refused', ENOTFOUND: 'unknown name' }[code] ?? code;
-  return `the authority at ${host} does not answer (${why}). Check that the servers can reach it`;
+  return `the authority at ${host} does not answer (${connectionWords(code)}). Check that the servers can reach it`;
 }

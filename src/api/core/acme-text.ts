@@ -32,6 +32,16 @@ export function nameProblem(
   return `${found}. Point it to an edge host. If it works from outside only: skep https set --nat-address ${address}`;
 }
 
+export const connectionWords = (code: string): string =>
+  ({
+    ECONNREFUSED: 'connection refused',
+    ECONNRESET: 'connection reset',
+    EHOSTUNREACH: 'no route to the host',
+    ENETUNREACH: 'no route to the network',
+    ENOTFOUND: 'unknown name',
+    EAI_AGAIN: 'the name server does not answer',
+  })[code] ?? code;
+
 const unreachable =
   'could not reach port 80 of this name. Open it in the firewall, and check the A and AAAA records';
 const wrongAnswer = 'got a wrong answer for this name. Check its records in the public DNS';

@@ -12,7 +12,7 @@ import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { certificateUses, httpsSettingsOf } from '../../store/core/route-certificates.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { readCertificates, readChain } from '../https/chain.ts';
-import { sealedPut } from '../https/sealed.ts';
+import { choiceOfCertificates, sealedPut } from '../https/sealed.ts';
 import { certificateViews } from '../https/views.ts';
 import { journal, nounOf, put, write } from '../write.ts';
 
@@ -46,7 +46,10 @@ export const addRouteCertificate: Handler<'addRouteCertificate'> = async (contex
     await sealedPut(context, sealedKey('certificate', name), pem, call.signal),
     changed(context, call, name, `added a certificate from ${held.issuer}`),
   ];
-  const { revision } = await write(context, call, [key], () => ({ puts, result: undefined }));
+  const { revision } = await write(context, call, [key, choiceOfCertificates], () => ({
+    puts,
+    result: undefined,
+  }));
   return { revision, name, hosts, notAfter, lacksIssuer };
 };
 
@@ -77,7 +80,7 @@ export const removeRouteCertificate: Handler<'removeRouteCertificate'> = async (
   call,
 ) => {
   const key = routeCertificateKey(name);
-  const { revision } = await write(context, call, [key], ([record]) => {
+  const { revision } = await write(context, call, [key, choiceOfCertificates], ([record]) => {
     if (record === undefined) throw notFound(`there is no certificate with the name ${name}`);
     const puts = [changed(context, call, name, 'deleted the certificate and its key')];
     return { puts, deletes: [key, sealedKey('certificate', name)], result: undefined };

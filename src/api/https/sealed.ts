@@ -1,8 +1,10 @@
 /** Keeps private keys encrypted, and gives those of certificates to edge hosts. */
 import { SkepError } from '../../base/core/errors.ts';
 import { chosenEdgeHosts } from '../../store/core/edge-hosts.ts';
-import { sealedKey } from '../../store/core/keys.ts';
+import { sealedKey, turnKey } from '../../store/core/keys.ts';
+import { certificateUses } from '../../store/core/route-certificates.ts';
 import type { CellContext } from '../cell-report.ts';
+import { replicaDeadlineMs } from '../context.ts';
 
 type Keeping = Pick<CellContext, 'bbs' | 'vault'>;
 
@@ -22,12 +24,19 @@ export async function openSealed(
   return opened && new TextDecoder().decode(opened);
 }
 
+/** Part of every write that can give a host to a certificate of another name. */
+export const choiceOfCertificates = { unique: 'certificates' };
+
 /** It throws `Unavailable`, because this server may be behind. The cell then asks the next one. */
 export async function certificateForCell(context: CellContext, { name }: { readonly name: string }) {
-  const { replica, cellId, signal } = context;
+  const { bbs, replica, cellId, signal } = context;
   if (!chosenEdgeHosts(replica.state).includes(cellId))
     throw new SkepError('Unavailable', `cell ${cellId} is no edge host`);
-  const pem = await openSealed(context, sealedKey('certificate', name), signal);
+  // The cell would keep an old certificate as the new one.
+  const [turn] = (await bbs.read([turnKey(choiceOfCertificates.unique)], { signal })).records;
+  await replica.waitFor(turn?.revision ?? 0, replicaDeadlineMs, signal);
+  const use = [...certificateUses(replica.state).values()].find(({ hosts }) => hosts.includes(name));
+  const pem = use && (await openSealed(context, sealedKey('certificate', use.certificate.name), signal));
   if (pem !== undefined) return { pem };
   throw new SkepError('Unavailable', `this server has no key for the certificate of ${name}`);
 }

@@ -62,20 +62,22 @@ test('a lost key and a new root each lead to a new certificate', async () => {
 
 test('an own certificate serves the hosts that it names, until it is deleted', async () => {
   expect((await add(key, authority.certificate, leaf)).err).toContain('No route uses it');
-  expect(await pem('shop.test')).toBe(leaf + authority.certificate + key);
+  await expect(pem('shop.test')).rejects.toThrow('has no key');
   expect(edgeCertificates(state()).certificates).toEqual([]);
   for (const host of ['www.shop.test', 'a.b.shop.test']) await route(host);
   await issued('a.b.shop.test');
+  expect(await pem('www.shop.test')).toBe(leaf + authority.certificate + key);
   expect(edgeCertificates(state()).certificates).toMatchObject([
     { name: 'a.b.shop.test' },
-    { name: 'shop.test', hosts: ['www.shop.test'] },
+    { name: 'www.shop.test', hosts: ['www.shop.test'] },
   ]);
   expect((await add(key, await signed(['shop.test']))).err).toContain('not valid for www.shop.test');
   expect((await skep('https renew shop.test')).err).toContain('your own certificate');
   expect((await skep('https rm shop.test')).err).toContain('HTTPS fails for www.shop.test');
   await skep('https rm Shop.Test. --yes');
   await issued('www.shop.test');
-  await expect(pem('shop.test')).rejects.toThrow('has no key');
+  expect(await isSignedByRoot('www.shop.test')).toBe(true);
+  expect((await scene.api.bbs.list(sealedKey('certificate', 'shop.test'), scene.api)).records).toEqual([]);
 });
 
 test('status and journal warn before a certificate expires', async () => {
@@ -97,6 +99,7 @@ test.each([
   ['text from a mail', [`Grüße\n${(leaf.trim() + key).replaceAll('\n', ' \n\n  ')}`]],
 ])('it reads %s', async (_, contents) => {
   expect((await add(...contents)).err).toContain('The certificate of its issuer is missing');
+  await route('shop.test');
   expect(await pem('shop.test')).toBe(leaf + key);
 });
 

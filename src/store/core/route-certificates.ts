@@ -46,11 +46,10 @@ function httpsHosts(state: ClusterState): string[] {
   return [...new Set(hosts)].sort();
 }
 
-/** What edge hosts are told. They get no key that no route needs. */
+/** One for each host and under its name, so an edge host shows the old one until it has fetched any new one. */
 export function edgeCertificates(state: ClusterState) {
-  const certificates = [...certificateUses(state).values()].flatMap(
-    ({ certificate: { name, held }, hosts }) =>
-      held === undefined || hosts.length === 0 ? [] : [{ name, hosts, serial: held.fingerprint }],
+  const certificates = [...certificateUses(state).values()].flatMap(({ certificate: { held }, hosts }) =>
+    held === undefined ? [] : hosts.map((name) => ({ name, hosts: [name], serial: held.fingerprint })),
   );
   certificates.sort((a, b) => (a.name < b.name ? -1 : 1));
   return { certificates, acmeThumbprint: httpsSettingsOf(state).thumbprint };
