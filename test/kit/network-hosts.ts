@@ -13,7 +13,6 @@ import { type Rig, rigOf } from './rig.ts';
 import { type Spots, spotsOf } from './spots.ts';
 
 const checkout = fileURLToPath(new URL('../../', import.meta.url)).replace(/\/$/, '');
-const hosts = ['h1', 'h2', 'h3'] as const;
 /** Where the hosts have the program. */
 const installed = '/opt/skep';
 
@@ -24,8 +23,9 @@ export interface NetworkHosts extends HostCluster, Spots {
   remove(): Promise<void>;
 }
 
-/** @param servers how many of the three hosts are servers */
-export async function networkHosts({ servers }: { readonly servers: number }): Promise<NetworkHosts> {
+/** @param servers how many of the hosts are servers */
+export async function networkHosts({ servers, count = 3 }: { readonly servers: number; readonly count?: number }): Promise<NetworkHosts> {
+  const hosts = Array.from({ length: count }, (_, index) => `h${index + 1}`);
   const kept = process.env['SKEP_TEST_HOSTS'];
   // By its TMPDIR the end of the run finds what is to go.
   const env = { RIG_SHARE: checkout, ...(kept !== undefined && { TMPDIR: undefined }) };
@@ -56,7 +56,7 @@ export async function networkHosts({ servers }: { readonly servers: number }): P
 async function renewed(options: HostClusterOptions): Promise<HostCluster> {
   const cluster = hostCluster(options);
   await Promise.all(
-    hosts.map(async (host) => {
+    cluster.hosts.map(async (host) => {
       await options.rig.shell(host, 'kill $(cat /run/agent.pid)');
       await cluster.startAgent(host);
     }),
@@ -74,7 +74,7 @@ async function clear(cluster: HostCluster, rig: Rig): Promise<void> {
     await cluster.api().call('removeLrp', { params: { guid: desired.guid } }, limits);
   }
   await eventually('all containers are gone', 60_000, async () => {
-    for (const host of hosts) {
+    for (const host of cluster.hosts) {
       const left = await rig.must(host, 'docker ps -q --filter label=skep.kind=lrp');
       if (left !== '') throw new Error(`${host} still has ${left}`);
     }

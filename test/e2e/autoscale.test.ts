@@ -1,0 +1,45 @@
+/** An LRP behind a real HAProxy sleeps, wakes and follows the load, on one host. */
+import { afterAll, expect, test } from 'vitest';
+import type { ProcessGuid } from '../../src/model/ids.ts';
+import { eventually } from '../kit/e2e-cluster.ts';
+import { type NetworkHosts, networkHosts } from '../kit/network-hosts.ts';
+import { whyNoHosts } from '../kit/rig.ts';
+import { webServer } from '../kit/web-lrps.ts';
+
+const hostTest = test.skipIf((await whyNoHosts()) !== undefined);
+const guid = 'web' as ProcessGuid;
+const limits = { signal: new AbortController().signal, deadlineMs: 20_000 };
+let net: NetworkHosts;
+afterAll(() => net?.remove());
+
+const skep = (words: string) => net.insist(words.split(' '));
+const visit = (everyMs: number) =>
+  net.load('client', `http://${net.rig.addressOf('h1')}/`, { name: 'shop.test', everyMs, patienceMs: 40_000 });
+
+const has = (count: number) =>
+  eventually(`web has ${count} instances`, 60_000, async () => {
+    const { desired, counts } = await net.api().call('getLrp', { params: { guid } }, limits);
+    expect([desired.instances, counts.ready, counts.stopping]).toEqual([count, count, 0]);
+  });
+
+hostTest('no request fails while an LRP wakes, grows and shrinks', async () => {
+  net = await networkHosts({ servers: 1, count: 1 });
+  const autoscale = { min: 0, max: 2, requests: 8, downAfterMs: 5_000, sleepAfterMs: 5_000 };
+  const body = { guid, ...webServer(80), expose: [{ port: 80 }], autoscale };
+  await net.api().call('desireLrp', { body }, limits);
+  await skep('route add shop.test web --https off');
+  await has(0);
+  expect(await skep('why web')).toContain('shop.test wakes it');
+
+  const [few, many] = [await visit(500), await visit(50)];
+  try {
+    await has(2).finally(() => many.stop());
+    await has(1);
+  } finally {
+    await few.stop();
+  }
+  for (const load of [few, many]) {
+    expect(await load.stop()).toMatchObject({ failed: [], firstAnswerAt: expect.any(Number) });
+  }
+  expect(await skep('events web')).toMatch(/sleeps after.*wakes for a request.*1 → 2.*2 → 1/s);
+});
