@@ -4,6 +4,7 @@ import { hasFailedLately } from '../model/task.ts';
 import { parseKey } from '../store/core/keys.ts';
 import type { ClusterState } from '../store/core/state.ts';
 import type { ApiContext } from './context.ts';
+import { isAsleep } from './core/autoscale-text.ts';
 import type { Status, Verdict } from './core/status-shapes.ts';
 import { type VerdictFacts, verdictOf } from './core/verdict.ts';
 import { addressViews } from './edge/addresses.ts';
@@ -30,6 +31,8 @@ export function verdict(context: ApiContext, state: ClusterState, now: Millis, k
   const waiting = unplaced === undefined ? undefined : parseKey(unplaced);
   return verdictOf({
     lrps: lrpFacts(context, state, now),
+    asleep: [...state.autoscaleLrps].flatMap((guid) => state.desired.get(guid)?.value ?? []).filter(isAsleep)
+      .length,
     cells: {
       present: state.cells.size,
       lost,

@@ -218,7 +218,7 @@ describe('streams', () => {
     const waits = await skep(['logs', 'big']);
     expect(waits).toMatchObject({
       code: 0,
-      err: 'No instance has run yet, so there is no log: skep why big\n',
+      err: 'No instance has a container, so there is no log: skep why big\n',
     });
     const { code, err } = await skep(['logs', 'web']);
     expect(code).toBe(4);

@@ -14,7 +14,11 @@ afterAll(() => net?.remove());
 
 const skep = (words: string) => net.insist(words.split(' '));
 const visit = (everyMs: number) =>
-  net.load('client', `http://${net.rig.addressOf('h1')}/`, { name: 'shop.test', everyMs, patienceMs: 40_000 });
+  net.load('client', `http://${net.rig.addressOf('h1')}/`, {
+    name: 'shop.test',
+    everyMs,
+    patienceMs: 40_000,
+  });
 
 const has = (count: number) =>
   eventually(`web has ${count} instances`, 60_000, async () => {
@@ -33,10 +37,11 @@ hostTest('no request fails while an LRP wakes, grows and shrinks', async () => {
 
   const [few, many] = [await visit(500), await visit(50)];
   try {
-    await has(2).finally(() => many.stop());
+    await has(2);
+    await many.stop();
     await has(1);
   } finally {
-    await few.stop();
+    await Promise.all([few.stop(), many.stop()]);
   }
   for (const load of [few, many]) {
     expect(await load.stop()).toMatchObject({ failed: [], firstAnswerAt: expect.any(Number) });

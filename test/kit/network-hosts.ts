@@ -24,7 +24,13 @@ export interface NetworkHosts extends HostCluster, Spots {
 }
 
 /** @param servers how many of the hosts are servers */
-export async function networkHosts({ servers, count = 3 }: { readonly servers: number; readonly count?: number }): Promise<NetworkHosts> {
+export async function networkHosts({
+  servers,
+  count = 3,
+}: {
+  readonly servers: number;
+  readonly count?: number;
+}): Promise<NetworkHosts> {
   const hosts = Array.from({ length: count }, (_, index) => `h${index + 1}`);
   const kept = process.env['SKEP_TEST_HOSTS'];
   // By its TMPDIR the end of the run finds what is to go.

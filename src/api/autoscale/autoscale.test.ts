@@ -118,6 +118,7 @@ test('the CPU of a start adds no instance, and a silent cell stops none', async 
   const { cell, after } = await lead('--autoscale 1..9 --cpu-percent 50 --down-after 10s');
   cell.cpuPercent = 100;
   expect([await after(25), await after(20)]).toEqual([1, 2]);
+  expect(web()?.autoscaled?.text).toContain('100% CPU');
   Object.assign(cell, { cpuPercent: 0, isConnected: false });
   expect(await after(60)).toBe(2);
   cell.isConnected = true;
@@ -136,6 +137,11 @@ test('an update changes only the named part of the policy, which older releases 
   });
   const { records } = await scene.api.bbs.read([desiredKey(guid)], scene.api);
   expect(JSON.parse(records[0]?.value ?? '')).toMatchObject({ v: 2, instances: 2, generation: 1 });
+});
+
+test('run --route does not ask for a route', async () => {
+  const { code, err } = await skep('run new app -d --autoscale 0..1 --expose 80 --route new.test');
+  expect([code, err]).toEqual([0, expect.not.stringContaining('until it has a route')]);
 });
 
 test.each([

@@ -5,7 +5,7 @@ import type { ProcessGuid } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext } from '../context.ts';
 import { instancesFor, loadText, type Situation, whyAwake, whyNotFewer } from '../core/autoscale-step.ts';
-import { autoscaleText, isAsleep, waitText } from '../core/autoscale-text.ts';
+import { autoscaleText, isAsleep, noRouteNote, waitText } from '../core/autoscale-text.ts';
 import { situationOf, trafficOf } from './situation.ts';
 
 /** For `skep why`. */
@@ -67,7 +67,7 @@ export function* autoscaleNotes(
   if (!isNew) return;
   const sleeps = autoscale.min === 0;
   if ((sleeps || autoscale.requests !== undefined) && !state.edge.routesTo.has(guid)) {
-    yield `Skep counts no requests of ${guid}${sleeps ? ' and keeps it awake' : ''} until it has a route: skep route add HOST ${guid}`;
+    yield noRouteNote(next);
   }
   if (sleeps && service?.publish !== undefined) {
     yield `only requests through a route keep ${guid} awake. Its published ports do not answer while it sleeps`;

@@ -47,6 +47,8 @@ export interface Watch {
   /** The policy and the number of instances. When an operator changes one, all waits begin again. */
   readonly of: string;
   readonly looks: readonly Load[];
+  /** How many instances and edge hosts the last look missed. */
+  readonly missed?: number;
   /** Since when fewer instances would have been enough, and the highest load since. */
   readonly low?: { readonly since: Millis; readonly peak: Load } | undefined;
   readonly idleSince?: Millis | undefined;
@@ -75,7 +77,10 @@ export function stepAutoscale(
 }
 
 function watched(seen: Situation, { of, low, idleSince, ...before }: Watch, now: Millis): Watch {
-  const looks = [...before.looks, seen.load].slice(-looksInMean);
+  const missed = seen.unmeasured + seen.silentEdges.length;
+  // Looks that missed more would make the mean too low.
+  const earlier = missed < (before.missed ?? 0) ? [] : before.looks;
+  const looks = [...earlier, seen.load].slice(-looksInMean);
   const mean = meanOf(looks);
   const isLow = whyNotFewer(seen) === undefined && enoughFor(seen.policy, mean) < seen.instances;
   const peak = combined([mean, low?.peak ?? mean], (values) => Math.max(...values));
@@ -84,6 +89,7 @@ function watched(seen: Situation, { of, low, idleSince, ...before }: Watch, now:
     at: now,
     of,
     looks,
+    missed,
     low: isLow ? { since: low?.since ?? now, peak } : undefined,
     idleSince: isIdle ? (idleSince ?? now) : undefined,
   };

@@ -9,6 +9,9 @@ export const isAsleep = ({ instances, autoscaled, removedAt }: DesiredLrp): bool
 
 export const asleepWords = 'sleeps until a request comes';
 
+export const noRouteNote = ({ guid, autoscale }: DesiredLrp): string =>
+  `Skep counts no requests of ${guid}${autoscale?.min === 0 ? ' and keeps it awake' : ''} until it has a route: skep route add HOST ${guid}`;
+
 /** Never rounded, because the operator has typed it. */
 export function waitText(ms: number): string {
   if (ms % 3_600_000 === 0) return `${ms / 3_600_000} h`;

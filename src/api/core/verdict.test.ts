@@ -62,6 +62,7 @@ test.each<readonly [what: string, change: Partial<VerdictFacts>, expected: reado
   ['all is well', {}, ['+ all 15 LRPs run', '+++']],
   ['one LRP', { lrps: { ...lrps, wanted: 1 } }, ['+ 1 LRP runs', '+++']],
   ['some start', { lrps: { ...lrps, starting: 2 } }, ['+ 13 of 15 LRPs run, 2 on the way', '+++']],
+  ['all sleep', { lrps: { ...lrps, wanted: 0, known: 2 }, asleep: 2 }, ['+ 2 LRPs, 2 asleep', '+++']],
   ['all are stopped', { lrps: { ...lrps, wanted: 0, known: 2 } }, ['+ 2 LRPs, all stopped', '+++']],
   [
     'nothing runs yet',

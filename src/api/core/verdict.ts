@@ -40,6 +40,8 @@ export interface VerdictFacts {
   readonly hosts: readonly TroubledHost[];
   readonly addresses?: readonly AddressView[];
   readonly storms: readonly Storm[];
+  /** How many LRPs sleep until a request comes. */
+  readonly asleep?: number;
   readonly hasLeader: boolean;
   readonly hasQuorum: boolean;
   readonly tasks: {
@@ -192,13 +194,14 @@ function taskItems({ tasks }: VerdictFacts): Item[] {
   return [...items, ...waiting.map((text) => warn(text, 'tasks'))];
 }
 
-function calmItems({ lrps, cells, tasks, survives }: VerdictFacts): Item[] {
+function calmItems({ lrps, cells, tasks, survives, asleep = 0 }: VerdictFacts): Item[] {
   const ok = (text: string): Item => ({ level: 'ok', text });
   const { wanted, known, starting } = lrps;
   if (known === 0 && tasks.known === 0) {
     const ready = cells.present === 1 ? '1 host is ready' : `${cells.present} hosts are ready`;
     return [ok(`${ready}; nothing runs yet`)];
   }
+  if (wanted === 0 && asleep > 0) return [ok(`${plural(known, 'LRP')}, ${asleep} asleep`)];
   if (wanted === 0) return [ok(known === 0 ? 'no LRP runs' : `${plural(known, 'LRP')}, all stopped`)];
   const run = wanted === 1 ? '1 LRP runs' : `all ${wanted} LRPs run`;
   const items = [

@@ -88,7 +88,7 @@ async function readAll(
   for (const target of targets) instances.push(...(await instancesOf(cli, target)));
   if (instances.length === 0) {
     const why = [...new Set(targets.map(({ name }) => `skep why ${name}`))].join(', ');
-    cli.note(`No instance has run yet, so there is no log: ${why}`);
+    cli.note(`No instance has a container, so there is no log: ${why}`);
   }
   const origins = instances.map(
     (lrp, i): LogOrigin => ({

@@ -1,6 +1,7 @@
 /** `skep run`: starts a new LRP. */
 
 import { Command } from 'commander';
+import { noRouteNote } from '../../api/core/autoscale-text.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { maxInstances } from '../../model/instance-name.ts';
@@ -134,7 +135,8 @@ async function run(cli: Cli, input: Input): Promise<number> {
   };
   if (app !== undefined) await ensureApplication(cli, app);
   const { desired, notes = [] } = await inFlags(client.call('desireLrp', { body }, { signal }));
-  for (const note of notes) cli.warn(note);
+  // The server does not know of the routes that follow.
+  for (const note of notes) if (routes.length === 0 || note !== noRouteNote(desired)) cli.warn(note);
   if (port !== undefined) await addRoutes(cli, name, routes, port);
   const code = await thenAddRoutes(
     cli,
