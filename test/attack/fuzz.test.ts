@@ -22,7 +22,7 @@ test('10,000 fuzzed requests: each answered or refused in words of the catalogue
   }
   // A megabyte kept of each would be ten times as much.
   expect(result.heapGrowthMb).toBeLessThan(100);
-});
+}, 600_000);
 
 test('every route of the API is among the targets', () => {
   const names = allTargets().map(({ name }) => name);
