@@ -3,6 +3,7 @@
  * own address and to the address of its service, in turns: how much passes, and how long a new connection takes. Then an
  * instance starts while clients on all hosts try: from ready until the first request from another host is answered. At
  * last one of 5,000 services with 3 instances changes, time and again: processor time of the router and of nft.
+ * route-http.ts measures requests through HAProxy.
  */
 import type { DesiredLrpInput } from '../src/model/desired-lrp.ts';
 import type { ProcessGuid } from '../src/model/ids.ts';
@@ -13,6 +14,7 @@ import type { Way } from '../test/kit/stream-talk.ts';
 import { idler, webServer } from '../test/kit/web-lrps.ts';
 import { isOnHosts, measureOnHosts, programOnHosts, rigHere } from './hosts/rig.ts';
 import { type BenchOptions, type Figures, type Measured, median } from './report.ts';
+import { compareProxies } from './route-http.ts';
 import { changeCpuMs } from './rule-changes.ts';
 
 export const ratioOf = { figure: 'gbit_per_s', better: 'more' } as const;
@@ -35,6 +37,10 @@ export async function measure(options: BenchOptions): Promise<Measured> {
   await desire(bench, { guid: 'visitor', everyCell: true, ...idler }, hosts.length);
   const { service, container, samples } = await compare(bench);
   const first = await firstRequests(bench);
+  const [edge, ...others] = hosts;
+  for (const host of others) await cluster.insist(['cell', 'cordon', host]);
+  const fast = await desire(bench, { guid: 'fast', expose: [{ port: 80 }], ...idler }, 1);
+  const http = await compareProxies(cluster, { guid: 'fast', edge, address: fast[0]?.netInfo?.instanceAddress ?? '' }, options);
   const changeMs = await changeCpuMs(rig.addressOf('client'), options.quick ? 50 : 200);
   options.say(`one change among 5,000 services: ${changeMs.toFixed(1)} ms of a processor`);
   return {
@@ -43,8 +49,9 @@ export async function measure(options: BenchOptions): Promise<Measured> {
       first_request_ms: median(first),
       change_cpu_ms: changeMs,
       ...service,
+      ...http.ours,
     },
-    peers: { container },
+    peers: { container, haproxy: http.haproxy },
     samples,
   };
 }

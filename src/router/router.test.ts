@@ -85,6 +85,16 @@ test('confirms a revision that changes no service without a transaction', async 
   expect([router.routing.revision, kernel.loaded.length]).toEqual([8, 1]);
 });
 
+test('confirms a revision only when HAProxy has its instances too', async () => {
+  const proxy = { troubles: [], behind: { revision: 7, epoch: 0 }, onChange: () => undefined };
+  Object.assign(world.parts, { proxy });
+  const router = await running();
+  world.tells(8, cells, [both]);
+  expect(router.routing.revision).toBe(7);
+  proxy.behind.revision = 9;
+  expect(router.routing.revision).toBe(8);
+});
+
 test('loads everything again when the kernel refuses a change', async () => {
   const router = await running();
   kernel.refusals = 1;

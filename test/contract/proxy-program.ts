@@ -5,10 +5,8 @@
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import {
-  Agent,
   createServer,
   type IncomingMessage,
-  request,
   type Server,
   type ServerResponse,
 } from 'node:http';
@@ -26,6 +24,7 @@ import { keepServiceList } from '../../src/router/list.ts';
 import { HaproxyProcess } from '../../src/router/proxy/haproxy-process.ts';
 import { HostProxy } from '../../src/router/proxy/host-proxy.ts';
 import { recordingLog } from '../kit/recording-log.ts';
+import { startVisitors, type Visits } from '../kit/visitors.ts';
 
 const [folder = ''] = process.argv.slice(2);
 const { log } = recordingLog();
@@ -48,7 +47,7 @@ let proxy: HostProxy;
 let waiting = 0;
 let revision = 0;
 let socket: WebSocket;
-let stopLoad: () => Promise<Record<string, number>>;
+let stopLoad: () => Promise<Visits>;
 
 async function answer(name: string, asked: IncomingMessage, response: ServerResponse): Promise<void> {
   const { url, headers } = asked;
@@ -58,33 +57,6 @@ async function answer(name: string, asked: IncomingMessage, response: ServerResp
   response
     .setHeader('x-name', name)
     .end(JSON.stringify({ name, url, headers, bytes, port: asked.socket.remotePort }));
-}
-
-/** Clients that keep their connections, and send nothing twice. Counts who has answered. */
-function startLoad(host: string): typeof stopLoad {
-  const counts: Record<string, number> = {};
-  const options = { method: 'POST', agent: new Agent({ keepAlive: true }), headers: { host } };
-  const end = new AbortController();
-  const ask = async (): Promise<string> => {
-    const [response] = (await once(request('http://127.0.0.1/', options).end('x'), 'response')) as [
-      IncomingMessage,
-    ];
-    await text(response);
-    return String(response.headers['x-name'] ?? response.statusCode);
-  };
-  const clients = Array.from({ length: 4 }, async () => {
-    while (!end.signal.aborted) {
-      const result = await ask().catch(String);
-      counts[result] = (counts[result] ?? 0) + 1;
-      await clock.sleep(5, common.signal);
-    }
-  });
-  return async () => {
-    end.abort();
-    await Promise.all(clients);
-    options.agent.destroy();
-    return counts;
-  };
 }
 
 const deeds = {
@@ -128,7 +100,7 @@ const deeds = {
   },
   close: (name: string) => void servers.get(name)?.close(),
   load(host: string) {
-    stopLoad = startLoad(host);
+    stopLoad = startVisitors('127.0.0.1', [host]);
   },
   counts: () => stopLoad(),
   async openSocket(host: string) {

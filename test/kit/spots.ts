@@ -22,7 +22,7 @@ export interface LoadOptions {
   readonly name?: string;
 }
 
-type Program = 'connection-load' | 'udp-talk' | 'stream-talk';
+type Program = 'connection-load' | 'udp-talk' | 'stream-talk' | 'visitors';
 
 export interface Spots {
   /** A shell command. Never throws for an exit status. */

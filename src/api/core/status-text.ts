@@ -104,7 +104,7 @@ const says: Readonly<Record<HostTroubleCode, Say>> = {
   }),
   'network.route-port': ({ reason, figure }) => ({
     what: `routes do not answer at port ${figure} here, because it belongs to ${reason || 'another program'}`,
-    remedy: 'stop that program, or choose other edge hosts: skep route --help',
+    remedy: 'stop that program, or choose other edge hosts: skep route edge HOST…',
   }),
   'network.proxy': ({ reason }) => ({
     what: `not all routes work here: ${reason}`,
