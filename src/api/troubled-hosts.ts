@@ -3,7 +3,7 @@
  * stored. A full disk may be the very reason why it cannot be stored.
  */
 import type { CellPresence } from '../model/cell.ts';
-import type { HostTrouble } from '../model/host-trouble.ts';
+import { type HostTrouble, isOfNetwork } from '../model/host-trouble.ts';
 import type { CellId } from '../model/ids.ts';
 import type { Replica } from '../store/replica.ts';
 import type { TroubledHost } from './core/status-text.ts';
@@ -40,6 +40,8 @@ export class TroubledHosts {
       const isNewer = heard !== undefined && heard.revision >= revision;
       const troubles = isNewer ? heard.troubles : (value.troubles ?? []);
       if (value.cellId !== server) hosts.push({ host: value.cellId, troubles });
+      // Only the cell of this host knows these.
+      else hosts[0] = { host: server, troubles: [...own(), ...troubles.filter(isOfNetwork)] };
     }
     return hosts.filter(({ troubles }) => troubles.length > 0);
   }

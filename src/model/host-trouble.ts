@@ -46,3 +46,6 @@ export const hostTroubleSchema = z.object({
   ofEngine: z.boolean().optional(),
 });
 export type HostTrouble = Readonly<z.infer<typeof hostTroubleSchema>>;
+
+/** It concerns services and routes, and keeps no server from its work. */
+export const isOfNetwork = ({ code }: HostTrouble): boolean => code.startsWith('network.');

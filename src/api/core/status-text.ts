@@ -2,7 +2,7 @@
  * Sentences about the servers, about losses that the cluster survives, and about what hosts lack. `skep status`, `skep
  * doctor` and `skep server ls` use them.
  */
-import type { HostTrouble, HostTroubleCode } from '../../model/host-trouble.ts';
+import { type HostTrouble, type HostTroubleCode, isOfNetwork } from '../../model/host-trouble.ts';
 import type { Survives } from './plan-shapes.ts';
 import type { QuorumView } from './server-shapes.ts';
 import { spanOf } from './words.ts';
@@ -137,7 +137,7 @@ export function lackOf(
   host: string,
   hosts: readonly TroubledHost[] = [],
 ): { readonly what: string; readonly remedy: string } | undefined {
-  const [first] = hosts.find((one) => one.host === host)?.troubles ?? [];
+  const first = hosts.find((one) => one.host === host)?.troubles.find((one) => !isOfNetwork(one));
   return first && troubleText(first);
 }
 
