@@ -31,6 +31,8 @@ export function frontends(entrance: Entrance): string[] {
   const web = list.routes.filter(isHttp);
   const routing = [...findRoute(web, entrance), ...web.flatMap((route) => byWeight(route, entrance))];
   const serve = (scheme: string): Line[] => [
+    // A reload must not close a connection on which a request may be on its way.
+    'option idle-close-on-response',
     ...forwarded(scheme),
     ...routing,
     'use_backend %[var(txn.route)]',

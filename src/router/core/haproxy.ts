@@ -127,8 +127,6 @@ const defaults = ({ holdMs }: ProxyFacts): string =>
     'timeout http-request 10s',
     'timeout http-keep-alive 60s',
     'timeout tunnel 24h',
-    // A reload must not close a connection on which a request may be on its way.
-    'option idle-close-on-response',
     // These end connections whose other side has lost power.
     'option tcpka',
     'clitcpka-idle 60s',
