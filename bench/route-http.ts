@@ -40,7 +40,10 @@ export async function compareProxies(
 ): Promise<{ ours: Figures; haproxy: Figures }> {
   const rig = rigHere();
   const start = (name: string, text: string, where = '') =>
-    rig.must(web.edge, `cat >/run/${name}.cfg <<'END'\n${text}\nEND\n${where} haproxy -D -f /run/${name}.cfg`);
+    rig.must(
+      web.edge,
+      `cat >/run/${name}.cfg <<'END'\n${text}\nEND\n${where} haproxy -D -f /run/${name}.cfg`,
+    );
   const pid = `$(docker inspect -f '{{.State.Pid}}' $(docker ps -q --filter label=skep.guid=${web.guid}))`;
   await start('instance', instance, `nsenter --net --target ${pid}`);
   await start('by-hand', handWritten(web.address));
@@ -52,7 +55,9 @@ export async function compareProxies(
   for (let round = 0; round < (options.quick ? 10 : 40); round++) {
     const order = ['skep', 'haproxy'] as const;
     for (const name of round % 2 === 0 ? order : order.toReversed()) turns[name].push(await ask(name));
-    options.say(`requests a second: ${order.map((name) => `${name} ${turns[name][round]?.perSecond}`).join(', ')}`);
+    options.say(
+      `requests a second: ${order.map((name) => `${name} ${turns[name][round]?.perSecond}`).join(', ')}`,
+    );
   }
   const ratios = turns.skep.map(({ perSecond }, at) => perSecond / (turns.haproxy[at]?.perSecond ?? 0));
   return { ours: { http_ratio: median(ratios), ...figures(turns.skep) }, haproxy: figures(turns.haproxy) };
@@ -74,5 +79,9 @@ async function turn(url: string): Promise<Turn> {
     const [, value, unit = ''] = new RegExp(` ${percent}%\\s+([\\d.]+)(\\w+)`).exec(stdout) ?? [];
     return Number(value) * ({ us: 0.001, ms: 1 }[unit] ?? 1_000);
   };
-  return { perSecond: Number(/Requests\/sec:\s+(\d+)/.exec(stdout)?.[1]), p50Ms: latency(50), p99Ms: latency(99) };
+  return {
+    perSecond: Number(/Requests\/sec:\s+(\d+)/.exec(stdout)?.[1]),
+    p50Ms: latency(50),
+    p99Ms: latency(99),
+  };
 }

@@ -40,7 +40,11 @@ export async function measure(options: BenchOptions): Promise<Measured> {
   const [edge, ...others] = hosts;
   for (const host of others) await cluster.insist(['cell', 'cordon', host]);
   const fast = await desire(bench, { guid: 'fast', expose: [{ port: 80 }], ...idler }, 1);
-  const http = await compareProxies(cluster, { guid: 'fast', edge, address: fast[0]?.netInfo?.instanceAddress ?? '' }, options);
+  const http = await compareProxies(
+    cluster,
+    { guid: 'fast', edge, address: fast[0]?.netInfo?.instanceAddress ?? '' },
+    options,
+  );
   const changeMs = await changeCpuMs(rig.addressOf('client'), options.quick ? 50 : 200);
   options.say(`one change among 5,000 services: ${changeMs.toFixed(1)} ms of a processor`);
   return {

@@ -191,8 +191,9 @@ it('limits bodies, rates and time', async () => {
     expect(await Promise.all(['', '-d abc', '-d abcd', '-T - < <(echo abcd)'].map(send))).toEqual([
       '200',
       '200',
-      '413',
-      '411',
+      // Over HTTP/2, a curl that is still sending may only report that the stream was cancelled.
+      expect.stringMatching(/^413|exit 92$/),
+      expect.stringMatching(/^411|exit 92$/),
     ]);
   }
   expect(await status("'rate.test/[1-30]'")).toMatch(/^200 200 .*429/);

@@ -12,7 +12,8 @@ const hostTest = test.skipIf(reason !== undefined);
 let net: NetworkHosts;
 
 const skep = (words: string) => net.insist(words.split(' '));
-const update = (guid: string, version: string) => skep(`update ${guid} -e VERSION=${version} --healthy-for 0s --watch-for 0s --stop-first --yes`);
+const update = (guid: string, version: string) =>
+  skep(`update ${guid} -e VERSION=${version} --healthy-for 0s --watch-for 0s --stop-first --yes`);
 
 /** It keeps connections open, is nearly always in a request, and drops them all when it must stop. */
 const talk = `while read -r line; do [ \${#line} -gt 1 ] || { sleep 0.05; printf 'HTTP/1.1 204 OK\\r\\nX-Name: %s\\r\\n\\r\\n' $VERSION; }; done`;
@@ -29,13 +30,19 @@ async function run(guid: string, more: Partial<DesiredLrpInput>): Promise<void> 
 }
 
 const answers = (host: string) =>
-  eventually(`${host} answers`, 60_000, () => net.rig.must('client', `curl -fsS --noproxy '*' -H 'Host: ${host}' ${net.rig.addressOf('h1')}`));
+  eventually(`${host} answers`, 60_000, () =>
+    net.rig.must('client', `curl -fsS --noproxy '*' -H 'Host: ${host}' ${net.rig.addressOf('h1')}`),
+  );
 
 /** Returns all that visitors have met meanwhile. */
 async function underLoad(hosts: readonly string[], work: () => Promise<void>): Promise<string[]> {
   for (const host of hosts) await answers(host);
   const load = await net.start('client', 'visitors', net.rig.addressOf('h1'), ...hosts);
-  await work().finally(() => load.stop());
+  try {
+    await work();
+  } finally {
+    await load.stop();
+  }
   return Object.keys(JSON.parse(await load.stop()) as Visits).sort();
 }
 

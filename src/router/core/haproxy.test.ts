@@ -5,11 +5,32 @@ import type { StatRow } from './haproxy-stats.ts';
 import { routeId, serverCommands, slotCount, type Target } from './haproxy-targets.ts';
 import { trafficOf } from './haproxy-traffic.ts';
 
-const route = routeSpecSchema.parse({ host: 'shop.test', sticky: true, targets: [{ guid: 'web', port: 80 }] });
+const route = routeSpecSchema.parse({
+  host: 'shop.test',
+  sticky: true,
+  targets: [{ guid: 'web', port: 80 }],
+});
 const backend = 'shop.test:web:80';
 const at = (index: number): string => `10.0.0.1:3000${index}`;
-const target = (...indexes: number[]): Target => ({ backend, route, guid: 'web', weight: 1, at: '198.19.1.1:80', instances: indexes.map((index) => ({ index, at: at(index) })) });
-const row = (server: string, more: Partial<StatRow> = {}): StatRow => ({ server, at: '', isOn: false, open: 0, total: 0, errors: 0, rate: 0, latencyMs: 0, ...more });
+const target = (...indexes: number[]): Target => ({
+  backend,
+  route,
+  guid: 'web',
+  weight: 1,
+  at: '198.19.1.1:80',
+  instances: indexes.map((index) => ({ index, at: at(index) })),
+});
+const row = (server: string, more: Partial<StatRow> = {}): StatRow => ({
+  server,
+  at: '',
+  isOn: false,
+  open: 0,
+  total: 0,
+  errors: 0,
+  rate: 0,
+  latencyMs: 0,
+  ...more,
+});
 const slots = [row('slot0', { at: at(0), isOn: true }), row('slot1'), row('slot2')];
 
 it('takes a new instance in before the old one goes', () => {
@@ -33,16 +54,22 @@ it('counts on across a reload', () => {
     [1, stats({ total: 1_010, errors: 7, open: 1, latencyMs: 40 })],
     [2, stats({ total: 30, errors: 2, open: 2, latencyMs: 8 })],
   ]);
-  expect(trafficOf([target()], { at: 2_000, workers }, before)).toMatchObject([{ rate: 20, errorRate: 1, open: 3, latencyMs: 16 }]);
+  expect(trafficOf([target()], { at: 2_000, workers }, before)).toMatchObject([
+    { rate: 20, errorRate: 1, open: 3, latencyMs: 16 },
+  ]);
   expect(trafficOf([target()], { ...before, at: 2_000 }, before)).toEqual([]);
 });
 
 it('closes the route that HAProxy complains of', () => {
   const list = { routes: [route], certificates: [], proxyFrom: [] };
   const host = { certificates: [], ports: [80], stats: undefined, folder: '/x', hasIpv6: false, holdMs: 1 };
-  const config = (...refused: string[]): string => proxyConfig({ ...host, list, targets: [target()], refused: new Set(refused), digest: () => 'd' }).text;
+  const config = (...refused: string[]): string =>
+    proxyConfig({ ...host, list, targets: [target()], refused: new Set(refused), digest: () => 'd' }).text;
   const blamed = (word: string) => {
-    const line = config().split('\n').findIndex((one) => one.includes(word)) + 1;
+    const line =
+      config()
+        .split('\n')
+        .findIndex((one) => one.includes(word)) + 1;
     return blamedRoute([route], config(), `parsing [/x/haproxy.cfg.new:${line}] : no`);
   };
   expect(blamed('dynamic-cookie-key')).toBe(route);

@@ -133,7 +133,8 @@ const defaults = ({ holdMs }: ProxyFacts): string =>
     'srvtcpka-idle 2s',
     'srvtcpka-intvl 2s',
     'srvtcpka-cnt 15',
-    'default-server pool-purge-delay 250ms',
+    // Without the room, connections of the last half second would keep new ones out of the pool.
+    'default-server pool-purge-delay 250ms pool-low-conn 10000',
     '.if version_atleast(3.0)',
     `default-server pool-conn-name ${poolName}`,
     '.else',
