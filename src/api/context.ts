@@ -141,6 +141,8 @@ export interface ApiContext {
     | undefined;
   /** Why `host:port` cannot be reached. '' when it can. Absent: nobody tests the other agents. */
   readonly reach?: ((address: string) => Promise<string>) | undefined;
+  /** The addresses of a name in the DNS. Throws when the name server gives no answer. */
+  readonly addressesOf?: ((host: string) => Promise<string[]>) | undefined;
   /** The backups of this server. Absent: the routes answer `Unavailable`. */
   readonly backups?: Backups | undefined;
   readonly backupLock?: BackupLock | undefined;

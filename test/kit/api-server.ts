@@ -62,7 +62,9 @@ export interface ApiServer {
 
 /** @param more what a test composes itself: the keeper of backups, the doctor */
 export async function startApiServer(
-  more: Partial<Pick<ApiContext, 'backups' | 'doctor' | 'members' | 'memberStatuses' | 'dispatcher'>> = {},
+  more: Partial<
+    Pick<ApiContext, 'backups' | 'doctor' | 'members' | 'memberStatuses' | 'dispatcher' | 'addressesOf'>
+  > = {},
 ): Promise<ApiServer> {
   const folder = mkdtempSync(join(tmpdir(), 'skep-api-'));
   const abort = new AbortController();

@@ -41,6 +41,7 @@ export const stubPages: PageFactories = {
   drainProgress: factory('drainProgress'),
   logs: factory('logs'),
   images: factory('images'),
+  routes: factory('routes'),
   consoles: factory('consoles'),
   scaleDialog: factory('scaleDialog'),
   restartDialog: factory('restartDialog'),

@@ -18,7 +18,7 @@ const growthMaxBytes = (cycles - measuredFrom) * 20_000;
 
 const [escape, prefix] = ['\x1b', '\x1d'];
 /** All but the first page itself, the LRPs. */
-const lists = ['cells', 'instances web', 'tasks', 'routes', 'events', 'consoles'];
+const lists = ['cells', 'instances web', 'tasks', 'route-data', 'events', 'consoles'];
 const pages = [
   'pulses',
   'brain',

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { cellIdSchema, processGuidSchema } from '../../model/ids.ts';
 import { edgeSettingsSchema, routeShape as field, routeTargetSchema } from '../../model/route.ts';
+import { routeCertificateViewSchema } from './certificate-view.ts';
 import { trafficShape } from './edge-shapes.ts';
 import { paths } from './paths.ts';
 import { serviceTraceSchema } from './service-shapes.ts';
@@ -56,6 +57,8 @@ const routeViewSchema = z.object({
   ),
   /** Of all edge hosts together. Absent: none of them tells. */
   traffic: trafficSchema.optional(),
+  /** Absent: it needs none. */
+  certificate: routeCertificateViewSchema.optional(),
   /** Why visitors get no answer, or some of them. */
   problem: z.string().optional(),
   at: z.number(),

@@ -24,6 +24,10 @@ export function withoutValues(answer: unknown): unknown {
     if (env.length === 0) return answer;
     return { ...answer, env: env.map(({ name }: EnvVar) => ({ name, value: '' })), envHidden: true };
   }
+  // A route may log in to its instances with a header. An empty value only removes one.
+  const headers = parts['requestHeaders'] as readonly EnvVar[] | undefined;
+  if (Array.isArray(headers) && 'targets' in parts && 'https' in parts)
+    return { ...parts, requestHeaders: headers.map((one) => (one?.value ? { ...one, value: hidden } : one)) };
   let copy: object | undefined;
   for (const name of Object.keys(parts)) {
     const part = withoutValues(parts[name]);

@@ -109,3 +109,22 @@ export const edgeProblems = ({ hosts, problem }: EdgeView): string[] => [
   ...(problem === undefined ? [] : [problem]),
   ...hosts.flatMap((host) => (host.problem === undefined ? [] : `edge host ${host.cellId}: ${host.problem}`)),
 ];
+
+/** For a command line, where the shell would expand a wildcard. */
+export const typedName = (name: string): string => (name.includes('*') ? `'${name}'` : name);
+
+/** Its last day, or why it has none. */
+export function certificateCell({ certificate }: RouteView): string {
+  if (certificate === undefined) return '';
+  const { state, notAfter = 0 } = certificate;
+  return state === 'valid' || state === 'expiring' ? new Date(notAfter).toISOString().slice(0, 10) : state;
+}
+
+/** What keeps visitors out. */
+export function routeTrouble({ problem, certificate }: RouteView): string | undefined {
+  if (problem !== undefined) return problem;
+  if (certificate?.state === 'expired') return 'its certificate has expired';
+  return certificate?.state === 'failed'
+    ? `no certificate: ${certificate.reason ?? 'its key is lost'}`
+    : undefined;
+}

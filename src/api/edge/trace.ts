@@ -1,6 +1,12 @@
 /** Follows a request: from the name over the edge hosts and the certificate to the instances. */
+
+import { messageOf } from '../../base/core/errors.ts';
+import { ipAddress } from '../../model/address.ts';
 import { type Route, routeName } from '../../model/route.ts';
+import { httpsSettingsOf } from '../../store/core/route-certificates.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
+import { asleepWords, isAsleep } from '../core/autoscale-text.ts';
+import { certificateText } from '../core/certificate-view.ts';
 import type { EdgeView, RouteView } from '../core/edge-routes.ts';
 import { hostsText, settingsOf, targetsText } from '../core/route-text.ts';
 import type { TraceStep } from '../core/service-shapes.ts';
@@ -15,16 +21,59 @@ export const traceRoute: Handler<'traceRoute'> = async (context, { query }, call
   const record = routeFor(state, visit);
   if (record === undefined) throw noSuchRoute(state, routeName(visit));
   const reports = context.dispatcher.edge?.reports();
-  const [route, edge] = [routeViewer(state, reports)(record), edgeView(state, reports)];
+  const [route, edge] = [routeViewer(state, context.clock.now(), reports)(record), edgeView(state, reports)];
   const leads = [`the route ${route.name} leads to ${targetsText(route)}`, ...settingsOf(route)].join('; ');
   const steps = await Promise.all([
-    Promise.resolve([...edgeSteps(edge), { ok: true, text: leads }]),
+    nameSteps(context, visit.host?.replace('*', 'any'), edge),
+    Promise.resolve([
+      ...edgeSteps(edge),
+      ...certificateSteps(route, context.clock.now()),
+      { ok: true, text: leads },
+    ]),
     ...record.targets
       .filter(({ weight }) => weight > 0)
       .map((target) => targetSteps(context, record, target, call)),
   ]);
   return { route, steps: [...steps.flat(), ...errorSteps(route)] };
 };
+
+async function nameSteps(
+  { addressesOf, replica: { state } }: ApiContext,
+  host: string | undefined,
+  { hosts, proxyFrom }: EdgeView,
+): Promise<TraceStep[]> {
+  if (host === undefined || addressesOf === undefined || hosts.length === 0) return [];
+  const moving = state.edge.addresses?.value.all.map(({ address }) => address) ?? [];
+  const own = hosts.flatMap(({ address }) => address ?? []);
+  const hint = `let it point to ${(moving.length > 0 ? moving : own).join(', ') || 'an edge host'}`;
+  let found: string[];
+  try {
+    found = ipAddress(host) === undefined ? await addressesOf(host) : [host];
+  } catch (error) {
+    return [{ ok: false, text: messageOf(error) }];
+  }
+  if (found.length === 0) return [{ ok: false, text: `the DNS has no address for ${host}`, hint }];
+  const known = [...moving, ...own, ...httpsSettingsOf(state).natAddresses];
+  const other = found.find((address) => !known.includes(address));
+  if (other === undefined) return [{ ok: true, text: `${host} points to ${found.join(', ')}` }];
+  if (proxyFrom.length > 0)
+    return [{ ok: true, text: `${host} points to ${other}, which must be your load balancer` }];
+  const text = `${host} points to ${other}, which Skep does not know as an edge host`;
+  return [
+    {
+      ok: false,
+      text,
+      hint: `${hint}. If that address does lead there: skep https set --nat-address ${other}`,
+    },
+  ];
+}
+
+function certificateSteps({ certificate }: RouteView, now: number): TraceStep[] {
+  if (certificate === undefined) return [];
+  const ok = certificate.state === 'valid' || certificate.state === 'expiring';
+  const signer = certificate.source === 'internal' ? " from Skep's own authority" : '';
+  return [{ ok, text: `the certificate${signer} ${certificateText(certificate, now)}` }];
+}
 
 function edgeSteps({ hosts, problem }: EdgeView): TraceStep[] {
   if (problem !== undefined) return [{ ok: false, text: problem }];
@@ -53,9 +102,13 @@ async function targetSteps(
     const text = `${guid} was removed${ok ? ', so the others get its share' : ''}`;
     return [{ ok, text, hint: `run it again, or: skep route set ${routeName(route)} LRP` }];
   }
+  if (isAsleep(lrp)) return [{ ok: true, text: `${guid}: ${asleepWords}` }];
   if (lrp.instances === 0 && lrp.everyCell !== true)
     return [{ ok: false, text: `${guid} is stopped`, hint: `skep scale ${guid} 1` }];
-  return await traceInstances(context, lrp, port, signal);
+  const steps = await traceInstances(context, lrp, port, signal);
+  return steps.map((step) =>
+    step.text.startsWith(guid) ? step : { ...step, text: `${guid}: ${step.text}` },
+  );
 }
 
 const errorSteps = ({ targets }: RouteView): TraceStep[] =>

@@ -1,4 +1,5 @@
 /** Routes and edge hosts as operators see them: the records, with what the hosts report. */
+
 import { defaultBrainSettings } from '../../model/cell-spec.ts';
 import { wantedInstances } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -6,8 +7,11 @@ import { type Route, routeName } from '../../model/route.ts';
 import { addressAt } from '../../model/service.ts';
 import { canBeEdge, chosenEdgeHosts, edgeHosts } from '../../store/core/edge-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { isAsleep } from '../core/autoscale-text.ts';
 import type { EdgeView, RouteView, Traffic } from '../core/edge-routes.ts';
 import { listedInstance } from '../core/listed-service.ts';
+import { troubleText } from '../core/status-text.ts';
+import { certificateViews } from '../https/views.ts';
 import type { EdgeReport } from './feed.ts';
 import { isLiving, served } from './list.ts';
 import { instancesOf } from './ports.ts';
@@ -46,7 +50,24 @@ function hostProblem(
   if (!canBeEdge(state, cellId)) return 'it has no service addresses';
   if (state.edge.routes.size === 0) return undefined;
   if (report === undefined) return 'it does not report to this server';
+  const trouble = troublesOf(state, cellId).find(
+    ({ code }) => code === 'network.proxy' || code === 'network.route-port',
+  );
+  if (trouble !== undefined) return troubleText(trouble).what;
   return report.problem ?? (report.isCurrent ? undefined : 'it does not have the newest routes yet');
+}
+
+const troublesOf = (state: ClusterState, cellId: CellId) => state.cells.get(cellId)?.value.troubles ?? [];
+
+function portProblem(state: ClusterState, { listen, https }: Route): string | undefined {
+  const ports = listen === undefined ? [80, ...(https === 'off' ? [] : [443])] : [listen];
+  for (const cellId of edgeHosts(state)) {
+    const taken = troublesOf(state, cellId).find(
+      ({ code, figure = 0 }) => code === 'network.route-port' && ports.includes(figure),
+    );
+    if (taken !== undefined) return `port ${taken.figure} is taken on ${cellId}`;
+  }
+  return undefined;
 }
 
 function total(parts: readonly Traffic[]): Traffic {
@@ -57,7 +78,11 @@ function total(parts: readonly Traffic[]): Traffic {
 }
 
 /** Sorts the reports once, for many routes. */
-export function routeViewer(state: ClusterState, reports: Reports = new Map()): (route: Route) => RouteView {
+export function routeViewer(
+  state: ClusterState,
+  now: number,
+  reports: Reports = new Map(),
+): (route: Route) => RouteView {
   const working = [...reports.values()].filter(({ problem }) => problem === undefined);
   const rowsOf = Map.groupBy(
     working.flatMap(({ rows }) => rows),
@@ -65,6 +90,9 @@ export function routeViewer(state: ClusterState, reports: Reports = new Map()): 
   );
   const known = (rows: readonly Traffic[]) => (working.length === 0 ? undefined : total(rows));
   const noEdge = edgeHosts(state).length === 0 ? 'there is no edge host' : 'no edge host says that it works';
+  const certificates = new Map(
+    certificateViews(state, now).flatMap((view) => view.hosts.map((host) => [host, view] as const)),
+  );
   return (route) => {
     const { v: _v, users, ...fields } = route;
     const name = routeName(route);
@@ -86,13 +114,16 @@ export function routeViewer(state: ClusterState, reports: Reports = new Map()): 
         ...(instances.length > 0 && { instances }),
       };
     });
-    const problem = working.length === 0 ? noEdge : targetProblems(state, route)[0];
+    const problem =
+      working.length === 0 ? noEdge : (portProblem(state, route) ?? targetProblems(state, route)[0]);
+    const certificate = route.https === 'off' ? undefined : certificates.get(route.host ?? '');
     return {
       name,
       ...fields,
       users: users?.map((user) => user.name),
       targets,
       traffic: known(rows),
+      certificate,
       problem,
     };
   };
@@ -112,11 +143,13 @@ function countsOf(
 }
 
 /** The targets that get requests and cannot answer them. */
-export const targetProblems = (state: ClusterState, route: Route): string[] =>
+const targetProblems = (state: ClusterState, route: Route): string[] =>
   served(state, route).targets.flatMap((target) => {
     const { ready, wanted } = countsOf(state, target);
+    const lrp = state.desired.get(target.guid)?.value;
     if (target.weight === 0 || ready > 0) return [];
     if (wanted === undefined) return `${target.guid} was removed`;
+    if (lrp !== undefined && isAsleep(lrp)) return [];
     return wanted === 0
       ? `${target.guid} is stopped`
       : `no instance of ${target.guid} is ready on port ${target.port}`;

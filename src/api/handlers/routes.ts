@@ -30,7 +30,10 @@ export const listRoutes: Handler<'listRoutes'> = async (context, { query }, call
     .filter((route) => name === undefined || routeName(route) === name)
     .filter(({ targets }) => query.guid === undefined || targets.some(({ guid }) => guid === query.guid));
   const reports = context.dispatcher.edge?.reports();
-  return { rows: routes.map(routeViewer(state, reports)), edge: edgeView(state, reports) };
+  return {
+    rows: routes.map(routeViewer(state, context.clock.now(), reports)),
+    edge: edgeView(state, reports),
+  };
 };
 
 export const checkRoute: Handler<'checkRoute'> = async (context, { query }, call) => {
@@ -151,7 +154,11 @@ async function save(
   });
   const isReadable = result.users !== undefined && result.https !== 'redirect';
   const notes = isReadable ? ['Over plain HTTP, everybody on the way can read the passwords.'] : [];
-  return { revision, route: routeViewer(state, context.dispatcher.edge?.reports())(result), notes };
+  return {
+    revision,
+    route: routeViewer(state, context.clock.now(), context.dispatcher.edge?.reports())(result),
+    notes,
+  };
 }
 
 export const removeRoute: Handler<'removeRoute'> = async (context, { query }, call) => {

@@ -2,12 +2,14 @@
 import { Command } from 'commander';
 import type { RouteView } from '../../api/core/edge-routes.ts';
 import {
+  certificateCell,
   edgeLines,
   edgeProblems,
   type Part,
   partColumns,
   partsOf,
   readyText,
+  routeTrouble,
   settingsOf,
   targetsText,
   trafficColumns,
@@ -33,6 +35,7 @@ const columns: readonly Column<RouteView>[] = [
   { title: 'TO', cell: targetsText },
   { title: 'READY', align: 'right', cell: readyText },
   ...trafficColumns,
+  { title: 'CERT UNTIL', cell: certificateCell },
   { title: 'OPTIONS', wideOnly: true, cell: (route) => settingsOf(route).join('; ') },
 ];
 
@@ -74,6 +77,8 @@ async function list(cli: Cli, name: string | undefined, guid: string | undefined
   // Without figures, all routes have the problem of the edge hosts.
   warnAll(
     cli,
-    rows.flatMap((route) => (route.problem && route.traffic ? `${route.name}: ${route.problem}` : [])),
+    rows.flatMap((route) =>
+      routeTrouble(route) && route.traffic ? `${route.name}: ${routeTrouble(route)}` : [],
+    ),
   );
 }

@@ -1,6 +1,7 @@
 /** Waits a little for the edge hosts after a change, and says what visitors get now. */
+import { certificateText } from '../../api/core/certificate-view.ts';
 import type { RouteList } from '../../api/core/edge-routes.ts';
-import { edgeProblems, hostsText, settingsOf, targetsText } from '../../api/core/route-text.ts';
+import { edgeProblems, hostsText, settingsOf, targetsText, typedName } from '../../api/core/route-text.ts';
 import { pause } from '../../base/clock.ts';
 import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
@@ -35,10 +36,10 @@ export async function tellRoute(cli: Cli, name: string): Promise<RouteList['rows
   warnAll(cli, edgeProblems(edge));
   if (working.length === 0) return route;
   if (route.problem !== undefined) warnAll(cli, [`But ${route.problem}.`]);
+  if (route.certificate !== undefined)
+    cli.note(escapeText(`Its certificate ${certificateText(route.certificate, cli.io.clock.now())}.`));
   cli.note(
-    escapeText(
-      `Edge hosts: ${hostsText(working)}. To check the whole way: skep why ${name.replace('*', 'any')}`,
-    ),
+    escapeText(`Edge hosts: ${hostsText(working)}. To check the whole way: skep why ${typedName(name)}`),
   );
   return route;
 }

@@ -175,9 +175,13 @@ class Server implements RunningServer {
     void this.#guard(keepTrust({ ...keeping, etcd: this.#quorum?.trust }, this.#signal));
   }
 
+  #acme() {
+    return nodeAcme({ ...this.#context, nameServers: this.#context.config.acme.nameServers, httpPort: 80 });
+  }
+
   #keepCertificates(context: ApiContext): void {
-    const { dnsCommand, nameServers } = this.#context.config.acme;
-    const acme = nodeAcme({ ...context, nameServers, httpPort: 80 });
+    const { dnsCommand } = this.#context.config.acme;
+    const acme = this.#acme();
     keepCertificates({ ...context, maker: x509Maker, acme, dnsCommand }, this.#campaign.signal);
   }
 
@@ -239,6 +243,7 @@ class Server implements RunningServer {
       memberStatuses,
       reach: tcpProblem,
       ready,
+      addressesOf: (host: string) => this.#acme().addresses(host),
       accept: meteredAccept(wsAccept, metrics),
     };
     const api = createApi(options);

@@ -4,6 +4,7 @@
  * where k9s has them.
  */
 import { logActions } from './log-actions.ts';
+import { routeActions } from './pages/route-actions.ts';
 import { secretActions } from './secrets/secret-actions.ts';
 import { paneActions } from './split/pane-actions.ts';
 import type { PageKind } from './subject.ts';
@@ -30,6 +31,7 @@ export interface Action {
 const views: readonly PageKind[] = ['cells', 'lrps', 'instances', 'tasks', 'routes', 'services', 'events'];
 const lists: readonly PageKind[] = [
   ...views,
+  'edge',
   'images',
   'messages',
   'consoles',
@@ -233,7 +235,7 @@ const table = {
     hint: 'owner',
     help: 'Go to its LRP',
     keys: ['J'],
-    pages: [...instances, 'events'],
+    pages: [...instances, 'events', 'edge'],
   },
   cellOf: {
     hint: 'cell',
@@ -305,11 +307,12 @@ const table = {
   },
   ...updateActions,
   ...secretActions,
+  ...routeActions,
   delete: {
     hint: 'remove',
     help: 'Remove it; asks first',
     keys: ['ctrl-d'],
-    pages: [...lrps, ...instances, ...tasks, 'images', 'consoles', 'secrets'],
+    pages: [...lrps, ...instances, ...tasks, 'images', 'consoles', 'secrets', 'edge'],
     changes: true,
   },
   drain: {

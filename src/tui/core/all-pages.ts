@@ -21,6 +21,7 @@ import { abortDialog, imageDialog, rollbackDialog } from './dialogs/update-dialo
 import { logsPage } from './logs-page.ts';
 import { brainPage } from './pages/brain-page.ts';
 import { imagesPage } from './pages/images-page.ts';
+import { routesPage } from './pages/routes-page.ts';
 import type { PageFactories } from './pages.ts';
 import { splitPage } from './split/split-page.ts';
 import { type Subject, subjectName } from './subject.ts';
@@ -46,6 +47,7 @@ export function allPages({ yaml, linear }: PageParts): PageFactories {
       ),
     brain: brainPage,
     images: (cell) => imagesPage(cell, pages),
+    routes: (guids, filter = '') => routesPage(guids, filter, pages),
     pulses: () => pulsesPage(pages),
     cell: (id) => cellPage(id, pages),
     instance: (subject) => instancePage(subject, pages),

@@ -40,7 +40,7 @@ test.each([
   ['i', 'instances', 'instances'],
   ['po web', 'instances', 'instances of web'],
   ['t', 'tasks', 'tasks'],
-  ['routes web', 'routes', 'routes of web'],
+  ['route-data web', 'routes', 'routes of web'],
   ['events web/2', 'events', 'events of web/2'],
   ['brain', 'brain', 'brain'],
   ['INSTA web', 'instances', 'instances of web'],

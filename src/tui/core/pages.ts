@@ -57,6 +57,8 @@ export interface PageFactories {
 
   /** The images of one cell, or of all. */
   images(cell?: string): Page;
+  /** The routes to these LRPs. None: all routes. */
+  routes(guids: readonly string[], filter?: string): Page;
 
   // Logs and consoles.
   logs(request: LogRequest): Page;

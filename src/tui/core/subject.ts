@@ -19,6 +19,7 @@ export const pageKinds = [
   'brain',
   'messages',
   'images',
+  'edge',
   'consoles',
   'cell',
   'instance',

@@ -163,7 +163,7 @@ describe('what keys open', () => {
     ['cells', 'enter', 'instances', 'instances on host-04'],
     ['cells', 'o', 'cell', undefined],
     ['lrps', 'enter', 'instances', 'instances of payments-worker'],
-    ['lrps', 'o', 'routes', 'routes of payments-worker'],
+    ['lrps', 'o', 'edge', 'routes of payments-worker'],
     ['lrps', 'v', 'events', 'events of payments-worker'],
     ['lrps', 'l', 'logs', undefined],
     ['instances', 'enter', 'instance', undefined],

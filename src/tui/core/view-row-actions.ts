@@ -153,8 +153,7 @@ function listAction(
       return filtered(names, (all) => pages.list({ kind: 'events', filter: `subject:^(${all})(/|$)` }));
     }
     case 'routes':
-      if (isOne) return open(pages.list({ kind: 'routes', scope: { guid: name } }));
-      return filtered(names, (all) => pages.list({ kind: 'routes', filter: `lrp:^(${all})$` }));
+      return open(pages.routes(names));
     case 'owner': {
       const owners = new Set(targets.flatMap(({ subject }) => ('guid' in subject ? subject.guid : [])));
       if (targets.every(({ subject }) => subject.kind === 'cell' || subject.kind === 'task'))

@@ -42,7 +42,7 @@ export function servicePage({ guid, to, from }: Connection, pages: PageFactories
   });
 }
 
-const stepLines = ({ ok, text, hint }: TraceStep): readonly TextLine[] => [
+export const stepLines = ({ ok, text, hint }: TraceStep): readonly TextLine[] => [
   { text: `${ok ? 'ok' : 'no'}  ${text}`, role: ok ? 'text' : 'bad' },
   ...(hint === undefined ? [] : [{ text: `    ${hint}`, role: 'hint' } as const]),
 ];

@@ -1,0 +1,13 @@
+/** The keys of the page of routes: a part of the table in ../actions.ts. */
+import type { Action } from '../actions.ts';
+
+export const routeActions = {
+  addRoute: { hint: 'new', help: 'Add a route', keys: ['n'], pages: ['edge'], changes: true },
+  routeTargets: {
+    hint: 'weights',
+    help: 'Change the LRPs of a route, or their weights',
+    keys: ['e'],
+    pages: ['edge'],
+    changes: true,
+  },
+} as const satisfies Readonly<Record<string, Action>>;
