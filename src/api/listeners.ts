@@ -23,7 +23,7 @@ export async function refuseListeners(
   cells: Iterable<CellId>,
   publish: readonly Omit<PublishedPort, 'containerPort'>[],
   signal: AbortSignal,
-  refusal = notPublished,
+  { refusal = notPublished, except }: { readonly refusal?: typeof notPublished; readonly except?: string | undefined } = {},
 ): Promise<string[]> {
   if (publish.length === 0) return [];
   const ports = publish.map(({ hostPort: port, protocol, hostOnly }) => ({
@@ -37,7 +37,8 @@ export async function refuseListeners(
     try {
       const request = { kind: 'listeners', ports } as const;
       const answer = await askCell(asking, cellId, request, listenersAnswerSchema, signal, deadlineMs);
-      taken.push(...answer.taken.map(({ port, program }) => ({ cellId, port, program })));
+      const others = answer.taken.filter(({ program }) => program.split(' ')[0] !== except);
+      taken.push(...others.map(({ port, program }) => ({ cellId, port, program })));
     } catch {
       silent.push(cellId);
     }

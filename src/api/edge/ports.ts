@@ -1,6 +1,6 @@
 /** The ports that routes need, on the edge hosts and in containers. Routes and LRPs must not take them from each other. */
 import { SkepError } from '../../base/core/errors.ts';
-import { type DesiredLrp } from '../../model/desired-lrp.ts';
+import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { routeName } from '../../model/route.ts';
 import { tcpPortsOf } from '../../model/service.ts';
@@ -11,8 +11,8 @@ import type { RoutePlace } from '../core/route-change.ts';
 import { refuseListeners } from '../listeners.ts';
 import { recordsOf } from '../views.ts';
 
-/** HAProxy has 80 and 443 from the first route on. */
-export const hostPortsOf = ({ listen = 80 }: RoutePlace): number[] => [...new Set([80, 443, listen])];
+/** HAProxy has port 80 from the first route on, to tell that its host is alive. */
+export const hostPortsOf = ({ listen = 443 }: RoutePlace): number[] => [80, listen];
 
 /** Each with a route that needs it. */
 export const routedPorts = ({ edge }: ClusterState): Map<number, string> =>
@@ -60,6 +60,12 @@ export function refuseLrpPorts(
   }
 }
 
+const lingerMs = 30_000;
+
+/** Skep's own HAProxy keeps its ports for a moment after its last route. If it is another one, the host says so later. */
+const mayLinger = ({ replica, clock }: ApiContext): boolean =>
+  [...replica.state.events.values()].some(({ type, at }) => (type === 'route.removed' || type === 'route.edge') && clock.now() - at < lingerMs);
+
 /** Throws when an LRP or another program has one. Returns sentences about hosts that did not answer. */
 export function refuseTaken(
   context: ApiContext,
@@ -76,8 +82,8 @@ export function refuseTaken(
     hosts.filter((host) => canBeEdge(state, host)),
     wanted,
     signal,
-    (port, who) =>
-      new SkepError('ResourceExists', `the edge hosts need port ${port}, but ${who} has it`, { hint }),
+    { except: mayLinger(context) ? 'haproxy' : undefined, refusal: (port, who) =>
+      new SkepError('ResourceExists', `the edge hosts need port ${port}, but ${who} has it`, { hint }) },
   );
 }
 

@@ -29,7 +29,7 @@ export function edgeView(state: ClusterState, reports: Reports = new Map()): Edg
     problem: hostProblem(state, cellId, reports.get(cellId)),
   }));
   const { serviceRange } = state.settings?.value ?? defaultBrainSettings;
-  // On its own host, a request comes from the gateway of the container's network.
+  // On its own host, a request may come from the gateway of the container's network.
   const trust = [...hosts.flatMap(({ address }) => address ?? []), `${addressAt(serviceRange, 32_768)}/17`];
   return { hosts, areServers: named === undefined, proxyFrom, trust, problem: whyNoEdge(state) };
 }

@@ -28,6 +28,7 @@ const files = {
 let api: ApiServer;
 /** Ports that another program has on c-2. */
 let busy: number[];
+let program: string;
 let traffic: EdgeTraffic[];
 let dns: string[];
 
@@ -39,7 +40,7 @@ const dispatcher: Partial<Dispatcher> = {
     const { left, right } = socketPair();
     const taken = request.ports
       .filter(({ port }) => cellId === 'c-2' && busy.includes(port))
-      .map((port) => ({ ...port, program: 'nginx (pid 8)' }));
+      .map((port) => ({ ...port, program }));
     await right.send(packFrame('stdout', Buffer.from(JSON.stringify({ taken }))));
     return left;
   },
@@ -66,6 +67,7 @@ async function skep(line: string, input = ''): Promise<string> {
 }
 
 beforeEach(async () => {
+  program = 'nginx (pid 8)';
   [busy, traffic, dns] = [[], [], ['10.0.0.1']];
   api = await startApiServer({ dispatcher: dispatcher as Dispatcher, addressesOf: async () => dns });
   const ports = { blue: [80], green: [8080], two: [80, 81], none: [] };
@@ -204,6 +206,14 @@ test('routes, programs and LRPs do not take ports from each other', async () => 
   expect(await skep('run web web:1 --host-port 80:80 -p 5432:1 -d')).toContain('web cannot start there');
   expect(await skep('route add :5432 blue')).toContain('but web publishes it');
   expect(await skep('update blue -p 81 -y -d')).toContain('blue would lose port 80');
+});
+
+test("Skep's own HAProxy is not in the way right after the last route, but another one is", async () => {
+  await skep('route add a.test blue');
+  [busy, program] = [[80, 443, 5432], 'haproxy'];
+  expect(await skep('route add :5432 blue')).toContain('haproxy on c-2 has it');
+  await skep('route rm a.test -y');
+  expect(await skep('route add a.test green')).toMatch(/^done/);
 });
 
 test('a route outlives its LRP, and the others take its share', async () => {
