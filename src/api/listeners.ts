@@ -23,7 +23,10 @@ export async function refuseListeners(
   cells: Iterable<CellId>,
   publish: readonly Omit<PublishedPort, 'containerPort'>[],
   signal: AbortSignal,
-  { refusal = notPublished, except }: { readonly refusal?: typeof notPublished; readonly except?: string | undefined } = {},
+  {
+    refusal = notPublished,
+    except,
+  }: { readonly refusal?: typeof notPublished; readonly except?: string | undefined } = {},
 ): Promise<string[]> {
   if (publish.length === 0) return [];
   const ports = publish.map(({ hostPort: port, protocol, hostOnly }) => ({

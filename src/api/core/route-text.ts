@@ -3,12 +3,17 @@ import { withPort } from '../../model/address.ts';
 import type { RouteSpec } from '../../model/route.ts';
 import type { EdgeView, RouteView, Traffic } from './edge-routes.ts';
 
-/** `web:80`, or `blue:80 90%, green:80 10%`. */
-export function targetsText({ targets }: Pick<RouteSpec, 'targets'>): string {
-  const sum = targets.reduce((all, { weight }) => all + weight, 0);
-  const share = (weight: number): string =>
-    targets.length === 1 ? '' : ` ${Number(((100 * weight) / sum).toFixed(1))}%`;
-  return targets.map(({ guid, port, weight }) => `${withPort(guid, port)}${share(weight)}`).join(', ');
+type Target = RouteSpec['targets'][number] | RouteView['targets'][number];
+
+/** `web:80`, or `blue:80 90%, green:80 10%`. A removed LRP has no share. */
+export function targetsText({ targets }: { readonly targets: readonly Target[] }): string {
+  const isRemoved = (one: Target): boolean => 'ready' in one && one.wanted === undefined;
+  const sum = targets.reduce((all, one) => all + (isRemoved(one) ? 0 : one.weight), 0);
+  const share = (one: Target): string =>
+    isRemoved(one) ? ' removed' : ` ${Number(((100 * one.weight) / (sum || 1)).toFixed(1))}%`;
+  return targets
+    .map((one) => withPort(one.guid, one.port) + (targets.length > 1 ? share(one) : ''))
+    .join(', ');
 }
 
 /** Reads `LRP[:PORT][=WEIGHT]`. Undefined: it is something else. */

@@ -64,7 +64,9 @@ const lingerMs = 30_000;
 
 /** Skep's own HAProxy keeps its ports for a moment after its last route. If it is another one, the host says so later. */
 const mayLinger = ({ replica, clock }: ApiContext): boolean =>
-  [...replica.state.events.values()].some(({ type, at }) => (type === 'route.removed' || type === 'route.edge') && clock.now() - at < lingerMs);
+  [...replica.state.events.values()].some(
+    ({ type, at }) => (type === 'route.removed' || type === 'route.edge') && clock.now() - at < lingerMs,
+  );
 
 /** Throws when an LRP or another program has one. Returns sentences about hosts that did not answer. */
 export function refuseTaken(
@@ -82,8 +84,11 @@ export function refuseTaken(
     hosts.filter((host) => canBeEdge(state, host)),
     wanted,
     signal,
-    { except: mayLinger(context) ? 'haproxy' : undefined, refusal: (port, who) =>
-      new SkepError('ResourceExists', `the edge hosts need port ${port}, but ${who} has it`, { hint }) },
+    {
+      except: mayLinger(context) ? 'haproxy' : undefined,
+      refusal: (port, who) =>
+        new SkepError('ResourceExists', `the edge hosts need port ${port}, but ${who} has it`, { hint }),
+    },
   );
 }
 

@@ -166,7 +166,7 @@ export const removeRoute: Handler<'removeRoute'> = async (context, { query }, ca
   const { revision } = await write(context, call, [routeKey(name)], ([record]) => {
     const route = nounOf('route', record);
     if (route === undefined) throw noSuchRoute(context.replica.state, name);
-    const message = `removed; it led to ${targetsText(route)}`;
+    const message = `it led to ${targetsText(route)}`;
     const line = journal(context, call, { type: 'route.removed', subject: name, message });
     return { puts: [line], deletes: [routeKey(name)], result: undefined };
   });

@@ -106,7 +106,7 @@ async function removeOne(cli: Cli, doomed: Doomed, flags: WaitFlags): Promise<nu
     const { routes = [] } = await cli.client.call('removeLrp', { params: { guid } }, { signal: cli.signal });
     for (const route of routes.map((name) => escapeText(name)))
       cli.warn(
-        `The route ${route} stays, and a new ${guid} would get its visitors. To change that: skep route set|rm ${route}`,
+        `The route ${route} stays, and a new ${guid} would get its visitors. To change that: skep route --help`,
       );
     if (flags.detach === true) cli.note(`${guid} is being removed.`);
     else await untilGone(cli, doomed, flags.timeout);

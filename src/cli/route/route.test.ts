@@ -220,6 +220,7 @@ test('a route outlives its LRP, and the others take its share', async () => {
   await skep('route add a.test blue green');
   expect(await skep('rm green -y -d')).toContain('The route a.test stays');
   expect(told()[0]?.targets).toMatchObject([{ guid: 'blue' }]);
+  expect(await skep('routes')).toContain('blue:80 100%, green:8080 removed');
   await skep('rm blue -y -d');
   expect(await skep('routes')).toContain('a.test: blue was removed');
 });

@@ -220,7 +220,6 @@ class Server implements RunningServer {
     const folder = `${config.socket}.proof`;
     const tickets = localTickets({ folder, groupId: groupIdOf(socketGroup), clock, rng, log });
     const isOpen = certificates === undefined;
-    const { socketRoles } = config;
     const backups = startBackups(this.#context, { store, replica, clusterId, signal: this.#signal });
     this.#closers.push(() => backups.done);
     const options = {
@@ -235,7 +234,7 @@ class Server implements RunningServer {
       ...this.#planning(replica),
       tickets,
       certificates: isOpen ? undefined : x509Maker,
-      identify: identifier({ ...common, isOpen, tickets, socketRoles }),
+      identify: identifier({ ...common, isOpen, tickets, socketRoles: config.socketRoles }),
       dispatcher,
       troubledHosts: () => hosts.list(),
       version,

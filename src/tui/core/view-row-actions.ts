@@ -144,7 +144,6 @@ function listAction(
   pages: PageFactories,
 ): readonly Effect[] | undefined {
   const names = targets.map(({ subject }) => subjectName(subject));
-  const [name = ''] = names;
   const isOne = names.length === 1;
   switch (action) {
     case 'events': {

@@ -36,8 +36,8 @@ const figure = (id: string, title: string, priority: number): ViewColumn => ({
 });
 
 const columns: readonly ViewColumn[] = [
-  localColumn('route', 'ROUTE', 1, [18, 60]),
-  localColumn('to', 'TO', 1, [12, 50]),
+  localColumn('route', 'ROUTE', 1, [16, 60]),
+  localColumn('to', 'TO', 1, [8, 50]),
   localColumn('ready', 'READY', 2, [5, 9]),
   figure('rate', 'REQ/S', 1),
   figure('errors', 'ERR/S', 1),
