@@ -65,6 +65,7 @@ const pagesOf = (pages: PageFactories): Page[] => [
   ...viewKinds.map((kind) => pages.list({ kind })),
   pages.events(),
   pages.brain(),
+  pages.routes([]),
   pages.pulses(),
   pages.cell('host-05'),
   pages.instance(instance),
@@ -87,7 +88,11 @@ const pagesOf = (pages: PageFactories): Page[] => [
 const rows = (kind: keyof typeof viewData): readonly ViewRow[] =>
   viewData[kind].slice(0, rowsMax).map((row) => spoil(row));
 
+const route = { name: 'a.test', targets: [{ guid: 'web', port: 80, weight: 1 }], problem: 'it is down' };
+const routes = { rows: [route], edge: { hosts: [{ cellId: 'host-05', problem: 'it is away' }] } };
+
 function dataOf(want: Want): readonly Data[] {
+  if (want.id === 'routes') return [{ kind: 'answer', value: spoil(routes) }];
   return [...detailData(want).slice(-20), ...updateData(want)].map((data) => spoil(data));
 }
 
