@@ -36,7 +36,7 @@ async function withVisitors(
     await play(web, visitors);
   } finally {
     await visitors?.stop();
-    const undo = `skep address rm -y ${address}; skep route rm -y ${name}`;
+    const undo = `skep address rm -y ${address}; skep route rm -y ${name}; skep route edge --servers -y`;
     await spots.at('h1', undo);
   }
 }
@@ -46,7 +46,9 @@ async function leaveEdge(row: Row): Promise<void> {
   const old = await holder(row);
   await client.call('setEdge', { body: { hosts: servers.filter((host) => host !== old) } }, call());
   const next = await holder(row, servers.length - 2);
-  await row.wait(2_000);
+  await eventually(`HAProxy has ended on ${old}`, 60_000, () =>
+    must(old, 'test -z "$(ss -Hltn sport = :80)"'),
+  );
   await client.call('setEdge', { body: { hosts: null } }, call());
   row.holds('the address moves, and does not jump back', next !== old && next === (await holder(row)));
 }
