@@ -51,6 +51,8 @@ export async function compareProxies(
   const ask = (name: keyof typeof ports) => turn(`http://${rig.addressOf(web.edge)}:${ports[name]}/`);
   await ask('haproxy');
   await eventually('the route answers', 30_000, () => ask('skep'));
+  // Without systemd, Skep's HAProxy inherits the priority of the agent. All must have the same.
+  await rig.must(web.edge, 'for pid in $(pidof haproxy); do renice 0 -p $(ls /proc/$pid/task); done');
   const turns: Record<keyof typeof ports, Turn[]> = { skep: [], haproxy: [] };
   for (let round = 0; round < (options.quick ? 10 : 40); round++) {
     const order = ['skep', 'haproxy'] as const;
