@@ -2,8 +2,17 @@
 import { chmod, mkdir, open, readFile, rename, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 
+/** Writes take turns, because two of one file would share their draft. */
+let turn: Promise<unknown> = Promise.resolve();
+
 /** Replaces a file in one step, unless it has this text already. Returns whether it did. */
-export async function putText(path: string, text: string): Promise<boolean> {
+export function putText(path: string, text: string): Promise<boolean> {
+  const written = turn.then(() => replace(path, text));
+  turn = written.catch(() => undefined);
+  return written;
+}
+
+async function replace(path: string, text: string): Promise<boolean> {
   if ((await readText(path)) === text) return false;
   // Name servers pass over files that begin with a dot.
   const draft = join(dirname(path), `.${basename(path)}.new`);
