@@ -8,6 +8,7 @@ import { type ViewRow, viewKinds } from '../../src/api/core/view-shapes.ts';
 import { wantsOf } from '../../src/tui/core/app.ts';
 import type { Data, Page, Want } from '../../src/tui/core/page.ts';
 import type { PageFactories } from '../../src/tui/core/pages.ts';
+import { secretsPage } from '../../src/tui/core/secrets/secrets-page.ts';
 import { pageKinds } from '../../src/tui/core/subject.ts';
 import { keyOf } from '../kit/page-driver.ts';
 import { driveTui } from '../kit/tui-app.ts';
@@ -66,6 +67,8 @@ const pagesOf = (pages: PageFactories): Page[] => [
   pages.events(),
   pages.brain(),
   pages.routes([]),
+  pages.images(),
+  secretsPage(),
   pages.pulses(),
   pages.cell('host-05'),
   pages.instance(instance),
@@ -90,9 +93,17 @@ const rows = (kind: keyof typeof viewData): readonly ViewRow[] =>
 
 const route = { name: 'a.test', targets: [{ guid: 'web', port: 80, weight: 1 }], problem: 'it is down' };
 const routes = { rows: [route], edge: { hosts: [{ cellId: 'host-05', problem: 'it is away' }] } };
+const image = { id: 'sha256:1', names: ['web:1'], bytes: 1, cellId: 'host-05', usedBy: ['web'], keptFor: [] };
+const users = [{ guid: 'web', versions: [1], state: 'behind', why: 'it failed' }];
+const secret = { kind: 'secret', name: 'pw', versions: [{ version: 2, at: now, by: 'ann' }], users };
+const answers: Readonly<Record<string, unknown>> = {
+  routes,
+  images: { rows: [image], silent: [{ cellId: 'host-06', reason: 'it is away' }] },
+  secrets: { rows: [secret] },
+};
 
 function dataOf(want: Want): readonly Data[] {
-  if (want.id === 'routes') return [{ kind: 'answer', value: spoil(routes) }];
+  if (want.id in answers) return [{ kind: 'answer', value: spoil(answers[want.id]) }];
   return [...detailData(want).slice(-20), ...updateData(want)].map((data) => spoil(data));
 }
 
@@ -141,6 +152,7 @@ test.each(Array.from({ length: targetsOf(kinds).length }, (_, i) => i))('dialog 
 
 test('the tricks are drawn, made visible', () => {
   expect([...drawn.values()].filter(Boolean).length).toBeGreaterThan(10);
+  expect([drawn.get('images'), drawn.get('secrets and files')]).toEqual([true, true]);
 });
 
 test('every kind of page was drawn', () => {
