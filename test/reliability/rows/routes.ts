@@ -1,4 +1,5 @@
 /** Rows 37 to 39: visitors ask a route at the public address. The three servers are the edge hosts. */
+import type { DesiredLrpInput } from '../../../src/model/desired-lrp.ts';
 import type { ProcessGuid } from '../../../src/model/ids.ts';
 import type { LoadReport } from '../../kit/connection-load.ts';
 import { eventually } from '../../kit/e2e-cluster.ts';
@@ -22,10 +23,10 @@ const holder = (row: Row, standby = servers.length - 1): Promise<string> =>
 
 async function withVisitors(
   row: Row,
-  instances: number,
+  lrp: Pick<DesiredLrpInput, 'placement'> & { readonly instances: number },
   play: (web: ProcessGuid, visitors: Running<LoadReport>) => Promise<void>,
 ): Promise<void> {
-  const web = await desire(row, 'shop', { instances, ...webServer(80), expose: [{ port: 80 }] }, instances);
+  const web = await desire(row, 'shop', { ...lrp, ...webServer(80), expose: [{ port: 80 }] }, lrp.instances);
   let visitors: Running<LoadReport> | undefined;
   try {
     await must('h1', `skep route add ${name} ${web} --port 80 --https off && skep address add ${address}`);
@@ -65,7 +66,7 @@ export const routesMove: RowDefinition = {
   fault: 'a web service and its edge hosts scale, move and restart while visitors ask at the public address',
   hasLoad: false,
   play: (row) =>
-    withVisitors(row, 2, (web, visitors) => {
+    withVisitors(row, { instances: 2 }, (web, visitors) => {
       const steps = {
         ...everydaySteps(row, web),
         'drain of the host with the address': async () => {
@@ -85,7 +86,7 @@ export const edgeHostLost: RowDefinition = {
   fault: 'the edge host with the public address loses its power',
   hasLoad: false,
   play: (row) =>
-    withVisitors(row, hosts.length, async (_web, visitors) => {
+    withVisitors(row, { instances: hosts.length }, async (_web, visitors) => {
       const old = await holder(row);
       const start = await row.cutPower(old);
       const cutAt = Date.now();
@@ -105,10 +106,15 @@ export const visitorsWait: RowDefinition = {
   fault: 'the only instance behind a route must stop before the next one starts',
   hasLoad: false,
   play: (row) =>
-    withVisitors(row, 1, (web, visitors) => {
+    withVisitors(row, { instances: 1, placement: { sticky: true } }, (web, visitors) => {
       const tenUpdates = async (): Promise<void> => {
-        for (let turn = 1; turn <= 10; turn++)
-          await update(row, web, `${turn}`, { stopFirst: true, watchMs: 1_000 });
+        for (let turn = 1; turn <= 10; turn++) await update(row, web, `${turn}`, 1_000);
+        const deeds = row.lab.engines.events.filter(({ guid }) => guid === web).map(({ action }) => action);
+        row.holds(
+          'each instance ended before the next one started',
+          /^start( die start){10}$/.test(deeds.join(' ')),
+          deeds.join(' '),
+        );
       };
       return playSteps(row, { 'ten updates': tenUpdates }, async () => [await visitors.stop()]);
     }),

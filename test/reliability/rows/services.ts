@@ -52,13 +52,8 @@ async function connect({ visitor }: Service, from: readonly string[]): Promise<(
   return () => Promise.all(loads.map((load) => load.stop()));
 }
 
-export async function update(
-  row: Row,
-  guid: ProcessGuid,
-  colour: string,
-  how: { readonly watchMs: number; readonly stopFirst?: boolean },
-): Promise<void> {
-  const body = { change: { env: [{ name: 'COLOUR', value: colour }] }, steadyMs: 0, ...how };
+export async function update(row: Row, guid: ProcessGuid, colour: string, watchMs: number): Promise<void> {
+  const body = { change: { env: [{ name: 'COLOUR', value: colour }] }, steadyMs: 0, watchMs };
   await row.lab.cluster.client('h1').call('startUpdate', { params: { guid }, body }, call());
   await row.took('the update has ended', Date.now(), 180_000, async () => {
     const { rollout } = await row.lab.cluster.client('h1').call('getLrp', { params: { guid } }, call());
@@ -117,7 +112,7 @@ export const everydaySteps = (row: Row, web: ProcessGuid): Steps => ({
       await row.untilRunning(web, count, 60_000);
     }
   },
-  update: () => update(row, web, 'blue', { watchMs: 5_000 }),
+  update: () => update(row, web, 'blue', 5_000),
   'restart of every agent': () => restartAgents(row),
   'restart of every dockerd': async () => {
     for (const host of hosts) await rig('restart-docker', host);
