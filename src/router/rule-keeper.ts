@@ -195,7 +195,8 @@ export class RuleKeeper {
     }
     onInForce(now);
     if (!this.#isSaved) this.#saving.wake();
-    this.#hairpins.wake();
+    // It starts a program. A new container wakes it too, by its interface.
+    if (now.networks !== before?.networks) this.#hairpins.wake();
     await this.#forget(flowsToForget(differences, before, now));
   }
 
