@@ -38,32 +38,45 @@ const shared = { isolate: false };
 
 /** What takes half a minute and more, longest first: begun last, one of them would run on alone. */
 const longest = [
-  'e2e/services',
-  'e2e/upgrade',
-  'e2e/tui',
-  'e2e/cluster',
   'sim/seeds-odd',
   'sim/seeds-even',
+  'attack/fuzz',
   'sim/sim',
-  'e2e/bad-input',
   'e2e/release',
+  'e2e/upgrade',
+  'e2e/install',
+  'e2e/bad-input',
+  'e2e/cluster',
+  'e2e/image-copies',
+  'e2e/routes',
+  'e2e/autoscale',
+  'tui/app-random',
+  'e2e/registries',
+  'e2e/backup',
+  'e2e/services',
+  'e2e/installer-faults',
+  'e2e/tls-servers',
+  'e2e/every-cell',
+  'tui/terminal-pty',
+  'e2e/restore',
+  'e2e/secret-leaks',
+  'e2e/shortage',
   'e2e/tls',
   'e2e/tasks',
-  'e2e/install',
-  'e2e/console',
-  'e2e/logs',
-  'e2e/backup',
-  'e2e/servers',
-  'e2e/drain',
-  'e2e/topologies',
-  'e2e/console-sessions',
-  'e2e/installer-faults',
-  'contract/slowloris',
-  'e2e/doctor',
-  'contract/bbs',
-  'e2e/plan',
-  'tui/terminal-pty',
+  'e2e/tui',
+  'contract/restore',
+  'e2e/images',
   'contract/supervisor',
+  'e2e/logs',
+  'e2e/console',
+  'e2e/topologies',
+  'e2e/containers',
+  'e2e/drain',
+  'contract/bbs',
+  'contract/runtime-docker-streams',
+  'e2e/ipv6',
+  'e2e/update',
+  'contract/slowloris',
 ].map((name) => `test/${name}.test.ts`);
 
 /** Vitest's own order, but the long files of a group first, also on a machine that never timed them. */
@@ -82,7 +95,7 @@ class LongestFirst extends BaseSequencer {
 const computing = { groupOrder: 0, maxWorkers: 2 };
 
 /** What mostly waits, for etcd, Docker and timers: not beside what computes, which would make it late. */
-const waiting = { groupOrder: 1, maxWorkers: 4 };
+const waiting = { groupOrder: 1, maxWorkers: 5 };
 
 const ownedRun = 'test/kit/owned-run.ts';
 
