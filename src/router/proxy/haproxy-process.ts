@@ -75,10 +75,22 @@ export class HaproxyProcess {
   }
 
   async pids(kind: 'master' | 'worker'): Promise<number[]> {
-    const text = (await this.#ask('master', 'show proc')) ?? '';
+    const text = await this.#processes();
     return [...text.matchAll(/^(\d+)\s+(\w+)/gm)]
       .filter((found) => found[2] === kind)
       .map(([, pid]) => Number(pid));
+  }
+
+  /** After each start and reload the master executes itself again, and is silent for a moment. Empty: it has ended. */
+  async #processes(): Promise<string> {
+    const { clock, signal } = this.#options;
+    const until = clock.monotonic() + startMs;
+    do {
+      const text = await this.#ask('master', 'show proc').catch(() => undefined);
+      if (text) return text;
+      if ((await this.worker()) === undefined) return '';
+    } while (clock.monotonic() < until && (await pause(clock, pollMs, signal)));
+    throw new Error(`HAProxy did not answer within ${startMs / 1_000} s`);
   }
 
   async start(): Promise<void> {
@@ -94,6 +106,7 @@ export class HaproxyProcess {
     const { clock, signal } = this.#options;
     if ((await this.worker()) === undefined) await this.start();
     if ((await this.worker())?.mark === mark) return;
+    await this.#processes();
     // The master may hang up in place of an answer.
     await this.#ask('master', 'reload').catch(() => undefined);
     const until = clock.monotonic() + startMs;
