@@ -121,10 +121,21 @@ function cellItems({ cells, hosts }: VerdictFacts): Item[] {
     const text = lost.length === 1 ? `${first.cellId} lost` : `${lost.length} cells lost`;
     items.push({ ...bad(text, 'cells'), since: Math.min(...lost.map(({ lostAt }) => lostAt)) });
   }
-  items.push(...diskItems(cells.disks, hosts));
+  items.push(...diskItems(cells.disks, hosts), ...networkItems(hosts));
   for (const text of told(draining, 'is being drained', 'cells are being drained'))
     items.push(warn(text, 'cells'));
   return items;
+}
+
+/** A host without service addresses is left out, because its operator may want that. */
+function networkItems(hosts: readonly TroubledHost[]): Item[] {
+  const broken = hosts.filter(({ troubles }) =>
+    troubles.some(({ code }) => code.startsWith('network.') && code !== 'network.off'),
+  );
+  const some = { count: broken.length, first: broken[0]?.host };
+  return told(some, 'has a network problem', 'hosts have network problems').map((text) =>
+    warn(text, 'cells'),
+  );
 }
 
 /** What is wrong with a disk, in a word. */
