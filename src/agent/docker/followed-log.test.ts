@@ -105,6 +105,20 @@ describe('gaps', () => {
     expect(found.slice(2)).toEqual(marks);
   });
 
+  const part = message(7, { isEnd: false });
+  test.each<[string, Message[], Message[], number[]]>([
+    ['a line whose time is a whole microsecond', [message(3_000)], [message(3_000)], [3_000]],
+    ['a last line without a newline', [part], [part], [7]],
+    ['the beginning of a long line', [part, part], [part, part, message(7)], [7, 7, 7]],
+    ['a tail after other lines of its millisecond', [message(5)], [4, 5, 6].map((ns) => message(ns)), [5, 6]],
+  ])('the second reading does not repeat %s', async (_, first, again, stamps) => {
+    const following = { since: 0, monotonic: () => 0, hasBetween: async () => false };
+    const found: number[] = [];
+    for await (const { stamp } of mended(given(...first), { ...following, rest: () => given(...again) }))
+      found.push(stamp);
+    expect(found).toEqual(stamps);
+  });
+
   test.each<[string, number[], boolean]>([
     ['there is nothing between them', [1, 2, 9], false],
     ['there is something', [1, 2, 5, 9], true],

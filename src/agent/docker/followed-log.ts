@@ -98,6 +98,28 @@ export class Jumps {
   }
 }
 
+/** Where each stream ended when it was followed. The second reading begins a little before that. */
+class Ends {
+  /** The last message, and how many had its time. */
+  readonly #streams = new Map<Message['stream'], { readonly last: Message; parts: number }>();
+  #first: Message | undefined;
+
+  note(message: Message): void {
+    this.#first ??= message;
+    const end = this.#streams.get(message.stream);
+    if (end?.last.stamp === message.stamp) end.parts += 1;
+    else this.#streams.set(message.stream, { last: message, parts: 1 });
+  }
+
+  /** Whether the message was passed on, or is older than the tail that was asked for. Ask once for each. */
+  covers({ stream, stamp, at }: Message): boolean {
+    const end = this.#streams.get(stream);
+    if (end?.last.stamp === stamp) return end.parts-- > 0;
+    const known = end?.last ?? this.#first;
+    return known !== undefined && at <= known.at && stamp < known.stamp;
+  }
+}
+
 interface Following {
   readonly since: number;
   monotonic(): number;
@@ -114,6 +136,7 @@ export async function* mended(
 ): AsyncGenerator<Message> {
   const repeats = new Repeats();
   const jumps = new Jumps(following.since);
+  const ends = new Ends();
   let last: Message | undefined;
   for await (const message of messages) {
     const now = following.monotonic();
@@ -125,10 +148,11 @@ export async function* mended(
     const isAfterGap = isDoubtful && last !== undefined && (await following.hasBetween(last, message));
     yield isAfterGap ? { ...message, isAfterGap } : message;
     last = message;
+    ends.note(message);
   }
   let before = last;
   for await (const message of following.rest(last)) {
-    const isNew = !repeats.has(message);
+    const isNew = !ends.covers(message) && !repeats.has(message);
     // The file with the last message has been removed. The next file may follow directly.
     const isAfterGap = isNew && before !== undefined && message.at - before.at >= jumpMs;
     if (isNew) yield isAfterGap ? { ...message, isAfterGap } : message;
