@@ -60,6 +60,11 @@ function brief(change: Partial<VerdictFacts>): string[] {
 
 test.each<readonly [what: string, change: Partial<VerdictFacts>, expected: readonly string[]]>([
   ['all is well', {}, ['+ all 15 LRPs run', '+++']],
+  [
+    'HAProxy fails',
+    { hosts: [{ host: 'b', troubles: [{ code: 'network.proxy' }] }] },
+    ['! b has a network problem', '+!+'],
+  ],
   ['one LRP', { lrps: { ...lrps, wanted: 1 } }, ['+ 1 LRP runs', '+++']],
   ['some start', { lrps: { ...lrps, starting: 2 } }, ['+ 13 of 15 LRPs run, 2 on the way', '+++']],
   ['all sleep', { lrps: { ...lrps, wanted: 0, known: 2 }, asleep: 2 }, ['+ 2 LRPs, 2 asleep', '+++']],
