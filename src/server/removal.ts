@@ -5,7 +5,7 @@
 
 import { createClient } from '../api/client.ts';
 import { type Clock, pause } from '../base/clock.ts';
-import { messageOf } from '../base/core/errors.ts';
+import { messageOf, SkepError } from '../base/core/errors.ts';
 import type { Log } from '../base/log.ts';
 import { wsDial } from '../base/node/ws-socket.ts';
 import { withPort } from '../model/address.ts';
@@ -87,4 +87,20 @@ export function standingAsker(context: AgentContext): RemovalSigns['standing'] {
     const errors: unknown[] = answers.flatMap((one) => (one.status === 'rejected' ? [one.reason] : []));
     return whyRemoved(errors, answers.length);
   };
+}
+
+/**
+ * A server that has lost its store has no etcd to tell it of its removal: the others just refuse to let it join.
+ * Resolves with the reason if that is what the error means. Otherwise it throws the error.
+ */
+export async function removalBehind(
+  error: unknown,
+  context: AgentContext,
+  signal: AbortSignal,
+): Promise<string> {
+  const isRefused = error instanceof SkepError && error.code === 'Unauthorized';
+  const wasServer = context.certificates?.host.store !== undefined;
+  const reason = isRefused && wasServer ? await standingAsker(context)?.(signal) : undefined;
+  if (reason === undefined) throw error;
+  return reason;
 }

@@ -45,6 +45,7 @@ import { readClusterId, writeClusterId } from '../../server/data-folder.ts';
 import type { StoreAccess } from '../../server/etcd-member.ts';
 import { type OwnMember, startMember } from '../../server/etcd-member.ts';
 import type { HostCertificates } from '../../server/host-certificates.ts';
+import { removalBehind } from '../../server/removal.ts';
 import { keepRenewed } from '../../server/renewal.ts';
 import type { RunningServer } from '../../server/role.ts';
 import { keepTrust } from '../../server/trust-keeper.ts';
@@ -129,7 +130,11 @@ class Server implements RunningServer {
 
   async #boot(): Promise<void> {
     const { config, log } = this.#context;
-    this.#quorum = await startMember(this.#context, this.#signal);
+    try {
+      this.#quorum = await startMember(this.#context, this.#signal);
+    } catch (error) {
+      return this.#beRemoved(await removalBehind(error, this.#context, this.#signal));
+    }
     void this.#quorum.removed(this.#signal).then(this.#beRemoved, () => undefined);
     const store = this.#quorum.store;
     const known = readClusterId(config.dataDir);
