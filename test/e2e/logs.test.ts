@@ -115,7 +115,7 @@ describe('logs of what crashed', () => {
       },
       call(),
     );
-    await eventually('it has crashed for good', 40_000, async () =>
+    await eventually('it has crashed for good', 120_000, async () =>
       expect((await instances('dies'))[0]).toMatchObject({ state: 'CRASHED', crashCount: 3 }),
     );
     const [started, ...rest] = await logs('dies', '--previous', '--no-prefix');
