@@ -97,9 +97,7 @@ remove_services() {
   fi
   network=$(network_folder)
   if [ ! -d "$network" ] || ! change 'remove the rules, name servers and networks of services'; then return 0; fi
-  # Those that the agent has started. The brackets keep grep from finding itself.
-  grep -lz -e "^$network/dns/[12][.]conf" /proc/[0-9]*/cmdline 2>/dev/null | cut -d / -f 3 |
-    while read -r pid; do end_process "$pid" 5; done
+  end_started "^$network/dns/[12][.]conf"
   script=$HERE/packaging/network.sh
   if [ ! -e "$script" ]; then script=$CURRENT/packaging/network.sh; fi
   if [ -e "$network/range" ]; then
@@ -111,6 +109,12 @@ remove_services() {
   quietly sh "${script%/*}/etc-hosts.sh" "$ROOT/etc/hosts" || note "the names of services stay in /etc/hosts: $(tail -n 1 "$WORK/step.log")"
 }
 
+# end_started PATTERN: ends the programs that the agent has started with such an argument.
+end_started() {
+  grep -lz -e "$1" /proc/[0-9]*/cmdline 2>/dev/null | cut -d / -f 3 |
+    while read -r pid; do end_process "$pid" 5; done
+}
+
 remove_proxy() {
   if [ "$INIT" = systemd ] && [ -e "$PROXY_UNIT" ] && change "disable and remove $PROXY_UNIT"; then
     systemctl disable --now skep-proxy.service >/dev/null 2>&1 || true
@@ -120,8 +124,7 @@ remove_proxy() {
   fi
   proxy=$(data_folder)/proxy
   if [ ! -d "$proxy" ] || ! change "stop Skep's HAProxy, and remove $proxy"; then return 0; fi
-  grep -lz -e "^$proxy/master[.]sock," /proc/[0-9]*/cmdline 2>/dev/null | cut -d / -f 3 |
-    while read -r pid; do end_process "$pid" 5; done
+  end_started "^$proxy/master[.]sock,"
   rm -rf "$proxy"
 }
 
@@ -142,7 +145,6 @@ remove_addresses() {
   fi
   addresses=$(network_folder)/address
   if [ ! -d "$addresses" ] || ! change 'give up the public addresses'; then return 0; fi
-  grep -lz -e "^$addresses/main[.]pid" /proc/[0-9]*/cmdline 2>/dev/null | cut -d / -f 3 |
-    while read -r pid; do end_process "$pid" 5; done
+  end_started "^$addresses/main[.]pid"
   nft delete table ip skep-address 2>/dev/null || true
 }
