@@ -50,7 +50,11 @@ export function withAutoscaleResets(command: Command): Command {
 function parseRange(text: string): Range {
   const [, min = Number.NaN, max = Number.NaN] = /^(\d+)\.\.(\d+)$/.exec(text)?.map(Number) ?? [];
   if (max >= Math.max(1, min) && max <= maxInstances) return { min, max };
-  throw wrongValue('--autoscale', text, `MIN..MAX such as 2..10 or 0..1, with MAX from 1 to ${maxInstances}`);
+  throw wrongValue(
+    '--autoscale',
+    text,
+    `MIN..MAX such as 2..10 or 0..1. MAX must be at least MIN, and from 1 to ${maxInstances}`,
+  );
 }
 
 /** The policy with what the flags change. Undefined: they name nothing. Null: none from now on. */
