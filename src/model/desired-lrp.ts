@@ -60,6 +60,7 @@ export const updatedFieldsSchema = z.strictObject({
   // Null or an empty list: none.
   secrets: shape.secrets.nullable(),
   files: shape.files.nullable(),
+  mounts: shape.mounts.nullable(),
   memoryMb: shape.memoryMb.unwrap().optional(),
   diskMb: shape.diskMb.unwrap().optional(),
   cpuWeight: shape.cpuWeight.unwrap().optional(),

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { containerOptionsShape, devicesShape } from './container-options.ts';
 import { defaults } from './defaults.ts';
+import { mountsSchema } from './mount.ts';
 import { secretUsesSchema } from './secret.ts';
 
 const mebibytes = z
@@ -53,6 +54,8 @@ export const workloadShape = {
   secrets: secretUsesSchema.optional(),
   /** The same for files, which are not secret. */
   files: secretUsesSchema.optional(),
+  /** Volumes and folders of the host that it mounts. */
+  mounts: mountsSchema.optional(),
   /** Memory limit in MiB. 0: none. */
   memoryMb: mebibytes.default(128),
   /** Disk limit in MiB, where the storage driver can set one. 0: none. */

@@ -71,7 +71,7 @@ const twoFormats: ReadonlySet<Key['kind']> = new Set(['desired', 'actual', 'task
 
 function needsFormat2(value: Noun): boolean {
   if ('number' in value) return false;
-  if ('env' in value && hasSecrets(value)) return true;
+  if ('env' in value && (hasSecrets(value) || value.mounts !== undefined)) return true;
   if ('serviceRange' in value) return value.serviceRange !== defaultServiceRange;
   if ('definition' in value && value.definition !== undefined) return true;
   if ('privileged' in value && hasOptionsOrDevices(value)) return true;

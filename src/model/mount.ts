@@ -1,0 +1,42 @@
+/** What a container mounts: a volume of its application, or a folder or file of its host. */
+import { z } from 'zod';
+import { volumeNameSchema } from './volume.ts';
+
+const absolute = (what: string) =>
+  z
+    .string()
+    .max(1_024)
+    .regex(/^(\/(?!\.\.?(\/|$))[^/:\p{Cc}]+)+$/u, `must be an absolute path ${what}, without ":" and ".."`);
+
+const placeShape = {
+  /** Where the container finds it. */
+  path: absolute('in the container'),
+  /** `true`: the container cannot change it. */
+  readOnly: z.boolean().optional(),
+};
+
+const volumeMountSchema = z.strictObject({
+  kind: z.literal('volume'),
+  /** Name of a volume of the same application. Skep creates it when it is first used. */
+  volume: volumeNameSchema,
+  /** `true`: each instance has a volume of its own, such as `data.0`. With `everyCell` each cell has, such as `data.host-a`. */
+  each: z.boolean().optional(),
+  /** `true`: a new volume stays empty. Otherwise it gets the files that the image has at `path`. */
+  noCopy: z.boolean().optional(),
+  ...placeShape,
+});
+
+const hostMountSchema = z.strictObject({
+  kind: z.literal('host'),
+  /** A folder or file of the host. The settings of the cell must allow it. */
+  source: absolute('of the host').or(z.literal('/')),
+  ...placeShape,
+});
+
+export const mountSchema = z.discriminatedUnion('kind', [volumeMountSchema, hostMountSchema]);
+export type Mount = Readonly<z.infer<typeof mountSchema>>;
+
+export const mountsSchema = z
+  .array(mountSchema)
+  .max(64)
+  .refine((all) => new Set(all.map(({ path }) => path)).size === all.length, 'must name each path once');

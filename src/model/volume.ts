@@ -1,0 +1,87 @@
+/**
+ * A volume holds data that outlives its containers. Its data lies on one cell, its home. Other sets of its data may lie
+ * on any cell: a standby copy, a snapshot, data that was set aside. Only the set that the record names counts.
+ */
+import { z } from 'zod';
+import { cellIdSchema, domainNameSchema } from './ids.ts';
+
+/** Servers and cells say that they know volumes. An older one would start an instance without its data. */
+export const volumeRecords = 'volumes';
+
+/** As in Docker. It becomes a part of store keys. */
+export const volumeNameSchema = z
+  .string()
+  .max(255, 'must be at most 255 characters')
+  .regex(
+    /^[a-zA-Z0-9][a-zA-Z0-9._-]*$/,
+    'may only hold letters, digits, ".", "_" and "-", and must begin with a letter or digit',
+  );
+
+/** Drawn at random. It becomes the name of a folder. */
+const drawnIdSchema = z.string().regex(/^[a-zA-Z0-9][a-zA-Z0-9-]{0,63}$/);
+const epochSchema = z.number().int().min(1);
+
+/** A volume that every cell mounts by itself, such as NFS. It has no home, no copies and no backups. */
+export const volumeDriverSchema = z.strictObject({
+  /** `local`, or a driver that is installed in the engine. */
+  name: z.string().regex(/^[a-zA-Z0-9][\w.:/-]{0,127}$/, 'is not the name of a volume driver'),
+  /** Options of the driver, such as `type`, `o` and `device`. */
+  options: z.record(z.string().min(1).max(128), z.string().max(4_096)).default({}),
+});
+
+/** A complete set of a volume's data that does not count now. */
+export const dataSetSchema = z.object({
+  id: drawnIdSchema,
+  /** `standby`: a copy for a takeover. `snapshot`: the time before an update. `aside`: it counted once. */
+  kind: z.enum(['standby', 'snapshot', 'aside']),
+  cellId: cellIdSchema,
+  /** The epoch in which it was written. */
+  epoch: epochSchema,
+  /** It holds every write before this time, in ms since 1970. */
+  at: z.number(),
+  bytes: z.number().optional(),
+});
+export type DataSet = Readonly<z.infer<typeof dataSetSchema>>;
+
+export const volumeSchema = z.object({
+  v: z.literal(1),
+  /** The application that it belongs to. */
+  domain: domainNameSchema,
+  name: volumeNameSchema,
+  /** A volume that was removed and created again has another one. */
+  id: drawnIdSchema,
+  driver: volumeDriverSchema.optional(),
+  /** The cell whose disk holds it. Absent: nothing has used it yet, or it has a driver. */
+  home: cellIdSchema.optional(),
+  /** It rises whenever `home` or `data` changes. The home keeps the same number beside the data. */
+  epoch: epochSchema,
+  /** The id of the set that counts. */
+  data: drawnIdSchema,
+  /** `true`: its home has not made it yet. Only then a cell may begin with an empty folder. */
+  isNew: z.boolean().optional(),
+  sets: z.array(dataSetSchema).default([]),
+  /** While this is set, nothing that mounts the volume may run. `text` says why, such as `it moves to host-b`. */
+  hold: z.object({ text: z.string(), since: z.number() }).optional(),
+  createdAt: z.number(),
+});
+export type Volume = Readonly<z.infer<typeof volumeSchema>>;
+
+/**
+ * Another set counts from now on. This is the one step of a move, a takeover, an undo, a restore and an import. The set
+ * that counted before is kept aside.
+ *
+ * @param writtenUntil when the old set was last written, as far as the cluster knows
+ */
+export function switchData(
+  volume: Volume,
+  next: Pick<DataSet, 'id' | 'cellId'>,
+  writtenUntil: number,
+): Volume {
+  const { isNew, home, epoch, data, ...rest } = volume;
+  const old: DataSet[] =
+    isNew === true || home === undefined
+      ? []
+      : [{ id: data, kind: 'aside', cellId: home, epoch, at: writtenUntil }];
+  const sets = [...volume.sets.filter(({ id }) => id !== next.id), ...old];
+  return { ...rest, home: next.cellId, epoch: epoch + 1, data: next.id, sets };
+}
