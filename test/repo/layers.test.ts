@@ -19,8 +19,9 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   api: ['model', 'base', 'store', 'api/core'],
   server: ['model', 'base', 'store', 'agent', 'api', 'api/core', 'api/client'],
   router: ['model', 'base', 'api/core'],
-  tui: ['model', 'base', 'api/core', 'api/client'],
-  cli: ['model', 'base', 'api/core', 'api/client'],
+  app: ['model', 'base', 'api/core'],
+  tui: ['model', 'base', 'api/core', 'api/client', 'app'],
+  cli: ['model', 'base', 'api/core', 'api/client', 'app'],
 };
 
 /** What a server does is done to etcd, certificates and sockets: it builds these adapters itself. */
@@ -55,7 +56,7 @@ const owners: Readonly<Record<string, readonly string[]>> = {
   fastify: ['src/api/http/'],
   ws: ['src/base/node/'],
   commander: ['src/cli/'],
-  yaml: ['src/cli/'],
+  yaml: ['src/cli/', 'src/app/'],
   pino: ['src/base/node/'],
   blessed: ['src/tui/blessed/'],
   'blessed-contrib': ['src/tui/blessed/'],
@@ -63,7 +64,7 @@ const owners: Readonly<Record<string, readonly string[]>> = {
   '@xterm/addon-unicode11': ['src/tui/terminal/', 'src/agent/terminal/'],
   '@xterm/addon-serialize': ['src/agent/terminal/'],
   re2js: ['src/api/'],
-  // Pure: how many cells a text takes. The one package besides zod that a core may import.
+  // Pure: how many cells a text takes.
   'string-width': ['src/tui/core/'],
   '@lydell/node-pty': ['src/agent/host/'],
   '@peculiar/x509': ['src/base/node/'],
@@ -72,7 +73,7 @@ const owners: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Packages that compute and do nothing else. */
-const purePackages: readonly string[] = ['zod', 'string-width'];
+const purePackages: readonly string[] = ['zod', 'string-width', 'yaml'];
 
 const packageName = (spec: string): string =>
   spec
@@ -113,7 +114,7 @@ function offence(from: string, spec: string): string | undefined {
 function packageOffence(from: string, name: string, says: (why: string) => string): string | undefined {
   const places = owners[name];
   if (!places) return says('the package has no owner in test/repo/layers.test.ts');
-  if (isCore(from) && !purePackages.includes(name)) return says('a core imports no package but zod');
+  if (isCore(from) && !purePackages.includes(name)) return says('a core imports pure packages only');
   return places.some((place) => from.startsWith(place)) ? undefined : says(`${places.join(', ')} owns it`);
 }
 
