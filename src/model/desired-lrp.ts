@@ -76,6 +76,8 @@ export const updatedFieldsSchema = z.strictObject({
   readinessChecks: shape.readinessChecks.unwrap().optional(),
   startTimeoutMs: shape.startTimeoutMs.unwrap().optional(),
   stopGraceMs: shape.stopGraceMs.unwrap().optional(),
+  // Null: it is restarted when it ends.
+  completes: shape.completes.nullable(),
   placement: shape.placement.unwrap().optional(),
   priority: shape.priority.unwrap().optional(),
   fixedPorts: shape.fixedPorts.unwrap().optional(),

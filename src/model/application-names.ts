@@ -1,0 +1,19 @@
+/** Names and limits of applications. Apart from the schemas, which the CLI does not load. */
+
+/** Service `db` of `shop` is the LRP `shop_db`. The name of an LRP has no dots, so they become "-". */
+export const lrpNameOf = (application: string, service: string): string =>
+  `${application}_${service.replaceAll('.', '-')}`;
+
+export const applicationLimits = {
+  services: 200,
+  volumes: 200,
+  routes: 200,
+  /** Secrets and files together. */
+  secrets: 1_000,
+  /** All secrets and files together. One of them may have `secretMaxBytes`. */
+  contentBytes: 4 * 1_024 * 1_024,
+  /** Everything else, as JSON. */
+  specBytes: 1_024 * 1_024,
+  /** How many revisions are kept. */
+  revisions: 10,
+} as const;

@@ -1,0 +1,183 @@
+/** An application: services, volumes, routes and secrets that are planned, applied and removed together. It is a domain. */
+import { z } from 'zod';
+import { applicationLimits as limits, lrpNameOf } from './application-names.ts';
+import { desiredLrpSpecSchema } from './desired-lrp.ts';
+import { rolloutAtOnceMax } from './rollout.ts';
+import { routeName, routeSpecSchema } from './route.ts';
+import { secretKindSchema, secretNameSchema } from './secret.ts';
+import { volumeDriverSchema, volumeNameSchema } from './volume.ts';
+
+/** As the name of a Compose project. It is a part of host names. */
+export const applicationNameSchema = z
+  .string()
+  .max(63, 'must be at most 63 characters')
+  .regex(
+    /^[a-z0-9][a-z0-9_-]*$/,
+    'may only hold small letters, digits, "_" and "-", and must begin with a letter or digit',
+  );
+
+const serviceKeySchema = z
+  .string()
+  .max(63, 'must be at most 63 characters')
+  .regex(/^[\w.-]+$/, 'may only hold letters, digits, ".", "_" and "-"');
+
+/** The fields mean what they mean in an update of an LRP, and have the same defaults. */
+const updatePolicySchema = z.strictObject({
+  atOnce: z.number().int().min(1).max(rolloutAtOnceMax).optional(),
+  steadyMs: z.number().int().min(0).max(3_600_000).optional(),
+  timeoutMs: z.number().int().min(1_000).max(86_400_000).optional(),
+  watchMs: z.number().int().min(0).max(86_400_000).optional(),
+  stopFirst: z.boolean().optional(),
+  canary: z.number().int().min(1).optional(),
+});
+
+const dependencySchema = z.strictObject({
+  service: serviceKeySchema,
+  /** What all its instances must be before this service is created or updated. */
+  condition: z.enum(['started', 'healthy', 'completed']).default('started'),
+  /** `true`: this service goes on when the other one fails. */
+  optional: z.boolean().optional(),
+});
+
+const serviceSchema = z.strictObject({
+  /** Its name in the file. */
+  name: serviceKeySchema,
+  /** `guid` is `APPLICATION_SERVICE`, and `domain` is the application. Secrets and files have no version. */
+  lrp: desiredLrpSpecSchema,
+  update: updatePolicySchema.default({}),
+  dependsOn: z.array(dependencySchema).max(limits.services).default([]),
+  /** Ports of this service that other services dial. They are in `lrp.expose` too. The plan lists them. */
+  dialled: z
+    .array(z.strictObject({ port: z.number().int().min(1).max(65_535), by: serviceKeySchema }))
+    .max(256)
+    .default([]),
+});
+export type ApplicationService = z.infer<typeof serviceSchema>;
+
+const volumeSchema = z.strictObject({
+  /** As the mounts name it. With `each` in a mount, the settings count for `NAME.0`, `NAME.1` and so on. */
+  name: volumeNameSchema,
+  driver: volumeDriverSchema.optional(),
+  /** `true`: it must exist already. */
+  external: z.boolean().optional(),
+  /** The name of a Docker volume. If a cell has one and this volume is new, it is adopted where it lies. */
+  adopt: volumeNameSchema.optional(),
+  /** The client fills it from this folder, once, while it is new. `digest` changes when the folder does. */
+  fill: z
+    .strictObject({ folder: z.string().min(1).max(4_096), digest: z.string().min(1).max(128) })
+    .optional(),
+});
+export type ApplicationVolume = z.infer<typeof volumeSchema>;
+
+const secretSchema = z.strictObject({
+  kind: secretKindSchema,
+  /** As the services name it. It begins with `APPLICATION_`, unless it is external. */
+  name: secretNameSchema,
+  /** The value. Absent: the stored value stays. */
+  base64: z.base64().optional(),
+  /** `true`: somebody else keeps it, and it must exist already. */
+  external: z.boolean().optional(),
+});
+export type ApplicationSecret = z.infer<typeof secretSchema>;
+
+/** By name, the settings of each as Traefik's labels have them: `{ auth: { 'basicauth.users': '…' } }`. */
+export const middlewaresSchema = z.record(
+  z.string().min(1).max(128),
+  z.record(z.string().min(1).max(256), z.string().max(65_536)),
+);
+
+export const applicationShape = {
+  name: applicationNameSchema,
+  services: z.array(serviceSchema).max(limits.services),
+  /** Volumes with settings. A volume that is only mounted is created too. */
+  volumes: z.array(volumeSchema).max(limits.volumes).default([]),
+  /** Their targets are LRPs of this application. */
+  routes: z.array(routeSpecSchema).max(limits.routes).default([]),
+  /** Every secret and file that a service names. */
+  secrets: z.array(secretSchema).max(limits.secrets).default([]),
+  /** Middlewares that the files of other applications may name. */
+  middlewares: middlewaresSchema.default({}),
+};
+
+/** What a client sends. `specProblem` checks how its parts fit together. */
+export const applicationSpecSchema = z.strictObject(applicationShape);
+export type ApplicationSpec = z.infer<typeof applicationSpecSchema>;
+/** The same before defaults are filled in. */
+export type ApplicationInput = z.input<typeof applicationSpecSchema>;
+
+/**
+ * The services so that each comes after those that it depends on. Services in a circle, and those that wait for them,
+ * are missing.
+ */
+export function inDependencyOrder<T extends Pick<ApplicationService, 'name' | 'dependsOn'>>(
+  services: readonly T[],
+): T[] {
+  const waiting = new Map(services.map((service) => [service.name, service]));
+  const ordered: T[] = [];
+  for (;;) {
+    const next = [...waiting.values()].filter((one) => !one.dependsOn.some((on) => waiting.has(on.service)));
+    if (next.length === 0) return ordered;
+    for (const { name } of next) waiting.delete(name);
+    ordered.push(...next);
+  }
+}
+
+/** Why the parts of an application do not fit together. Undefined: they do. */
+export function specProblem(spec: ApplicationSpec): string | undefined {
+  return problemsOf(spec).next().value ?? undefined;
+}
+
+function* problemsOf({ name, services, volumes, routes, secrets }: ApplicationSpec): Generator<string, void> {
+  const guids: string[] = services.map(({ lrp }) => lrp.guid);
+  const secretNames = secrets.map((one) => `${one.kind} ${one.name}`);
+  yield* twice([
+    ...guids.map((guid) => `LRP ${guid}`),
+    ...volumes.map((one) => `volume ${one.name}`),
+    ...routes.map((one) => `route ${routeName(one)}`),
+    ...secretNames,
+  ]);
+  for (const service of services) yield* serviceProblems(name, service, services, new Set(secretNames));
+  const ordered = inDependencyOrder(services);
+  const circle = services.filter((one) => !ordered.includes(one)).map((one) => one.name);
+  if (circle.length > 0) yield `services depend on each other in a circle: ${circle.join(', ')}`;
+  for (const route of routes) {
+    const other = route.targets.find(({ guid }) => !guids.includes(guid));
+    if (other) yield `route ${routeName(route)} leads to ${other.guid}, which is no service of ${name}`;
+  }
+  for (const { kind, name: own, external, base64 } of secrets) {
+    if (external && base64 !== undefined) yield `${kind} ${own} is external, so it can have no value`;
+    if (!external && !own.startsWith(`${name}_`)) yield `the name of ${kind} ${own} must begin with ${name}_`;
+  }
+}
+
+function* twice(names: readonly string[]): Generator<string> {
+  const seen = new Set<string>();
+  for (const name of names) {
+    if (seen.has(name)) yield `${name} is there twice`;
+    seen.add(name);
+  }
+}
+
+function* serviceProblems(
+  application: string,
+  { name, lrp, dependsOn }: ApplicationService,
+  services: readonly ApplicationService[],
+  secrets: ReadonlySet<string>,
+): Generator<string> {
+  const guid = lrpNameOf(application, name);
+  if (lrp.guid !== guid) yield `the LRP of service ${name} must be named ${guid}, and not ${lrp.guid}`;
+  if (lrp.domain !== application) yield `the domain of service ${name} must be ${application}`;
+  for (const { service, condition } of dependsOn) {
+    const other = services.find((one) => one.name === service);
+    if (other === undefined)
+      yield `service ${name} depends on ${service}, which is no service of ${application}`;
+    else if (condition === 'completed' && other.lrp.completes === undefined)
+      yield `service ${name} waits until ${service} has completed, but ${service} is restarted when it ends`;
+  }
+  for (const kind of ['secret', 'file'] as const) {
+    for (const use of lrp[`${kind}s`] ?? []) {
+      if (!secrets.has(`${kind} ${use.name}`))
+        yield `service ${name} names ${kind} ${use.name}, which is not listed`;
+    }
+  }
+}
