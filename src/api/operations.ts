@@ -64,6 +64,7 @@ import { cancelTask, deleteTask, desireTask, getTask, listTasks } from './handle
 import { startUpdate } from './handlers/updates.ts';
 import { getUsage } from './handlers/usage.ts';
 import { view } from './handlers/view.ts';
+import { getVolume, listVolumes } from './handlers/volumes.ts';
 
 export const operations: { readonly [N in RouteName]: Handler<N> } = {
   version,
@@ -94,6 +95,8 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   setSecret,
   removeSecret,
   readFile,
+  listVolumes,
+  getVolume,
   listCells,
   getCell,
   forgetCell,

@@ -136,6 +136,21 @@ export const clusterVerbs: readonly Verb[] = [
     load: async () => (await import('./commands/secret.ts')).fileCommand,
   },
   {
+    name: 'volume',
+    summary: 'keep data that outlives containers',
+    group: lrps,
+    commands: ['ls', 'show'],
+    reads: ['ls', 'show'],
+    load: async () => (await import('./commands/volume.ts')).volumeCommand,
+  },
+  {
+    name: 'volumes',
+    summary: 'list volumes: homes, sizes, copies and users',
+    group: lrps,
+    reads: true,
+    load: async () => (await import('./volume/list.ts')).volumeListCommand,
+  },
+  {
     name: 'task',
     summary: 'run an image once, as a task',
     group: lrps,

@@ -29,6 +29,8 @@ export const eventTypes = [
   'secret.removed',
   'file.set',
   'file.removed',
+  'volume.created',
+  'volume.removed',
   'console.opened',
   'console.resumed',
   'console.closed',

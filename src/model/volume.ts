@@ -67,6 +67,20 @@ export const volumeSchema = z.object({
 export type Volume = Readonly<z.infer<typeof volumeSchema>>;
 
 /**
+ * The record of a volume that holds nothing yet.
+ *
+ * @param draw gives a random name each time
+ */
+export function newVolume(
+  { domain, name, home, driver }: Pick<Volume, 'domain' | 'name' | 'home' | 'driver'>,
+  now: number,
+  draw: () => string,
+): Volume {
+  const place = driver === undefined ? { isNew: true, ...(home && { home }) } : { driver };
+  return { v: 1, domain, name, id: draw(), ...place, epoch: 1, data: draw(), sets: [], createdAt: now };
+}
+
+/**
  * Another set counts from now on. This is the one step of a move, a takeover, an undo, a restore and an import. The set
  * that counted before is kept aside.
  *
@@ -85,3 +99,14 @@ export function switchData(
   const sets = [...volume.sets.filter(({ id }) => id !== next.id), ...old];
   return { ...rest, home: next.cellId, epoch: epoch + 1, data: next.id, sets };
 }
+
+/** An operator has removed a set of data. The record stays until the cell has deleted the folder. */
+export const discardSchema = z.object({
+  v: z.literal(1),
+  cellId: cellIdSchema,
+  /** The id of the set. */
+  id: drawnIdSchema,
+  volumeId: drawnIdSchema,
+  at: z.number(),
+});
+export type Discard = Readonly<z.infer<typeof discardSchema>>;

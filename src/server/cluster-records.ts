@@ -7,6 +7,7 @@ import { withPort } from '../model/address.ts';
 import type { JournalEvent } from '../model/event.ts';
 import { rolloutRecords } from '../model/rollout.ts';
 import { keptFailures } from '../model/task.ts';
+import { volumeRecords } from '../model/volume.ts';
 import type { Bbs } from '../store/bbs.ts';
 import { decode, encode } from '../store/core/codec.ts';
 import { eventKey, root, serverKey } from '../store/core/keys.ts';
@@ -50,7 +51,7 @@ export function announceServer(
   return persist(context, signal, async () => {
     const now = clock.now();
     const apiAddress = withPort(config.address, config.ports.api);
-    const knows = [rolloutRecords, keptFailures];
+    const knows = [rolloutRecords, keptFailures, volumeRecords];
     const [stored] = (await bbs.read([key], { signal })).records;
     const before = stored && decode('server', stored.value);
     const record = {

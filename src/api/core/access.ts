@@ -38,6 +38,8 @@ export const routeRights: { readonly [N in RouteName]: Right } = {
   removeSecret: 'change',
   // People write passwords into files of settings, too.
   readFile: 'change',
+  listVolumes: 'read',
+  getVolume: 'read',
   listCells: 'read',
   getCell: 'read',
   forgetCell: 'change',

@@ -37,6 +37,7 @@ import { serviceTraceSchema, serviceViewSchema } from './service-shapes.ts';
 import { statusSchema } from './status-shapes.ts';
 import { usageQuerySchema, usageSchema } from './usage-shapes.ts';
 import { viewRowsSchema } from './view-shapes.ts';
+import { volumeRoutes } from './volume-routes.ts';
 import { whySchema } from './why-shapes.ts';
 
 export type { CellView, InstanceView, LrpView } from './row-shapes.ts';
@@ -300,6 +301,7 @@ export const routes = {
   ...rolloutRoutes,
   ...edgeRoutes,
   ...secretRoutes,
+  ...volumeRoutes,
   ...serverRoutes,
   ...authRoutes,
 } as const;

@@ -22,6 +22,7 @@ import { secretSchema } from '../../model/secret.ts';
 import { hasSecrets } from '../../model/secret-use.ts';
 import { defaultServiceRange, serviceSchema } from '../../model/service.ts';
 import { taskSchema } from '../../model/task.ts';
+import { discardSchema, volumeSchema } from '../../model/volume.ts';
 import type { Key } from './keys.ts';
 import { quickReads } from './quick-nouns.ts';
 
@@ -36,6 +37,8 @@ const schemas = {
   edgeSettings: edgeSettingsSchema,
   task: taskSchema,
   secret: secretSchema,
+  volume: volumeSchema,
+  discard: discardSchema,
   routeCertificate: routeCertificateSchema,
   httpsSettings: httpsSettingsSchema,
   presence: cellPresenceSchema,

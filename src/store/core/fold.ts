@@ -30,11 +30,15 @@ import { LrpWatch } from './lrp-watch.ts';
 import { misplaced } from './misplaced.ts';
 import { OwnWrites } from './own-writes.ts';
 import type { Change, Mutation, Snapshot, StoredRecord } from './records.ts';
-import { SortedKeys } from './sorted-keys.ts';
+import { SortedKeys, setInOrder, setOrDelete } from './sorted-keys.ts';
 import type { ActualRef, ActualSlots, ClusterOrder, ClusterState, Touched, Versioned } from './state.ts';
-import { Touches } from './touches.ts';
+import { Touches, touchAssignments, touchUsers } from './touches.ts';
+import { VolumeRecords } from './volume-records.ts';
 
 type KeyOf<K extends Key['kind']> = Extract<Key, { kind: K }>;
+
+/** Kinds of which a cluster has one record. */
+type Single = 'settings' | 'rebalance' | 'roster' | 'trust' | 'restored' | 'quorum' | 'leader';
 
 /** How many records are read in one step. This takes about 10 ms. */
 const recordsPerStep = 1_000;
@@ -51,6 +55,7 @@ export class MutableState implements ClusterState {
   rollouts = new Map<ProcessGuid, Versioned<Rollout>>();
   services = new Map<ProcessGuid, Versioned<Service>>();
   edge = new EdgeRecords();
+  volumes = new VolumeRecords();
   tasks = new Map<TaskGuid, Versioned<Task>>();
   cells = new Map<CellId, Versioned<CellPresence>>();
   cellSpecs = new Map<CellId, Versioned<CellSpec>>();
@@ -173,6 +178,11 @@ export class MutableState implements ClusterState {
         return this.#setTask(key, this.#read(key, record), touched);
       case 'secret':
         return this.#setSecret(key, text, this.#read(key, record), touched);
+      case 'volume':
+        if (this.volumes.set(text, this.#read(key, record), touched)) touchUsers(this, key.id, touched);
+        return;
+      case 'discard':
+        return this.volumes.setDiscard(key, this.#read(key, record), touched);
       case 'event':
         return this.#setEvent(key, this.#read(key, record), touched);
       case 'presence':
@@ -197,6 +207,13 @@ export class MutableState implements ClusterState {
           if (value.instances.some(({ guid }) => guid === key.guid)) touched.assignment(value.cellId, text);
         }
         return setOrDelete(this.strayEnds, key.guid, this.#read(key, record));
+      default:
+        return this.#changeSingle(key, record, touched);
+    }
+  }
+
+  #changeSingle(key: KeyOf<Single>, record: StoredRecord | undefined, touched: Touches): void {
+    switch (key.kind) {
       case 'settings':
         touched.settings = true;
         this.settings = this.#read(key, record);
@@ -249,9 +266,10 @@ export class MutableState implements ClusterState {
     this.autoscaleLrps[record?.value.autoscale === undefined ? 'delete' : 'add'](key.guid);
     if (record !== undefined && hasSecrets(record.value)) this.secretLrps.add(key.guid);
     else this.secretLrps.delete(key.guid);
+    this.volumes.lrps.change(key.guid, before, record?.value);
     this.lrpWatch.desired(key.guid, before, record?.value);
     setInOrder(this.desired, this.#order.desired, key.guid, record);
-    this.#touchAssignments(key.guid, touched);
+    touchAssignments(this, key.guid, touched);
   }
 
   /** Its LRPs may need an update, or their cells must send a signal. */
@@ -260,17 +278,7 @@ export class MutableState implements ClusterState {
     for (const guid of touched.all ? [] : this.secretLrps) {
       if (usesOfOne(this.desired.get(guid)?.value ?? {}, id).length === 0) continue;
       touched.lrp(guid, -1);
-      this.#touchAssignments(guid, touched);
-    }
-  }
-
-  /** Cells of all instances hear of the change. */
-  #touchAssignments(guid: ProcessGuid, touched: Touches): void {
-    for (const slots of this.actual.get(guid)?.values() ?? []) {
-      for (const actual of [slots.ordinary, slots.suspect, slots.evacuating]) {
-        const cellId = actual && claimant(actual.value);
-        if (actual !== undefined && cellId !== undefined) touched.assignment(cellId, actual.key);
-      }
+      touchAssignments(this, guid, touched);
     }
   }
 
@@ -281,9 +289,10 @@ export class MutableState implements ClusterState {
   ): void {
     touched.lrp(guid, -1);
     const numbers = this.definitions.get(guid) ?? new Map<number, Versioned<Definition>>();
+    this.volumes.lrps.change(guid, numbers.get(number)?.value, record?.value);
     setOrDelete(numbers, number, record);
     setOrDelete(this.definitions, guid, numbers.size === 0 ? undefined : numbers);
-    this.#touchAssignments(guid, touched);
+    touchAssignments(this, guid, touched);
   }
 
   #setActual(
@@ -369,6 +378,7 @@ export class MutableState implements ClusterState {
       const cellId = task && (taskHolder(task.value) ?? logKeeper(task.value));
       if (cellId !== undefined) touched.assignment(cellId, taskKey(key.guid));
     }
+    this.volumes.tasks.change(key.guid, before?.value, record?.value);
     this.#counts.task(taskKey(key.guid), before?.value, record?.value);
     setInOrder(this.tasks, this.#order.tasks, key.guid, record);
   }
@@ -377,20 +387,4 @@ export class MutableState implements ClusterState {
     if (record === undefined) return this.#journal.delete(key.id);
     if (this.#journal.put(key.id, record.value)) touched.events.push(key.id);
   }
-}
-
-function setOrDelete<K, V>(map: Map<K, V>, key: K, value: V | undefined): void {
-  if (value === undefined) map.delete(key);
-  else map.set(key, value);
-}
-
-function setInOrder<K extends string, V>(
-  map: Map<K, V>,
-  order: SortedKeys<K>,
-  key: K,
-  value: V | undefined,
-): void {
-  if (value === undefined) order.delete(key);
-  else if (!map.has(key)) order.add(key);
-  setOrDelete(map, key, value);
 }

@@ -2,6 +2,7 @@
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import { fullImageName } from '../../model/image-name.ts';
 import type { SecretId } from '../../model/secret-use.ts';
+import type { VolumeId } from '../../model/volume-use.ts';
 
 /** Every key begins with this. The version is that of the key layout; each record has its own version. */
 export const root = '/skep/v1/';
@@ -20,6 +21,8 @@ export type Key =
   | { readonly kind: 'edgeSettings' }
   | { readonly kind: 'task'; readonly guid: TaskGuid }
   | { readonly kind: 'secret'; readonly id: SecretId }
+  | { readonly kind: 'volume'; readonly id: VolumeId }
+  | { readonly kind: 'discard'; readonly cellId: CellId; readonly id: string }
   | { readonly kind: 'routeCertificate'; readonly name: string }
   | { readonly kind: 'httpsSettings' }
   | { readonly kind: 'presence'; readonly cellId: CellId }
@@ -58,6 +61,8 @@ export const secretKey = ({ kind, name }: SecretId): string => `${root}${kind}/$
 /** `parseKey` does not know these keys, so no replica holds a value. */
 export const secretValueKey = ({ kind, name }: SecretId, version: number): string =>
   kind === 'secret' ? sealedKey(kind, `${name}/${version}`) : `${root}content/${name}/${version}`;
+export const volumeKey = ({ domain, name }: VolumeId): string => `${root}volume/${domain}/${name}`;
+export const discardKey = (cellId: CellId, id: string): string => `${root}discard/${cellId}/${id}`;
 export const presenceKey = (cellId: CellId): string => `${root}cell/${cellId}/presence`;
 export const cellSpecKey = (cellId: CellId): string => `${root}cell/${cellId}/spec`;
 export const domainKey = (name: string): string => `${root}domain/${name}`;
@@ -146,6 +151,9 @@ export function parseKey(key: string): Key | undefined {
     case 'secret':
     case 'file':
       return rest.length === 1 ? { kind: 'secret', id: { kind, name: first } } : undefined;
+    case 'volume':
+    case 'discard':
+      return second && rest.length === 2 ? parseData(kind, first, second) : undefined;
     case 'route':
       return { kind, name: rest.join('/') };
     case 'edge':
@@ -191,6 +199,11 @@ function parseCell(cellId: CellId, what: string | undefined, parts: number): Key
 function parseHttps(key: string, name: string | undefined): Key | undefined {
   if (key === httpsSettingsKey) return { kind: 'httpsSettings' };
   return name && key === routeCertificateKey(name) ? { kind: 'routeCertificate', name } : undefined;
+}
+
+function parseData(kind: 'volume' | 'discard', first: string, second: string): Key {
+  if (kind === 'volume') return { kind, id: { domain: first, name: second } };
+  return { kind, cellId: first as CellId, id: second };
 }
 
 function parseStray(what: string, name: string): Key | undefined {

@@ -34,6 +34,10 @@ function contradiction(key: Key, said: Said): string | undefined {
       );
     case 'secret':
       return differs('kind', said, key.id.kind) ?? differs('name', said, key.id.name);
+    case 'volume':
+      return differs('domain', said, key.id.domain) ?? differs('name', said, key.id.name);
+    case 'discard':
+      return differs('cellId', said, key.cellId) ?? differs('id', said, key.id);
     case 'presence':
     case 'cellSpec':
     case 'strays':

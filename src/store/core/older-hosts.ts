@@ -1,6 +1,7 @@
 /** Hosts of older releases. They would drop what they do not know, so some changes must wait until they are upgraded. */
 import { SkepError } from '../../base/core/errors.ts';
 import { type CellPresence, newFields } from '../../model/cell.ts';
+import { volumeRecords } from '../../model/volume.ts';
 import { serverWithoutRollouts } from './rollouts.ts';
 import type { ClusterState, Versioned } from './state.ts';
 
@@ -18,7 +19,18 @@ export const hasOlderHost = (state: ClusterState): boolean => olderHost(state) !
 
 /** @param what the change, as in "an update" */
 export function refuseOlderHosts(state: ClusterState, what: string): void {
-  const older = olderHost(state);
+  refuse(olderHost(state), what);
+}
+
+export function refuseHostsWithoutVolumes({ servers, cells }: ClusterState): void {
+  const isOlder = ({ value }: Versioned<{ readonly knows?: readonly string[] | undefined }>): boolean =>
+    value.knows?.includes(volumeRecords) !== true;
+  const server = [...servers.values()].find(isOlder)?.value.server;
+  const cell = [...cells.values()].find(isOlder)?.value.cellId;
+  refuse(server === undefined ? cell && `cell ${cell}` : `server ${server}`, 'volumes and mounts');
+}
+
+function refuse(older: string | undefined, what: string): void {
   if (older === undefined) return;
   throw new SkepError(
     'InvalidStateTransition',

@@ -76,3 +76,19 @@ function placeIn(chunk: readonly string[], key: string): number {
   }
   return low;
 }
+
+export function setOrDelete<K, V>(map: Map<K, V>, key: K, value: V | undefined): void {
+  if (value === undefined) map.delete(key);
+  else map.set(key, value);
+}
+
+export function setInOrder<K extends string, V>(
+  map: Map<K, V>,
+  order: SortedKeys<K>,
+  key: K,
+  value: V | undefined,
+): void {
+  if (value === undefined) order.delete(key);
+  else if (!map.has(key)) order.add(key);
+  setOrDelete(map, key, value);
+}

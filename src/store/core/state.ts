@@ -24,6 +24,7 @@ import type { EdgeState } from './edge-records.ts';
 import type { ActualSlot } from './keys.ts';
 import type { LrpWatch } from './lrp-watch.ts';
 import type { KeysInOrder } from './sorted-keys.ts';
+import type { VolumeState } from './volume-records.ts';
 
 /** A record with its key and revision, which a write compares. */
 export interface Versioned<T> {
@@ -70,6 +71,7 @@ export interface ClusterState {
   /** The addresses of LRPs with ports. */
   readonly services: ReadonlyMap<ProcessGuid, Versioned<Service>>;
   readonly edge: EdgeState;
+  readonly volumes: VolumeState;
   readonly tasks: ReadonlyMap<TaskGuid, Versioned<Task>>;
   readonly cells: ReadonlyMap<CellId, Versioned<CellPresence>>;
   /** Operators' settings of cells, also of cells that are not present. */
@@ -131,6 +133,10 @@ export interface Touched {
   /** Cells whose assignments changed → keys of those records. A changed definition counts too. */
   readonly assignments: ReadonlyMap<CellId, ReadonlySet<string>>;
   readonly domains: ReadonlySet<string>;
+  /** Keys of volumes. When home, data or hold change, their LRPs, tasks and assignments count as touched too. */
+  readonly volumes: ReadonlySet<string>;
+  /** Cells that hold or held data of these volumes, or whose discards changed. */
+  readonly volumeCells: ReadonlySet<CellId>;
   /** Ids of new events. */
   readonly events: readonly string[];
   readonly leader: boolean;

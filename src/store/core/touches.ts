@@ -3,7 +3,9 @@
  * set. This saves much memory in a mass start.
  */
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
-import type { Touched } from './state.ts';
+import type { VolumeId } from '../../model/volume-use.ts';
+import { claimant, taskHolder } from './claims.ts';
+import type { ClusterState, Touched } from './state.ts';
 
 /** The shared sets of one index. -1 stands for the LRP itself. They must not be changed. */
 const firstShared = -1;
@@ -43,6 +45,8 @@ export class Touches implements Touched {
   readonly cells = new Set<CellId>();
   readonly assignments = new Map<CellId, Set<string>>();
   readonly domains = new Set<string>();
+  readonly volumes = new Set<string>();
+  readonly volumeCells = new Set<CellId>();
   readonly events: string[] = [];
   leader = false;
   settings = false;
@@ -71,5 +75,32 @@ export class Touches implements Touched {
     const keys = this.assignments.get(cellId);
     if (keys === undefined) this.assignments.set(cellId, new Set([key]));
     else keys.add(key);
+  }
+}
+
+/** Cells of all instances hear of the change. */
+export function touchAssignments(state: ClusterState, guid: ProcessGuid, touched: Touches): void {
+  for (const slots of state.actual.get(guid)?.values() ?? []) {
+    for (const actual of [slots.ordinary, slots.suspect, slots.evacuating]) {
+      const cellId = actual && claimant(actual.value);
+      if (actual !== undefined && cellId !== undefined) touched.assignment(cellId, actual.key);
+    }
+  }
+}
+
+/** The brain and the cells must look again at all that may mount the volume. */
+export function touchUsers(state: ClusterState, { domain, name }: VolumeId, touched: Touches): void {
+  if (touched.all) return;
+  for (const guid of state.volumes.lrpsNaming(name)) {
+    if (state.desired.get(guid)?.value.domain !== domain) continue;
+    touched.lrp(guid, -1);
+    touchAssignments(state, guid, touched);
+  }
+  for (const guid of state.volumes.tasksNaming(name)) {
+    const task = state.tasks.get(guid);
+    if (task?.value.domain !== domain) continue;
+    touched.tasks.add(guid);
+    const cellId = taskHolder(task.value);
+    if (cellId !== undefined) touched.assignment(cellId, task.key);
   }
 }

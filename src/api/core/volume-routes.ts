@@ -1,0 +1,40 @@
+/** Routes for volumes. */
+import { z } from 'zod';
+import { domainNameSchema } from '../../model/ids.ts';
+import { volumeNameSchema, volumeSchema } from '../../model/volume.ts';
+import { paths } from './paths.ts';
+
+/** Names one volume in a path. */
+export const volumeParams = z.object({ domain: domainNameSchema, name: volumeNameSchema });
+
+/** The record of a volume, and what a server knows besides. */
+export const volumeViewSchema = volumeSchema.extend({
+  /** As people type it: `data`, or `shop/data`. */
+  text: z.string(),
+  /** Absent: it has no home. */
+  homeState: z.enum(['present', 'draining', 'away']).optional(),
+  /** Its size, as its home measured it last. */
+  bytes: z.number().optional(),
+  /** Free space on the disk that holds it. */
+  freeBytes: z.number().optional(),
+  /** The LRPs and tasks that need it, whether they run or not. */
+  users: z.array(
+    z.object({ kind: z.enum(['lrp', 'task']), guid: z.string(), path: z.string(), readOnly: z.boolean() }),
+  ),
+  /** The instances and tasks that mount it now, such as `db/0`. */
+  mountedBy: z.array(z.string()),
+  /** What is wrong with it, and what to do. The worst comes first. */
+  problems: z.array(z.object({ severity: z.enum(['error', 'warning']), text: z.string(), hint: z.string() })),
+});
+export type VolumeView = z.infer<typeof volumeViewSchema>;
+
+export const volumeRoutes = {
+  /** Volumes by application and name, with their users. `cell`: only those whose home it is. */
+  listVolumes: {
+    ...paths.listVolumes,
+    query: z.strictObject({ domain: z.string().optional(), cell: z.string().optional() }),
+    response: z.object({ revision: z.number(), rows: z.array(volumeViewSchema) }),
+  },
+  /** One volume, with its users. */
+  getVolume: { ...paths.getVolume, params: volumeParams, response: volumeViewSchema },
+} as const;

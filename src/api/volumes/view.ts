@@ -1,0 +1,27 @@
+/** What people see of a volume. */
+import { instanceName } from '../../model/ids.ts';
+import type { Volume } from '../../model/volume.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { mountersOf, usersOf } from '../../store/core/volumes.ts';
+import type { VolumeView } from '../core/volume-routes.ts';
+
+function homeState({ cells, cellSpecs }: ClusterState, { home }: Volume): Pick<VolumeView, 'homeState'> {
+  if (home === undefined) return {};
+  if (!cells.has(home)) return { homeState: 'away' };
+  return { homeState: cellSpecs.get(home)?.value.drain === undefined ? 'present' : 'draining' };
+}
+
+export function volumeView(state: ClusterState, volume: Volume): VolumeView {
+  const mounters = mountersOf(state, volume).map(({ guid, instance }) =>
+    instance === undefined ? guid : instanceName(guid, instance.index),
+  );
+  return {
+    ...volume,
+    text: volumeText(volume),
+    ...homeState(state, volume),
+    users: usersOf(state, volume),
+    mountedBy: [...new Set(mounters)],
+    problems: [],
+  };
+}

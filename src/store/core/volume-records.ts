@@ -1,0 +1,114 @@
+/** The records of volumes, with indexes that find them by cell and find their users. */
+import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
+import type { Mount } from '../../model/mount.ts';
+import type { Discard, Volume } from '../../model/volume.ts';
+import { volumeMounts } from '../../model/volume-use.ts';
+import { setOrDelete } from './sorted-keys.ts';
+
+interface Stored<T = Volume> {
+  readonly key: string;
+  readonly revision: number;
+  readonly value: T;
+}
+
+export interface VolumeState {
+  /** By `volumeKey`. */
+  readonly all: ReadonlyMap<string, Stored>;
+  /** The keys of the volumes of which a cell holds any set of data. */
+  readonly byCell: ReadonlyMap<CellId, ReadonlySet<string>>;
+  /** The sets that each cell is to delete, by their ids. */
+  readonly discards: ReadonlyMap<CellId, ReadonlyMap<string, Stored<Discard>>>;
+  /** The LRPs that may mount a volume of this name, in any application and any kept definition. */
+  lrpsNaming(name: string): ProcessGuid[];
+  /** The same for tasks, also those that have ended. */
+  tasksNaming(name: string): TaskGuid[];
+}
+
+interface Marks {
+  readonly volumes: Set<string>;
+  readonly volumeCells: Set<CellId>;
+}
+
+type WithMounts = { readonly mounts?: readonly Mount[] | undefined } | undefined;
+
+/** Who names which volume in a mount. An LRP may do so in several records, so this counts them. */
+class Namers<Guid extends string> {
+  readonly #byName = new Map<string, Map<Guid, number>>();
+
+  change(guid: Guid, before: WithMounts, after: WithMounts): void {
+    if (before?.mounts !== undefined) this.#count(guid, before, -1);
+    if (after?.mounts !== undefined) this.#count(guid, after, 1);
+  }
+
+  /** A mount of `data` with `each` stands for `data.0` and `data.host-a.example.com`. */
+  of(name: string): Guid[] {
+    const parts = name.split('.');
+    const names = parts.map((_, last) => parts.slice(0, last + 1).join('.'));
+    return [...new Set(names.flatMap((one) => [...(this.#byName.get(one)?.keys() ?? [])]))].sort();
+  }
+
+  #count(guid: Guid, work: NonNullable<WithMounts>, step: number): void {
+    for (const { volume } of volumeMounts(work)) {
+      const counts = this.#byName.get(volume) ?? new Map<Guid, number>();
+      const count = (counts.get(guid) ?? 0) + step;
+      if (count > 0) counts.set(guid, count);
+      else counts.delete(guid);
+      if (counts.size > 0) this.#byName.set(volume, counts);
+      else this.#byName.delete(volume);
+    }
+  }
+}
+
+const cellsOf = (volume: Volume | undefined): CellId[] =>
+  volume === undefined ? [] : [volume.home ?? [], volume.sets.map(({ cellId }) => cellId)].flat();
+
+/** What decides whether, where and on which data the users of a volume run. */
+const termsOf = (volume: Volume | undefined): string =>
+  volume === undefined
+    ? ''
+    : JSON.stringify([volume.id, volume.home, volume.epoch, volume.isNew, volume.hold]);
+
+export class VolumeRecords implements VolumeState {
+  readonly all = new Map<string, Stored>();
+  readonly byCell = new Map<CellId, Set<string>>();
+  readonly discards = new Map<CellId, Map<string, Stored<Discard>>>();
+  readonly lrps = new Namers<ProcessGuid>();
+  readonly tasks = new Namers<TaskGuid>();
+
+  lrpsNaming(name: string): ProcessGuid[] {
+    return this.lrps.of(name);
+  }
+
+  tasksNaming(name: string): TaskGuid[] {
+    return this.tasks.of(name);
+  }
+
+  setDiscard(
+    { cellId, id }: Pick<Discard, 'cellId' | 'id'>,
+    record: Stored<Discard> | undefined,
+    touched: Marks,
+  ) {
+    touched.volumeCells.add(cellId);
+    const sets = this.discards.get(cellId) ?? new Map<string, Stored<Discard>>();
+    setOrDelete(sets, id, record);
+    setOrDelete(this.discards, cellId, sets.size === 0 ? undefined : sets);
+  }
+
+  /** True when the change matters to the users of the volume. The progress of a copy does not. */
+  set(key: string, record: Stored | undefined, touched: Marks): boolean {
+    const before = this.all.get(key)?.value;
+    touched.volumes.add(key);
+    for (const cellId of cellsOf(before)) {
+      touched.volumeCells.add(cellId);
+      const keys = this.byCell.get(cellId);
+      keys?.delete(key);
+      if (keys?.size === 0) this.byCell.delete(cellId);
+    }
+    for (const cellId of cellsOf(record?.value)) {
+      touched.volumeCells.add(cellId);
+      this.byCell.set(cellId, (this.byCell.get(cellId) ?? new Set<string>()).add(key));
+    }
+    setOrDelete(this.all, key, record);
+    return termsOf(before) !== termsOf(record?.value);
+  }
+}

@@ -1,0 +1,105 @@
+/** What the API and the brain ask about volumes: where one is, and who mounts it. */
+import { cellOfIndex, type DesiredLrp, isWanted } from '../../model/desired-lrp.ts';
+import type { CellId, InstanceGuid } from '../../model/ids.ts';
+import type { Volume } from '../../model/volume.ts';
+import {
+  isSameVolume,
+  type VolumeId,
+  type VolumeUse,
+  volumeMounts,
+  volumesOf,
+} from '../../model/volume-use.ts';
+import { claimant, taskHolder } from './claims.ts';
+import { lrpAt, lrpOf } from './definitions.ts';
+import { type ActualSlot, volumeKey } from './keys.ts';
+import { activeRollout } from './rollouts.ts';
+import type { ClusterState } from './state.ts';
+
+export const volumeOf = ({ volumes }: Pick<ClusterState, 'volumes'>, id: VolumeId): Volume | undefined =>
+  volumes.all.get(volumeKey(id))?.value;
+
+/** The volumes of which the cell holds any set of data. */
+export const volumesOn = ({ volumes }: ClusterState, cellId: CellId): Volume[] =>
+  [...(volumes.byCell.get(cellId) ?? [])].sort().flatMap((key) => volumes.all.get(key)?.value ?? []);
+
+/** An instance or a task that has a cell. So a container mounts the volume there, or may do so at any moment. */
+export interface Mounter {
+  readonly guid: string;
+  readonly cellId: CellId;
+  readonly readOnly: boolean;
+  /** Absent for a task. */
+  readonly instance?: { readonly index: number; readonly slot: ActualSlot; readonly guid: InstanceGuid };
+}
+
+const slots = ['ordinary', 'suspect', 'evacuating'] as const;
+
+const onlyReads = (uses: readonly VolumeUse[]): boolean => uses.every(({ mount }) => mount.readOnly === true);
+
+export function mountersOf(state: ClusterState, id: VolumeId): Mounter[] {
+  const mounters: Mounter[] = [];
+  for (const guid of state.volumes.lrpsNaming(id.name)) {
+    if (state.desired.get(guid)?.value.domain !== id.domain) continue;
+    for (const [index, records] of state.actual.get(guid) ?? []) {
+      for (const slot of slots) {
+        const actual = records[slot]?.value;
+        const cellId = actual && claimant(actual);
+        const lrp = actual && lrpOf(state, actual);
+        if (actual?.instanceGuid === undefined || cellId === undefined || lrp === undefined) continue;
+        const uses = volumesOf(lrp, actual).filter((use) => isSameVolume(use, id));
+        const instance = { index, slot, guid: actual.instanceGuid };
+        if (uses.length > 0) mounters.push({ guid, cellId, readOnly: onlyReads(uses), instance });
+      }
+    }
+  }
+  for (const guid of state.volumes.tasksNaming(id.name)) {
+    const task = state.tasks.get(guid)?.value;
+    const cellId = task && taskHolder(task);
+    const uses = task === undefined ? [] : volumesOf(task).filter((use) => isSameVolume(use, id));
+    if (cellId !== undefined && uses.length > 0) mounters.push({ guid, cellId, readOnly: onlyReads(uses) });
+  }
+  return mounters;
+}
+
+/** An LRP or a task that needs a volume, whether it runs now or not. */
+export interface VolumeUser {
+  readonly kind: 'lrp' | 'task';
+  readonly guid: string;
+  /** Where its containers find the volume. */
+  readonly path: string;
+  readonly readOnly: boolean;
+}
+
+/** How the LRP uses the volume, by the definition that should run or the one that a failed update returns to. */
+function usesByLrp(state: ClusterState, lrp: DesiredLrp, id: VolumeId): VolumeUse[] {
+  if (lrp.domain !== id.domain || lrp.removedAt !== undefined) return [];
+  const from = activeRollout(state, lrp.guid)?.change?.from;
+  const definitions = [lrp, (from === undefined ? undefined : lrpAt(state, lrp, from)) ?? lrp];
+  return definitions.flatMap(volumeMounts).flatMap((mount) => {
+    const isIt = mount.each === true ? isOwnOfInstance(lrp, mount.volume, id.name) : mount.volume === id.name;
+    return isIt ? [{ ...id, mount }] : [];
+  });
+}
+
+/** An LRP that is stopped or asleep needs the volumes of all its instances, because nobody knows how many return. */
+function isOwnOfInstance(lrp: DesiredLrp, stem: string, name: string): boolean {
+  if (!name.startsWith(`${stem}.`)) return false;
+  const own = name.slice(stem.length + 1);
+  if (lrp.everyCell === true) return (lrp.cells ?? []).some((_, index) => cellOfIndex(lrp, index) === own);
+  return /^(0|[1-9]\d*)$/.test(own) && (lrp.instances === 0 || isWanted(lrp, Number(own)));
+}
+
+export function usersOf(state: ClusterState, id: VolumeId): VolumeUser[] {
+  const user = (kind: VolumeUser['kind'], guid: string, uses: readonly VolumeUse[]): VolumeUser[] =>
+    uses[0] === undefined ? [] : [{ kind, guid, path: uses[0].mount.path, readOnly: onlyReads(uses) }];
+  const lrps = state.volumes.lrpsNaming(id.name).flatMap((guid) => {
+    const lrp = state.desired.get(guid)?.value;
+    return lrp === undefined ? [] : user('lrp', guid, usesByLrp(state, lrp, id));
+  });
+  const tasks = state.volumes.tasksNaming(id.name).flatMap((guid) => {
+    const task = state.tasks.get(guid)?.value;
+    if (task?.state !== 'PENDING' && task?.state !== 'RUNNING') return [];
+    const uses = volumesOf(task).filter((use) => isSameVolume(use, id));
+    return user('task', guid, uses);
+  });
+  return [...lrps, ...tasks];
+}
