@@ -1,5 +1,6 @@
 /** What operators set for a cell and for the brain. It stays while the cell is away. */
 import { z } from 'zod';
+import { networkNameSchema } from './container-network.ts';
 import { defaults } from './defaults.ts';
 import { cellIdSchema } from './ids.ts';
 import { defaultServiceRange, serviceRangeSchema } from './service.ts';
@@ -54,6 +55,8 @@ export const brainSettingsSchema = z.object({
   serverReplaceAfterMs: z.number().int().min(1_000).default(defaults.serverReplaceAfterMs),
   /** The addresses of services and containers. Nobody can change it while there are services. */
   serviceRange: serviceRangeSchema.default(defaultServiceRange),
+  /** Networks that applications may name although no LRP is on them yet. */
+  networks: z.array(networkNameSchema).max(256).optional(),
   /** Until then the storm guard replaces what is lost, because an operator confirmed the loss. */
   stormConfirmedUntil: z.number().optional(),
 });

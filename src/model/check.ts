@@ -33,4 +33,31 @@ export const checkSchema = z.discriminatedUnion('kind', [
     ...pace,
   }),
 ]);
+
+const spanMs = z.number().int().min(1).max(86_400_000);
+
+/** A health check as Docker has it. What is absent comes from the image's HEALTHCHECK, or is Docker's default. */
+export const healthcheckSchema = z.strictObject({
+  /** `["CMD", PROGRAM, ARGUMENT…]` or `["CMD-SHELL", LINE]`. If the image has none either, nothing is checked. */
+  test: z
+    .array(z.string().max(131_072))
+    .max(256)
+    .refine(
+      ([kind, ...rest]) => (kind === 'CMD' || kind === 'CMD-SHELL') && rest.length > 0,
+      'must be CMD or CMD-SHELL, followed by a command',
+    )
+    .optional(),
+  /** Time between two checks, and before the first, in ms. Default: 30 s. */
+  intervalMs: spanMs.optional(),
+  /** How long an answer may take, in ms. Default: 30 s. */
+  timeoutMs: spanMs.optional(),
+  /** How many failures in a row count. Default: 3. */
+  retries: z.number().int().min(1).max(1_000_000).optional(),
+  /** Failures do not count for so long after the start, in ms. Default: 0. */
+  startPeriodMs: spanMs.optional(),
+  /** Time between two checks in the start period, in ms. Default: 5 s. */
+  startIntervalMs: spanMs.optional(),
+});
+export type Healthcheck = Readonly<z.infer<typeof healthcheckSchema>>;
+
 export type Check = Readonly<z.infer<typeof checkSchema>>;

@@ -1,7 +1,9 @@
 /** The options of a container that people know from Docker, and the devices that it asks for. All may be absent. */
 import { z } from 'zod';
+import { containerNetworkShape, hostNamePattern } from './container-network.ts';
 import { defaultCapabilities } from './container-rights.ts';
 import { gpu } from './devices.ts';
+import { withoutTemplates } from './templates.ts';
 
 const words = (text: string): readonly string[] => text.split(/\s+/);
 
@@ -24,7 +26,8 @@ const ownSysctl =
   /^(kernel\.(msgmax|msgmnb|msgmni|sem|shmall|shmmax|shmmni|shm_rmid_forced)|(net|fs\.mqueue)(\.[\w-]+)+)$/;
 const tmpfsOption =
   /^(r[ow]|(no)?(exec|suid|dev|atime|diratime|relatime)|size=\d+[kmgKMG%]?|nr_(inodes|blocks)=\d+[kmgKMG]?|mode=0?[0-7]{3,4}|[ug]id=\d{1,9})$/;
-const hostname = /^(?=.{1,64}$)[a-z\d][\w-]*(\.[\w-]+)*$/i;
+const securityOption =
+  /^(no-new-privileges=false|seccomp=unconfined|apparmor=[\w./-]+|label=(disable|(user|role|type|level):[\w:,.-]+))$/;
 const folder = /^(?!\/(proc|sys|dev)$|\/proc\/)(\/(?!\.\.?(\/|$))[^/:\p{Cc}]+)+$/u;
 
 const text = (isRight: (value: string) => boolean, expected: string) =>
@@ -116,9 +119,9 @@ export const containerOptionsShape = {
     .min(1)
     .max(2 ** 31)
     .optional(),
-  /** Host name inside the container. Others do not find it by this name. */
+  /** Host name inside the container. Others do not find it by this name. It may hold templates. */
   hostname: text(
-    (name) => hostname.test(name),
+    (name) => withoutTemplates(name).length <= 64 && hostNamePattern.test(withoutTemplates(name)),
     'a host name of at most 64 characters, such as mail.example.org',
   ).optional(),
   tmpfs: z
@@ -126,6 +129,45 @@ export const containerOptionsShape = {
     .max(64)
     .refine((all) => areDistinct(all.map(({ path }) => path)), 'must name each folder once')
     .optional(),
+  /** `true`: the cell fills in templates such as `{{.Task.Slot}}` in the values of `env`. */
+  templates: z.boolean().optional(),
+  /** Memory in MiB that it keeps when its host runs short. Without a memory limit, Skep reserves this much for it. */
+  memoryReservationMb: z
+    .number()
+    .int()
+    .min(6)
+    .max(2 ** 31)
+    .optional(),
+  /** More groups of its user, by name or number. */
+  groupAdd: z
+    .array(text((name) => /^\w[\w.-]{0,31}$/.test(name), 'the name or number of a group'))
+    .max(64)
+    .optional(),
+  /** Protections to change, such as `seccomp=unconfined`. They need the setting `cell.allowOptions`. */
+  securityOpt: z
+    .array(
+      text(
+        (option) => securityOption.test(option),
+        'no-new-privileges=false, seccomp=unconfined, apparmor=PROFILE or label=VALUE',
+      ),
+    )
+    .max(8)
+    .optional(),
+  /** `host`: it sees the processes of its host. This needs the setting `cell.allowOptions`. */
+  pidMode: z.literal('host').optional(),
+  /** Where the engine writes its output. Absent: three files of 10 MB. */
+  logging: z
+    .strictObject({
+      /** Log driver of the engine. All but `json-file` and `local` need the setting `cell.allowOptions`. */
+      driver: text(
+        (name) => /^\w[\w./:-]*$/.test(name) && name !== 'none',
+        'a log driver that keeps output, such as journald',
+      ),
+      /** Options of the driver, such as `max-size`. */
+      options: z.record(z.string().regex(/^[\w.-]{1,64}$/), z.string().max(4_096)).optional(),
+    })
+    .optional(),
+  ...containerNetworkShape,
 };
 export type ContainerOptions = Readonly<z.infer<z.ZodObject<typeof containerOptionsShape>>>;
 

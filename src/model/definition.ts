@@ -3,7 +3,7 @@
  * instances are replaced. The LRP names the number that should run, and each instance names the one that it runs.
  */
 import { z } from 'zod';
-import { checkSchema } from './check.ts';
+import { checkSchema, healthcheckSchema } from './check.ts';
 import { defaults } from './defaults.ts';
 import { processGuidSchema } from './ids.ts';
 import { fixedPortsSchema, placementSchema, prioritySchema } from './placement.ts';
@@ -29,6 +29,8 @@ export const definitionShape = {
   expose: exposedPortsSchema.optional(),
   /** Health checks. Skep restarts an instance that keeps failing one. */
   checks: z.array(checkSchema).max(16).default([]),
+  /** One more health check, with Docker's meaning. `{}`: the image's own. Absent: that of the image is not used. */
+  healthcheck: healthcheckSchema.optional(),
   /** Readiness checks. An instance that fails one keeps running, but does not count as ready. */
   readinessChecks: z.array(checkSchema).max(16).default([]),
   /** How long an instance may take to become healthy, in ms. After that it counts as crashed. 0: no limit. */

@@ -73,6 +73,7 @@ export const updatedFieldsSchema = z.strictObject({
   // Null: none.
   expose: shape.expose.nullable(),
   checks: shape.checks.unwrap().optional(),
+  healthcheck: shape.healthcheck.nullable(),
   readinessChecks: shape.readinessChecks.unwrap().optional(),
   startTimeoutMs: shape.startTimeoutMs.unwrap().optional(),
   stopGraceMs: shape.stopGraceMs.unwrap().optional(),

@@ -1,5 +1,6 @@
 /** Where an LRP or a task may run, and how instances are spread over cells. */
 import { z } from 'zod';
+import { constraintRule, parseConstraint } from './constraint.ts';
 import { processGuidSchema } from './ids.ts';
 
 const word = z.string().min(1, 'must not be empty').max(128);
@@ -30,6 +31,16 @@ export const placementSchema = z
     notWith: z.array(processGuidSchema).max(64).default([]),
     /** How many instances of the LRP one cell may run. */
     maxPerCell: z.number().int().min(1).max(10_000).optional(),
+    /** Conditions as in Swarm, such as `node.role == manager` or `node.labels.disk != hdd`. A cell must meet all. */
+    constraints: z
+      .array(
+        z
+          .string()
+          .max(512, { abort: true })
+          .refine((text) => parseConstraint(text) !== undefined, `must be ${constraintRule}`),
+      )
+      .max(64)
+      .optional(),
   })
   .prefault({});
 export type PlacementRules = Readonly<z.infer<typeof placementSchema>>;
@@ -45,7 +56,9 @@ export const fixedPortsSchema = z
       containerPort: z.number().int().min(1).max(65_535),
       /** That port of the host. One cell can run one such instance. */
       hostPort: z.number().int().min(1).max(65_535),
+      /** `udp`. Absent: TCP. */
+      protocol: z.literal('udp').optional(),
     }),
   )
-  .max(64)
+  .max(256)
   .default([]);

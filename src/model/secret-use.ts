@@ -34,8 +34,11 @@ export const secretText = ({ kind, name }: SecretId): string => `${kind} ${name}
 
 export const pathOf = ({ kind, name, path }: KnownUse): string => path ?? `/run/${kind}s/${name}`;
 
-/** Where the container finds it: a path, or `$NAME`. */
-export const placeOf = (use: KnownUse): string => (use.env === undefined ? pathOf(use) : `$${use.env}`);
+/** Where the container finds it: a path, `$NAME` for a variable, or `${NAME}` for a reference. */
+export function placeOf(use: KnownUse): string {
+  if (use.ref !== undefined) return `\${${use.ref}}`;
+  return use.env === undefined ? pathOf(use) : `$${use.env}`;
+}
 
 /** `version 3 at /run/secrets/db, uid 70`. */
 export function useText(use: KnownUse): string {
@@ -43,7 +46,8 @@ export function useText(use: KnownUse): string {
   const options = (['uid', 'gid', 'mode', 'signal'] as const).flatMap((option) =>
     use[option] === undefined ? [] : [`${option} ${use[option]}`],
   );
-  return [`${which} ${use.env === undefined ? 'at' : 'in'} ${placeOf(use)}`, ...options].join(', ');
+  const where = use.folder ? 'as the folder' : (use.env ?? use.ref) === undefined ? 'at' : 'in';
+  return [`${which} ${where} ${placeOf(use)}`, ...options].join(', ');
 }
 
 /** A name and a text for each secret and file. */

@@ -55,6 +55,14 @@ const useSchema = z
       .max(256)
       .regex(/^[^=\s\p{Cc}]+$/u, 'must be the name of a variable')
       .optional(),
+    /** No file: `${NAME}` with this name stands for the value in variables, command, entrypoint and checks. */
+    ref: z
+      .string()
+      .max(256)
+      .regex(/^[\w.-]+$/, 'may only hold letters, digits, ".", "_" and "-"')
+      .optional(),
+    /** `true`: the content is a tar archive with gzip, and the container gets it as a read-only folder. */
+    folder: z.boolean().optional(),
     /** A new version replaces no instance. The cell rewrites the file and sends this signal to the main process. */
     signal: z.enum(['SIGHUP', 'SIGUSR1', 'SIGUSR2', 'SIGWINCH']).optional(),
   })
@@ -63,10 +71,19 @@ const useSchema = z
     {
       message: 'a variable has no path, uid, gid, mode or signal',
     },
+  )
+  .refine(
+    ({ ref, env, path, uid, gid, mode, signal }) =>
+      !ref || (env ?? path ?? uid ?? gid ?? mode ?? signal) === undefined,
+    'a reference has no env, path, uid, gid, mode or signal',
+  )
+  .refine(
+    ({ folder, ref, env, mode, signal }) => !folder || (ref ?? env ?? mode ?? signal) === undefined,
+    'a folder has no ref, env, mode or signal',
   );
 export type SecretUse = Readonly<z.infer<typeof useSchema>>;
 
-export const secretUsesSchema = z.array(useSchema).max(64);
+export const secretUsesSchema = z.array(useSchema).max(1_024);
 
 export const versionFactsSchema = z.object({
   number: secretVersionSchema,

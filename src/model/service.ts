@@ -19,15 +19,15 @@ export const exposedPortSchema = z.strictObject({
   protocol: protocolSchema.default('tcp'),
 });
 export type ExposedPort = Readonly<z.infer<typeof exposedPortSchema>>;
-export const exposedPortsSchema = z.array(exposedPortSchema).max(64);
+export const exposedPortsSchema = z.array(exposedPortSchema).max(256);
 
-/** `db`, `my_db`. One word of a host name, in small letters, because names are compared without regard to case. */
+/** `db`, `my_db`, `db.local`. In small letters, because names are compared without regard to case. */
 export const serviceNameSchema = z
   .string()
   .max(63, 'must be at most 63 characters')
   .regex(
-    /^[a-z0-9][a-z0-9_-]*$/,
-    'may only hold small letters, digits, "_" and "-", and must begin with a letter or digit',
+    /^[a-z0-9][a-z0-9_-]*(\.[a-z0-9_-]+)*$/,
+    'may only hold small letters, digits, "_", "-" and dots between them, and must begin with a letter or digit',
   );
 
 const number = '(?:25[0-5]|2[0-4]\\d|1?\\d?\\d)';
@@ -87,11 +87,13 @@ export const serviceSettingsSchema = z.strictObject({
   /** Its name in its application, which is the domain. Default: the name of the LRP in small letters. */
   name: serviceNameSchema.optional(),
   /** More names. */
-  aliases: z.array(serviceNameSchema).max(16).optional(),
-  /** `true`: each instance has a name of its own, such as `0.db`. */
+  aliases: z.array(serviceNameSchema).max(64).optional(),
+  /** `true`: each instance has a name of its own, such as `0.db`, and `tasks.db` has the addresses of all ready ones. */
   nameInstances: z.boolean().optional(),
+  /** `true`: with `nameInstances`, the name of the service has the addresses of all ready instances, too. */
+  dnsrr: z.boolean().optional(),
   /** Ports that answer on every host, wherever the instances run. */
-  publish: z.array(publishedPortSchema).max(64).optional(),
+  publish: z.array(publishedPortSchema).max(256).optional(),
   /** Other applications whose services the containers of this application may reach. */
   mayReach: z.array(domainNameSchema).max(64).optional(),
   /** Where its containers may connect to outside the cluster. Absent: everywhere. Empty: nowhere. */

@@ -47,8 +47,8 @@ export const workloadShape = {
   pull: pullPolicySchema.optional(),
   /** What runs: `args` replaces the image's command, `dir` its working folder and `user` its user. */
   action: actionSchema.default({ kind: 'run', args: [] }),
-  /** Replaces the image's ENTRYPOINT. Then the image's CMD does not count either. */
-  entrypoint: z.array(z.string().max(131_072)).min(1).max(1_024).optional(),
+  /** Replaces the image's ENTRYPOINT. Then the image's CMD does not count either. Empty: it has none. */
+  entrypoint: z.array(z.string().max(131_072)).max(1_024).optional(),
   env: z.array(envVarSchema).max(1_024).default([]),
   /** The secrets that it gets, by name and version. */
   secrets: secretUsesSchema.optional(),
@@ -71,7 +71,7 @@ export const workloadShape = {
   ...containerOptionsShape,
   ...devicesShape,
   /** Labels of the container. */
-  labels: z.record(z.string().min(1).max(128), z.string().max(1_024)).default({}),
+  labels: z.record(z.string().min(1).max(256), z.string().max(16_384)).default({}),
   /** Text of your own, at most 10,240 bytes. Skep keeps it and does nothing else with it. */
   annotation: z
     .string()

@@ -2,7 +2,6 @@
 
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
-import { hasOptionsOrDevices } from '../../model/container-options.ts';
 import {
   updateLrp as applyUpdate,
   type DesiredLrp,
@@ -11,6 +10,7 @@ import {
   removeLrp as markRemoved,
 } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
+import { laterOptionOf } from '../../model/later-options.ts';
 import type { StoredRecord } from '../../store/bbs.ts';
 import { refuseAutoscale } from '../../store/core/autoscale.ts';
 import { refuseScaling } from '../../store/core/every-cell.ts';
@@ -59,7 +59,8 @@ function knownView({ figures }: ApiContext, state: ClusterState, desired: Desire
 
 /** Throws `ResourceExists` when the name is in use, also while the instances of a removed LRP still stop. */
 export const desireLrp: Handler<'desireLrp'> = async (context, { body }, call) => {
-  if (hasOptionsOrDevices(body)) refuseOlderHosts(context.replica.state, 'container options and devices');
+  const later = laterOptionOf(body);
+  if (later !== undefined) refuseOlderHosts(context.replica.state, later);
   if (body.entrypoint !== undefined) refuseOlderHosts(context.replica.state, 'an entrypoint');
   if (body.autoscale) refuseOlderHosts(context.replica.state, 'autoscaling');
   if (body.everyCell === true) await allowEveryCell(context, body, call);

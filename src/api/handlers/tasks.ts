@@ -1,9 +1,9 @@
 /** Creates, lists, cancels and deletes tasks. */
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import { hasOptionsOrDevices } from '../../model/container-options.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { TaskGuid } from '../../model/ids.ts';
 import { imageToRun } from '../../model/image-name.ts';
+import { laterOptionOf } from '../../model/later-options.ts';
 import {
   cancelReason,
   failTask,
@@ -48,7 +48,8 @@ export const getTask: Handler<'getTask'> = async (context, { params }, call) => 
  * name instead, so that its log stays.
  */
 export const desireTask: Handler<'desireTask'> = async (context, { body }, call) => {
-  if (hasOptionsOrDevices(body)) refuseOlderHosts(context.replica.state, 'container options and devices');
+  const later = laterOptionOf(body);
+  if (later !== undefined) refuseOlderHosts(context.replica.state, later);
   if (body.entrypoint !== undefined) refuseOlderHosts(context.replica.state, 'an entrypoint');
   refuseSignals(body);
   refuseLostResult(body);

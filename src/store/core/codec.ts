@@ -5,11 +5,11 @@ import { actualLrpSchema } from '../../model/actual-lrp.ts';
 import { revocationSchema, trustSchema } from '../../model/auth.ts';
 import { cellPresenceSchema, domainSchema, leaderSchema, serverSchema } from '../../model/cell.ts';
 import { brainSettingsSchema, cellSpecSchema } from '../../model/cell-spec.ts';
-import { hasOptionsOrDevices } from '../../model/container-options.ts';
 import { definitionSchema } from '../../model/definition.ts';
 import { type DesiredLrp, desiredLrpSchema } from '../../model/desired-lrp.ts';
 import { journalEventSchema } from '../../model/event.ts';
 import { imageToRun } from '../../model/image-name.ts';
+import { laterOptionOf } from '../../model/later-options.ts';
 import { publicAddressesSchema } from '../../model/public-address.ts';
 import { quorumSchema } from '../../model/quorum.ts';
 import { rebalanceSchema } from '../../model/rebalance.ts';
@@ -75,9 +75,10 @@ const twoFormats: ReadonlySet<Key['kind']> = new Set(['desired', 'actual', 'task
 function needsFormat2(value: Noun): boolean {
   if ('number' in value) return false;
   if ('env' in value && (hasSecrets(value) || value.mounts !== undefined)) return true;
-  if ('serviceRange' in value) return value.serviceRange !== defaultServiceRange;
+  if ('serviceRange' in value)
+    return value.serviceRange !== defaultServiceRange || value.networks !== undefined;
   if ('definition' in value && value.definition !== undefined) return true;
-  if ('privileged' in value && hasOptionsOrDevices(value)) return true;
+  if ('privileged' in value && laterOptionOf(value) !== undefined) return true;
   if ('generation' in value) {
     if (value.autoscale !== undefined) return true;
     const { generation, everyCell, service, expose } = value;

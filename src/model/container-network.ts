@@ -1,0 +1,62 @@
+/** The options of a container that are about names and networks. All may be absent. */
+import { z } from 'zod';
+import { serviceNameSchema } from './service.ts';
+
+export const hostNamePattern = /^[a-z\d_][\w-]*(\.[\w-]+)*$/i;
+const hostName = z.string().max(253).regex(hostNamePattern, 'is not a host name such as example.org');
+const isAddress = (text: string): boolean => z.ipv4().or(z.ipv6()).safeParse(text).success;
+
+/** It becomes one word of host names, so capitals and dots make no difference there. */
+export const networkNameSchema = z
+  .string()
+  .max(62, 'must be at most 62 characters')
+  .regex(
+    /^[a-zA-Z0-9][\w.-]*$/,
+    'may only hold letters, digits, ".", "_" and "-", and must begin with a letter or digit',
+  );
+
+export const containerNetworkShape = {
+  /** `host`: it uses the network of its host, which needs the setting `cell.allowOptions`. `none`: it has no network. */
+  networkMode: z.enum(['host', 'none']).optional(),
+  /** Networks that it shares with other applications. All who are on one find and reach each other. */
+  networks: z
+    .array(
+      z.strictObject({
+        /** Name of the network. */
+        name: networkNameSchema,
+        /** More names that it has there. */
+        aliases: z.array(serviceNameSchema).max(16).optional(),
+      }),
+    )
+    // Old resolvers search six domains, and the application is one.
+    .max(5)
+    .optional(),
+  /** The domain of its host name. */
+  domainname: hostName.max(64).optional(),
+  /** Lines for its `/etc/hosts`. */
+  extraHosts: z
+    .array(
+      z.strictObject({
+        /** A host name. */
+        name: hostName,
+        /** An IP address, `host-gateway` for its host, or `self` for the container itself. */
+        address: z
+          .string()
+          .refine(
+            (text) => text === 'host-gateway' || text === 'self' || isAddress(text),
+            'is not an IP address, host-gateway or self',
+          ),
+      }),
+    )
+    .max(256)
+    .optional(),
+  /** Name servers in the place of Skep's. It then knows only the services that exist when it starts. */
+  dns: z.array(z.string().refine(isAddress, 'is not an IP address')).min(1).max(3).optional(),
+  /** Domains to search, in the place of those of the host. */
+  dnsSearch: z.array(hostName).max(5).optional(),
+  /** Options of its resolver, such as `ndots:2`. */
+  dnsOptions: z
+    .array(z.string().regex(/^[a-z\d-]{1,32}(:\d{1,3})?$/, 'is not an option such as ndots:2'))
+    .max(16)
+    .optional(),
+};

@@ -1,0 +1,19 @@
+/** What the first release would drop from an LRP or a task, or could not read. */
+import { hasOptionsOrDevices } from './container-options.ts';
+import type { Defined } from './definition.ts';
+
+type Work = Parameters<typeof hasOptionsOrDevices>[0] &
+  Pick<Defined, 'labels' | 'placement' | 'healthcheck'> &
+  Partial<Pick<Defined, 'fixedPorts'>>;
+
+/** In words. Undefined: nothing. */
+export function laterOptionOf(work: Work): string | undefined {
+  const { fixedPorts = [], labels } = work;
+  if (hasOptionsOrDevices(work)) return 'container options and devices';
+  if (work.healthcheck !== undefined) return "Docker's health checks";
+  if (work.placement.constraints !== undefined) return 'placement constraints';
+  if (fixedPorts.length > 64) return 'more than 64 host ports';
+  if (fixedPorts.some(({ protocol }) => protocol === 'udp')) return 'host ports for UDP';
+  const isLong = Object.entries(labels).some(([name, value]) => name.length > 128 || value.length > 1_024);
+  return isLong ? 'long labels' : undefined;
+}
