@@ -100,7 +100,8 @@ system_packages() {
     missing ebtables ebtables
     missing haproxy haproxy
     missing keepalived keepalived
-    missing pebble pebble
+    missing rsync rsync
+    missing restic restic
     static_busybox || printf ' busybox-static'
   )
   if [ -z "$wanted" ] && command -v docker >/dev/null; then return 0; fi

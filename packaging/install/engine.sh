@@ -49,6 +49,7 @@ step_engine() {
   step 'Container engine' 6
   ready_engine
   service_packages
+  volume_packages
   step_ok "${ENGINE_NAME:+$ENGINE_NAME answers}"
 }
 

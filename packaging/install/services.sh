@@ -33,6 +33,12 @@ service_packages() {
   done
 }
 
+# restic reaches an SFTP server through ssh.
+volume_packages() {
+  if ! runs_containers; then return 0; fi
+  try_packages 'copies and backups of volumes do not work' rsync:rsync restic:restic ssh:openssh-client
+}
+
 disable_package_service() {
   if have "$1" && [ "$INIT" = systemd ]; then
     quietly systemctl disable --now "$1.service" || note "Skep does not need $1.service. Stop it: systemctl disable --now $1"

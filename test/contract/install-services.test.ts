@@ -125,6 +125,16 @@ describe('the packages for services', () => {
   });
 });
 
+describe('the packages for volumes', () => {
+  it.each([
+    [{ COMMANDS: 'ssh apt-get', DRY_RUN: '1' }, ['change: apt-get install rsync restic']],
+    [{ COMMANDS: 'rsync restic ssh' }, []],
+    [{ COMMANDS: '', ROLE: 'server' }, []],
+  ])('with %o', (settings, expected) => {
+    expect(run('volume_packages', settings)).toEqual(expected);
+  });
+});
+
 describe('the units for services', () => {
   it('are written and enabled once, and a failure takes them back', () => {
     const said = run('service_units', { INIT: 'systemd' });

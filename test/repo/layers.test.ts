@@ -64,6 +64,7 @@ const owners: Readonly<Record<string, readonly string[]>> = {
   '@xterm/addon-unicode11': ['src/tui/terminal/', 'src/agent/terminal/'],
   '@xterm/addon-serialize': ['src/agent/terminal/'],
   re2js: ['src/api/'],
+  croner: ['src/api/'],
   // Pure: how many cells a text takes.
   'string-width': ['src/tui/core/'],
   '@lydell/node-pty': ['src/agent/host/'],

@@ -35,6 +35,8 @@ export interface HostProbe {
   >;
   /** Whether the kernel says that the clock is synchronised. */
   readonly clockSynchronised: Found<boolean>;
+  /** Which of `volumePrograms` are not installed. Absent: this host runs no containers. */
+  readonly lackingPrograms?: readonly string[] | undefined;
 }
 
 /** One check for each question, in a useful order. || @param troubles what the agent itself reports */
@@ -49,7 +51,26 @@ export function hostChecks(probe: HostProbe, troubles: readonly HostTrouble[] = 
     ...kernelChecks(probe.kernel),
     clockCheck(probe.clockSynchronised),
     unitCheck(probe.unit),
+    ...(probe.lackingPrograms === undefined ? [] : [programsCheck(probe.lackingPrograms)]),
   ];
+}
+
+export const volumePrograms = [
+  { name: 'rsync', debian: 'rsync', loss: 'volumes cannot be copied, moved or exported' },
+  { name: 'restic', debian: 'restic', loss: 'volumes have no backups' },
+  { name: 'ssh', debian: 'openssh-client', loss: 'backups cannot go to SFTP' },
+] as const;
+
+function programsCheck(names: readonly string[]): Check {
+  const lacking = volumePrograms.filter(({ name }) => names.includes(name));
+  if (lacking.length === 0)
+    return check('volumes.programs', 'ok', volumePrograms.map(({ name }) => name).join(', '));
+  return check(
+    'volumes.programs',
+    'warn',
+    lacking.map(({ name, loss }) => `${name} is missing, so ${loss}`).join('; '),
+    `apt-get install ${lacking.map(({ debian }) => debian).join(' ')}`,
+  );
 }
 
 /** Space and memory have their own checks, with figures. */

@@ -3,6 +3,7 @@
  * changes nothing. Each question has a deadline, and if one fails, the others still work.
  */
 import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { mkdtemp, open, readFile, rm, statfs } from 'node:fs/promises';
 import { request } from 'node:http';
 import { release } from 'node:os';
@@ -11,7 +12,7 @@ import type { Found } from '../../api/core/doctor-shapes.ts';
 import type { Clock } from '../../base/clock.ts';
 import { withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import type { EngineFacts, HostProbe } from '../core/host-doctor.ts';
+import { type EngineFacts, type HostProbe, volumePrograms } from '../core/host-doctor.ts';
 
 export interface HostProbeOptions {
   readonly dataDir: string;
@@ -19,6 +20,7 @@ export interface HostProbeOptions {
   readonly engine: { readonly socketPath: string } | { readonly host: string; readonly port: number };
   /** The process whose limit of open files counts. Undefined: this process. */
   readonly agentPid: number | undefined;
+  readonly runsContainers?: boolean | undefined;
   readonly clock: Clock;
   readonly signal: AbortSignal;
 }
@@ -41,7 +43,18 @@ export async function probeHost(options: HostProbeOptions): Promise<HostProbe> {
     find('systemd', askUnit),
     find('the clock', askClock),
   ]);
-  return { dataDir, engine: engineFacts, disk, fsyncMs, openFiles, memory, kernel, unit, clockSynchronised };
+  const host = { dataDir, disk, fsyncMs, openFiles, memory, kernel, unit, clockSynchronised };
+  return {
+    ...host,
+    engine: engineFacts,
+    lackingPrograms: options.runsContainers ? lackingPrograms() : undefined,
+  };
+}
+
+function lackingPrograms(): string[] {
+  const folders = (process.env['PATH'] ?? '').split(':');
+  const names = volumePrograms.map(({ name }) => name);
+  return names.filter((name) => !folders.some((folder) => existsSync(join(folder, name))));
 }
 
 async function found<T>(

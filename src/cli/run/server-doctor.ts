@@ -162,14 +162,14 @@ async function examine(options: ServerDoctorOptions, signal: AbortSignal): Promi
 
 /** @param agentPid the process whose limits to check; undefined: this one */
 export function probeThisHost(
-  { dataDir, dockerHost }: AgentConfig,
+  { dataDir, dockerHost, cell }: AgentConfig,
   agentPid: number | undefined,
   signal: AbortSignal,
 ): Promise<HostProbe> {
   const address = findEngine(dockerHost);
   const engine =
     address.kind === 'socket' ? { socketPath: address.path } : { host: address.host, port: address.port };
-  return probeHost({ dataDir, engine, agentPid, clock: systemClock, signal });
+  return probeHost({ dataDir, engine, agentPid, runsContainers: cell.enabled, clock: systemClock, signal });
 }
 
 /** The figures of the etcd on this host. Throws `Unavailable` when it does not answer. */
