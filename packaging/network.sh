@@ -66,6 +66,7 @@ load() {
 
 remove() {
   nft delete table ip skep 2>/dev/null
+  nft delete table inet skep-front 2>/dev/null
   while from_host del 2>/dev/null; do :; done
   while unmarked del 2>/dev/null; do :; done
   ip route del "$range" dev lo 2>/dev/null

@@ -1,5 +1,5 @@
 /** Brings the newest list of routes to the proxy of this host, and its figures to all servers. */
-import { type EdgeMessage, isNewerList, type TrafficMessage } from '../api/core/edge-shapes.ts';
+import { type EdgeMessage, isNewerList, needsProxy, type TrafficMessage } from '../api/core/edge-shapes.ts';
 import { type Clock, type Timer, within } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import { type Addresses, shareList } from '../router/addresses.ts';
@@ -27,7 +27,7 @@ export function followEdge(links: EdgeLinks, { edge, addresses, clock, signal }:
   let timer: Timer | undefined;
   let isAsking = false;
   let isDue = false;
-  const hasRoutes = (): boolean => (newest?.list.routes.length ?? 0) > 0;
+  const hasRoutes = (): boolean => newest !== undefined && needsProxy(newest.list);
   const late = (): Error => new SkepError('Timeout', 'the proxy does not answer');
 
   const figures = async (): Promise<Pick<TrafficMessage, 'rows' | 'problem'>> => {

@@ -12,8 +12,8 @@ export type Reached = Pick<DesiredLrp, 'guid' | 'domain' | 'fixedPorts' | 'expos
 
 /** Skep gives these ports of hosts to containers by itself. */
 const chosenPorts = { from: 20_000, to: 32_767 } as const;
-/** The API, its store, the name servers, and the question whether a host is there. */
-const ownPorts: ReadonlySet<number> = new Set([7_400, 7_401, 7_402, 7_453, 7_454]);
+/** The API, its store, the name servers, the question whether a host is there, and HAProxy in front of an old proxy. */
+const ownPorts: ReadonlySet<number> = new Set([7_400, 7_401, 7_402, 7_453, 7_454, 7_455, 7_456]);
 
 /** Throws when something speaks against the names or ports of an LRP. */
 export function refuseReached(state: ClusterState, lrp: Reached): void {

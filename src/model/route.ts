@@ -89,11 +89,22 @@ export const routeName = ({
 export const routeSchema = z.object({ v: z.literal(1), ...routeShape, at: z.number(), by: z.string() });
 export type Route = Readonly<z.infer<typeof routeSchema>>;
 
+/** HAProxy stands in front of an old proxy, which keeps the ports 80 and 443. */
+export const frontSchema = z.strictObject({
+  /** `true`: the old proxy learns the address of the visitor by the PROXY protocol. */
+  proxyProtocol: z.boolean().optional(),
+});
+
+/** Where HAProxy listens then, in place of each port. */
+export const frontPorts = { 80: 7455, 443: 7456 } as const;
+export const isWebPort = (port: number): port is keyof typeof frontPorts => port in frontPorts;
+
 export const edgeSettingsSchema = z.object({
   v: z.literal(1),
   /** The hosts that take visitors. Absent: the servers. */
   hosts: z.array(cellIdSchema).min(1).max(64).optional(),
   /** Load balancers in front of them, which send the PROXY protocol. */
   proxyFrom: z.array(networkRangeSchema).max(64).default([]),
+  front: frontSchema.optional(),
 });
 export type EdgeSettings = Readonly<z.infer<typeof edgeSettingsSchema>>;

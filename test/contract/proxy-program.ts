@@ -5,6 +5,7 @@
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer as createTlsServer } from 'node:https';
 import { createServer as createTcpServer } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -41,6 +42,7 @@ let agent = new AbortController();
 let proxy: HostProxy;
 let waiting = 0;
 let revision = 0;
+let echoed: number[] = [];
 let socket: WebSocket;
 let stopLoad: () => Promise<Visits>;
 
@@ -49,9 +51,16 @@ async function answer(name: string, asked: IncomingMessage, response: ServerResp
   if (url === '/silent') return;
   if (url === '/events') return void response.write('data: first\n\n');
   const bytes = (await text(asked)).length;
-  response
-    .setHeader('x-name', name)
-    .end(JSON.stringify({ name, url, headers, bytes, port: asked.socket.remotePort }));
+  response.setHeader('x-name', name).end(
+    JSON.stringify({
+      name,
+      url,
+      headers,
+      bytes,
+      port: asked.socket.remotePort,
+      from: asked.socket.remoteAddress,
+    }),
+  );
 }
 
 const deeds = {
@@ -86,16 +95,32 @@ const deeds = {
     servers.set(name, server);
     await once(server.listen(port, address), 'listening');
   },
+  /** HTTPS on port 443, with the certificate `NAME.pem`. */
+  async serveTls(name: string) {
+    const pem = await readFile(join(folder, `${name}.pem`));
+    const server = createTlsServer(
+      { key: pem, cert: pem },
+      (asked, response) => void answer(name, asked, response).catch(() => undefined),
+    );
+    servers.set(name, server);
+    await once(server.listen(443, '0.0.0.0'), 'listening');
+  },
   /** Sends back what it gets first. */
   async echo(address: string, port: number) {
     const server = createTcpServer((one) =>
-      one.on('error', () => undefined).once('data', (data) => one.end(data)),
+      one
+        .on('error', () => undefined)
+        .once('data', (data) => {
+          echoed = [...Buffer.from(data)];
+          one.end(data);
+        }),
     );
     await once(server.listen(port, address), 'listening');
   },
+  echoed: () => echoed,
   close: (name: string) => void servers.get(name)?.close(),
-  load(host: string) {
-    stopLoad = startVisitors('127.0.0.1', [host]);
+  load(host: string, address?: string, keepAlive?: boolean) {
+    stopLoad = startVisitors(address ?? '127.0.0.1', [host], keepAlive);
   },
   counts: () => stopLoad(),
   async openSocket(host: string) {

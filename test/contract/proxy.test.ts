@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { eventually } from '../kit/e2e-cluster.ts';
 import { Namespace, noNamespaces } from '../kit/namespaces.ts';
 import type { Deeds } from './proxy-program.ts';
@@ -39,6 +39,7 @@ const seen = async (words: string) =>
     name: string;
     url: string;
     bytes: number;
+    from: string;
     headers: Record<string, string>;
   };
 const route = (host: string | undefined, guid: string, more = {}) => ({
@@ -366,4 +367,88 @@ it('outlives the agent, starts again without a server, and leaves nothing after 
   await ask('take', { routes: [], certificates: [], proxyFrom: [] });
   await soon(async () => expect(existsSync(join(folder, 'proxy'))).toBe(false));
   expect(await curl('shop.test')).toBe('exit 7');
+});
+
+describe('in front of an old proxy', () => {
+  let visitor: Namespace;
+  const visit = (words: string) =>
+    visitor.sh(`curl -sk --noproxy '*' --connect-to ::10.9.0.1: ${words} || echo "exit $?"`);
+  const who = (url: string) => visit(`-o /dev/null -w '%header{x-name}' ${url}`);
+  const front = { front: {}, acmeThumbprint: 't'.repeat(43) };
+  const routes = [
+    route('shop.test', 'a'),
+    route('x.shop.test', 'b', { path: '/api' }),
+    route('bare.test', 'a'),
+  ];
+
+  beforeAll(async () => {
+    if (reason !== undefined) return;
+    visitor = await Namespace.open();
+    await space.connect('eth0', visitor, 'eth0');
+    await sh('ip address add 10.9.0.1/24 dev eth0; ip link set eth0 up');
+    await visitor.sh('ip address add 10.9.0.2/24 dev eth0; ip link set eth0 up');
+    await certificate('old');
+    await sh('mv shop.pem old-tls.pem');
+    await ask('serve', 'old', '0.0.0.0', 80);
+    await ask('serveTls', 'old-tls');
+  });
+  afterAll(() => void (reason === undefined && visitor.close()));
+
+  it('serves the names that have a route, passes all others on, and fails no request when it begins', async () => {
+    await ask('load', 'blog.test', '10.9.0.1', false);
+    await take([], front);
+    await take(routes, { ...front, ...(await certificate('new')) });
+    await soon(async () => expect(await who('https://shop.test')).toBe('a'));
+    expect(Object.keys(await ask('counts'))).toEqual(['old']);
+    expect((await ask('state')).troubles).toEqual([]);
+    expect(await visit('-v https://blog.test 2>&1')).toContain('O=old');
+    // The other paths of a name, and a name that has no certificate here yet.
+    for (const url of ['x.shop.test/api', 'x.shop.test/', 'bare.test', 'blog.test']) {
+      const [plain, secure] = { 'x.shop.test/api': ['', 'b'], 'bare.test': ['a', 'old-tls'] }[url] ?? [];
+      expect([await who(url), await who(`https://${url}`)], url).toEqual([
+        plain ?? 'old',
+        secure ?? 'old-tls',
+      ]);
+    }
+    const challenge = '/.well-known/acme-challenge/to-ken';
+    expect(await visit(`shop.test${challenge}`)).toBe(`to-ken.${front.acmeThumbprint}`);
+    expect(JSON.parse(await visit(`blog.test${challenge}`))).toMatchObject({
+      name: 'old',
+      // No list of private addresses lets this one in.
+      from: '198.19.0.1',
+      headers: { 'x-forwarded-for': '10.9.0.2' },
+    });
+    expect(await visit('blog.test:7455')).toBe('exit 7');
+  });
+
+  it('comes back after a flush, and steps aside', async () => {
+    await sh('nft flush ruleset');
+    await soon(async () => expect(await who('bare.test')).toBe('a'));
+    await take(routes);
+    await soon(async () => expect(await who('bare.test')).toBe('old'));
+    expect((await ask('state')).troubles).toMatchObject([{ figure: 80 }, { figure: 443 }]);
+  });
+
+  it('takes the ports without a failed request when the old proxy is gone', async () => {
+    await take(routes, front);
+    await soon(async () => expect(await who('bare.test')).toBe('a'));
+    await Promise.all([ask('close', 'old'), ask('close', 'old-tls')]);
+    expect(await visit('blog.test')).toBe(
+      'No route has this host name and path, and the old proxy does not answer.',
+    );
+    await ask('load', 'bare.test', '10.9.0.1', false);
+    await take(routes);
+    await soon(async () => expect(await sh('ss -Hltn; nft list tables')).not.toMatch(/:7455|skep-front/));
+    expect(Object.keys(await ask('counts'))).toEqual(['a']);
+  });
+
+  it('tells the old proxy who the visitor is, also behind a load balancer', async () => {
+    await take(routes, { front: { proxyProtocol: true }, proxyFrom: ['10.9.0.2'] });
+    await soon(() => ask('echo', '10.9.0.1', 80));
+    const request =
+      'PROXY TCP4 192.0.2.7 192.0.2.1 5000 80\\r\\nGET / HTTP/1.0\\r\\nHost: blog.test\\r\\n\\r\\n';
+    await visitor.sh(`exec 3<>/dev/tcp/10.9.0.1/80; printf '${request}' >&3; cat <&3`);
+    // The addresses in the header of version 2.
+    expect((await ask('echoed')).slice(16, 24)).toEqual([192, 0, 2, 7, 10, 9, 0, 1]);
+  });
 });

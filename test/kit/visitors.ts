@@ -13,9 +13,13 @@ import { setTimeout } from 'node:timers/promises';
 export type Visits = Record<string, number>;
 
 /** Returns the function that stops them. */
-export function startVisitors(address: string, hosts: readonly string[]): () => Promise<Visits> {
+export function startVisitors(
+  address: string,
+  hosts: readonly string[],
+  keepAlive = true,
+): () => Promise<Visits> {
   const counts: Visits = {};
-  const agent = new Agent({ keepAlive: true });
+  const agent = new Agent({ keepAlive });
   const end = new AbortController();
   const ask = async (host: string): Promise<string> => {
     const asked = request({ host: address, method: 'POST', agent, headers: { host } }).end();

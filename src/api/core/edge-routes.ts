@@ -1,7 +1,12 @@
 /** The API for routes and edge hosts. No answer has the hash of a password. */
 import { z } from 'zod';
 import { cellIdSchema, processGuidSchema } from '../../model/ids.ts';
-import { edgeSettingsSchema, routeShape as field, routeTargetSchema } from '../../model/route.ts';
+import {
+  edgeSettingsSchema,
+  routeShape as field,
+  frontSchema,
+  routeTargetSchema,
+} from '../../model/route.ts';
 import { routeCertificateViewSchema } from './certificate-view.ts';
 import { trafficShape } from './edge-shapes.ts';
 import { paths } from './paths.ts';
@@ -74,6 +79,8 @@ const edgeViewSchema = z.object({
   /** `true`: nobody has chosen hosts, so they are the servers. */
   areServers: z.boolean(),
   proxyFrom: z.array(z.string()),
+  /** They stand in front of an old proxy, which sees every visitor come from `source`. */
+  front: frontSchema.extend({ source: z.string() }).optional(),
   /** Instances see requests come from these addresses. */
   trust: z.array(z.string()),
   /** Why there is no edge host. */
@@ -122,6 +129,8 @@ export const edgeRoutes = {
     body: z.strictObject({
       hosts: edgeSettingsSchema.shape.hosts.nullable(),
       proxyFrom: edgeSettingsSchema.shape.proxyFrom.unwrap().optional(),
+      /** They stand in front of an old proxy, which keeps the ports 80 and 443. Null: they do not. */
+      front: frontSchema.nullish(),
     }),
     response: z.object({ revision: z.number(), notes }),
   },

@@ -1,7 +1,7 @@
 /** What servers tell an edge host, and what it tells them about its visitors. */
 import { z } from 'zod';
 import { addressDutySchema } from '../../model/public-address.ts';
-import { routeHostSchema, routeSpecSchema } from '../../model/route.ts';
+import { frontSchema, routeHostSchema, routeSpecSchema } from '../../model/route.ts';
 import { networkRangeSchema } from '../../model/service.ts';
 
 /** Always whole. The list of services has the addresses and instances of the targets. */
@@ -18,8 +18,11 @@ export const edgeListSchema = z.object({
   /** Load balancers in front of the edge hosts. Their connections begin with the PROXY protocol. */
   proxyFrom: z.array(networkRangeSchema),
   addresses: z.array(addressDutySchema).optional(),
+  front: frontSchema.optional(),
 });
 export type EdgeList = Readonly<z.infer<typeof edgeListSchema>>;
+
+export const needsProxy = ({ routes, front }: EdgeList): boolean => routes.length > 0 || front !== undefined;
 
 export const trafficShape = {
   /** Requests a second in the last seconds. For TCP, new connections. */

@@ -101,11 +101,12 @@ export const partColumns = [
 export const hostsText = (hosts: EdgeView['hosts']): string =>
   hosts.map(({ cellId, address = 'away' }) => `${cellId} (${address})`).join(', ');
 
-export function edgeLines({ hosts, proxyFrom, trust }: EdgeView): string[] {
+export function edgeLines({ hosts, proxyFrom, front, trust }: EdgeView): string[] {
   if (hosts.length === 0) return [];
   return [
     `Edge hosts: ${hostsText(hosts)}`,
     ...(proxyFrom.length === 0 ? [] : [`Load balancers with the PROXY protocol: ${proxyFrom.join(', ')}`]),
+    ...(front === undefined ? [] : ['They stand in front of an old proxy, which gets what has no route.']),
     `Proxies that applications must trust: ${trust.join(', ')}`,
   ];
 }

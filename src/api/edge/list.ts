@@ -12,10 +12,12 @@ export function edgeListOf(state: ClusterState, cellId: CellId): EdgeList {
   const addresses = addressDuties(state, cellId);
   if (!chosenEdgeHosts(state).includes(cellId))
     return { routes: [], certificates: [], proxyFrom: [], ...addresses };
+  const { proxyFrom = [], front } = state.edge.settings?.value ?? {};
   return {
     routes: sortedRoutes(state).map((route) => served(state, route)),
     ...edgeCertificates(state),
-    proxyFrom: state.edge.settings?.value.proxyFrom ?? [],
+    proxyFrom,
+    ...(front && { front }),
     ...addresses,
   };
 }

@@ -2,7 +2,7 @@
 import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
-import { routeName } from '../../model/route.ts';
+import { isWebPort, routeName } from '../../model/route.ts';
 import { tcpPortsOf } from '../../model/service.ts';
 import { canBeEdge, edgeHosts } from '../../store/core/edge-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -74,11 +74,15 @@ export function refuseTaken(
   ports: readonly number[],
   hosts: readonly CellId[],
   signal: AbortSignal,
+  isInFront = context.replica.state.edge.settings?.value.front !== undefined,
 ): Promise<string[]> {
   const { state } = context.replica;
   refuseLrpPorts(state, ports, hosts);
-  const wanted = ports.map((hostPort) => ({ hostPort, protocol: 'tcp' as const }));
-  const hint = 'stop that program, or choose other edge hosts: skep route edge HOST…';
+  const wanted = ports
+    .filter((port) => !isInFront || !isWebPort(port))
+    .map((hostPort) => ({ hostPort, protocol: 'tcp' as const }));
+  const hintFor = (port: number): string =>
+    `stop that program, or choose other edge hosts: skep route edge HOST…${isWebPort(port) ? ' If it is a proxy that other sites still need: skep route front' : ''}`;
   return refuseListeners(
     context,
     hosts.filter((host) => canBeEdge(state, host)),
@@ -87,7 +91,9 @@ export function refuseTaken(
     {
       except: mayLinger(context) ? 'haproxy' : undefined,
       refusal: (port, who) =>
-        new SkepError('ResourceExists', `the edge hosts need port ${port}, but ${who} has it`, { hint }),
+        new SkepError('ResourceExists', `the edge hosts need port ${port}, but ${who} has it`, {
+          hint: hintFor(port),
+        }),
     },
   );
 }

@@ -22,7 +22,7 @@ export const edgeNeeds =
   'An edge host needs Docker and an IPv4 address other than 127.0.0.1. To see what a host lacks, run there: skep doctor';
 
 export function edgeView(state: ClusterState, reports: Reports = new Map()): EdgeView {
-  const { hosts: named, proxyFrom = [] } = state.edge.settings?.value ?? {};
+  const { hosts: named, proxyFrom = [], front } = state.edge.settings?.value ?? {};
   const hosts = (named ?? edgeHosts(state)).map((cellId) => ({
     cellId,
     address: state.cells.get(cellId)?.value.address,
@@ -31,7 +31,8 @@ export function edgeView(state: ClusterState, reports: Reports = new Map()): Edg
   const { serviceRange } = state.settings?.value ?? defaultBrainSettings;
   // On its own host, a request may come from the gateway of the container's network.
   const trust = [...hosts.flatMap(({ address }) => address ?? []), `${addressAt(serviceRange, 32_768)}/17`];
-  return { hosts, areServers: named === undefined, proxyFrom, trust, problem: whyNoEdge(state) };
+  const inFront = front && { front: { ...front, source: addressAt(serviceRange, 1) } };
+  return { hosts, areServers: named === undefined, proxyFrom, ...inFront, trust, problem: whyNoEdge(state) };
 }
 
 function whyNoEdge(state: ClusterState): string | undefined {
@@ -48,7 +49,7 @@ function hostProblem(
 ): string | undefined {
   if (!state.cells.has(cellId)) return 'its agent is away';
   if (!canBeEdge(state, cellId)) return 'it has no service addresses';
-  if (state.edge.routes.size === 0) return undefined;
+  if (state.edge.routes.size === 0 && state.edge.settings?.value.front === undefined) return undefined;
   if (report === undefined) return 'it does not report to this server';
   const trouble = troublesOf(state, cellId).find(
     ({ code }) => code === 'network.proxy' || code === 'network.route-port',

@@ -1,7 +1,7 @@
 /** Adds, lists, changes and removes routes, and chooses the edge hosts. */
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
-import { type Route, type RouteSpec, routeName } from '../../model/route.ts';
+import { type EdgeSettings, type Route, type RouteSpec, routeName } from '../../model/route.ts';
 import { canBeEdge, chosenEdgeHosts, edgeHosts } from '../../store/core/edge-hosts.ts';
 import { edgeSettingsKey, routeKey } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
@@ -187,15 +187,20 @@ export const setEdge: Handler<'setEdge'> = async (context, { body }, call) => {
         hint: edgeNeeds,
       });
   }
-  const notes = await refuseTaken(context, [...routedPorts(state).keys()], fresh, call.signal);
+  const frontAfter = (before: EdgeSettings | undefined) =>
+    body.front === undefined ? before?.front : (body.front ?? undefined);
+  const isInFront = frontAfter(state.edge.settings?.value) !== undefined;
+  if (isInFront) refuseLrpPorts(state, [80, 443], next.length > 0 ? next : edgeHosts(state));
+  const notes = await refuseTaken(context, [...routedPorts(state).keys()], fresh, call.signal, isInFront);
   const { revision } = await write(context, call, [edgeSettingsKey], ([record]) => {
     const before = nounOf('edgeSettings', record);
     const hosts = body.hosts === undefined ? before?.hosts : body.hosts === null ? undefined : next;
     const proxyFrom = body.proxyFrom ?? before?.proxyFrom ?? [];
     const behind = proxyFrom.length === 0 ? '' : `, behind ${proxyFrom.join(', ')}`;
-    const message = `the edge hosts are ${hosts?.join(', ') ?? 'the servers'}${behind}`;
+    const front = frontAfter(before);
+    const message = `the edge hosts are ${hosts?.join(', ') ?? 'the servers'}${behind}${front ? ', in front of an old proxy' : ''}`;
     const line = journal(context, call, { type: 'route.edge', subject: 'edge', message });
-    return { puts: [put(edgeSettingsKey, { v: 1, hosts, proxyFrom }), line], result: undefined };
+    return { puts: [put(edgeSettingsKey, { v: 1, hosts, proxyFrom, front }), line], result: undefined };
   });
   return { revision, notes };
 };

@@ -16,6 +16,7 @@ import {
   withRouteFlags,
   withRouteResets,
 } from '../route/flags.ts';
+import { frontCommand } from '../route/front.ts';
 import { settledRoutes, tellRoute, warnAll } from '../route/outcome.ts';
 import { inFlags } from '../spec-flags.ts';
 import { routesCommand } from './routes.ts';
@@ -53,6 +54,7 @@ export function routeCommand(host: Host): Command {
     .addCommand(routesCommand(host).name('ls'))
     .addCommand(removeCommand(host))
     .addCommand(edgeCommand(host))
+    .addCommand(frontCommand(host))
     .addHelpText('after', manual);
 }
 

@@ -271,3 +271,18 @@ test('it says so when no host can be an edge host', async () => {
   expect(await skep('route add a.test blue')).toContain('no host can be an edge host');
   expect(await skep('route edge c-1')).toContain('c-1 cannot be an edge host');
 });
+
+test('in front of an old proxy, routes do not need its ports', async () => {
+  const front = () => edgeListOf(api.replica.state, 'c-2' as CellId).front;
+  busy = [80, 443, 5432];
+  expect(await skep('route add a.test blue')).toMatch(/^failed: .*nginx \(pid 8\) on c-2.*skep route front/s);
+  expect(await skep('route front')).toMatch(/^failed: /);
+  expect(front()).toBeUndefined();
+  expect(await skep('route front --yes')).toContain('connects to it from 198.19.0.1');
+  expect(await skep('route add a.test blue')).toMatch(/^done: /);
+  expect(await skep('route add :5432 blue')).toMatch(/^failed: .*port 5432/);
+  expect(await skep('route edge --proxy-from 10.9.0.0/16')).toContain('in front of an old proxy');
+  expect(front()).toEqual({});
+  expect(await skep('route front --off --yes')).toContain('in front of no other proxy');
+  expect(front()).toBeUndefined();
+});

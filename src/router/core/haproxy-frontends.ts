@@ -1,7 +1,8 @@
 /** The ports of an edge host, and how HAProxy finds the route of a request or a connection. */
 import type { EdgeList } from '../../api/core/edge-shapes.ts';
-import type { RouteSpec } from '../../model/route.ts';
+import { frontPorts, type RouteSpec } from '../../model/route.ts';
 import { addressAcl, cookieName, type Line, page, quoted, section } from './haproxy-backends.ts';
+import { noteAddress, oldProxy, oldProxySections, restoreAddress } from './haproxy-front.ts';
 import { routeId, type Target } from './haproxy-targets.ts';
 
 export interface Entrance {
@@ -10,6 +11,10 @@ export interface Entrance {
   readonly open: ReadonlyMap<RouteSpec, readonly Target[]>;
   readonly ports: readonly number[];
   readonly hasIpv6: boolean;
+  /** The host names that have a certificate here. */
+  readonly secured: ReadonlySet<string>;
+  /** Where connections to an old proxy come from. */
+  readonly source: string;
   readonly folder: string;
   /** The file that lists the certificates. */
   readonly certificates: string;
@@ -29,23 +34,39 @@ export function portsOf({ protocol, listen, https }: RouteSpec): number[] {
 export function frontends(entrance: Entrance): string[] {
   const { list, ports, folder, certificates } = entrance;
   const web = list.routes.filter(isHttp);
-  const routing = [...findRoute(web, entrance), ...web.flatMap((route) => byWeight(route, entrance))];
-  const serve = (scheme: string): Line[] => [
+  const finding = findRoute(web, entrance);
+  const weights = web.flatMap((route) => byWeight(route, entrance));
+  const isInFront = ports.includes(frontPorts[80]);
+  const serve = (scheme: 'http' | 'https', answers: readonly Line[] = []): Line[] => [
     // A reload must not close a connection on which a request may be on its way.
     'option idle-close-on-response',
     ...forwarded(scheme),
-    ...routing,
+    ...finding,
+    ...answers,
+    ...weights,
+    ...(isInFront ? [`use_backend ${oldProxy[scheme]} if { var(txn.route) -m str no-route }`] : []),
     'use_backend %[var(txn.route)]',
-    'default_backend no-route',
+    `default_backend ${isInFront ? oldProxy[scheme] : 'no-route'}`,
   ];
   // With strict-sni nobody sees the certificate of another host.
   const tls = ` ssl crt-list ${certificates} strict-sni alpn h2,http/1.1`;
   const inner = quoted(`unix@${folder}/https.sock`);
   const onPort = (port: number): Line[] => {
-    const streams = list.routes.filter((route) => !isHttp(route) && route.listen === port);
+    if (port === frontPorts[80])
+      return [...listen(port, '', entrance), ...serve('http', ownAnswers(list, true))];
+    const asked = port === frontPorts[443] ? 443 : port;
+    const streams = list.routes.filter((route) => !isHttp(route) && route.listen === asked);
+    if (asked !== port) {
+      const stream = findStream(
+        streams,
+        web.filter((route) => isSecured(route, entrance)),
+        entrance,
+      );
+      return ['mode tcp', ...listen(port, '', entrance), ...stream, `default_backend ${oldProxy.tls}`];
+    }
     const isWeb = web.some((route) => portsOf(route).includes(port));
     if (port === 80 && (isWeb || streams.length === 0))
-      return [...listen(port, '', entrance), ...ownAnswers(list), ...serve('http')];
+      return [...listen(port, '', entrance), ...serve('http', ownAnswers(list, false))];
     if (streams.length === 0) return [...listen(port, tls, entrance), ...serve('https')];
     return ['mode tcp', ...listen(port, '', entrance), ...findStream(streams, isWeb ? web : [], entrance)];
   };
@@ -54,16 +75,24 @@ export function frontends(entrance: Entrance): string[] {
     // HTTPS takes this way when it shares its port with TCP routes.
     section('backend to-https', ['mode tcp', `server https ${inner} send-proxy-v2`]),
     section('frontend https', [`bind ${inner} user haproxy mode 600 accept-proxy${tls}`, ...serve('https')]),
+    ...(isInFront ? oldProxySections(list, entrance.source) : []),
     section('backend no-route', [
       `http-request return status 404 ${page('No route has this host name and path.')}`,
     ]),
   ];
 }
 
-function listen(port: number, options: string, { hasIpv6, list }: Entrance): Line[] {
+/** Without a certificate here, the old proxy is the only one that can answer. */
+const isSecured = ({ host = '', https }: RouteSpec, { secured }: Entrance): boolean =>
+  https !== 'off' && (secured.has(host) || secured.has(wildcardOf(host)));
+
+function listen(port: number, options: string, { hasIpv6, list, ports }: Entrance): Line[] {
+  const isInFront = ports.includes(frontPorts[80]);
   const balancers = [
     ...addressAcl('balancer', list.proxyFrom),
+    isInFront && noteAddress,
     'tcp-request connection expect-proxy layer4 if balancer',
+    isInFront && restoreAddress,
   ];
   return [
     `bind :${port}${options}`,
@@ -76,10 +105,11 @@ const alive = '/.well-known/skep/alive';
 const challenges = '/.well-known/acme-challenge/';
 const token = '%[path,field(4,/)]';
 
-const ownAnswers = ({ acmeThumbprint }: EdgeList): Line[] => [
+/** An old proxy must still get the challenges for its own certificates. */
+const ownAnswers = ({ acmeThumbprint }: EdgeList, isInFront: boolean): Line[] => [
   `http-request return status 200 ${page('alive')} if { path ${alive} }`,
   acmeThumbprint !== undefined &&
-    `http-request return status 200 content-type text/plain lf-string '${token}.${acmeThumbprint}' if { path_beg ${challenges} } { path_reg '^${challenges}[A-Za-z0-9_-]+$' }`,
+    `http-request return status 200 content-type text/plain lf-string '${token}.${acmeThumbprint}' if { path_beg ${challenges} } { path_reg '^${challenges}[A-Za-z0-9_-]+$' }${isInFront ? ' { var(txn.route) -m found }' : ''}`,
 ];
 
 /** Some frameworks read `_` in the name of a header as `-`. */

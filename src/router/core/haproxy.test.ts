@@ -62,7 +62,15 @@ it('counts on across a reload', () => {
 
 it('closes the route that HAProxy complains of', () => {
   const list = { routes: [route], certificates: [], proxyFrom: [] };
-  const host = { certificates: [], ports: [80], stats: undefined, folder: '/x', hasIpv6: false, holdMs: 1 };
+  const host = {
+    certificates: [],
+    ports: [80],
+    stats: undefined,
+    folder: '/x',
+    hasIpv6: false,
+    source: '198.19.0.1',
+    holdMs: 1,
+  };
   const config = (...refused: string[]): string =>
     proxyConfig({ ...host, list, targets: [target()], refused: new Set(refused), digest: () => 'd' }).text;
   const blamed = (word: string) => {

@@ -1,6 +1,6 @@
 /** The whole configuration of HAProxy on an edge host, as text. It needs HAProxy 2.6 or later. */
 import type { EdgeList } from '../../api/core/edge-shapes.ts';
-import type { RouteSpec } from '../../model/route.ts';
+import { frontPorts, type RouteSpec } from '../../model/route.ts';
 import { closedSection, quoted, section, sharedSections, targetSection } from './haproxy-backends.ts';
 import { frontends, wildcardOf } from './haproxy-frontends.ts';
 import type { Stats } from './haproxy-stats.ts';
@@ -26,6 +26,8 @@ export interface ProxyFacts {
   readonly stats: Stats | undefined;
   readonly folder: string;
   readonly hasIpv6: boolean;
+  /** Where connections to an old proxy come from. */
+  readonly source: string;
   /** How long a request waits for an instance. */
   readonly holdMs: number;
   readonly digest: (text: string) => string;
@@ -52,7 +54,8 @@ export function proxyConfig(facts: ProxyFacts): ProxyConfig {
     targets.filter(({ route, weight }) => weight > 0 && !refused.has(routeId(route))),
     ({ route }) => route,
   );
-  const secured = new Set(ports.includes(443) ? certificates.flatMap(({ hosts }) => hosts) : []);
+  const hasTls = ports.includes(443) || ports.includes(frontPorts[443]);
+  const secured = new Set(hasTls ? certificates.flatMap(({ hosts }) => hosts) : []);
   const backends = list.routes.flatMap((route) => {
     const own = open.get(route);
     if (refused.has(routeId(route))) return [closedSection(route, 'the proxy refuses its settings')];
@@ -68,7 +71,7 @@ export function proxyConfig(facts: ProxyFacts): ProxyConfig {
   const body = [
     global(facts),
     defaults(facts),
-    ...frontends({ ...facts, open, file, certificates: listed }),
+    ...frontends({ ...facts, open, secured, file, certificates: listed }),
     ...backends,
   ].join('\n');
   const mark = digest(body.replace(/^( {2}server \w+) [\d.:]+( disabled)?/gm, '$1'));

@@ -1,29 +1,31 @@
 /** Keeps HAProxy on this host as the routes and the list of services say. Nothing runs here before the first route. */
 import { existsSync } from 'node:fs';
-import type { EdgeList, EdgeTraffic } from '../../api/core/edge-shapes.ts';
+import { type EdgeList, type EdgeTraffic, needsProxy } from '../../api/core/edge-shapes.ts';
 import { pause } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Rng } from '../../base/core/rng.ts';
 import type { Log } from '../../base/log.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
 import type { HostTrouble } from '../../model/host-trouble.ts';
-import { routeName } from '../../model/route.ts';
+import { frontPorts, isWebPort, routeName } from '../../model/route.ts';
 import { blamedRoute, type ProxyConfig, type ProxyFacts, proxyConfig } from '../core/haproxy.ts';
 import { frontendName, portsOf } from '../core/haproxy-frontends.ts';
 import type { Stats } from '../core/haproxy-stats.ts';
 import { hasSlots, routeId, serverCommands, type Target, targetsOf } from '../core/haproxy-targets.ts';
 import type { KnownServices, ListChange } from '../core/list.ts';
+import { nameServers } from '../core/names.ts';
 import type { Edge } from '../edge.ts';
 import type { Kernel } from '../kernel-port.ts';
 import type { ServiceList } from '../list.ts';
 import type { ProxyState } from '../parts.ts';
+import { Front } from './front.ts';
 import { HaproxyProcess, type ProcessOptions, type Worker } from './haproxy-process.ts';
 import { digest, ProxyFolder } from './proxy-folder.ts';
 import { TrafficMeter } from './traffic-meter.ts';
 
 export interface HostProxyOptions extends ProcessOptions {
   readonly services: Pick<ServiceList, 'current' | 'onChange'>;
-  readonly kernel: Pick<Kernel, 'listeners'>;
+  readonly kernel: Pick<Kernel, 'listeners' | 'load'>;
   /** Fetches chain and key as PEM. */
   readonly certificate: (name: string, options: { readonly signal: AbortSignal }) => Promise<string>;
   /** How long a request waits for an instance. */
@@ -46,6 +48,7 @@ export class HostProxy implements Edge, ProxyState {
   readonly #haproxy: HaproxyProcess;
   readonly #folder: ProxyFolder;
   readonly #meter: TrafficMeter;
+  readonly #front: Front;
   #loops: { readonly proxy: Loop; readonly certificates: Loop; readonly end: AbortController } | undefined;
   #list: EdgeList | undefined;
   #takenAt = 0;
@@ -71,6 +74,7 @@ export class HostProxy implements Edge, ProxyState {
     this.#haproxy = new HaproxyProcess(options);
     this.#folder = new ProxyFolder(options.folder, (path) => this.#haproxy.check(path));
     this.#meter = new TrafficMeter(this.#haproxy, options.clock, options.signal);
+    this.#front = new Front(options.folder, options.kernel, options.signal);
     options.services.onChange((change) => this.#servicesChanged(change));
     if (this.#folder.hasConfig) this.#wake();
   }
@@ -83,7 +87,7 @@ export class HostProxy implements Edge, ProxyState {
     for (const route of list.routes)
       for (const { guid } of route.targets)
         this.#guids.set(guid, hasSlots(route) || this.#guids.get(guid) === true);
-    if (list.routes.length > 0 || this.#loops !== undefined) this.#wake();
+    if (needsProxy(list) || this.#loops !== undefined) this.#wake();
     this.#loops?.certificates.wake();
   }
 
@@ -174,14 +178,16 @@ export class HostProxy implements Edge, ProxyState {
       if (list === undefined || known === undefined) {
         // No server has spoken yet. The routes of the last agent count.
         if (worker === undefined && this.#folder.hasConfig) await this.#haproxy.start();
-      } else if (list.routes.length === 0) await this.#retire(list, known, worker);
+      } else if (!needsProxy(list)) await this.#retire(list, known, worker);
       else if (!isRight) await this.#apply(list, known, worker);
+      await this.#keepFront(list, known);
       this.#failure = undefined;
     } catch (error) {
       if (signal.aborted) return;
       if (this.#failure !== messageOf(error)) log.warn('proxy.failed', { reason: messageOf(error) });
       this.#failure = messageOf(error);
       this.#pid = undefined;
+      await this.#keepFront(list, known).catch(() => undefined);
     }
     if (known !== undefined) this.#tried = list;
     this.#report();
@@ -189,6 +195,16 @@ export class HostProxy implements Edge, ProxyState {
     // Also after a failure: a broken proxy must not hold up every update.
     this.behind = this.#isStale ? known : undefined;
     this.#changed();
+  }
+
+  /** Without HAProxy the old proxy gets all visitors again, so that its sites stay up. */
+  async #keepFront(list: EdgeList | undefined, known: KnownServices | undefined): Promise<void> {
+    if (list === undefined || known === undefined || (list.front === undefined && !this.#front.isOn)) return;
+    const listens = (await this.#haproxy.stats()).has(frontendName(frontPorts[443]));
+    if (list.front !== undefined && listens) return await this.#front.lead(nameServers(known.range)[0]);
+    if (!this.#front.isOn) return;
+    await this.#front.leave();
+    this.#wake();
   }
 
   async #apply(list: EdgeList, known: KnownServices, worker: Worker | undefined): Promise<void> {
@@ -200,8 +216,9 @@ export class HostProxy implements Edge, ProxyState {
     if ((await this.#haproxy.worker())?.pid !== worker?.pid) return this.#wake();
     const certificates = await this.#folder.held(list.certificates);
     const hasIpv6 = existsSync('/proc/net/if_inet6');
+    const [source] = nameServers(known.range);
     const config = await this.#write(
-      { list, targets, certificates, ports, stats, folder, hasIpv6, holdMs, digest },
+      { list, targets, certificates, ports, stats, folder, hasIpv6, source, holdMs, digest },
       worker,
     );
     if (config.mark === worker?.mark) {
@@ -227,10 +244,15 @@ export class HostProxy implements Edge, ProxyState {
   }
 
   /** With one port that it cannot have, HAProxy would serve none. */
-  async #freePorts({ routes }: EdgeList, stats: Stats | undefined): Promise<number[]> {
-    const needed = new Set(routes.flatMap(portsOf));
+  async #freePorts({ routes, front }: EdgeList, stats: Stats | undefined): Promise<number[]> {
+    const isOwn = (port: number): boolean => front === undefined || !isWebPort(port);
+    // These stay open until the kernel leads nobody there any more.
+    const inFront = front !== undefined || this.#front.isOn ? Object.values(frontPorts) : [];
+    const needed = new Set([...routes.flatMap(portsOf).filter(isOwn), ...inFront]);
     // Port 80 also tells load balancers that this host is alive.
-    const wanted = routes.length === 0 ? [] : [...new Set([80, ...needed])].sort((a, b) => a - b);
+    const wanted = [...new Set([...(routes.length > 0 && isOwn(80) ? [80] : []), ...needed])].sort(
+      (a, b) => a - b,
+    );
     const missing = wanted.filter((port) => stats?.has(frontendName(port)) !== true);
     const listeners =
       missing.length === 0 ? [] : await this.#options.kernel.listeners({ signal: this.#options.signal });
@@ -262,6 +284,7 @@ export class HostProxy implements Edge, ProxyState {
   /** Frees the ports and removes the keys. HAProxy ends after its last request. */
   async #retire(list: EdgeList, known: KnownServices, worker: Worker | undefined): Promise<void> {
     const { clock, signal } = this.#options;
+    if (this.#front.isOn) await this.#front.leave();
     if (worker !== undefined) {
       await clock.sleep(Math.max(0, this.#takenAt + lingerMs - clock.monotonic()), signal);
       if (list !== this.#list) return;
