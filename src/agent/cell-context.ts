@@ -30,6 +30,8 @@ import type { Runtime } from './runtime.ts';
 import type { CellSecrets } from './secrets/cell-secrets.ts';
 import type { SecretFolder } from './secrets/folder.ts';
 import type { ServerRole } from './server-role.ts';
+import type { CellVolumes } from './volumes/cell-volumes.ts';
+import type { VolumeFolders } from './volumes/folders.ts';
 
 export interface CellConfig extends Allowed {
   /** Undefined until a server has told it. If it is set, the cell refuses servers of other clusters. */
@@ -70,6 +72,8 @@ export interface CellOptions {
   readonly prober: Prober;
   /** Absent: this cell refuses containers with secrets or files. */
   readonly secretFolder?: SecretFolder | undefined;
+  /** Absent: this cell refuses containers with volumes. */
+  readonly volumeFolders?: VolumeFolders | undefined;
   readonly meter: Meter;
   /** Looks into a container that never became healthy. */
   readonly witness?: Witness | undefined;
@@ -115,6 +119,7 @@ export interface CellContext {
   readonly devices: CellDevices;
   readonly network: CellNetwork;
   readonly secrets: CellSecrets;
+  readonly volumes: CellVolumes;
   /** Limits how many containers are created at once. */
   readonly creations: Limit;
   readonly checks: HealthChecks;

@@ -6,18 +6,18 @@ import { SkepError } from '../base/core/errors.ts';
 import { noMetrics } from '../base/core/metrics.ts';
 import { randomName } from '../base/core/rng.ts';
 import { type Loop, startLoop } from '../base/loop.ts';
-import { type CellPresence, newFields, serviceAddresses } from '../model/cell.ts';
+import type { CellPresence } from '../model/cell.ts';
 import { defaults } from '../model/defaults.ts';
 import type { CellContext, CellOptions } from './cell-context.ts';
 import { CellDevices } from './cell-devices.ts';
 import { followEdge } from './cell-edge.ts';
 import { CellNetwork, type HeldContainer } from './cell-network.ts';
+import { presenceOf } from './cell-presence.ts';
 import { startConfirmer } from './confirmer.ts';
 import { Consoles } from './console/consoles.ts';
 import { type ConsoleJournal, consoleJournal } from './console/journal.ts';
 import { type ImageSupply, imageSupply } from './copies/exchange.ts';
 import { type Assigned, foldAssignments, nothingKnown } from './core/assignments.ts';
-import { capacityOf } from './core/capacity.ts';
 import type { SpecOwner } from './core/container-spec.ts';
 import { keepRoom } from './disk-room.ts';
 import { type Engine, type EngineStatus, watchEngine } from './engine.ts';
@@ -30,12 +30,14 @@ import { type InstanceStage, Instances } from './instances.ts';
 import { limit } from './limit.ts';
 import { type LinkStatus, Links } from './links/links.ts';
 import { type Streams, type StreamTarget, serveStreams } from './links/streams.ts';
-import { keepPresence, type Presence, presenceBySettings } from './presence.ts';
+import { keepPresence, type Presence } from './presence.ts';
 import type { Container, RuntimeEvent } from './runtime.ts';
 import { CellSecrets } from './secrets/cell-secrets.ts';
 import { Tasks } from './tasks.ts';
 import { Upgrades } from './upgrades.ts';
 import { Usage } from './usage.ts';
+import { volumeAsks } from './volumes/asks.ts';
+import { CellVolumes } from './volumes/cell-volumes.ts';
 
 export type { CellConfig, CellOptions } from './cell-context.ts';
 
@@ -199,6 +201,7 @@ class RunningCell implements Cell {
   #context(images: ImageSupply): CellContext {
     const { config, runtime, clock, rng, log, signal, prober, witness, metrics = noMetrics } = this.#options;
     const engine = this.#engine;
+    const volumes = new CellVolumes({ ...this.#options, owner: () => this.#owner() });
     return {
       config,
       runtime,
@@ -218,8 +221,9 @@ class RunningCell implements Cell {
         links: this.#links,
         units: () => [this.#instances, this.#tasks],
       }),
+      volumes,
       creations: limit(config.maxCreations ?? defaultMaxCreations),
-      checks: healthChecks({ clock, prober, runtime, engine, witness }),
+      checks: healthChecks({ clock, prober, runtime, engine, witness, pauses: volumes.pauses }),
       owner: () => this.#owner(),
       restoredAt: () => this.#assigned.restoredAt,
       isDiskFull: () =>
@@ -281,6 +285,7 @@ class RunningCell implements Cell {
       ...this.#options,
       stats: this.#usage,
       images: 'serve' in images ? images : undefined,
+      volumes: volumeAsks(this.#cell, this.#options),
       consoles: this.#consoles,
       secrets: this.#cell.secrets,
       upgrades: new Upgrades({
@@ -371,29 +376,6 @@ class RunningCell implements Cell {
   /** Undefined until the host and the engine have answered. A presence without them would be useless. */
   #currentPresence(): CellPresence | undefined {
     if (this.#facts === undefined || !this.#engine.isKnown) return undefined;
-    const { config, lacks, router, addresses } = this.#options;
-    const { capacity, reserveMemoryMb } = config;
-    const serving = this.#options.serverRole?.capability();
-    const { ok, name, reason, volumeDrivers = [], runtimes = [] } = this.#engine.status;
-    const troubles = [...(lacks?.troubles ?? []), ...(router?.troubles ?? [])];
-    return {
-      v: 1,
-      ...presenceBySettings(config),
-      bootId: this.#bootId,
-      volumeDrivers: [...volumeDrivers],
-      runtimes: [...runtimes],
-      capacity: capacityOf(this.#facts, { ...capacity, reserveMemoryMb }),
-      ...this.#cell.devices.counted,
-      os: this.#facts.os,
-      arch: this.#facts.arch,
-      engine: { ok, name, ...(reason === undefined ? {} : { reason }) },
-      knows: [newFields, ...(router?.isOn ? [serviceAddresses] : [])],
-      ...(serving === undefined ? {} : { serving }),
-      ...(this.#options.hostShell === undefined ? {} : { hostShell: true }),
-      ...(troubles.length === 0 ? {} : { troubles }),
-      ...(addresses?.reports.length ? { addresses: addresses.reports } : {}),
-      ...this.#cell.images.forPresence(),
-      registeredAt: this.#startedAt,
-    };
+    return presenceOf(this.#options, this.#cell, this.#facts, { bootId: this.#bootId, at: this.#startedAt });
   }
 }

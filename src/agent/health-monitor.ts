@@ -42,6 +42,8 @@ export interface HealthChecks {
   readonly engine: Pick<Engine, 'check' | 'status'>;
   /** Absent when the processes of containers cannot be seen. */
   readonly witness?: Witness | undefined;
+  /** How long the cell itself has paused a container so far. That time says nothing about its health. */
+  readonly pauses?: { pausedMs(containerId: string): number } | undefined;
   readonly slots: Limit;
   /** For the output of commands. */
   readonly hide?: Hide;
@@ -67,6 +69,7 @@ export function monitorHealth(
   const stopping = new AbortController();
   const watched: Watched = { container, readAt: clock.monotonic(), looking: undefined };
   let health = initial;
+  let pausedMs = checks.pauses?.pausedMs(container.id) ?? 0;
   let timer = clock.after(0, pump);
 
   function change(next: Health): void {
@@ -78,6 +81,10 @@ export function monitorHealth(
   function pump(): void {
     timer.cancel();
     if (stopping.signal.aborted) return;
+    const lostMs = (checks.pauses?.pausedMs(container.id) ?? 0) - pausedMs;
+    pausedMs += lostMs;
+    if (lostMs > 0 && health.startDeadlineAt !== undefined)
+      health = { ...health, startDeadlineAt: health.startDeadlineAt + lostMs };
     const late = checkStartDeadline(health, clock.monotonic());
     if (late !== health) {
       // The instance has failed, whatever a running check may still say. The reason is completed first.
@@ -125,7 +132,10 @@ async function outcomeOf(
   signal: AbortSignal,
 ): Promise<CheckOutcome> {
   const asked = watched.container.ipAddress;
+  const pausedMs = checks.pauses?.pausedMs(watched.container.id);
   const outcome = await askOnce(checks, check, watched.container, signal);
+  const wasPaused = pausedMs !== checks.pauses?.pausedMs(watched.container.id);
+  if (outcome.kind === 'failed' && wasPaused) return { kind: 'inconclusive' };
   if (outcome.kind !== 'failed' || check.kind === 'command') return outcome;
   if (checks.clock.monotonic() - watched.readAt > addressAgeMs) {
     watched.looking ??= lookAgain(checks, watched, signal);

@@ -226,13 +226,13 @@ test('a paused container is not ready, and says why, until it goes on', async ()
   world.servers.claim('web');
   await world.until(() => world.servers.actual('web').state === 'RUNNING');
   const { id } = only(world.runtime.running());
-  world.runtime.pause(id, true);
+  world.runtime.setPaused(id, true);
   await world.until(() => !world.servers.actual('web').routable);
   expect(world.servers.actual('web')).toMatchObject({
     state: 'RUNNING',
     checkOutput: expect.stringContaining('its container is paused'),
   });
-  world.runtime.pause(id, false);
+  world.runtime.setPaused(id, false);
   await world.until(() => world.servers.actual('web').routable);
   expect(world.servers.actual('web')).not.toHaveProperty('checkOutput');
   await world.stopAgent();

@@ -53,7 +53,8 @@ export class Instances {
       saw: sawContainer,
       retire: retireInstance,
       forgotten: ({ key }) => cell.hostPorts.release(key),
-      dueReport: (instance) => dueInstanceReport(instance, cell.config.address, exposedBy(cell, instance)),
+      dueReport: (instance) =>
+        dueInstanceReport(withoutOwnPause(cell, instance), cell.config.address, exposedBy(cell, instance)),
       answered,
       refused,
     });
@@ -277,6 +278,11 @@ export class Instances {
         return unreachable(step);
     }
   }
+}
+
+function withoutOwnPause({ volumes }: CellContext, instance: Instance): Instance {
+  const { container } = instance;
+  return container?.isPaused === true ? { ...instance, container: volumes.pauses.hide(container) } : instance;
 }
 
 function heldOf({ container, desired: work, assigned }: Instance): HeldContainer | undefined {

@@ -143,6 +143,10 @@ export interface Runtime {
   stop(id: string, options: { readonly graceMs: number; readonly signal: AbortSignal }): Promise<void>;
   /** Sends a signal to the main process. Does nothing when the container has ended or does not exist. */
   kill(id: string, signalName: string, options: { readonly signal: AbortSignal }): Promise<void>;
+  /** Freezes all its processes. Throws when it does not run. */
+  pause(id: string, options: { readonly signal: AbortSignal }): Promise<void>;
+  /** Does nothing when the container is not paused or does not exist. */
+  unpause(id: string, options: { readonly signal: AbortSignal }): Promise<void>;
   /** Removes the container with its data. Does nothing when it does not exist. */
   remove(id: string, options: { readonly signal: AbortSignal }): Promise<void>;
   /**

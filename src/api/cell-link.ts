@@ -14,13 +14,12 @@ import { answerCellRequest } from './cell-requests.ts';
 import {
   type CellMessage,
   cellMessageSchema,
-  type FiguresMessage,
-  figuresMessageSchema,
   linkCodes,
   type MeasureOrder,
   type ServerMessage,
 } from './core/cell-protocol.ts';
 import { type TrafficMessage, trafficMessageSchema } from './core/edge-shapes.ts';
+import { type FiguresMessage, figuresMessageSchema } from './core/figures-message.ts';
 import { type RoutingMessage, routingMessageSchema } from './core/service-list.ts';
 import type { EdgeFeed } from './edge/feed.ts';
 import type { Figures } from './figures.ts';

@@ -4,7 +4,8 @@ import { buildActual, buildCell, buildDesired, buildState } from '../../test/kit
 import { type VirtualClock, virtualClock } from '../../test/kit/virtual-clock.ts';
 import type { ActualLrp } from '../model/actual-lrp.ts';
 import type { CellId, ProcessGuid } from '../model/ids.ts';
-import type { MeasureOrder, NamedFigures } from './core/cell-protocol.ts';
+import type { MeasureOrder } from './core/cell-protocol.ts';
+import type { NamedFigures } from './core/figures-message.ts';
 import { Figures } from './figures.ts';
 
 const [a, b] = ['a', 'b'] as [CellId, CellId];

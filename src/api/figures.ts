@@ -5,7 +5,8 @@
 import type { Clock } from '../base/clock.ts';
 import type { CellId, Millis, ProcessGuid } from '../model/ids.ts';
 import type { ActualSlots, ClusterState } from '../store/core/state.ts';
-import type { MeasureOrder, NamedFigures } from './core/cell-protocol.ts';
+import type { MeasureOrder } from './core/cell-protocol.ts';
+import type { NamedFigures } from './core/figures-message.ts';
 import { memoryWarnPercent } from './core/row-health.ts';
 import { type ContainerFigures, type HostFigures, sumOf } from './core/usage-shapes.ts';
 import { recordsOf } from './views.ts';

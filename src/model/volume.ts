@@ -18,7 +18,7 @@ export const volumeNameSchema = z
   );
 
 /** Drawn at random. It becomes the name of a folder. */
-const drawnIdSchema = z.string().regex(/^[a-zA-Z0-9][a-zA-Z0-9-]{0,63}$/);
+export const drawnIdSchema = z.string().regex(/^[a-zA-Z0-9][a-zA-Z0-9-]{0,63}$/);
 const epochSchema = z.number().int().min(1);
 
 /** A volume that every cell mounts by itself, such as NFS. It has no home, no copies and no backups. */

@@ -1,7 +1,9 @@
 /** One cell with everything around it in memory, for tests of the cell's behaviour on a virtual clock. */
+
 import { type Cell, type CellConfig, startCell } from '../../src/agent/cell.ts';
 import type { Host, HostTroubles, OpenHostShell, Witness } from '../../src/agent/host.ts';
 import type { SecretFolder } from '../../src/agent/secrets/folder.ts';
+import type { VolumeFolders } from '../../src/agent/volumes/folders.ts';
 import { seededRng } from '../../src/base/core/rng.ts';
 import type { Log, LogFields } from '../../src/base/log.ts';
 import { cellIdSchema } from '../../src/model/ids.ts';
@@ -38,6 +40,7 @@ export interface CellWorldOptions {
   readonly devices?: Host['devices'];
   readonly witness?: Witness;
   readonly secretFolder?: SecretFolder;
+  readonly volumeFolders?: VolumeFolders;
   readonly lacks?: HostTroubles;
   readonly router?: Router;
 }
@@ -84,6 +87,7 @@ export async function cellWorld(options: CellWorldOptions = {}): Promise<CellWor
       hostShell: options.hostShell,
       witness: options.witness,
       secretFolder: options.secretFolder,
+      volumeFolders: options.volumeFolders,
       lacks: options.lacks,
       router: options.router,
       clock,

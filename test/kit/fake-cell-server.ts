@@ -10,11 +10,10 @@ import {
   cellMessageSchema,
   cellRequests,
   cellStreamPath,
-  figuresMessageSchema,
-  type NamedFigures,
   type ServerMessage,
   type StreamRequest,
 } from '../../src/api/core/cell-protocol.ts';
+import { figuresMessageSchema, type NamedFigures } from '../../src/api/core/figures-message.ts';
 import { type RoutingMessage, routingMessageSchema } from '../../src/api/core/service-list.ts';
 import type { Clock } from '../../src/base/clock.ts';
 import { SkepError } from '../../src/base/core/errors.ts';

@@ -25,33 +25,9 @@ import {
 } from './fake-container.ts';
 import { FakeImages } from './fake-images.ts';
 import { type FakeProcess, type FakeProcessOptions, fakeProcess } from './fake-process.ts';
+import type { FakeRuntimeControls } from './fake-runtime-controls.ts';
 
-export interface FakeRuntime extends Runtime {
-  readonly containers: ReadonlyMap<string, FakeContainer>;
-  readonly prober: Prober;
-  /** Every call that changes something, `start web-1`. */
-  readonly calls: readonly string[];
-  /** Images that were pulled, in order. */
-  readonly pulls: readonly string[];
-  /** Every process that exec and attach gave out. */
-  readonly processes: readonly FakeProcess[];
-  /** `down`: every call fails at once. `hung`: every call fails after a long wait, as the adapter's deadline does. */
-  fault(mode: 'none' | 'down' | 'hung'): void;
-  /** The next calls of a method fail with this, once each. */
-  failNext(method: 'create' | 'start' | 'stop' | 'list' | 'remove', error: SkepError): void;
-  /** Something else on the host holds these ports. */
-  occupyPorts(ports: Iterable<number>): void;
-  /** The container ends by itself. */
-  exit(id: string, code: number, options?: { readonly oom?: boolean }): void;
-  /** Somebody removes it behind the agent's back. */
-  vanish(id: string): void;
-  /** As an operator does with the engine's own command. */
-  pause(id: string, isPaused: boolean): void;
-  /** Ends every event stream, as a restart of the engine does. */
-  dropEvents(): void;
-  /** Containers that run now. */
-  running(): FakeContainer[];
-}
+export type FakeRuntime = Runtime & FakeRuntimeControls;
 
 export interface FakeRuntimeOptions {
   readonly clock: Clock;
@@ -305,6 +281,7 @@ class MemoryRuntime implements FakeRuntime {
     if (container.state !== 'running') return;
     Object.assign(container, { state: 'exited', exitCode: code, finishedAt: this.#clock.now(), pid: 0 });
     container.oomKilled = oom;
+    delete container.isPaused;
     if (oom) this.#emit('oom', container);
     this.#emit('died', container);
   }
@@ -316,7 +293,18 @@ class MemoryRuntime implements FakeRuntime {
     this.#emit('gone', container);
   }
 
-  pause(id: string, isPaused: boolean): void {
+  async pause(id: string, { signal }: { readonly signal: AbortSignal }) {
+    await this.#reach('pause', signal);
+    if (this.#get(id).state !== 'running') throw new SkepError('NotRunning', `container ${id} does not run`);
+    this.setPaused(id, true);
+  }
+
+  async unpause(id: string, { signal }: { readonly signal: AbortSignal }) {
+    await this.#reach('unpause', signal);
+    if (this.containers.get(id)?.isPaused === true) this.setPaused(id, false);
+  }
+
+  setPaused(id: string, isPaused: boolean): void {
     const container = this.#get(id);
     container.isPaused = isPaused;
     this.#emit(isPaused ? 'paused' : 'resumed', container);

@@ -58,6 +58,8 @@ export function gatedRuntime(options: EngineGateOptions): Runtime {
       return change(signal, () => engine.stop(id, { graceMs, signal: never }));
     },
     kill: (id, name, { signal }) => change(signal, () => engine.kill(id, name, { signal: never })),
+    pause: (id, { signal }) => change(signal, () => engine.pause(id, { signal: never })),
+    unpause: (id, { signal }) => change(signal, () => engine.unpause(id, { signal: never })),
     remove(id, { signal }) {
       watch.change('remove', id);
       return change(signal, () => engine.remove(id, { signal: never }));

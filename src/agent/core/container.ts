@@ -24,6 +24,16 @@ export interface ContainerIdentity {
   readonly application?: string | undefined;
   /** It had egress rules when it was made. */
   readonly isLimited?: boolean | undefined;
+  /** The data of volumes that it mounts. Absent: none. */
+  readonly volumes?: readonly MountedSet[] | undefined;
+}
+
+export interface MountedSet {
+  readonly volumeId: string;
+  readonly setId: string;
+  /** The epoch of the volume when the container was created. */
+  readonly epoch: number;
+  readonly isReadOnly: boolean;
 }
 
 export interface PortMapping {

@@ -1,5 +1,5 @@
 /** Makes the message that tells the servers what a cell uses now. */
-import type { NamedFigures } from '../../api/core/cell-protocol.ts';
+import type { NamedFigures } from '../../api/core/figures-message.ts';
 import type { HostFigures } from '../../api/core/usage-shapes.ts';
 import { type HostReading, hostSample } from './stats-rates.ts';
 import type { UsageReading } from './usage-history.ts';

@@ -202,7 +202,7 @@ export function dueInstanceReport(
   return { method: 'started', params };
 }
 
-/** The cell itself never pauses a container, so somebody did. The cell leaves it paused. */
+/** The cell hides its own short pauses, so somebody else paused it. The cell leaves it paused. */
 const pausedText =
   'its container is paused. To continue it, use the command unpause of the container engine on its host';
 

@@ -1,5 +1,7 @@
 /** Translates between containers of the engine and those of Skep, by labels and names. */
+
 import type Docker from 'dockerode';
+import type { MountedSet } from '../core/container.ts';
 import type { Container, ContainerIdentity, ContainerSpec, ContainerState } from '../runtime.ts';
 
 // A new agent finds and adopts its containers by these labels.
@@ -15,6 +17,8 @@ const names = {
   stopGraceMs: 'skep.stop-grace-ms',
   application: 'skep.application',
   isLimited: 'skep.egress',
+  /** `VOLUME:SET:EPOCH:rw`, with spaces between them. */
+  volumes: 'skep.volumes',
 } as const;
 
 /** `30001:80/tcp 30002:53/udp`: ports of the host, and where in the container the rules of the kernel lead. */
@@ -32,8 +36,22 @@ export function labelsOf(identity: ContainerIdentity): Record<string, string> {
     ...(identity.stopGraceMs === undefined ? {} : { [names.stopGraceMs]: String(identity.stopGraceMs) }),
     ...(identity.application === undefined ? {} : { [names.application]: identity.application }),
     ...(identity.isLimited === true ? { [names.isLimited]: 'limited' } : {}),
+    ...(identity.volumes === undefined ? {} : { [names.volumes]: identity.volumes.map(setText).join(' ') }),
   };
 }
+
+const setText = ({ volumeId, setId, epoch, isReadOnly }: MountedSet): string =>
+  `${volumeId}:${setId}:${epoch}:${isReadOnly ? 'ro' : 'rw'}`;
+
+const setsOf = (label: string): MountedSet[] =>
+  [...label.matchAll(/([\w-]+):([\w-]+):(\d+):(ro|rw)/g)].map(
+    ([, volumeId = '', setId = '', epoch, mode]) => ({
+      volumeId,
+      setId,
+      epoch: Number(epoch),
+      isReadOnly: mode === 'ro',
+    }),
+  );
 
 export function exposedLabel(exposed: Container['exposed'] = []): Record<string, string> {
   if (exposed.length === 0) return {};
@@ -79,6 +97,7 @@ export function identityOf(
   const definition = labels[names.definition];
   const grace = labels[names.stopGraceMs] ?? '';
   const application = labels[names.application];
+  const volumes = labels[names.volumes];
   return {
     clusterId,
     cellId,
@@ -90,6 +109,7 @@ export function identityOf(
     ...(/^\d{1,9}$/.test(grace) ? { stopGraceMs: Number(grace) } : {}),
     ...(application ? { application } : {}),
     ...(labels[names.isLimited] ? { isLimited: true } : {}),
+    ...(volumes ? { volumes: setsOf(volumes) } : {}),
   };
 }
 

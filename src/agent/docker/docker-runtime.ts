@@ -93,6 +93,11 @@ export function dockerRuntime(options: DockerRuntimeOptions): Runtime {
       onContainer(engine, { what: 'signal', id, signal, harmless: [404, 409] }, (c, abortSignal) =>
         c.kill({ signal: name, abortSignal }),
       ),
+    pause: (id, { signal }) =>
+      onContainer(engine, { what: 'pause', id, signal, harmless: [] }, (c, abortSignal) =>
+        c.pause({ abortSignal }),
+      ),
+    unpause: (id, { signal }) => unpauseContainer(engine, id, signal),
     remove: (id, { signal }) => removeContainer(engine, id, signal),
     events: (owner, onEvent) => followEvents(engine, owner, onEvent),
     logs: (id, logOptions) => readLogs(engine, id, logOptions, info),
@@ -128,6 +133,21 @@ function onContainer(
       if (!call.harmless.includes(engineStatus(error) ?? 0)) throw error;
     }
   });
+}
+
+/** The engines have no status for a container that is not paused, so its state decides. */
+function unpauseContainer(engine: Engine, id: string, signal: AbortSignal): Promise<void> {
+  return onContainer(
+    engine,
+    { what: 'unpause', id, signal, harmless: [404] },
+    async (container, abortSignal) => {
+      try {
+        await container.unpause({ abortSignal });
+      } catch (error) {
+        if ((await container.inspect({ abortSignal })).State.Paused) throw error;
+      }
+    },
+  );
 }
 
 /** If another call is removing the container, this waits for it, so that the name and the ports are free afterwards. */

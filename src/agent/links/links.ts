@@ -12,10 +12,10 @@ import {
   cellProtocolVersion,
   linkCodes,
   type MeasureOrder,
-  type NamedFigures,
   type StreamRequest,
 } from '../../api/core/cell-protocol.ts';
 import type { EdgeMessage, TrafficMessage } from '../../api/core/edge-shapes.ts';
+import { type NamedFigures } from '../../api/core/figures-message.ts';
 import type { Routing, ServicesMessage } from '../../api/core/service-list.ts';
 import { type Clock, pause, withDeadline } from '../../base/clock.ts';
 import { backoffMs } from '../../base/core/backoff.ts';

@@ -2,11 +2,13 @@
  * Serves the streams that a server asks for: logs, consoles, figures and more. For each one the cell opens another
  * connection to that server.
  */
+
 import { cellStreamPath, type StreamRequest } from '../../api/core/cell-protocol.ts';
 import type { CellDoctor, Check } from '../../api/core/doctor-shapes.ts';
 import type { InstanceDoing } from '../../api/core/instance-doing.ts';
 import type { LogEnd } from '../../api/core/log-end.ts';
 import { controlSchema, packFrame, unpackFrame } from '../../api/core/stream-frames.ts';
+import type { VolumeAsk } from '../../api/core/volume-asks.ts';
 import { type Clock, pause, withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
@@ -40,6 +42,7 @@ export interface StreamsOptions {
   readonly secrets: { hider(instanceGuid: string): Hide };
   readonly upgrades: StreamService<UpgradeRequest>;
   readonly images?: StreamService<Extract<StreamRequest, { kind: 'imageCopy' }>> | undefined;
+  readonly volumes?: StreamService<VolumeAsk> | undefined;
   /** Absent when this host cannot be a server. */
   readonly serverRole?: ServerRole | undefined;
   /** Runs the checks of the doctor on this host. */
@@ -160,6 +163,8 @@ async function serveKind(
       return await serveListening(options, socket, request);
     case 'imageCopy':
       return await options.images?.serve(socket, request, signal);
+    case 'volume':
+      return await options.volumes?.serve(socket, request.ask, signal);
     case 'connections':
       return await sendData(socket, await routerOf(options).connections({ signal }));
     case 'unknown':

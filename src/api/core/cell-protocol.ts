@@ -3,6 +3,7 @@
  * objects with a `type`. A request of the cell has an `id`, which the `response` repeats. The cell may send every
  * request again, to any server.
  */
+
 import { z } from 'zod';
 import { type ErrorBody } from '../../base/core/errors.ts';
 import { actualLrpSchema, netInfoSchema } from '../../model/actual-lrp.ts';
@@ -20,7 +21,8 @@ import { imageMaxChars, imageQuestions, sourcesRequest } from './image-shapes.ts
 import { useQuestions } from './listener-shapes.ts';
 import { upgradeActionSchema } from './server-shapes.ts';
 import { servicesMessageSchema } from './service-list.ts';
-import { hostFiguresSchema, usageRowsMax } from './usage-shapes.ts';
+import { usageRowsMax } from './usage-shapes.ts';
+import { volumeAskSchema } from './volume-asks.ts';
 
 export const cellProtocolVersion = 1;
 
@@ -34,9 +36,6 @@ export const cellLinkPath = '/v1/cell/session';
 export const linkCodes = { replaced: 4001, malformed: 4400, unready: 4503, goingAway: 1001 } as const;
 /** The path where a cell opens a stream that it was asked for: `…/ID`. */
 export const cellStreamPath = '/v1/cell/streams/';
-
-/** More containers fit on no host. */
-const containersMax = 10_000;
 
 const instanceRef = {
   guid: processGuidSchema,
@@ -192,38 +191,6 @@ export const cellMessageSchema = z.object({
 /** What a cell asks. */
 export type CellMessage = z.infer<typeof cellMessageSchema>;
 
-/**
- * In tenths, because whole numbers are short. -1: unknown. A schema of numbers would take longer than all the rest of
- * the work with a message.
- */
-const tenths = z.custom<readonly number[]>(
-  (value) => Array.isArray(value) && value.length <= containersMax && value.every(Number.isInteger),
-  'must be a list of whole numbers',
-);
-
-/**
- * What the host and its containers use now. There is no answer. Only servers that say `figures` in their welcome get
- * it, because others disconnect.
- */
-export const figuresMessageSchema = z.object({
-  type: z.literal('figures'),
-  /** `true`: these are all containers of the cell. `false`: only some were measured again. */
-  isAll: z.boolean(),
-  host: hostFiguresSchema.optional(),
-  /**
-   * Instance guids, and attempts at tasks. The lists below have the same order. Absent: the same as in the last message
-   * about all containers on this connection.
-   */
-  of: z.array(z.string().max(200)).max(containersMax).optional(),
-  /** 1,000 is one core. */
-  cpu: tenths,
-  memoryMb: tenths,
-  /** Of the limit of the container. */
-  memoryPercent: tenths,
-});
-export type FiguresMessage = Readonly<z.infer<typeof figuresMessageSchema>>;
-export type NamedFigures = Omit<FiguresMessage, 'of'> & { readonly of: string[] };
-
 /** An instance that the cell must run, with its definition. With `actual.retire` the cell must stop it. */
 export const assignedLrpSchema = z.object({
   actual: actualLrpSchema,
@@ -329,6 +296,7 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('connections') }),
   /** One frame with the ports on which programs of this container listen. */
   z.object({ kind: z.literal('listening'), instanceGuid: z.string() }),
+  z.object({ kind: z.literal('volume'), ask: volumeAskSchema }),
   /** A request that the cell cannot read, because the server is newer. The cell refuses only this stream. */
   z.object({ kind: z.literal('unknown') }),
 ]);

@@ -2,7 +2,7 @@
 
 import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
-import { type Cell, startCell } from '../../agent/cell.ts';
+import { type Cell, type CellConfig, startCell } from '../../agent/cell.ts';
 import { meteredRuntime, readCell } from '../../agent/cell-metrics.ts';
 import { dockerNetworks } from '../../agent/docker/docker-networks.ts';
 import { dockerRuntime } from '../../agent/docker/docker-runtime.ts';
@@ -16,6 +16,7 @@ import { procMeter, procWitness } from '../../agent/host/proc-meter.ts';
 import { ptyShell } from '../../agent/host/pty-shell.ts';
 import { releaseInstaller } from '../../agent/host/release-installer.ts';
 import { secretFolder } from '../../agent/host/secret-folder.ts';
+import { volumeFolders } from '../../agent/host/volume-folders.ts';
 import type { Installer } from '../../agent/host.ts';
 import { networkProber } from '../../agent/prober.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -50,7 +51,7 @@ export async function runCell(
   restart: RestartNotice,
   signal: AbortSignal,
 ): Promise<void> {
-  const { config, clock, rng, log, version, metrics, certificates } = context;
+  const { config, clock, rng, log, metrics, certificates } = context;
   const engineOptions = { clock, log, ...(config.dockerHost ? { dockerHost: config.dockerHost } : {}) };
   const engine = dockerRuntime(engineOptions);
   const places = startPlaces({
@@ -61,32 +62,10 @@ export async function runCell(
     log,
     signal,
   });
-  const own = config.server ? [withPort(config.address, config.ports.api)] : [];
   const certificate = async (name: string) => (await cell.request('certificate', { name }, { signal })).pem;
   const network = hostRouter(context, places, certificate, signal);
   const cell: Cell = startCell({
-    config: {
-      cellId: config.name,
-      zone: config.cell.zone,
-      labels: config.cell.labels,
-      requiredTags: config.cell.requiredTags,
-      optionalTags: config.cell.optionalTags,
-      address: config.address,
-      servers: [...new Set([...own, ...config.join, ...readServers(config.dataDir)])],
-      version,
-      capacity: {
-        memoryMb: config.cell.memoryMb,
-        diskMb: config.cell.diskMb,
-        containers: config.cell.containers,
-      },
-      overheadMemoryMb: config.cell.overheadMemoryMb,
-      portRange: config.cell.hostPorts,
-      allowPrivileged: config.cell.allowPrivileged,
-      allowCapabilities: config.cell.allowCapabilities,
-      allowSysctls: config.cell.allowSysctls,
-      allowUlimits: config.cell.allowUlimits,
-      maxCreations: creationsOf(availableParallelism()),
-    },
+    config: cellConfig(context),
     runtime: meteredRuntime({ runtime: engine, metrics, clock }),
     host: { ...hostFacts({ clock }), devices: hostDevices(config.cell.devices) },
     lacks: context.lacks,
@@ -94,6 +73,7 @@ export async function runCell(
     dial: cellDial(certificates),
     prober: networkProber(),
     secretFolder: secretFolder(config),
+    volumeFolders: volumeFolders({ dataDir: config.dataDir, volumeDir: config.cell.volumeDir, clock }),
     meter: procMeter({ clock }),
     witness: procWitness(),
     installer: installerOf(config.dataDir, clock),
@@ -117,6 +97,32 @@ export async function runCell(
   const servers = (): string[] => cell.status().links.map(({ address }) => address);
   const renewing = certificates && renewCell(context, certificates, server, servers, signal);
   await Promise.all([cell.done, places.done, renewing]);
+}
+
+function cellConfig({ config, version }: AgentContext): CellConfig {
+  const own = config.server ? [withPort(config.address, config.ports.api)] : [];
+  return {
+    cellId: config.name,
+    zone: config.cell.zone,
+    labels: config.cell.labels,
+    requiredTags: config.cell.requiredTags,
+    optionalTags: config.cell.optionalTags,
+    address: config.address,
+    servers: [...new Set([...own, ...config.join, ...readServers(config.dataDir)])],
+    version,
+    capacity: {
+      memoryMb: config.cell.memoryMb,
+      diskMb: config.cell.diskMb,
+      containers: config.cell.containers,
+    },
+    overheadMemoryMb: config.cell.overheadMemoryMb,
+    portRange: config.cell.hostPorts,
+    allowPrivileged: config.cell.allowPrivileged,
+    allowCapabilities: config.cell.allowCapabilities,
+    allowSysctls: config.cell.allowSysctls,
+    allowUlimits: config.cell.allowUlimits,
+    maxCreations: creationsOf(availableParallelism()),
+  };
 }
 
 function imageParts(dataDir: string, options: Parameters<typeof imageEngine>[0]) {

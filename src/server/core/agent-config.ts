@@ -113,6 +113,8 @@ const cellSchema = z.strictObject({
       'must name each path once. For several containers, set "shares"',
     )
     .default([]),
+  /** Folder for the data of volumes. On XFS and btrfs, updates keep snapshots. Default: `volumes` in the data folder. */
+  volumeDir: absolutePath.optional(),
   /** `true`: users with the roles `admin` and `console` may open a root shell on this host. */
   hostShell: z.boolean().default(false),
 });

@@ -1,0 +1,38 @@
+/** What a cell says about itself. */
+import { type CellPresence, newFields, serviceAddresses } from '../model/cell.ts';
+import type { CellContext, CellOptions } from './cell-context.ts';
+import { capacityOf } from './core/capacity.ts';
+import type { HostFacts } from './host.ts';
+import { presenceBySettings } from './presence.ts';
+
+export function presenceOf(
+  options: CellOptions,
+  cell: CellContext,
+  facts: HostFacts,
+  boot: { readonly bootId: string; readonly at: number },
+): CellPresence {
+  const { config, lacks, router, addresses } = options;
+  const { capacity, reserveMemoryMb } = config;
+  const serving = options.serverRole?.capability();
+  const { ok, name, reason, volumeDrivers = [], runtimes = [] } = cell.engine.status;
+  const troubles = [...(lacks?.troubles ?? []), ...(router?.troubles ?? [])];
+  return {
+    v: 1,
+    ...presenceBySettings(config),
+    bootId: boot.bootId,
+    volumeDrivers: [...volumeDrivers],
+    runtimes: [...runtimes],
+    capacity: capacityOf(facts, { ...capacity, reserveMemoryMb }),
+    ...cell.devices.counted,
+    os: facts.os,
+    arch: facts.arch,
+    engine: { ok, name, ...(reason === undefined ? {} : { reason }) },
+    knows: [newFields, ...(router?.isOn ? [serviceAddresses] : [])],
+    ...(serving === undefined ? {} : { serving }),
+    ...(options.hostShell === undefined ? {} : { hostShell: true }),
+    ...(troubles.length === 0 ? {} : { troubles }),
+    ...(addresses?.reports.length ? { addresses: addresses.reports } : {}),
+    ...cell.images.forPresence(),
+    registeredAt: boot.at,
+  };
+}

@@ -1,0 +1,31 @@
+/** Serves what servers ask about volumes. */
+import type { VolumeAsk } from '../../api/core/volume-asks.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { Socket } from '../../base/socket.ts';
+import type { CellContext, CellOptions } from '../cell-context.ts';
+import { sendData } from '../links/send.ts';
+import type { StreamService } from '../links/streams.ts';
+
+/** @param _options has the ports of the host that an ask may need */
+export function volumeAsks(cell: CellContext, _options: CellOptions): StreamService<VolumeAsk> {
+  return {
+    async serve(socket, ask, signal) {
+      switch (ask.action) {
+        case 'ready':
+          return await serveReady(cell, socket, ask, signal);
+      }
+    },
+  };
+}
+
+async function serveReady(
+  { volumes }: CellContext,
+  socket: Socket,
+  { volumeId, setId }: Extract<VolumeAsk, { action: 'ready' }>,
+  signal: AbortSignal,
+): Promise<void> {
+  const label = await volumes.whileStopped(volumeId, signal, () => volumes.folders.read(setId));
+  if (label?.volumeId !== volumeId || !label.isComplete)
+    throw new SkepError('ResourceNotFound', `${volumes.folders.pathOf(setId)} is missing or incomplete`);
+  await sendData(socket, {});
+}

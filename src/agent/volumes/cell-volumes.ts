@@ -1,0 +1,111 @@
+/** The volumes of one cell, for all that reads or writes their data: containers, copies, backups and snapshots. */
+import type { Clock } from '../../base/clock.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { Log } from '../../base/log.ts';
+import type { SpecOwner } from '../core/container-spec.ts';
+import { type Limit, limit } from '../limit.ts';
+import type { Container, Runtime } from '../runtime.ts';
+import type { VolumeFolders } from './folders.ts';
+import { type Paused, type PauseLimit, Pauses } from './pauses.ts';
+
+interface Options {
+  readonly volumeFolders?: VolumeFolders | undefined;
+  readonly runtime: Runtime;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly signal: AbortSignal;
+  owner(): SpecOwner;
+}
+
+export class CellVolumes {
+  readonly pauses: Pauses;
+  readonly #options: Options;
+  readonly #turns = new Map<string, Limit>();
+  /** How many jobs work on each set. */
+  readonly #users = new Map<string, number>();
+
+  constructor(options: Options) {
+    this.#options = options;
+    this.pauses = new Pauses({ ...options, folders: options.volumeFolders });
+  }
+
+  get folders(): VolumeFolders {
+    const { volumeFolders } = this.#options;
+    if (volumeFolders !== undefined) return volumeFolders;
+    throw new SkepError('InvalidConfig', 'this cell has no place for volumes');
+  }
+
+  /** The containers that run and mount the volume, as the engine says now. */
+  async mounting(volumeId: string, signal: AbortSignal): Promise<Container[]> {
+    const { clusterId, cellId } = this.#options.owner();
+    const all = await this.#options.runtime.list({ clusterId, cellId, signal });
+    this.pauses.keepOnly(all);
+    return all.filter(
+      ({ state, identity }) =>
+        state === 'running' && identity.volumes?.some((one) => one.volumeId === volumeId),
+    );
+  }
+
+  /**
+   * Runs the work while all containers that mount the volume are paused, and none starts. Throws `Timeout` at the limit.
+   * There is no limit when no container runs.
+   */
+  whilePaused<T>(
+    volumeId: string,
+    pauseLimit: PauseLimit,
+    work: (signal: AbortSignal, containers: readonly Container[]) => Promise<T>,
+  ): Promise<Paused<T>> {
+    const running = () => this.mounting(volumeId, pauseLimit.signal);
+    return this.inTurn(volumeId, pauseLimit.signal, () => this.pauses.during(running, pauseLimit, work));
+  }
+
+  /** Runs the work while no container that mounts the volume starts. Throws `ResourceConflict` when one still runs. */
+  whileStopped<T>(volumeId: string, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+    return this.inTurn(volumeId, signal, async () => {
+      const [one] = await this.mounting(volumeId, signal);
+      if (one === undefined) return await work();
+      throw new SkepError('ResourceConflict', `a container of ${one.identity.guid} still uses the volume`);
+    });
+  }
+
+  /** Pauses, starts of containers and changes of labels happen one after the other for each volume. */
+  inTurn<T>(volumeId: string, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+    const turn = this.#turns.get(volumeId) ?? limit(1);
+    this.#turns.set(volumeId, turn);
+    return turn.run(work, signal);
+  }
+
+  /** The cell removes no set while a job reads or writes it. */
+  async using<T>(setId: string, work: () => Promise<T>): Promise<T> {
+    this.#users.set(setId, (this.#users.get(setId) ?? 0) + 1);
+    try {
+      return await work();
+    } finally {
+      const left = (this.#users.get(setId) ?? 1) - 1;
+      if (left === 0) this.#users.delete(setId);
+      else this.#users.set(setId, left);
+    }
+  }
+
+  isUsed(setId: string): boolean {
+    return this.#users.has(setId);
+  }
+
+  /**
+   * The folder of the set that counts, for a job that reads it. Throws unless this disk has that set, complete and of no
+   * later epoch.
+   */
+  async dataPath(volume: {
+    readonly id: string;
+    readonly data: string;
+    readonly epoch: number;
+  }): Promise<string> {
+    const { cellId } = this.#options.owner();
+    const label = await this.folders.read(volume.data);
+    const path = this.folders.pathOf(volume.data);
+    if (label?.volumeId !== volume.id || !label.isComplete)
+      throw new SkepError('ResourceNotFound', `cell ${cellId} does not have the data: ${path} is missing`);
+    if (Math.max(label.epoch, label.replacedIn ?? 0) <= volume.epoch) return path;
+    throw new SkepError('InvalidStateTransition', `cell ${cellId} knows a later epoch than ${volume.epoch}`);
+  }
+}

@@ -1,0 +1,51 @@
+/**
+ * The interface to the folders with the data of volumes. Each set of data has a folder of its own, with a label beside
+ * the data. A call throws `InsufficientResources` when the disk is full, and `Unavailable` for other faults of the disk.
+ */
+import type { SetLabel, SetNames } from '../core/set-label.ts';
+
+interface Call {
+  readonly signal: AbortSignal;
+}
+
+export interface VolumeDisk {
+  readonly freeBytes: number;
+  readonly totalBytes: number;
+  /** Its file system makes copies that share their blocks, as XFS and btrfs do. */
+  readonly canSnapshot: boolean;
+}
+
+export interface VolumeFolders {
+  /** The folder that holds all sets. */
+  readonly root: string;
+  /** The folder with the data of a set. It need not exist. */
+  pathOf(id: string): string;
+  /** Folders without a readable label are left out. */
+  list(): Promise<SetLabel[]>;
+  /** Undefined when the label or the folder of the data is missing. */
+  read(id: string): Promise<SetLabel | undefined>;
+  /**
+   * Makes an incomplete set with an empty folder. A set that exists becomes incomplete and keeps its files, so that a
+   * copy can go on. Throws `InvalidStateTransition` for a set that has counted, or that belongs to another volume.
+   */
+  begin(names: SetNames): Promise<void>;
+  /** Gives a set another id, and makes it incomplete. It refuses what `begin` refuses. */
+  rename(id: string, newId: string): Promise<void>;
+  /** Writes all data of the set to the disk, and then marks it as complete. */
+  complete(id: string, call: Call): Promise<void>;
+  /** Changes the label durably. */
+  stamp(id: string, change: Partial<Pick<SetLabel, 'epoch' | 'hasCounted' | 'replacedIn'>>): Promise<void>;
+  /**
+   * Copies all files into a set that was just begun, with owners, modes, ACLs and extended attributes. `isSnapshot`: the
+   * copy shares its blocks with the original. That fails on a disk that cannot do it.
+   */
+  copy(from: string, to: string, call: Call & { readonly isSnapshot: boolean }): Promise<void>;
+  /** Does nothing when the set does not exist. */
+  remove(id: string, call: Call): Promise<void>;
+  /** The bytes that its files take. This walks through all of them. */
+  size(id: string, call: Call): Promise<number>;
+  disk(): Promise<VolumeDisk>;
+  /** Notes that the cell pauses a container, so that the next agent continues it if this one dies. */
+  notePause(containerId: string, isPaused: boolean): Promise<void>;
+  notedPauses(): Promise<string[]>;
+}

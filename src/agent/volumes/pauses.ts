@@ -1,0 +1,153 @@
+/** Pauses containers for a moment, so that a copy of their volume is whole. They always continue, also after a crash of the agent. */
+import { type Clock, pause } from '../../base/clock.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import type { Log } from '../../base/log.ts';
+import type { Container, Runtime } from '../runtime.ts';
+import type { VolumeFolders } from './folders.ts';
+
+const retryMs = 1_000;
+/** An answer of the engine that is this old may still show a pause that is over. */
+const echoMs = 2_000;
+/** A container must continue also when the agent is about to stop. Each call of the engine has its own deadline. */
+const always = new AbortController().signal;
+
+interface Options {
+  readonly runtime: Pick<Runtime, 'pause' | 'unpause' | 'inspect'>;
+  readonly folders: Pick<VolumeFolders, 'notePause' | 'notedPauses'> | undefined;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly signal: AbortSignal;
+}
+
+export interface PauseLimit {
+  readonly limitMs: number;
+  readonly signal: AbortSignal;
+}
+
+export interface Paused<T> {
+  readonly result: T;
+  /** The work saw every write before this time, in ms since 1970. */
+  readonly at: number;
+  /** 0: no container ran. */
+  readonly pausedMs: number;
+}
+
+/** By the monotonic clock. */
+interface Times {
+  readonly totalMs: number;
+  readonly since?: number;
+  readonly endedAt?: number;
+}
+
+export class Pauses {
+  readonly #options: Options;
+  readonly #times = new Map<string, Times>();
+  /** Resolves when the containers that an earlier agent left paused run again. */
+  readonly #recovered: Promise<void>;
+
+  constructor(options: Options) {
+    this.#options = options;
+    this.#recovered = this.#recover().catch((error: unknown) =>
+      options.log.warn('volume.pauses_unread', { reason: messageOf(error) }),
+    );
+  }
+
+  /** How long the cell itself has paused this container so far. */
+  pausedMs(id: string): number {
+    const { totalMs = 0, since } = this.#times.get(id) ?? {};
+    return since === undefined ? totalMs : totalMs + this.#options.clock.monotonic() - since;
+  }
+
+  /** The container as the rest of the cell should see it. A pause by the cell takes no instance out of service. */
+  hide(container: Container): Container {
+    const times = this.#times.get(container.id);
+    const isOurs = times && this.#options.clock.monotonic() - (times.endedAt ?? Infinity) < echoMs;
+    return isOurs ? { ...container, isPaused: false } : container;
+  }
+
+  keepOnly(containers: readonly Container[]): void {
+    for (const [id, { since }] of this.#times)
+      if (since === undefined && !containers.some((one) => one.id === id)) this.#times.delete(id);
+  }
+
+  /** At the limit the containers continue at once, and the signal of the work aborts. This throws when the work has ended. */
+  async during<T>(
+    running: () => Promise<readonly Container[]>,
+    { limitMs, signal }: PauseLimit,
+    work: (signal: AbortSignal, containers: readonly Container[]) => Promise<T>,
+  ): Promise<Paused<T>> {
+    const { clock } = this.#options;
+    await this.#recovered;
+    const containers = await running();
+    if (containers.length === 0) return { at: clock.now(), result: await work(signal, []), pausedMs: 0 };
+    if (containers.some(({ id }) => this.#times.get(id)?.since !== undefined))
+      throw new SkepError('Busy', 'a container that mounts the volume is still paused for another copy');
+    // What an operator has paused stays paused.
+    const ours = containers.filter(({ isPaused }) => isPaused !== true).map(({ id }) => id);
+    const late = new AbortController();
+    const within = AbortSignal.any([signal, late.signal]);
+    const startedAt = clock.monotonic();
+    const tooLong = new SkepError('Timeout', `the pause reached its limit of ${limitMs / 1_000} s`);
+    const timer = clock.after(limitMs, () => late.abort(tooLong));
+    let resuming: Promise<unknown> | undefined;
+    const resume = () => (resuming ??= Promise.all(ours.map((id) => this.#resume(id))));
+    const resumeNow = (): void => void resume();
+    try {
+      await this.#pauseAll(ours);
+      within.throwIfAborted();
+      within.addEventListener('abort', resumeNow, { once: true });
+      const at = clock.now();
+      const result = await work(within, containers);
+      within.throwIfAborted();
+      await this.#requireStillPaused(containers, within);
+      await resume();
+      return { result, at, pausedMs: clock.monotonic() - startedAt };
+    } catch (error) {
+      throw within.aborted ? within.reason : error;
+    } finally {
+      timer.cancel();
+      within.removeEventListener('abort', resumeNow);
+      await resume();
+    }
+  }
+
+  /** No call is cancelled, because the engine might then pause a container after it was told to continue. */
+  async #pauseAll(ids: readonly string[]): Promise<void> {
+    const { runtime, folders } = this.#options;
+    for (const id of ids) this.#begin(id);
+    for (const id of ids) await folders?.notePause(id, true);
+    const all = await Promise.allSettled(ids.map((id) => runtime.pause(id, { signal: always })));
+    for (const one of all) if (one.status === 'rejected') throw one.reason;
+  }
+
+  /** The engine continues a container that it must stop. That one may have written during the work. */
+  async #requireStillPaused(containers: readonly Container[], signal: AbortSignal): Promise<void> {
+    const now = await Promise.all(containers.map(({ id }) => this.#options.runtime.inspect(id, { signal })));
+    if (now.every((one) => one?.isPaused === true)) return;
+    throw new SkepError('ResourceConflict', 'a container was stopped or continued during the pause');
+  }
+
+  #begin(id: string): void {
+    this.#times.set(id, { totalMs: this.pausedMs(id), since: this.#options.clock.monotonic() });
+  }
+
+  async #recover(): Promise<void> {
+    const ids = (await this.#options.folders?.notedPauses()) ?? [];
+    for (const id of ids) this.#begin(id);
+    await Promise.all(ids.map((id) => this.#resume(id)));
+  }
+
+  /** Never throws. After a failure it goes on trying in the background. */
+  async #resume(id: string, isFirst = true): Promise<void> {
+    const { runtime, folders, clock, log, signal } = this.#options;
+    try {
+      await runtime.unpause(id, { signal: always });
+    } catch (error) {
+      if (isFirst) log.warn('volume.unpause_failed', { container: id, reason: messageOf(error) });
+      void pause(clock, retryMs, signal).then((goesOn) => (goesOn ? this.#resume(id, false) : undefined));
+      return;
+    }
+    await folders?.notePause(id, false).catch(() => undefined);
+    this.#times.set(id, { totalMs: this.pausedMs(id), endedAt: clock.monotonic() });
+  }
+}
