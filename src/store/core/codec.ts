@@ -2,6 +2,7 @@
 
 import type { z } from 'zod';
 import { actualLrpSchema } from '../../model/actual-lrp.ts';
+import { applicationSchema } from '../../model/application-record.ts';
 import { revocationSchema, trustSchema } from '../../model/auth.ts';
 import { cellPresenceSchema, domainSchema, leaderSchema, serverSchema } from '../../model/cell.ts';
 import { brainSettingsSchema, cellSpecSchema } from '../../model/cell-spec.ts';
@@ -51,6 +52,7 @@ const schemas = {
   strays: straysSchema,
   strayEnd: strayEndSchema,
   domain: domainSchema,
+  application: applicationSchema,
   leader: leaderSchema,
   server: serverSchema,
   revoked: revocationSchema,

@@ -3,6 +3,7 @@
  * read goes to `corrupt`, so that nobody takes it for deleted.
  */
 
+import type { Application } from '../../model/application-record.ts';
 import type { Revocation, Trust } from '../../model/auth.ts';
 import type { CellPresence, Domain, Leader, ServerRecord } from '../../model/cell.ts';
 import type { BrainSettings, CellSpec } from '../../model/cell-spec.ts';
@@ -68,6 +69,7 @@ export class MutableState implements ClusterState {
   quorum: Versioned<Quorum> | undefined;
   trust: Versioned<Trust> | undefined;
   domains = new Map<string, Versioned<Domain>>();
+  applications = new Map<string, Versioned<Application>>();
   servers = new Map<string, Versioned<ServerRecord>>();
   revoked = new Map<string, Versioned<Revocation>>();
   leader: Versioned<Leader> | undefined;
@@ -194,6 +196,9 @@ export class MutableState implements ClusterState {
       case 'domain':
         touched.domains.add(key.name);
         return setOrDelete(this.domains, key.name, this.#read(key, record));
+      case 'application':
+        touched.applications = true;
+        return setOrDelete(this.applications, key.name, this.#read(key, record));
       case 'server':
         touched.servers = true;
         return setOrDelete(this.servers, key.server, this.#read(key, record));

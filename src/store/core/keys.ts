@@ -35,6 +35,7 @@ export type Key =
   | { readonly kind: 'strays'; readonly cellId: CellId }
   | { readonly kind: 'strayEnd'; readonly guid: ProcessGuid }
   | { readonly kind: 'domain'; readonly name: string }
+  | { readonly kind: 'application'; readonly name: string }
   | { readonly kind: 'leader' }
   | { readonly kind: 'server'; readonly server: string }
   | { readonly kind: 'revoked'; readonly serial: string }
@@ -65,6 +66,9 @@ export const volumeKey = ({ domain, name }: VolumeId): string => `${root}volume/
 export const discardKey = (cellId: CellId, id: string): string => `${root}discard/${cellId}/${id}`;
 export const presenceKey = (cellId: CellId): string => `${root}cell/${cellId}/presence`;
 export const cellSpecKey = (cellId: CellId): string => `${root}cell/${cellId}/spec`;
+export const applicationKey = (name: string): string => `${root}application/${name}`;
+/** `parseKey` does not know these keys: servers read a revision when they need it. */
+export const revisionKey = (name: string, number: number): string => `${root}revision/${name}/${number}`;
 export const domainKey = (name: string): string => `${root}domain/${name}`;
 /** `parseKey` does not know these: servers read them when a cell pulls. */
 export const registryPrefix = `${root}registry/`;
@@ -164,6 +168,7 @@ export function parseKey(key: string): Key | undefined {
     case 'https':
       return parseHttps(key, second);
     case 'domain':
+    case 'application':
       return rest.length === 1 ? { kind, name: first } : undefined;
     case 'brain':
       if (rest.length !== 1) return undefined;

@@ -43,6 +43,7 @@ function contradiction(key: Key, said: Said): string | undefined {
     case 'strays':
       return differs('cellId', said, key.cellId);
     case 'domain':
+    case 'application':
     case 'routeCertificate':
       return differs('name', said, key.name);
     case 'server':

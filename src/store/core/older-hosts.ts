@@ -22,12 +22,16 @@ export function refuseOlderHosts(state: ClusterState, what: string): void {
   refuse(olderHost(state), what);
 }
 
-export function refuseHostsWithoutVolumes({ servers, cells }: ClusterState): void {
+/** @param what came with the same release as volumes */
+export function refuseHostsWithoutVolumes(
+  { servers, cells }: ClusterState,
+  what = 'volumes and mounts',
+): void {
   const isOlder = ({ value }: Versioned<{ readonly knows?: readonly string[] | undefined }>): boolean =>
     value.knows?.includes(volumeRecords) !== true;
   const server = [...servers.values()].find(isOlder)?.value.server;
   const cell = [...cells.values()].find(isOlder)?.value.cellId;
-  refuse(server === undefined ? cell && `cell ${cell}` : `server ${server}`, 'volumes and mounts');
+  refuse(server === undefined ? cell && `cell ${cell}` : `server ${server}`, what);
 }
 
 function refuse(older: string | undefined, what: string): void {

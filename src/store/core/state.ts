@@ -4,6 +4,7 @@
  */
 
 import type { ActualLrp } from '../../model/actual-lrp.ts';
+import type { Application } from '../../model/application-record.ts';
 import type { Revocation, Trust } from '../../model/auth.ts';
 import type { CellPresence, Domain, Leader, ServerRecord } from '../../model/cell.ts';
 import type { BrainSettings, CellSpec } from '../../model/cell-spec.ts';
@@ -91,6 +92,7 @@ export interface ClusterState {
   /** What the brain knows of the servers' health. Undefined until a leader has written it. */
   readonly quorum: Versioned<Quorum> | undefined;
   readonly domains: ReadonlyMap<string, Versioned<Domain>>;
+  readonly applications: ReadonlyMap<string, Versioned<Application>>;
   readonly servers: ReadonlyMap<string, Versioned<ServerRecord>>;
   /** Revoked certificates, by serial number. */
   readonly revoked: ReadonlyMap<string, Versioned<Revocation>>;
@@ -142,6 +144,7 @@ export interface Touched {
   readonly leader: boolean;
   readonly settings: boolean;
   readonly servers: boolean;
+  readonly applications: boolean;
   /** A record that edge hosts follow changed. */
   readonly edge: boolean;
   /** A certificate was revoked. */

@@ -51,6 +51,7 @@ export class Touches implements Touched {
   leader = false;
   settings = false;
   servers = false;
+  applications = false;
   edge = false;
   revoked = false;
   trust = false;

@@ -1,0 +1,99 @@
+/**
+ * What the cluster keeps of an application. The record of the application is small and holds all progress, so any leader
+ * goes on with it. Each revision has a record of its own, which no replica holds.
+ */
+import { z } from 'zod';
+import { applicationNameSchema, applicationShape } from './application.ts';
+import { definitionNumberSchema } from './definition.ts';
+import { processGuidSchema } from './ids.ts';
+import { secretKindSchema, secretNameSchema, secretVersionSchema } from './secret.ts';
+
+export const revisionNumberSchema = z.number().int().min(1);
+
+export const revisionSchema = z.object({
+  ...applicationShape,
+  v: z.literal(1),
+  number: revisionNumberSchema,
+  /** The version that has the value of each secret and file. The services name versions with the same values. */
+  secrets: z.array(
+    z.object({
+      kind: secretKindSchema,
+      name: secretNameSchema,
+      version: secretVersionSchema,
+      external: z.boolean().optional(),
+    }),
+  ),
+  /** By LRP: the exact image. */
+  digests: z.record(z.string(), z.string()),
+});
+export type Revision = Readonly<z.infer<typeof revisionSchema>>;
+
+export const stepSchema = z.object({
+  kind: z.enum(['service', 'route']),
+  /** The name of the service in the file, or the name of the route. */
+  name: z.string(),
+  /** `keep`: nothing changes, but it must be healthy. `repeat`: a one-shot service that did not complete runs again. */
+  action: z.enum(['create', 'update', 'keep', 'repeat', 'remove']),
+  /** `skipped`: it was not touched, because something else failed. */
+  state: z.enum(['waiting', 'going', 'done', 'failed', 'skipped']),
+  /** `true`: it is removed before anything else happens, because a service needs its port, name or volume. */
+  isFirst: z.boolean().optional(),
+  /** When it began, in ms since 1970. */
+  since: z.number().optional(),
+  /** The definition that the LRP is to run. */
+  definition: definitionNumberSchema.optional(),
+  /** Why it failed or was skipped. */
+  text: z.string().optional(),
+});
+export type Step = Readonly<z.infer<typeof stepSchema>>;
+
+/** The last `up`, `rollback` or `down`. */
+export const applySchema = z.object({
+  /** Drawn at random. */
+  id: z.string(),
+  kind: z.enum(['up', 'rollback', 'down']),
+  at: z.number(),
+  by: z.string(),
+  /** Services come in the order of their dependencies. */
+  steps: z.array(stepSchema),
+  /** Absent: it goes on. */
+  endedAt: z.number().optional(),
+});
+export type Apply = Readonly<z.infer<typeof applySchema>>;
+
+export const revisionFactsSchema = z.object({
+  number: revisionNumberSchema,
+  at: z.number(),
+  by: z.string(),
+  message: z.string(),
+  /** It returns to this earlier revision. */
+  from: revisionNumberSchema.optional(),
+  /** What it changed, such as `web: image, env`. It names no values. */
+  changes: z.array(z.string()),
+  /** `overtaken`: another command came before it had ended. Absent: it goes on. */
+  outcome: z.enum(['done', 'failed', 'overtaken']).optional(),
+  /** Why it failed. */
+  text: z.string().optional(),
+});
+export type RevisionFacts = Readonly<z.infer<typeof revisionFactsSchema>>;
+
+export const applicationSchema = z.object({
+  v: z.literal(1),
+  name: applicationNameSchema,
+  /** The newest first. */
+  history: z.tuple([revisionFactsSchema], revisionFactsSchema),
+  /** Its services, with those that are not removed yet. `needs`: the services that this one depends on. */
+  services: z.array(z.object({ name: z.string(), guid: processGuidSchema, needs: z.array(z.string()) })),
+  /** The names of its routes, with those that are not removed yet. */
+  routes: z.array(z.string()),
+  /** Its own secrets and files, each with the last revision that names it. */
+  secrets: z.array(
+    z.object({ kind: secretKindSchema, name: secretNameSchema, revision: revisionNumberSchema }),
+  ),
+  /** By volume: the digest of its folder when somebody last decided about it. */
+  filled: z.record(z.string(), z.string()),
+  /** The names of the middlewares in its newest revision. */
+  middlewares: z.array(z.string()),
+  apply: applySchema,
+});
+export type Application = Readonly<z.infer<typeof applicationSchema>>;
