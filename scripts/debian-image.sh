@@ -1,0 +1,98 @@
+#!/bin/sh
+# Makes an image of a real server from Debian's packages, with no registry, and prints the path of its `docker save` file.
+# The file is kept in node_modules/.cache/images. It needs root, Docker and apt-get.
+#
+#     scripts/debian-image.sh postgres|mariadb|sqlite|redis|nginx          the image is skep-test/NAME:1
+#
+# The databases start as the usual images do: as root, which gives the data folder to the user and then drops its rights.
+set -eu
+
+name=${1:?usage: debian-image.sh postgres|mariadb|sqlite|redis|nginx}
+case $name in
+  postgres) packages=postgresql port=5432 data=/var/lib/postgresql/data stop=SIGINT ;;
+  mariadb) packages='mariadb-server-core mariadb-client-core' port=3306 data=/var/lib/mysql stop=SIGTERM ;;
+  sqlite) packages=sqlite3 port='' data='' stop=SIGTERM ;;
+  redis) packages=redis-server port=6379 data=/data stop=SIGTERM ;;
+  nginx) packages=nginx port=80 data='' stop=SIGQUIT ;;
+  *) echo "debian-image.sh: there is no image $name" >&2 && exit 2 ;;
+esac
+
+cache=$(cd "$(dirname "$0")/.." && pwd)/node_modules/.cache/images
+file=$cache/$name-$(cksum <"$0" | cut -d ' ' -f 1).tar
+if [ -s "$file" ]; then echo "$file" && exit 0; fi
+
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+trap 'exit 130' HUP INT TERM
+root=$work/root
+mkdir -p "$cache" "$work/debs/partial" "$root/usr/bin" "$root/usr/sbin" "$root/usr/lib" "$root/usr/lib64"
+for folder in bin sbin lib lib64; do ln -s "usr/$folder" "$root/$folder"; done
+
+# With an empty list of installed packages, apt fetches all that these depend on. Their scripts do not run.
+# shellcheck disable=SC2086 # a list of names
+apt-get -qq -y --no-install-recommends --download-only -o Dir::State::status=/dev/null -o "Dir::Cache::archives=$work/debs" \
+  -o APT::Sandbox::User=root install busybox-static dash util-linux $packages >&2
+for deb in "$work"/debs/*.deb; do
+  case $deb in */libllvm* | */libz3* | */*perl* | */locales*) continue ;; esac
+  dpkg-deb --fsys-tarfile "$deb" | tar -C "$root" --keep-directory-symlink -xf - \
+    --exclude=./usr/share/doc --exclude=./usr/share/man --exclude=./usr/share/locale --exclude='*/bitcode/*'
+done
+"$root/bin/busybox" --list | while IFS= read -r applet; do
+  [ -e "$root/bin/$applet" ] || [ -L "$root/bin/$applet" ] || ln -s busybox "$root/bin/$applet"
+done
+mkdir -p "$root/tmp" "$root/run/postgresql" "$root/run/mysqld" "$root/var/log/nginx" "$root/var/lib/nginx" "$root$data"
+ln -s ../run "$root/var/run"
+chmod 1777 "$root/tmp" "$root/run/postgresql" "$root/run/mysqld"
+printf 'root:x:0:0::/root:/bin/sh\nwww-data:x:33:33::/:/bin/sh\nnobody:x:65534:65534::/:/bin/sh\n%s:x:999:999::/tmp:/bin/sh\n' "$name" >"$root/etc/passwd"
+printf 'root:x:0:\nwww-data:x:33:\nnogroup:x:65534:\n%s:x:999:\n' "$name" >"$root/etc/group"
+
+cat >"$root/entrypoint" <<'END'
+#!/bin/sh
+set -e
+if [ "$(id -u)" = 0 ]; then
+  case $1 in postgres | mariadbd | redis-server)
+    chown 999:999 "$DATA"
+    exec setpriv --reuid=999 --regid=999 --clear-groups "$0" "$@" ;;
+  esac
+fi
+if [ "$1" = postgres ] && [ ! -s "$PGDATA/PG_VERSION" ]; then
+  echo "${POSTGRES_PASSWORD:?set it for a new database}" >/tmp/password
+  initdb --no-locale --auth-local=trust --auth-host=scram-sha-256 --pwfile=/tmp/password
+  echo 'host all all all scram-sha-256' >>"$PGDATA/pg_hba.conf"
+  echo "listen_addresses = '*'" >>"$PGDATA/postgresql.conf"
+elif [ "$1" = mariadbd ] && [ ! -d "$DATA/mysql" ]; then
+  mariadb-install-db --no-defaults --datadir="$DATA" --auth-root-authentication-method=normal --force
+fi
+exec "$@"
+END
+chmod 755 "$root" "$root/entrypoint"
+
+path=/usr/sbin:/usr/bin
+case $name in
+  postgres)
+    path=$(cd "$root" && echo usr/lib/postgresql/*/bin | sed 's|^|/|'):$path
+    command='["postgres"]'
+    ;;
+  mariadb) command='["mariadbd", "--no-defaults", "--datadir=/var/lib/mysql", "--skip-name-resolve"]' ;;
+  sqlite) command='["sh"]' ;;
+  redis) command='["redis-server", "--protected-mode", "no"]' ;;
+  nginx)
+    mkdir -p "$root/etc/nginx/conf.d"
+    echo 'server { listen 80; return 200 nginx; }' >"$root/etc/nginx/conf.d/default.conf"
+    command='["nginx", "-g", "daemon off;"]'
+    ;;
+esac
+set -- --change "CMD $command" --change 'ENTRYPOINT ["/entrypoint"]' --change "ENV PATH=$path"
+[ -z "$port" ] || set -- "$@" --change "EXPOSE $port"
+[ -z "$data" ] || set -- "$@" --change "VOLUME $data" --change "WORKDIR $data" --change "ENV DATA=$data PGDATA=$data"
+
+image=skep-test/$name:1
+tar -C "$root" --numeric-owner -cf - . | docker import "$@" - "$image" >/dev/null
+# An import cannot set the stop signal.
+container=$(docker create --pull=never --stop-signal "$stop" "$image")
+docker commit "$container" "$image" >/dev/null
+docker rm -v "$container" >/dev/null
+docker save -o "$work/image.tar" "$image"
+docker rmi "$image" >/dev/null
+mv "$work/image.tar" "$file"
+echo "$file"
