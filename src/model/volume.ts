@@ -4,6 +4,8 @@
  */
 import { z } from 'zod';
 import { cellIdSchema, domainNameSchema } from './ids.ts';
+import { jobEndSchema, volumeJobSchema } from './volume-job.ts';
+import { baselineSchema, spareSchema, standbySchema } from './volume-standby.ts';
 
 /** Servers and cells say that they know volumes. An older one would start an instance without its data. */
 export const volumeRecords = 'volumes';
@@ -40,6 +42,8 @@ export const dataSetSchema = z.object({
   /** It holds every write before this time, in ms since 1970. */
   at: z.number(),
   bytes: z.number().optional(),
+  /** Of a standby copy: where the next copy may go on. */
+  baseline: baselineSchema.optional(),
 });
 export type DataSet = Readonly<z.infer<typeof dataSetSchema>>;
 
@@ -62,6 +66,12 @@ export const volumeSchema = z.object({
   sets: z.array(dataSetSchema).default([]),
   /** While this is set, nothing that mounts the volume may run. `text` says why, such as `it moves to host-b`. */
   hold: z.object({ text: z.string(), since: z.number() }).optional(),
+  job: volumeJobSchema.optional(),
+  /** How the last job of each kind ended. */
+  ended: z.record(z.string(), jobEndSchema).optional(),
+  /** `false`: an operator turned it off. */
+  standby: standbySchema.or(z.literal(false)).optional(),
+  spares: z.array(spareSchema).optional(),
   createdAt: z.number(),
 });
 export type Volume = Readonly<z.infer<typeof volumeSchema>>;

@@ -21,6 +21,8 @@ import { updateForSecrets } from '../../api/secrets/updater.ts';
 import { readServer } from '../../api/server-metrics.ts';
 import { serverOrders } from '../../api/server-orders.ts';
 import { TroubledHosts } from '../../api/troubled-hosts.ts';
+import { jobKinds } from '../../api/volumes/job-kinds.ts';
+import { driveVolumeJobs } from '../../api/volumes/jobs.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { tcpProblem } from '../../base/node/tcp-probe.ts';
 import { wsAccept } from '../../base/node/ws-socket.ts';
@@ -254,6 +256,7 @@ class Server implements RunningServer {
     void this.#guard(updateForSecrets(options, this.#campaign.signal));
     void this.#guard(autoscale(options, this.#campaign.signal));
     this.#keepCertificates(options);
+    driveVolumeJobs(options, jobKinds, this.#campaign.signal);
     serveMetrics(api, { metrics, log });
     readServer(metrics, { replica, dispatcher, health: () => store.health(), memberStatuses, clock });
     this.#closers.push(async () => dispatcher.close());

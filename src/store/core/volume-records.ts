@@ -60,7 +60,9 @@ class Namers<Guid extends string> {
 }
 
 const cellsOf = (volume: Volume | undefined): CellId[] =>
-  volume === undefined ? [] : [volume.home ?? [], volume.sets.map(({ cellId }) => cellId)].flat();
+  volume === undefined
+    ? []
+    : [volume.home ?? [], [...volume.sets, ...(volume.spares ?? [])].map(({ cellId }) => cellId)].flat();
 
 /** What decides whether, where and on which data the users of a volume run. */
 const termsOf = (volume: Volume | undefined): string =>

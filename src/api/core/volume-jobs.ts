@@ -1,0 +1,39 @@
+/** How a job on a volume begins and ends. */
+import { SkepError } from '../../base/core/errors.ts';
+import type { Volume } from '../../model/volume.ts';
+import { type JobEnd, jobNouns, type VolumeJob } from '../../model/volume-job.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import { clipReason } from '../../model/workload.ts';
+
+/** The volume without a job. A refresh of the standby copy gives way, because it is repeated anyway. Other jobs refuse. */
+export function withoutJob(volume: Volume): Volume {
+  const { job, ...idle } = volume;
+  if (job === undefined || job.kind === 'copy') return idle;
+  const text = volumeText(volume);
+  throw new SkepError('ResourceConflict', `volume ${text} is busy with a ${jobNouns[job.kind]}`, {
+    hint: `wait for it: skep volume show ${text}; or end it: skep volume cancel ${text}`,
+  });
+}
+
+/** Throws while the volume is busy. */
+export const withJob = (volume: Volume, job: VolumeJob): Volume => ({ ...withoutJob(volume), job });
+
+/** The hold goes with the job. */
+export function jobEnded(volume: Volume, end: Omit<JobEnd, 'id'>): Volume {
+  const { job, hold: _lifted, ...rest } = volume;
+  if (job === undefined) return volume;
+  return {
+    ...rest,
+    ended: { ...volume.ended, [job.kind]: { ...end, id: job.id, text: clipReason(end.text) } },
+  };
+}
+
+/** The standby copies and spares that a change gives up. They never counted, so their cells may delete them. */
+export function copiesGivenUp(
+  before: Volume,
+  after: Volume,
+): { id: string; cellId: Volume['sets'][0]['cellId'] }[] {
+  const kept = new Set([after.data, ...[...after.sets, ...(after.spares ?? [])].map(({ id }) => id)]);
+  const copies = [...before.sets.filter(({ kind }) => kind === 'standby'), ...(before.spares ?? [])];
+  return copies.filter(({ id }) => !kept.has(id)).map(({ id, cellId }) => ({ id, cellId }));
+}

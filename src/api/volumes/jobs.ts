@@ -1,0 +1,200 @@
+/**
+ * Drives the jobs on volumes, and begins those that are due. It runs on the leader, and decides from records alone. So
+ * the next leader goes on where this one died.
+ */
+import type { Timer } from '../../base/clock.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { randomName } from '../../base/core/rng.ts';
+import { type Loop, startLoop } from '../../base/loop.ts';
+import type { Millis } from '../../model/ids.ts';
+import type { Volume } from '../../model/volume.ts';
+import type { JobOf, VolumeJob } from '../../model/volume-job.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import type { ApiContext } from '../context.ts';
+import { changeVolumes, type VolumeChange, type VolumeLine } from './change.ts';
+import { RunningJob } from './running-job.ts';
+
+type Kind = VolumeJob['kind'];
+
+export interface Due<K extends Kind> {
+  readonly at: Millis;
+  readonly job: Omit<JobOf<K>, 'id' | 'since'>;
+  /** All volumes that share the job. Absent: only this one. */
+  readonly volumes?: readonly Volume[];
+}
+
+export interface JobKind<K extends Kind> {
+  /** How many run at once in the cluster. The others wait. */
+  readonly atOnce: number;
+  /** When the loop should begin one by itself. It is asked only while the volume has no job. */
+  due?(state: ClusterState, volume: Volume, now: Millis): Due<K> | undefined;
+  /** A change of the record that takes no work on a cell. */
+  note?(state: ClusterState, volume: Volume, now: Millis): { volume: Volume; line?: VolumeLine } | undefined;
+  /** Must end with `job.finish`, or throw. After a change of the leader it is called again, with a higher `tries`. */
+  run(job: RunningJob<K>): Promise<void>;
+  /** Tidies the record after a failure or a cancellation. */
+  failed?(volume: Volume, error: unknown): Volume;
+}
+
+export type JobKinds = { readonly [K in Kind]?: JobKind<K> };
+
+const sweepMs = 30_000;
+/** A job that ends every leader must not go on for ever. */
+const triesMax = 3;
+
+/** Works until the signal aborts. It has no timer while this server does not lead, or the cluster has no volume. */
+export function driveVolumeJobs(context: ApiContext, kinds: JobKinds, signal: AbortSignal): void {
+  const { replica, server } = context;
+  let driver: Driver | undefined;
+  const follow = (): void => {
+    const { leader, volumes } = replica.state;
+    const isNeeded = !signal.aborted && leader?.value.server === server && volumes.all.size > 0;
+    const fence = isNeeded ? leader.revision : undefined;
+    if (driver?.fence !== fence) {
+      driver?.stop();
+      driver = fence === undefined ? undefined : new Driver(context, kinds, fence);
+    }
+    driver?.loop.wake();
+  };
+  const unsubscribe = replica.subscribe(({ all, leader, volumes, cells }) => {
+    if (all || leader || volumes.size > 0 || cells.size > 0) follow();
+  });
+  for (const end of [unsubscribe, follow]) signal.addEventListener('abort', end, { once: true });
+  follow();
+}
+
+class Driver {
+  readonly loop: Loop;
+  readonly fence: number;
+  readonly #context: ApiContext;
+  readonly #kinds: ReadonlyMap<string, JobKind<Kind>>;
+  readonly #over = new AbortController();
+  readonly #running = new Map<string, RunningJob>();
+  #timer: Timer | undefined;
+
+  constructor(context: ApiContext, kinds: JobKinds, fence: number) {
+    this.#context = context;
+    this.#kinds = new Map(Object.entries(kinds) as [string, JobKind<Kind>][]);
+    this.fence = fence;
+    const times = { everyMs: sweepMs, debounceMs: 50, maxDelayMs: 500 };
+    const { signal } = this.#over;
+    this.loop = startLoop({ ...context, ...times, name: 'volume-jobs', signal, pass: () => this.#pass() });
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#over.abort(new SkepError('Cancelled', 'this server no longer leads'));
+  }
+
+  async #pass(): Promise<void> {
+    const { replica, clock, log } = this.#context;
+    for (const job of this.#running.values()) job.look();
+    this.#startWaiting();
+    let nextAt = Infinity;
+    for (const { value: volume } of replica.state.volumes.all.values()) {
+      if (this.#over.signal.aborted) return;
+      // One volume that fails holds up no other.
+      const at = await this.#tend(volume).catch((error: unknown) => {
+        log.warn('volume.not_tended', { volume: volumeText(volume), reason: messageOf(error) });
+        return clock.now() + 5_000;
+      });
+      nextAt = Math.min(nextAt, at);
+    }
+    this.#timer?.cancel();
+    if (this.#over.signal.aborted || nextAt > clock.now() + sweepMs) return;
+    this.#timer = clock.after(Math.max(0, nextAt - clock.now()), () => this.loop.wake());
+  }
+
+  /** The oldest first. One that is cancelled needs no turn. */
+  #startWaiting(): void {
+    const busy = [...this.#context.replica.state.volumes.all.values()]
+      .map(({ value }) => value)
+      .filter(({ job }) => job !== undefined && !this.#running.has(job.id))
+      .sort((a, b) => (a.job?.since ?? 0) - (b.job?.since ?? 0));
+    for (const [first, ...others] of Map.groupBy(busy, ({ job }) => job?.id).values()) {
+      const kind = first?.job && this.#kinds.get(first.job.kind);
+      if (first?.job === undefined || kind === undefined) continue;
+      const mayWait = first.job.cancelledBy === undefined && first.hold === undefined;
+      if (mayWait && !this.#hasRoom(first.job.kind)) continue;
+      this.#start(kind, [first, ...others], first.job);
+    }
+  }
+
+  #hasRoom(kind: string): boolean {
+    const running = [...this.#running.values()].filter(({ job }) => job.kind === kind);
+    return running.length < (this.#kinds.get(kind)?.atOnce ?? 0);
+  }
+
+  /** Returns when to look at the volume again. */
+  async #tend(volume: Volume): Promise<number> {
+    const { replica, clock, rng } = this.#context;
+    const now = clock.now();
+    let first: { kind: JobKind<Kind>; due: Due<Kind> } | undefined;
+    for (const [name, kind] of this.#kinds) {
+      const note = kind.note?.(replica.state, volume, now);
+      if (note !== undefined) {
+        await this.#change([volume], {
+          change: (one) => kind.note?.(replica.state, one, now)?.volume ?? one,
+          line: note.line,
+        });
+        return now;
+      }
+      const due =
+        volume.job === undefined && this.#hasRoom(name) ? kind.due?.(replica.state, volume, now) : undefined;
+      if (due !== undefined && due.at < (first?.due.at ?? Infinity)) first = { kind, due };
+    }
+    if (first === undefined || first.due.at > now) return first?.due.at ?? Infinity;
+    const { volumes = [volume] } = first.due;
+    if (volumes.some(({ job }) => job !== undefined)) return Infinity;
+    const job = { ...first.due.job, id: randomName(rng), since: now } as VolumeJob;
+    const change = (one: Volume): Volume => {
+      const isAsSeen = volumes.some(({ id, epoch }) => id === one.id && epoch === one.epoch);
+      if (isAsSeen && one.job === undefined) return { ...one, job };
+      throw new SkepError('ResourceConflict', 'the volume changed meanwhile');
+    };
+    const [begun, ...others] = await this.#change(volumes, { change });
+    if (begun !== undefined) this.#start(first.kind, [begun, ...others], job);
+    return Infinity;
+  }
+
+  #change(volumes: readonly Volume[], change: VolumeChange): Promise<Volume[]> {
+    const call = { actor: `server ${this.#context.server}`, signal: this.#over.signal };
+    return changeVolumes(this.#context, call, volumes, { ...change, fence: this.fence });
+  }
+
+  #start(kind: JobKind<Kind>, volumes: readonly [Volume, ...Volume[]], job: VolumeJob): void {
+    const { signal } = this.#over;
+    const running = new RunningJob(this.#context, { fence: this.fence, signal }, volumes, job);
+    this.#running.set(job.id, running);
+    void this.#run(kind, running).finally(() => {
+      this.#running.delete(job.id);
+      this.loop.wake();
+    });
+  }
+
+  /** Never throws. */
+  async #run(kind: JobKind<Kind>, running: RunningJob): Promise<void> {
+    const { clock, log } = this.#context;
+    const { signal } = this.#over;
+    let reason: unknown;
+    try {
+      const tries = (running.job.tries ?? 0) + 1;
+      if (tries > triesMax)
+        throw new SkepError('Unavailable', `the leader changed ${triesMax} times meanwhile`);
+      await running.save((volume) => ({ ...volume, job: volume.job && { ...volume.job, tries } }));
+      return await kind.run(running);
+    } catch (error) {
+      reason = running.signal.aborted ? running.signal.reason : error;
+    }
+    // The hold must go, so this waits for a store that is away.
+    while (!signal.aborted) {
+      try {
+        return await running.fail(reason, (volume) => kind.failed?.(volume, reason) ?? volume);
+      } catch (error) {
+        log.warn('volume.job_not_ended', { job: running.job.id, reason: messageOf(error) });
+        await clock.sleep(1_000, signal).catch(() => undefined);
+      }
+    }
+  }
+}

@@ -1,0 +1,49 @@
+/**
+ * Work on a volume that takes time. A volume has one job at most, and volumes with the same job id share one job. The
+ * leader does the work. Its progress is in the record, so the next leader goes on with it.
+ */
+import { z } from 'zod';
+import { cellIdSchema } from './ids.ts';
+
+const jobShape = {
+  id: z.string(),
+  /** Who asked for it. Absent: it was due. */
+  by: z.string().optional(),
+  since: z.number(),
+  /** How often a leader has begun it. Absent: it waits for its turn. */
+  tries: z.number().int().optional(),
+  /** Who wants it to end. */
+  cancelledBy: z.string().optional(),
+  /** What it does now, such as `pass 2, while it runs`. */
+  progress: z.object({ text: z.string(), bytes: z.number().optional() }).optional(),
+};
+
+export const volumeJobSchema = z.discriminatedUnion('kind', [
+  /** Refreshes the standby copy. */
+  z.object({ kind: z.literal('copy'), ...jobShape, to: cellIdSchema }),
+  z.object({
+    kind: z.literal('move'),
+    ...jobShape,
+    from: cellIdSchema,
+    to: cellIdSchema,
+    /** Set when the new home counts: since when the service is away, and how many instances ran until then. */
+    switched: z.object({ awaySince: z.number(), instances: z.number().int() }).optional(),
+  }),
+]);
+export type VolumeJob = Readonly<z.infer<typeof volumeJobSchema>>;
+export type JobOf<K extends VolumeJob['kind']> = Extract<VolumeJob, { readonly kind: K }>;
+
+/** As in "the move failed". */
+export const jobNouns: Readonly<Record<VolumeJob['kind'], string>> = {
+  copy: 'standby copy',
+  move: 'move',
+};
+
+export const jobEndSchema = z.object({
+  id: z.string(),
+  at: z.number(),
+  outcome: z.enum(['done', 'failed', 'cancelled']),
+  /** What was done, or why it was not. */
+  text: z.string(),
+});
+export type JobEnd = Readonly<z.infer<typeof jobEndSchema>>;

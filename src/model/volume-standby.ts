@@ -1,0 +1,50 @@
+/** A standby copy of a volume waits on another cell, so that an operator can take it over when the home is lost. */
+import { z } from 'zod';
+import { cellIdSchema } from './ids.ts';
+
+export const standbySettingSchema = z.strictObject({
+  /** How often the copy is refreshed. */
+  everyMs: z
+    .number()
+    .int()
+    .min(10_000, 'must be at least 10 s')
+    .max(7 * 86_400_000, 'must be at most 7 days')
+    .default(300_000),
+  /** If a refresh needs a longer pause of the containers, it is given up. */
+  pauseLimitMs: z
+    .number()
+    .int()
+    .min(100, 'must be at least 100 ms')
+    .max(600_000, 'must be at most 10 min')
+    .default(5_000),
+  /** The cell for the copy. Absent: Skep chooses one. */
+  cell: cellIdSchema.optional(),
+});
+export type StandbySetting = Readonly<z.infer<typeof standbySettingSchema>>;
+
+export const standbySchema = z.object({
+  ...standbySettingSchema.shape,
+  /** When it was turned on. */
+  since: z.number(),
+  /** `true`: volumes of further instances of its LRP get the same setting. */
+  isForEach: z.boolean().optional(),
+  /** How long the last complete refresh paused the containers, or the last one that ran out of time. */
+  pauseMs: z.number().optional(),
+  /** Refreshes that failed since the last complete one, and the cell that the last of them went to. */
+  failed: z.object({ count: z.number().int(), cellId: cellIdSchema }).optional(),
+  /** The loss of the home, by its time, for which the journal has offered the takeover. */
+  offeredFor: z.number().optional(),
+});
+export type Standby = Readonly<z.infer<typeof standbySchema>>;
+
+/** The target held every change of the set `data` before the time `at`, by the clock of the home. */
+export const baselineSchema = z.object({ data: z.string(), at: z.number() });
+export type Baseline = Readonly<z.infer<typeof baselineSchema>>;
+
+/** A set that is being received, or that the next copy begins with. It never counts while it is listed as a spare. */
+export const spareSchema = z.object({
+  id: z.string(),
+  cellId: cellIdSchema,
+  baseline: baselineSchema.optional(),
+});
+export type Spare = Readonly<z.infer<typeof spareSchema>>;
