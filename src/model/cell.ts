@@ -2,12 +2,15 @@
  * What a cell says about itself. This record is its presence: it ends when the cell is silent. Also here: domains, the
  * leader, and where each server answers.
  */
+
 import { z } from 'zod';
+import { hostMountsSchema } from './host-mounts.ts';
 import { hostTroubleSchema } from './host-trouble.ts';
 import { type CellId, cellIdSchema } from './ids.ts';
 import { recipientSchema } from './keyring.ts';
 import { addressReportSchema, publicAddressesMax } from './public-address.ts';
 import { resourcesSchema } from './resources.ts';
+import { volumeDiskSchema } from './volume-disk.ts';
 
 export const defaultZone = 'default';
 
@@ -47,6 +50,10 @@ export const cellPresenceSchema = z.object({
       allowUlimits: names,
     })
     .optional(),
+  /** Which folders of its host containers may mount. Absent: its agent is older. */
+  hostMounts: hostMountsSchema.optional(),
+  /** Absent: it keeps no volumes. */
+  volumeDisk: volumeDiskSchema.optional(),
   /** GPUs (`gpu`) and named devices. `problem`: why some that should be there do not count. Absent: none. */
   devices: z
     .array(z.object({ name: z.string(), count: z.number().int().min(0), problem: z.string().optional() }))

@@ -23,6 +23,15 @@ const volumeMountSchema = z.strictObject({
   each: z.boolean().optional(),
   /** `true`: a new volume stays empty. Otherwise it gets the files that the image has at `path`. */
   noCopy: z.boolean().optional(),
+  /** Only this folder or file of the volume, such as `uploads/2024`. A folder that is missing is created. */
+  subpath: z
+    .string()
+    .max(1_024)
+    .refine(
+      (text) => absolute('').safeParse(`/${text}`).success,
+      'must be a relative path, without ":" and ".."',
+    )
+    .optional(),
   ...placeShape,
 });
 
@@ -30,6 +39,8 @@ const hostMountSchema = z.strictObject({
   kind: z.literal('host'),
   /** A folder or file of the host. The settings of the cell must allow it. */
   source: absolute('of the host').or(z.literal('/')),
+  /** `true`: a missing folder is created. Otherwise the container waits for it. */
+  create: z.boolean().optional(),
   ...placeShape,
 });
 

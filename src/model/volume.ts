@@ -42,6 +42,16 @@ export const dataSetSchema = z.object({
   /** It holds every write before this time, in ms since 1970. */
   at: z.number(),
   bytes: z.number().optional(),
+  /** A snapshot holds the data as definition `from` of this LRP left it, before definition `to` touched it. */
+  before: z
+    .object({
+      lrp: z.string(),
+      lrpEpoch: z.string(),
+      from: z.number().int(),
+      to: z.number().int(),
+      update: z.string().optional(),
+    })
+    .optional(),
   /** Of a standby copy: where the next copy may go on. */
   baseline: baselineSchema.optional(),
 });
@@ -72,6 +82,19 @@ export const volumeSchema = z.object({
   /** `false`: an operator turned it off. */
   standby: standbySchema.or(z.literal(false)).optional(),
   spares: z.array(spareSchema).optional(),
+  /** Its size. The home reports it when it has changed by a tenth. */
+  bytes: z.number().optional(),
+  /** The definition with which each LRP wrote to it last, and the last update that did. */
+  writers: z
+    .array(
+      z.object({
+        lrp: z.string(),
+        lrpEpoch: z.string(),
+        definition: z.number().int(),
+        update: z.string().optional(),
+      }),
+    )
+    .optional(),
   createdAt: z.number(),
 });
 export type Volume = Readonly<z.infer<typeof volumeSchema>>;

@@ -113,6 +113,12 @@ const cellSchema = z.strictObject({
       'must name each path once. For several containers, set "shares"',
     )
     .default([]),
+  /** Folders and files of this host that containers may mount and change, such as `[/srv/media]`. */
+  allowFolders: z.array(absolutePath.max(1_024)).max(128).default([]),
+  /** Those that they may mount read-only, besides `/etc/localtime` and `/etc/timezone`. */
+  allowReadOnlyFolders: z.array(absolutePath.max(1_024)).max(128).default([]),
+  /** `true`: containers may mount `docker.sock`, and allowed folders that hold it or Skep's own files. They are then root on this host. */
+  allowDockerSocket: z.boolean().default(false),
   /** Folder for the data of volumes. On XFS and btrfs, updates keep snapshots. Default: `volumes` in the data folder. */
   volumeDir: absolutePath.optional(),
   /** `true`: users with the roles `admin` and `console` may open a root shell on this host. */
