@@ -26,6 +26,8 @@ export interface Engine {
   readonly status: EngineStatus;
   /** False until the first question has been answered or has failed. */
   readonly isKnown: boolean;
+  /** Since when it has answered without a break, in ms since 1970. */
+  readonly answersSince: number;
   /** Asks now, and resolves with whether the engine answers. Several callers at the same time share one question. */
   check(): Promise<boolean>;
   /** True when the error came because the engine is away. Then it says nothing about the container. */
@@ -52,6 +54,7 @@ export function watchEngine(options: EngineOptions): Engine {
   const { runtime, clock, log, signal } = options;
   let status: EngineStatus = { ok: false, name: 'unknown', reason: 'not asked yet' };
   let isKnown = false;
+  let answersSince = 0;
   let asking: Promise<boolean> | undefined;
 
   async function ask(): Promise<boolean> {
@@ -83,6 +86,7 @@ export function watchEngine(options: EngineOptions): Engine {
     const turned = next.ok !== status.ok;
     status = next;
     isKnown = true;
+    if (turned && next.ok) answersSince = clock.now();
     if (!changed) return;
     if (next.ok) log.info('engine.answers', { engine: next.name });
     else if (turned || next.reason !== undefined) log.error('engine.away', { reason: next.reason });
@@ -104,6 +108,9 @@ export function watchEngine(options: EngineOptions): Engine {
     },
     get isKnown() {
       return isKnown;
+    },
+    get answersSince() {
+      return answersSince;
     },
     check,
     async isAwayAfter(error) {

@@ -9,6 +9,7 @@ import type { KnownCause } from '../model/crash-cause.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
 import { imageToRun } from '../model/image-name.ts';
 
+import { endingOf } from '../model/one-shot.ts';
 import { startFailure } from '../model/start-failure.ts';
 import type { CellContext } from './cell-context.ts';
 import type { Container, ContainerSpec } from './core/container.ts';
@@ -132,13 +133,16 @@ export class InstanceActions {
     const lines = await readLastLines(this.#cell, container, instance.desired);
     const image = instance.desired && imageToRun(instance.desired);
     const cause = instance.health?.crashCause ?? (await endCause(this.#cell, image, container, lines));
+    const isUnseen =
+      instance.desired?.completes !== undefined &&
+      (container.finishedAt ?? 0) < this.#cell.engine.answersSince;
     this.#crashed(
       instance,
       withLastLines(
         reason,
         lines.map(({ text }) => text),
       ),
-      cause,
+      isUnseen ? { ...cause, isUnseen } : cause,
     );
   }
 
@@ -261,10 +265,19 @@ export class InstanceActions {
 
   #crashed(instance: Instance, reason: string, cause: KnownCause): void {
     const at = this.#cell.clock.monotonic();
-    instance.crash = { reason, cause, at, count: crashCountAt(instance, at) };
+    const ending = endingOf(instance.desired?.completes, cause);
+    instance.crash = {
+      reason,
+      cause,
+      at,
+      count: crashCountAt(instance, at),
+      ...(ending && { isLast: true }),
+    };
     instance.launchedAt = undefined;
     // The container has ended or never ran, so the next instance of this index may use the ports.
     this.#cell.hostPorts.release(instance.key);
+    if (ending === 'completed')
+      return this.#cell.log.info('instance.completed', { instance: instance.label });
     this.#cell.metrics.count('skep_cell_crashes_total', {});
     this.#cell.log.warn('instance.crashed', { instance: instance.label, reason });
   }

@@ -11,6 +11,7 @@ import type { Put } from '../store/bbs.ts';
 import { encode } from '../store/core/codec.ts';
 import { actualKey } from '../store/core/keys.ts';
 import type { Versioned } from '../store/core/state.ts';
+import { endingDecision } from './cell-endings.ts';
 import type { CellLine } from './cell-journal.ts';
 import {
   type CellContext,
@@ -162,6 +163,10 @@ export function reportCrashed(context: CellContext, params: CellRequestParams<'c
   const name = instanceName(params.guid, params.index);
   return settle(context, params, (slots) => {
     const suspect = claimOf(context, params, slots.suspect);
+    const last = slots.ordinary === undefined ? suspect : claimOf(context, params, slots.ordinary);
+    const old = slots.evacuating === 'corrupt' ? undefined : slots.evacuating?.value;
+    const ending = last && endingDecision(context, params, last, old);
+    if (ending !== undefined) return ending;
     if (suspect !== undefined)
       return removal(context, name, suspect, crashLine(params, 'ended while suspect'));
     const evacuating = claimOf(context, params, slots.evacuating);
@@ -224,11 +229,11 @@ function removal(context: CellContext, subject: string, record: Versioned<Actual
   const puts = told === undefined ? [] : journalPuts(context, { ...told, subject });
   const compare = [{ key: record.key, revision: record.revision }];
   const { value, key } = record;
-  if (value.home === undefined || value.presence !== 'ORDINARY') {
+  if ((value.home ?? value.completed) === undefined || value.presence !== 'ORDINARY') {
     return { kind: 'write', mutation: { compare, puts, deletes: [key] } };
   }
-  // A sticky instance must go back to its volume, and only the record knows where that is. If it is not wanted any
-  // more, the converger deletes the record.
+  // A sticky instance must go back to its volume, and only the record knows where that is. The same holds for what
+  // has completed. If it is not wanted any more, the converger deletes the record.
   const waiting = { key, value: encode(awaitingHome(value, context.clock.now())) };
   return { kind: 'write', mutation: { compare, puts: [waiting, ...puts] } };
 }

@@ -125,7 +125,7 @@ function instanceTarget(state: ClusterState, call: Call): StreamTarget {
     });
   }
   const { cellId, instanceGuid } = lrp;
-  const crashedOn = lrp.crashes?.at(-1)?.cellId;
+  const crashedOn = (lrp.state === 'COMPLETED' ? lrp.completed : lrp.crashes?.at(-1))?.cellId;
   if (query.previous && crashedOn !== undefined && crashedOn !== cellId && state.cells.has(crashedOn))
     return { cellId: crashedOn, request: requestOf(call, '', { guid, index }) };
   const claimed = cellId !== undefined && instanceGuid !== undefined;

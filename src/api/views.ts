@@ -74,6 +74,7 @@ function countInstance(counts: LrpView['counts'], actual: ActualLrp): void {
   else if (actual.presence === 'EVACUATING') counts.evacuating += 1;
   else if (actual.retire !== undefined) counts.stopping += 1;
   else if (actual.state === 'CRASHED') counts.crashed += 1;
+  else if (actual.state === 'COMPLETED') counts.completed = (counts.completed ?? 0) + 1;
   else if (actual.state === 'UNCLAIMED') counts.unclaimed += 1;
   else if (actual.state === 'CLAIMED') counts.claimed += 1;
   else {

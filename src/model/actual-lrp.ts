@@ -22,7 +22,7 @@ import { nextCrashCount, restartsAtOnce } from './restart-policy.ts';
 import { protocolSchema } from './service.ts';
 import { clipReason } from './workload.ts';
 
-export const actualStates = ['UNCLAIMED', 'CLAIMED', 'RUNNING', 'CRASHED'] as const;
+export const actualStates = ['UNCLAIMED', 'CLAIMED', 'RUNNING', 'CRASHED', 'COMPLETED'] as const;
 export type ActualState = (typeof actualStates)[number];
 
 /**
@@ -79,7 +79,7 @@ export const actualLrpSchema = z.object({
   domain: domainNameSchema,
   /** `ORDINARY`; `SUSPECT` on a lost cell and `EVACUATING` on a drained cell, until a replacement runs. */
   presence: z.enum(presences),
-  /** `UNCLAIMED` waits for a cell, `CLAIMED` starts, `RUNNING` runs, `CRASHED` waits for its next start. */
+  /** `UNCLAIMED` waits for a cell, `CLAIMED` starts, `RUNNING` runs, `CRASHED` waits for its next start, `COMPLETED` has ended well. */
   state: z.enum(actualStates),
   /** Changes with every container. Set together with `cellId`, while `CLAIMED` or `RUNNING`. */
   instanceGuid: instanceGuidSchema.optional(),
@@ -99,6 +99,12 @@ export const actualLrpSchema = z.object({
   crashCause: crashCauseSchema.optional(),
   /** On which cells it crashed lately. */
   crashes: crashHistorySchema.optional(),
+  /** `true`: it is `CRASHED`, and runs again only when an operator says so, because it may have done a part of its work. */
+  isFinal: z.boolean().optional(),
+  /** With which definition, when and where it completed last. */
+  completed: z
+    .object({ definition: definitionNumberSchema, at: z.number(), cellId: cellIdSchema })
+    .optional(),
   /** Why no cell could take it. */
   placementError: refusalSchema.optional(),
   /** Address of its host, and the host's port for each of its ports. */
@@ -304,6 +310,22 @@ export function crash(
   return moved(told, { state, crashCount, crashes, since: now }, now);
 }
 
+/** It has ended well, now or before an update that failed. Its crashes do not count any more. */
+export function complete(
+  lrp: ActualLrp,
+  completed: NonNullable<ActualLrp['completed']>,
+  now: Millis,
+): ActualLrp {
+  const fresh = withDefinition(awaitingHome(lrp, now), completed.definition);
+  return {
+    ...fresh,
+    state: 'COMPLETED',
+    since: completed.at,
+    completed,
+    ...(lrp.rollout && { rollout: lrp.rollout }),
+  };
+}
+
 /** CLAIMED, RUNNING or CRASHED → UNCLAIMED: it needs a place again. */
 export function unclaim(lrp: ActualLrp, now: Millis): ActualMove {
   if (lrp.state === 'UNCLAIMED') return refused('ActualLRPCannotBeUnclaimed');
@@ -313,9 +335,14 @@ export function unclaim(lrp: ActualLrp, now: Millis): ActualMove {
 
 /** The next record of a sticky instance that was told to stop and has stopped: new, but with its home. */
 export function awaitingHome(lrp: ActualLrp, now: Millis): ActualLrp {
-  const { guid, index, domain, home, epoch, definition = 1 } = lrp;
+  const { guid, index, domain, home, completed, epoch, definition = 1 } = lrp;
   const fresh = withDefinition(newActualLrp({ guid, index, domain }, now, epoch), definition);
-  return { ...fresh, ...(home && { home }), modificationIndex: lrp.modificationIndex + 1 };
+  return {
+    ...fresh,
+    ...(home && { home }),
+    ...(completed && { completed }),
+    modificationIndex: lrp.modificationIndex + 1,
+  };
 }
 
 /**

@@ -55,6 +55,8 @@ export const crashCauseSchema = z.object({
   afterMs: z.number().optional(),
   /** Text of the process, of its checks or of the engine. */
   said: z.string().optional(),
+  /** `true`: it ended while the cell did not watch its engine. Only for an LRP with `completes`. */
+  isUnseen: z.boolean().optional(),
   /** The one line of its output that says why it ended. Absent: there is none, or the cell is older. */
   line: z.string().max(400).optional(),
 });

@@ -36,6 +36,16 @@ export function crashBackoffMs(count: number): number | undefined {
   return Math.min(defaults.crashBackoffMs * 2 ** doublings, defaults.crashBackoffMaxMs);
 }
 
+interface Crashed {
+  readonly crashCount: number;
+  readonly since: Millis;
+  readonly isFinal?: boolean | undefined;
+}
+
+/** When the instance of a `CRASHED` record starts again. Undefined: never by itself. */
+export const nextStartOf = ({ crashCount, since, isFinal }: Crashed): Millis | undefined =>
+  isFinal === true ? undefined : restartDueAt(crashCount, since);
+
 /** When a crashed instance starts again. Undefined: never. */
 export function restartDueAt(count: number, since: Millis): Millis | undefined {
   const wait = crashBackoffMs(count);

@@ -39,6 +39,7 @@ export function troubleOf({ ordinary, suspect, evacuating }: IndexRecords): Trou
   const { state, retire, placementError, crashCount } = ordinary;
   if (retire !== undefined) return retire.overdueAt === undefined ? undefined : 'stuck';
   if (state === 'RUNNING') return ordinary.routable ? (crashCount > 0 ? 'recovered' : undefined) : 'unready';
+  if (state === 'COMPLETED') return undefined;
   if (state === 'CRASHED') return 'crashed';
   if (placementError !== undefined && !isTurn(placementError)) return 'unplaced';
   if ((suspect ?? evacuating) !== undefined) return 'moving';
@@ -49,9 +50,9 @@ export function troubleOf({ ordinary, suspect, evacuating }: IndexRecords): Trou
 export const isTurn = ({ cause }: Refusal): boolean =>
   cause?.code === 'start-limit' || cause?.code === 'cell-start-limit' || cause?.code === 'preempts';
 
-/** Whether the index does its work now. An instance that leaves a drained cell does, until its replacement runs. */
+/** Whether the index does its work now, or has completed it. An instance that leaves a drained cell does, until its replacement runs. */
 export function serves({ ordinary, evacuating }: IndexRecords): boolean {
-  return isReady(ordinary) || isReady(evacuating);
+  return isReady(ordinary) || isReady(evacuating) || ordinary?.state === 'COMPLETED';
 }
 
 const isReady = (lrp: ActualLrp | undefined): boolean =>

@@ -132,6 +132,8 @@ function instanceProblem(
         return `runs definition ${record.definition ?? 1} instead of ${desired.generation}`;
       }
       return runsOnce(cluster, record) ? undefined : `is RUNNING on ${record.cellId} without its container`;
+    case 'COMPLETED':
+      return desired.completes === undefined ? 'is COMPLETED, although it is no one-shot' : undefined;
     case 'UNCLAIMED': {
       const room = roomFor(cluster, desired, own);
       if (room !== undefined) return `is UNCLAIMED although it fits on ${room}`;

@@ -21,6 +21,8 @@ export interface Crash {
   readonly at: number;
   /** The crash count by Diego's rules. The cell needs it when no server answers. */
   readonly count: number;
+  /** It was a one-shot instance, so the cell does not start it again. */
+  readonly isLast?: boolean;
 }
 
 /** What the cell knows about one instance. */
@@ -121,7 +123,7 @@ function nextCrashed(seen: InstanceView, crash: Crash, now: number): InstanceSte
 
 /** When the cell restarts it by itself, if no server has answered. Undefined: never, by Diego's rules. */
 export function localRestartAt(crash: Crash): number | undefined {
-  const waitMs = crashBackoffMs(crash.count);
+  const waitMs = crash.isLast === true ? undefined : crashBackoffMs(crash.count);
   return waitMs === undefined ? undefined : crash.at + Math.max(defaults.localRestartAfterMs, waitMs);
 }
 

@@ -74,6 +74,7 @@ function factsOf(defined: Defined): Facts {
     ['readiness checks', listText(defined.readinessChecks.map(checkText))],
     ['start timeout', defined.startTimeoutMs === 0 ? noLimit : timeText(defined.startTimeoutMs)],
     ['time to stop', timeText(defined.stopGraceMs)],
+    ['when it ends', endTexts[defined.completes ?? 'never']],
     ['operating system', placement.os ?? any],
     ['processor', placement.arch ?? any],
     ['placement tags', listText(placement.tags)],
@@ -90,6 +91,7 @@ function factsOf(defined: Defined): Facts {
 
 const exposedText = ({ port, protocol }: ExposedPort): string =>
   protocol === 'tcp' ? `${port}` : `${port}/udp`;
+const endTexts = { never: 'restarted', may: 'restarted unless its status is 0', must: 'not restarted' };
 const noLimit = 'no limit';
 const none = 'none';
 const any = 'any';

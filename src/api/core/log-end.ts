@@ -3,7 +3,7 @@ import { z } from 'zod';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { lastCrash } from '../../model/crash-cause.ts';
 import type { Millis } from '../../model/ids.ts';
-import { restartDueAt } from '../../model/restart-policy.ts';
+import { nextStartOf } from '../../model/restart-policy.ts';
 
 /** All times are by the clock of the cell. Older cells send at most the exit status. */
 export const logEndSchema = z.object({
@@ -27,7 +27,7 @@ export type LogEnd = z.infer<typeof logEndSchema>;
 const killedCode = 137;
 
 /** What the record of an instance says. It may still be about the crash before. */
-type Recorded = Pick<ActualLrp, 'state' | 'since' | 'crashCount' | 'crashCause' | 'crashReason'>;
+type Recorded = Pick<ActualLrp, 'state' | 'since' | 'crashCount' | 'crashCause' | 'crashReason' | 'isFinal'>;
 
 export interface EndContext {
   readonly name: string;
@@ -62,7 +62,7 @@ function reasonBeside(code: number | undefined, record: Recorded | undefined): s
 
 /** The servers decide, so their record counts as soon as it has the crash. */
 function nextTryOf({ nextTryAt }: LogEnd, record: Recorded | undefined): Millis | undefined {
-  return record?.state === 'CRASHED' ? restartDueAt(record.crashCount, record.since) : nextTryAt;
+  return record?.state === 'CRASHED' ? nextStartOf(record) : nextTryAt;
 }
 
 const units: readonly (readonly [ms: number, unit: string])[] = [

@@ -8,7 +8,7 @@ import { lastCrash } from '../../model/crash-cause.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import { imageToRun } from '../../model/image-name.ts';
-import { restartDueAt } from '../../model/restart-policy.ts';
+import { nextStartOf } from '../../model/restart-policy.ts';
 import { hasFailedLately, type Task } from '../../model/task.ts';
 import {
   type IndexRecords,
@@ -72,6 +72,7 @@ const severities: Readonly<Record<Trouble, Severity>> = {
 };
 
 const fine: RowHealth = { health: 'ok', why: '', retryAt: null };
+const completed: RowHealth = { health: 'idle', why: 'completed', retryAt: null };
 
 /** Of the memory limit. */
 export const memoryWarnPercent = 90;
@@ -88,6 +89,9 @@ export function instanceHealth(
 ): RowHealth {
   const { presence, cellId, retire, since } = lrp;
   const then = 'it is kept until its replacement is ready';
+  if (lrp.state === 'COMPLETED') return completed;
+  if (presence === 'SUSPECT' && desired?.completes === 'must')
+    return { health: 'bad', why: `${cellId} is lost; ${notRepeated}`, retryAt: null };
   if (presence === 'SUSPECT' && isBound(lrp)) return { health: 'bad', why: awayText(cellId), retryAt: null };
   if (presence === 'SUSPECT') return { health: 'bad', why: `${cellId} is lost; ${then}`, retryAt: null };
   if (presence === 'EVACUATING') return { health: 'warn', why: `leaves ${cellId}; ${then}`, retryAt: null };
@@ -104,6 +108,8 @@ export function instanceHealth(
   return { health, why, retryAt: retryOf(lrp) };
 }
 
+const notRepeated = 'not repeated without asking';
+
 /** Nothing else can be done, because it runs nowhere else. */
 const awayText = (cellId: CellId | undefined): string => `its cell ${cellId} is away`;
 
@@ -114,8 +120,8 @@ const full = (percent: number | null | undefined, who: string): RowHealth =>
     : fine;
 
 /** Null unless it waits for its next start. */
-function retryOf({ state, crashCount, since }: ActualLrp): Millis | null {
-  return state === 'CRASHED' ? (restartDueAt(crashCount, since) ?? null) : null;
+function retryOf(lrp: ActualLrp): Millis | null {
+  return lrp.state === 'CRASHED' ? (nextStartOf(lrp) ?? null) : null;
 }
 
 function pullingText({ cellId }: ActualLrp, desired: DesiredLrp | undefined, facts: RowFacts): string {
@@ -132,6 +138,7 @@ function troubleText(
   const old = suspect ?? evacuating;
   if (ordinary === undefined) {
     if (trouble !== 'lost') return `leaves ${old?.cellId}`;
+    if (desired?.completes === 'must') return `${old?.cellId} is lost; ${notRepeated}`;
     return suspect !== undefined && isBound(suspect)
       ? awayText(suspect.cellId)
       : `${old?.cellId} is lost; Skep waits for it`;
@@ -140,6 +147,7 @@ function troubleText(
   const pulling = pullingText(ordinary, desired, facts);
   switch (trouble) {
     case 'crashed': {
+      if (ordinary.isFinal === true) return `${crashText(lastCrash(ordinary))}; ${notRepeated}`;
       const hasGivenUp = ordinary.state === 'CRASHED' && retryOf(ordinary) === null;
       return `${crashText(lastCrash(ordinary), crashCount)}${hasGivenUp ? '; Skep gave up' : ''}`;
     }
@@ -172,6 +180,8 @@ export interface LrpSituation {
   readonly wanted: number;
   /** How many indexes do their work. */
   readonly serving: number;
+  /** How many of them have completed it. */
+  readonly completed?: number;
   /** How many records there are. */
   readonly records: number;
   /** The index that needs somebody most. `count`: how many have the same trouble. */
@@ -191,6 +201,7 @@ export interface LrpSituation {
 export function lrpHealth(lrp: LrpSituation, facts: RowFacts): RowHealth {
   const { desired, wanted, serving, worst, memoryPercent } = lrp;
   if (wanted === 0) return { health: 'idle', why: restText(lrp), retryAt: null };
+  if (lrp.completed === wanted) return completed;
   const since = worst?.records.ordinary?.since ?? desired.updatedAt;
   // Without a record, the brain has not looked yet.
   const trouble = worst?.trouble ?? (serving < wanted ? 'starting' : undefined);

@@ -23,6 +23,8 @@ export const lrpViewSchema = z.object({
     crashed: z.number().int(),
     /** Running instances that crashed at least twice, the last time a few minutes ago. Absent in watches. */
     crashing: z.number().int().optional(),
+    /** Instances that have ended well. Absent: none. */
+    completed: z.number().int().optional(),
     suspect: z.number().int(),
     /** Instances that still run on a cell that is being drained. */
     evacuating: z.number().int(),

@@ -79,6 +79,8 @@ export const statusSchema = z.object({
   lrps: z.object({
     desired: z.number().int(),
     instancesDesired: z.number().int(),
+    /** Instances that have ended well. They are not in `instancesDesired`. Absent: none. */
+    completed: z.number().int().optional(),
     instancesRunning: z.number().int(),
     unplaced: z.number().int(),
     crashed: z.number().int(),

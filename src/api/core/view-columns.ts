@@ -301,6 +301,7 @@ const lrpStates = {
   stopping: 'warn',
   stopped: 'idle',
   asleep: 'idle',
+  completed: 'idle',
 } as const;
 
 /**
@@ -324,6 +325,7 @@ export const stateSeverity: Readonly<Record<ViewKind, Readonly<Record<string, Se
     UNCLAIMED: 'warn',
     UNPLACED: 'bad',
     CRASHED: 'bad',
+    COMPLETED: 'idle',
     SUSPECT: 'bad',
     EVACUATING: 'warn',
     STOPPING: 'warn',

@@ -5,7 +5,7 @@ import { endedByItself, lastCrash, neverRan } from '../../model/crash-cause.ts';
 import type { Defined } from '../../model/definition.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { type CellId, instanceName, type Millis, type ProcessGuid } from '../../model/ids.ts';
-import { restartDueAt } from '../../model/restart-policy.ts';
+import { nextStartOf } from '../../model/restart-policy.ts';
 import { type Roster, type Storm, stormsOf } from '../../model/roster.ts';
 import { lastCrashText } from './crash-text.ts';
 import { doingText, type InstanceDoing, isNoteworthy, type Told } from './instance-doing.ts';
@@ -59,6 +59,11 @@ export function explainInstance(
       return explainUnclaimed(state, lrp);
     case 'CRASHED':
       return explainCrashed(state, lrp, now);
+    case 'COMPLETED':
+      return {
+        summary: `completed on ${lrp.completed?.cellId} ${atText(lrp.since)}`,
+        hint: `it runs again when its definition changes, or now: skep restart ${lrp.guid}`,
+      };
   }
 }
 
@@ -75,6 +80,12 @@ function explainSuspect(
     };
   }
   const lost = `is suspect: its cell ${lrp.cellId} has been lost ${sinceText(lrp.updatedAt)}`;
+  if (replacement === undefined && definedOf(state, lrp)?.completes === 'must') {
+    return {
+      summary: `${lost}. It may have done a part of its work, so Skep does not repeat it without asking`,
+      hint: `wait for the cell, or run it again: skep stop ${instanceName(lrp.guid, lrp.index)}`,
+    };
+  }
   const storm = stormsOf(state.roster?.value).find((each) => each.lost.some((id) => id === lrp.cellId));
   if (storm !== undefined && replacement?.cellId === undefined) return heldBack(lost, storm);
   if (replacement === undefined) return { summary: `${lost}; its replacement has not been created yet` };
@@ -224,7 +235,13 @@ export function explainRefusal(refusal: Refusal): Explanation {
 
 function explainCrashed(state: Surroundings, lrp: ActualLrp, now: Millis): Explanation {
   const name = instanceName(lrp.guid, lrp.index);
-  const dueAt = restartDueAt(lrp.crashCount, lrp.since);
+  if (lrp.isFinal === true) {
+    return {
+      summary: `failed: ${lastCrashText(lrp)}. It may have done a part of its work, so Skep does not repeat it without asking`,
+      hint: `see its output: skep logs ${name}. To run it again: skep stop ${name}`,
+    };
+  }
+  const dueAt = nextStartOf(lrp);
   const next =
     dueAt === undefined
       ? 'Skep gave up and does not restart it'

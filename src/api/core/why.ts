@@ -147,7 +147,8 @@ function avoidedText(
 }
 
 const isWell = (lrp: ActualLrp): boolean =>
-  lrp.state === 'RUNNING' && lrp.presence === 'ORDINARY' && lrp.retire === undefined && lrp.routable;
+  lrp.state === 'COMPLETED' ||
+  (lrp.state === 'RUNNING' && lrp.presence === 'ORDINARY' && lrp.retire === undefined && lrp.routable);
 
 function summarise(
   desired: DesiredLrp | undefined,
@@ -199,6 +200,9 @@ function countedText(
   if (well >= wanted && (first === undefined || isWell(first.actual))) {
     const crashing = instances.filter(({ actual }) => keepsCrashing(actual, now));
     if (crashing.length > 0) return all(crashingText(wanted, crashing));
+    const completed = instances.filter(({ actual }) => actual.state === 'COMPLETED').length;
+    if (completed > 0)
+      return all(wanted === 1 ? 'it has completed' : `${completed} of ${wanted} instances have completed`);
     return all(wanted === 1 ? 'its one instance runs' : `all ${wanted} instances run`);
   }
   const counted = `${well} of ${wanted} ready`;

@@ -80,6 +80,8 @@ function progressOf(mine: ActualLrp, other: ActualLrp | undefined): Pick<DrainRo
       return { state: 'starting', ...to };
     case 'CRASHED':
       return { state: 'crashed', why: other?.crashReason ?? 'no reason is known' };
+    case 'COMPLETED':
+      return { state: 'healthy' };
     case 'RUNNING':
       if (other?.routable === true) return { state: 'healthy', ...to };
       return {

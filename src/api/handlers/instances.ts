@@ -3,6 +3,7 @@ import { withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type ActualLrp, type Presence, retire } from '../../model/actual-lrp.ts';
 import { type CellId, instanceName, type ProcessGuid } from '../../model/ids.ts';
+import { runsOnce } from '../../store/core/definitions.ts';
 import { actualKey, presenceKey } from '../../store/core/keys.ts';
 import type { ActualSlots, ClusterState } from '../../store/core/state.ts';
 import { asKnown } from '../away-cells.ts';
@@ -82,9 +83,16 @@ export const retireInstance: Handler<'retireInstance'> = async (context, { param
   const state = await currentState(context, call.signal);
   const key = actualKey(guid, index);
   const cellId = await claimant(context, key, call);
-  const keys = cellId === undefined ? [key] : [key, presenceKey(cellId)];
-  const { revision } = await write(context, call, keys, ([record, presence]) => {
+  const keys = [
+    key,
+    actualKey(guid, index, 'suspect'),
+    ...(cellId === undefined ? [] : [presenceKey(cellId)]),
+  ];
+  const { revision } = await write(context, call, keys, ([record, suspectRecord, presence]) => {
     const lrp = nounOf('actual', record);
+    const suspect = lrp === undefined ? nounOf('actual', suspectRecord) : undefined;
+    // Only this lets a one-shot instance of a lost cell run again.
+    if (suspect !== undefined && runsOnce(state, suspect)) return decideRetire(context, call, suspect, true);
     if (lrp === undefined) throw noSuchInstance(state, guid, index);
     const cellIsGone = lrp.cellId !== undefined && lrp.cellId === cellId && presence === undefined;
     return decideRetire(context, call, lrp, cellIsGone);
@@ -111,7 +119,7 @@ function decideRetire(
   cellIsGone: boolean,
 ): Decision<undefined> {
   const subject = instanceName(lrp.guid, lrp.index);
-  const key = actualKey(lrp.guid, lrp.index);
+  const key = actualKey(lrp.guid, lrp.index, lrp.presence === 'SUSPECT' ? 'suspect' : 'ordinary');
   const told = (message: string) =>
     journal(context, call, {
       type: 'instance.retired',
@@ -119,7 +127,7 @@ function decideRetire(
       message,
       ...(lrp.cellId === undefined ? {} : { cellId: lrp.cellId }),
     });
-  if (lrp.state === 'UNCLAIMED' || lrp.state === 'CRASHED' || cellIsGone) {
+  if ((lrp.state !== 'CLAIMED' && lrp.state !== 'RUNNING') || cellIsGone) {
     const why = cellIsGone ? `its cell ${lrp.cellId} is not present` : `it was ${lrp.state}`;
     return {
       deletes: [key],

@@ -205,11 +205,12 @@ function healthOf(
 }
 
 function countLrps(state: ClusterState): { lrps: Status['lrps']; example: string; stuck: string[] } {
-  const { instancesDesired, instancesRunning, crashed, suspect, unplaced, stuck } = state.counts;
+  const { instancesDesired, instancesRunning, crashed, completed, suspect, unplaced, stuck } = state.counts;
   const unheard = unheardRunning(state);
   const lrps = {
     desired: state.desired.size,
-    instancesDesired,
+    instancesDesired: Math.max(0, instancesDesired - completed),
+    ...(completed > 0 && { completed }),
     instancesRunning: instancesRunning - unheard,
     unplaced: unplaced.size,
     crashed,

@@ -22,6 +22,7 @@ export interface LrpCounts {
   unclaimed: number;
   unplaced: number;
   crashed: number;
+  completed: number;
   suspect: number;
   evacuating: number;
   stopping: number;
@@ -35,6 +36,7 @@ export function noCounts(): LrpCounts {
     unclaimed: 0,
     unplaced: 0,
     crashed: 0,
+    completed: 0,
     suspect: 0,
     evacuating: 0,
     stopping: 0,
@@ -48,6 +50,7 @@ const fields: Readonly<Record<string, readonly (keyof LrpCounts)[]>> = {
   UNCLAIMED: ['unclaimed'],
   UNPLACED: ['unclaimed', 'unplaced'],
   CRASHED: ['crashed'],
+  COMPLETED: ['completed'],
   SUSPECT: ['suspect'],
   EVACUATING: ['evacuating'],
   STOPPING: ['stopping'],

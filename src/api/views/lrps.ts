@@ -20,7 +20,8 @@ function lrpState(desired: DesiredLrp, { counts, records }: LrpTally): string {
   if (isAsleep(desired)) return 'asleep';
   if (wanted === 0) return records === 0 && desired.removedAt === undefined ? 'stopped' : 'stopping';
   if (counts.crashed + counts.suspect + counts.unplaced > 0) return 'degraded';
-  return counts.ready >= wanted ? 'ok' : 'starting';
+  if (counts.completed >= wanted) return 'completed';
+  return counts.ready + counts.completed >= wanted ? 'ok' : 'starting';
 }
 
 function healthOf(
@@ -33,7 +34,15 @@ function healthOf(
   const { serving, records } = tally;
   const worst = tally.worst(state.actual.get(desired.guid), context.now());
   const memoryPercent = used?.memoryLimitPercent;
-  const lrp = { desired, wanted: wantedInstances(desired), serving, records, worst, memoryPercent };
+  const lrp = {
+    desired,
+    wanted: wantedInstances(desired),
+    serving,
+    completed: tally.counts.completed,
+    records,
+    worst,
+    memoryPercent,
+  };
   return lrpHealth(lrp, rowFacts(state, context));
 }
 

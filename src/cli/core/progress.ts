@@ -39,7 +39,8 @@ export interface Seen {
   readonly instances: readonly InstanceView[];
 }
 
-const isReady = (lrp: ActualLrp): boolean => lrp.state === 'RUNNING' && lrp.routable;
+const isReady = (lrp: ActualLrp): boolean =>
+  (lrp.state === 'RUNNING' && lrp.routable) || lrp.state === 'COMPLETED';
 
 /** Ordinary instances by index. */
 function byIndex(seen: Seen): Map<number, ActualLrp> {
@@ -83,6 +84,8 @@ export function describe(lrp: InstanceView): string {
       return `${name} is starting on ${cell}${afterCrash(lrp)}`;
     case 'RUNNING':
       return `${name} is ${lrp.routable ? 'running' : 'running, not ready yet,'} on ${cell}${address(lrp)}${failing(lrp)}`;
+    case 'COMPLETED':
+      return `${name} has completed`;
     case 'CRASHED':
       return `${name} crashed ${plural(lrp.crashCount, 'time')}: ${escapeText(lastCrashText(lrp))}`;
   }

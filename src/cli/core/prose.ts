@@ -117,7 +117,7 @@ export function statusLines(status: Status, now: number, paint: Paint): string[]
     ...quorumLines(status, now),
     ...rebalanceLines(status, now),
     ...restartLines(status, now),
-    `LRPs       ${plural(lrps.desired, 'LRP')}, ${lrps.instancesRunning} of ${plural(lrps.instancesDesired, 'instance')} running${trouble(status)}`,
+    `LRPs       ${plural(lrps.desired, 'LRP')}, ${lrps.instancesRunning} of ${plural(lrps.instancesDesired, 'instance')} running${lrps.completed ? `, ${lrps.completed} completed` : ''}${trouble(status)}`,
     `Tasks      ${tasks.pending} pending, ${tasks.running} running, ${tasks.completed} completed`,
     `Answered   by ${escapeText(status.server)} ${escapeText(status.version)} at revision ${status.revision}`,
     '',

@@ -12,7 +12,7 @@ import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { withPort } from '../../model/address.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { noNewContainers } from '../../model/new-containers.ts';
-import { restartDueAt } from '../../model/restart-policy.ts';
+import { nextStartOf } from '../../model/restart-policy.ts';
 import type { Task } from '../../model/task.ts';
 import { isBound } from '../../model/trouble.ts';
 import { formatAge, formatDuration, formatMebibytes } from './format.ts';
@@ -76,6 +76,8 @@ function lrpState({ desired, counts, rollout, pull }: LrpView): string {
   if (counts.stopping > 0) parts.push(`${counts.stopping} stopping`);
   if (counts.evacuating > 0) parts.push(`${counts.evacuating} evacuating`);
   if (counts.suspect > 0) parts.push(`${counts.suspect} ${desired.everyCell === true ? 'away' : 'suspect'}`);
+  const { completed = 0 } = counts;
+  if (completed > 0) parts.push(completed === desired.instances ? 'completed' : `${completed} completed`);
   if (parts.length > 0) return parts.join(', ');
   const range = desired.autoscale && `, autoscale ${desired.autoscale.min}..${desired.autoscale.max}`;
   if (desired.instances > 0) return `running${range ?? ''}`;
@@ -98,7 +100,10 @@ export function instanceColumns(now: number, rows: readonly InstanceView[]): Col
     { title: 'INSTANCE', cell: (lrp) => instanceName(lrp.guid, lrp.index) },
     { title: 'STATE', cell: instanceState },
     { title: 'DEFINITION', align: 'right', wideOnly: !isMixed, cell: definitionOf },
-    { title: 'CELL', cell: (lrp) => lrp.cellId ?? '' },
+    {
+      title: 'CELL',
+      cell: (lrp) => lrp.cellId ?? (lrp.state === 'COMPLETED' ? lrp.completed?.cellId : '') ?? '',
+    },
     { title: 'ADDRESS', cell: instanceAddress },
     ...usageColumns<InstanceView>(),
     { title: 'SINCE', align: 'right', cell: (lrp) => formatAge(lrp.since, now) },
@@ -114,6 +119,7 @@ const stateWords = {
   CLAIMED: 'starting',
   RUNNING: 'running',
   CRASHED: 'crashed',
+  COMPLETED: 'completed',
 } as const;
 
 /** The state in one lower-case word or two. */
@@ -146,7 +152,8 @@ export function instanceReason(lrp: InstanceView, now: number): string {
   if (lrp.state === 'RUNNING' && !lrp.routable)
     return lrp.checkOutput ?? 'its readiness check has not passed yet';
   if (lrp.state !== 'CRASHED') return lrp.crashCount === 0 ? '' : `last crash: ${lastCrashText(lrp)}`;
-  const due = restartDueAt(lrp.crashCount, lrp.since);
+  if (lrp.isFinal === true) return `${lastCrashText(lrp)}; not repeated without asking`;
+  const due = nextStartOf(lrp);
   const next =
     due === undefined
       ? 'Skep no longer restarts it'

@@ -4,9 +4,10 @@ import { defaults } from '../../model/defaults.ts';
 import { type DesiredLrp, isWanted } from '../../model/desired-lrp.ts';
 import type { CellId, Millis, ProcessGuid } from '../../model/ids.ts';
 import { andLost, type MoveCause } from '../../model/move-cause.ts';
-import { restartDueAt } from '../../model/restart-policy.ts';
-import { nextDefinition } from '../../store/core/definitions.ts';
+import { nextStartOf } from '../../model/restart-policy.ts';
+import { nextDefinition, runsOnce } from '../../store/core/definitions.ts';
 import { actualKey } from '../../store/core/keys.ts';
+import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ActualSlots, ClusterState, Versioned } from '../../store/core/state.ts';
 import { isLost } from './cell-watch.ts';
 import type { LrpDecision } from './decision.ts';
@@ -163,13 +164,19 @@ function wanted(context: ConvergeContext, slots: ActualSlots, desired: DesiredLr
   const lrp = ordinary.value;
   const suspectIsBack = suspect !== undefined && !isLost(state, suspect.value.cellId);
   if (isAlive(lrp) && isLost(state, lrp.cellId)) return onLostCell(context, slots, suspectIsBack);
-  if (suspect !== undefined && lrp.state === 'RUNNING') {
+  if (suspect !== undefined && (lrp.state === 'RUNNING' || lrp.state === 'COMPLETED')) {
     return decided({ kind: 'delete', record: suspect, because: { code: 'replaced', cellId: lrp.cellId } });
   }
   if (suspect !== undefined && suspectIsBack) {
     return decided(suspectIsDrained(state, slots) ?? recover(suspect, ordinary));
   }
+  const before = completedBefore(state, ordinary);
+  if (before !== undefined) return decided(before);
   switch (lrp.state) {
+    case 'COMPLETED': {
+      const { decision } = renewal(context, slots, desired);
+      return decision === undefined ? nothing : decided(decision);
+    }
     case 'UNCLAIMED': {
       return { decisions: [], unclaimed: !isAwaited(context, suspect?.value) };
     }
@@ -181,6 +188,15 @@ function wanted(context: ConvergeContext, slots: ActualSlots, desired: DesiredLr
     case 'RUNNING':
       return onCell(context, slots, desired);
   }
+}
+
+/** An update has failed, and the LRP returns to a definition that has completed. That one must not run again. */
+function completedBefore(state: ClusterState, record: Actual): LrpDecision | undefined {
+  const { completed, guid, state: phase } = record.value;
+  if (completed === undefined || (phase !== 'UNCLAIMED' && phase !== 'CRASHED')) return undefined;
+  const change = activeRollout(state, guid)?.change;
+  if (change?.back === undefined || change.from !== completed.definition) return undefined;
+  return { kind: 'complete', record, completed, because: { code: 'returned', definition: change.from } };
 }
 
 /** An instance that starts or runs on a cell that is not lost. */
@@ -219,10 +235,12 @@ function onLostCell(context: ConvergeContext, slots: ActualSlots, suspectIsBack:
   return decided({ kind: 'unclaim', record: ordinary, because, lostCell });
 }
 
-/** Whether nothing replaces an instance of a lost cell now: it belongs to the cell, or the storm guard waits. */
+/** Whether nothing replaces an instance of a lost cell now: it belongs to the cell, must not run twice, or the storm guard waits. */
 function isAwaited({ state, paused }: ConvergeContext, lrp: ActualLrp | undefined): boolean {
   if (lrp?.cellId === undefined) return false;
-  return paused.has(lrp.cellId) || state.everyCellLrps.has(lrp.guid);
+  if (paused.has(lrp.cellId) || state.everyCellLrps.has(lrp.guid)) return true;
+  const desired = runsOnce(state, lrp) ? state.desired.get(lrp.guid)?.value : undefined;
+  return desired !== undefined && nextDefinition(state, desired, lrp.index, lrp) === (lrp.definition ?? 1);
 }
 
 function recover(suspect: Actual, ordinary: Actual | undefined): LrpDecision {
@@ -232,7 +250,7 @@ function recover(suspect: Actual, ordinary: Actual | undefined): LrpDecision {
 
 function crashed(record: Actual, now: Millis): IndexVerdict {
   const { crashCount, since } = record.value;
-  const dueAt = restartDueAt(crashCount, since);
+  const dueAt = nextStartOf(record.value);
   if (dueAt === undefined) return nothing;
   if (dueAt > now && since <= now + defaults.clockErrorMs) return { decisions: [], unclaimed: false, dueAt };
   return decided({ kind: 'restart', record, because: { code: 'crashed', count: crashCount } });

@@ -67,6 +67,12 @@ export type LrpDecision = Because &
     | { readonly kind: 'unclaim'; readonly record: Actual }
     /** A crashed instance has waited long enough. `isAfresh`: its crashes are forgotten. */
     | { readonly kind: 'restart'; readonly record: Actual; readonly isAfresh?: boolean }
+    /** The LRP returns to a definition that has completed before. */
+    | {
+        readonly kind: 'complete';
+        readonly record: Actual;
+        readonly completed: NonNullable<ActualLrp['completed']>;
+      }
     /** Nothing is left of a removed LRP. */
     | {
         readonly kind: 'forget';

@@ -3,6 +3,7 @@ import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { CellSpec, Drain } from '../../model/cell-spec.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import type { MoveCause } from '../../model/move-cause.ts';
+import { runsOnce } from '../../store/core/definitions.ts';
 import type { ActualRef, ActualSlots, ClusterState, Versioned } from '../../store/core/state.ts';
 import type { LrpDecision } from './decision.ts';
 import { progressOf, type ReplacementVerdict } from './replacement.ts';
@@ -40,6 +41,7 @@ function turnsOf(state: ClusterState, cellId: CellId, maxParallel: number): Read
     const record = slots?.[ref.slot]?.value;
     // It is replaced, or it stops already, so no other instance has to wait for it.
     if (record === undefined || (record.retire ?? record.turnedAwayAt) !== undefined) continue;
+    if (runsOnce(state, record)) continue;
     if (ref.slot === 'evacuating') moving += isComing(state, slots?.ordinary?.value) ? 1 : 0;
     else if (ref.slot === 'ordinary' && record.state === 'RUNNING' && slots?.evacuating === undefined)
       waiting.push([key, ref]);
@@ -74,6 +76,9 @@ export function drained({ state, now, turns }: DrainContext, slots: ActualSlots)
   const drain = drainOf(state, cellId);
   // What belongs to the cell stops last: every-cell.ts.
   if (drain === undefined || state.everyCellLrps.has(record.value.guid)) return {};
+  // The drain waits for it as for a task.
+  if (runsOnce(state, record.value) && cutShort(drain, cellId, now) === undefined)
+    return { dueAt: drain.deadlineAt };
   const drainedBy = state.cellSpecs.get(cellId);
   const because = { code: 'drained', cellId } as const;
   if (record.value.state === 'CLAIMED') return { decision: { kind: 'unclaim', record, because, drainedBy } };
@@ -96,7 +101,7 @@ export function suspectIsDrained(state: ClusterState, slots: ActualSlots): LrpDe
   const record = slots.suspect;
   const cellId = record?.value.cellId;
   if (record === undefined || drainOf(state, cellId) === undefined) return undefined;
-  if (state.everyCellLrps.has(record.value.guid)) return undefined;
+  if (state.everyCellLrps.has(record.value.guid) || runsOnce(state, record.value)) return undefined;
   if (record.value.state !== 'RUNNING')
     return { kind: 'delete', record, because: { code: 'cell-back-drained-unstarted', cellId } };
   if (slots.evacuating !== undefined) return undefined;

@@ -83,6 +83,7 @@ function aboutOf(decision: Decision): Readonly<Record<string, unknown>> {
     case 'welcomeBack':
     case 'bind':
     case 'unclaim':
+    case 'complete':
     case 'restart':
       return instanceOf(decision.record.value);
     case 'forget':

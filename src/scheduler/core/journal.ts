@@ -96,6 +96,7 @@ function linesOf(decision: Decision): Line[] {
     case 'welcomeBack':
     case 'bind':
     case 'restart':
+    case 'complete':
     case 'forget':
     case 'deleteTask':
       return [];

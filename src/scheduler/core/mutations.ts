@@ -10,6 +10,7 @@ import {
   bind,
   type ClaimTerms,
   claim,
+  complete,
   failPlacement,
   markOverdue,
   newActualLrp,
@@ -127,6 +128,7 @@ const handlers: Handlers = {
   unclaim: ({ record }, { now }) => rewrite(record, next(unclaim(record.value, now))),
   restart: ({ record, isAfresh }, { now }) =>
     rewrite(record, isAfresh === true ? awaitingHome(record.value, now) : next(unclaim(record.value, now))),
+  complete: ({ record, completed }, { now }) => rewrite(record, complete(record.value, completed, now)),
   forget: ({ desired, definitions }) => ({
     compare: [asRead(desired)],
     puts: [],
@@ -170,8 +172,9 @@ const handlers: Handlers = {
  */
 function replacement(lost: ActualLrp, now: Millis, epoch: string): ActualLrp {
   const key = { guid: lost.guid, index: lost.index, domain: lost.domain };
-  const home = lost.home === undefined ? {} : { home: lost.home };
-  const fresh = withDefinition({ ...newActualLrp(key, now, epoch), ...home }, lost.definition ?? 1);
+  const { home, completed } = lost;
+  const kept = { ...(home && { home }), ...(completed && { completed }) };
+  const fresh = withDefinition({ ...newActualLrp(key, now, epoch), ...kept }, lost.definition ?? 1);
   const ranLong = lost.state === 'RUNNING' && now - lost.since > defaults.crashResetAfterMs;
   if (ranLong || lost.crashCount === 0) return fresh;
   return {

@@ -65,7 +65,8 @@ export function wantedWork(state: ClusterState, { guid, index, slot }: ActualRef
   const desired = state.desired.get(guid)?.value;
   const record = state.actual.get(guid)?.get(index)?.ordinary?.value;
   if (desired === undefined || record === undefined || record.retire !== undefined) return undefined;
-  // An instance that belongs to its cell goes nowhere else.
-  if (!isWanted(desired, index) || desired.everyCell === true) return undefined;
+  // An instance that belongs to its cell, or must not run twice, goes nowhere else.
+  if (!isWanted(desired, index) || desired.everyCell === true || desired.completes === 'must')
+    return undefined;
   return lrpWork(lrpToStart(state, desired, index, record), index, record.home);
 }

@@ -8,13 +8,15 @@ import { defaults } from '../../model/defaults.ts';
 import type { Millis } from '../../model/ids.ts';
 import { imageToRun } from '../../model/image-name.ts';
 import type { MoveCause } from '../../model/move-cause.ts';
-import { lrpOf } from '../../store/core/definitions.ts';
+import { lrpOf, runsOnce } from '../../store/core/definitions.ts';
 import type { ClusterState, Versioned } from '../../store/core/state.ts';
 import { isLost } from './cell-watch.ts';
 import type { LrpDecision } from './decision.ts';
 
-/** Whether it can serve, so that an older instance of its index may stop. */
+/** Whether it can serve or has completed, so that an older instance of its index may stop. */
 export function isReady(state: ClusterState, lrp: ActualLrp): boolean {
+  if (lrp.state === 'COMPLETED') return true;
+  if (runsOnce(state, lrp)) return false;
   return lrp.state === 'RUNNING' && lrp.routable && lrp.retire === undefined && !isLost(state, lrp.cellId);
 }
 

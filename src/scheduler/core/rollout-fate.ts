@@ -11,7 +11,7 @@ import {
   type RolloutProblemCode,
 } from '../../model/rollout.ts';
 import { isOpen } from '../../store/core/claims.ts';
-import { lrpOf } from '../../store/core/definitions.ts';
+import { lrpOf, runsOnce } from '../../store/core/definitions.ts';
 import { hasNoPlace, takesPart } from '../../store/core/rollouts.ts';
 import type { ActualSlots, ClusterState } from '../../store/core/state.ts';
 import { lackInPlaceOf } from './plan-cells.ts';
@@ -53,10 +53,16 @@ export function fateOf(work: Work, { index, since, hadNone }: Rollout['turns'][n
   // The old instance may still use the time that it has to stop.
   const freeAt = lrp?.cellId === undefined || lrp.retire !== undefined ? stoppedBy(state, slots) : 0;
   const begunAt = Math.max(since, led, madeAt, freeAt);
-  const dueAt = begunAt + rollout.timeoutMs;
+  const dueAt = begunAt + timeoutOf(work, lrp);
   const crowded = crowdedBy(work, slots);
   if (crowded !== undefined) return { kind: 'crowded', ...crowded, dueAt };
   return dueAt <= now ? { kind: 'failed', problem: lateOf(work, index, lrp) } : { kind: 'going', dueAt };
+}
+
+/** A one-shot instance may work for as long as the command before an update. */
+function timeoutOf({ state, rollout }: Work, lrp: ActualLrp | undefined): number {
+  const isWorking = lrp?.state === 'RUNNING' && !isOutdated(rollout, lrp) && runsOnce(state, lrp);
+  return isWorking ? Math.max(rollout.timeoutMs, defaults.updateBeforeMs) : rollout.timeoutMs;
 }
 
 /** Whether the LRP returns to what its old instance still runs. That one may wait for a place in a drain, not here. */
@@ -65,7 +71,7 @@ const isBack = (rollout: Rollout, { evacuating }: ActualSlots): boolean =>
 
 /** It must be ready for a while. One that ran before the rollout has done so. */
 function steadyFate({ now, rollout, desired }: Work, lrp: ActualLrp): Fate {
-  if (lrp.rollout !== markOf(rollout)) return { kind: 'over' };
+  if (lrp.rollout !== markOf(rollout) || lrp.state === 'COMPLETED') return { kind: 'over' };
   // It may have become ready long after it began to run. The record is written then.
   const readyAt = rollout.change === undefined ? lrp.since : lrp.updatedAt;
   const steadyAt = readyAt + (rollout.change?.steadyMs ?? steadyMsOf(desired));
@@ -133,7 +139,7 @@ export function noPlace(work: Work, index: number, why: string): RolloutProblem 
 function lateOf(work: Work, index: number, lrp: ActualLrp | undefined): RolloutProblem {
   const why = lrp?.placementError?.message;
   if (why !== undefined) return noPlace(work, index, why);
-  const seconds = Math.round(work.rollout.timeoutMs / 1_000);
+  const seconds = Math.round(timeoutOf(work, lrp) / 1_000);
   const text = `the replacement of ${instanceName(work.rollout.guid, index)} was not ready within ${seconds} s`;
   const output = lrp?.checkOutput;
   return problemOf('late', output === undefined ? text : `${text}: ${output}`, index);

@@ -211,7 +211,8 @@ function settled(work: Work, change: RolloutChange): Next {
     const text = `${change.canary === 1 ? '1 instance is' : `${change.canary} instances are`} new. Look, then continue or go back`;
     return { ...waits, change: { ...change, pause: { at: now, problem: problemOf('canary', text) } } };
   }
-  if (change.back !== undefined) return { turns: [] };
+  // What has completed cannot fail later.
+  if (change.back !== undefined || desired.completes === 'must') return { turns: [] };
   const { replacedAt } = change;
   if (replacedAt === undefined || replacedAt > now)
     return { ...waits, change: { ...change, replacedAt: now } };

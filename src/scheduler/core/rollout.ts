@@ -90,7 +90,8 @@ function missedUpdate(state: ClusterState, desired: DesiredLrp, now: Millis): Ro
   if (!state.definitions.has(guid)) return undefined;
   const isMissed = [...(state.actual.get(guid) ?? [])].some(([index, { ordinary }]) => {
     const { state: phase, retire, definition = 1 } = ordinary?.value ?? {};
-    const isOld = phase === 'RUNNING' && retire === undefined && definition !== generation;
+    const isOld =
+      (phase === 'RUNNING' || phase === 'COMPLETED') && retire === undefined && definition !== generation;
     return isOld && takesPart(state, desired, index);
   });
   if (!isMissed) return undefined;
@@ -176,6 +177,8 @@ export function renewal(moment: Moment, slots: ActualSlots, desired: DesiredLrp)
   if (record.value.state === 'CRASHED')
     return { decision: { kind: 'restart', record, because, isAfresh: true } };
   if (record.value.state === 'UNCLAIMED' || !isOutdated(rollout, record.value)) return {};
+  if (record.value.state === 'COMPLETED')
+    return { decision: { kind: 'restart', record, because, isAfresh: true } };
   if (record.value.state === 'CLAIMED') return { decision: { kind: 'retire', record, because } };
   // Something else of this index still leaves. It may wait for this one to become ready, which an outdated one need not.
   if (slots.evacuating !== undefined) {

@@ -3,7 +3,7 @@ import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { type DesiredLrp, wantedInstances } from '../../model/desired-lrp.ts';
 import type { Rollout } from '../../model/rollout.ts';
 import { isOpen } from '../../store/core/claims.ts';
-import { lrpOf } from '../../store/core/definitions.ts';
+import { lrpOf, runsOnce } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { lackInPlaceOf } from './plan-cells.ts';
 import { lrpWork } from './work.ts';
@@ -16,7 +16,7 @@ interface Work {
 
 /** Whether nobody even tries to start the new one first. A sticky instance may write to what its replacement needs. */
 export function mustStopFirst({ state, rollout, desired }: Work, old: ActualLrp): boolean {
-  if (isSticky(state, desired, old)) return true;
+  if (isSticky(state, desired, old) || runsOnce(state, old)) return true;
   return rollout.change === undefined && rollout.stopsFirst === true && isOpen(state, old.cellId);
 }
 
@@ -38,6 +38,6 @@ export function mayStopFirst({ state, rollout, desired }: Work, old: ActualLrp):
   if (lacksImage(rollout, old)) return false;
   // Without its only instance the LRP serves nobody, so an operator must allow it.
   const isAlone = wantedInstances(desired) === 1 && old.routable && !isSticky(state, desired, old);
-  if (isAlone && !change.stopFirst && change.back === undefined) return false;
+  if (isAlone && !change.stopFirst && change.back === undefined && !runsOnce(state, old)) return false;
   return lackInPlaceOf(state, old, work) === undefined;
 }

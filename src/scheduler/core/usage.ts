@@ -83,6 +83,7 @@ function evictableOn(state: ClusterState, { cellId, overheadMemoryMb = 0 }: Cell
     const record = state.actual.get(guid)?.get(index)?.[slot]?.value;
     const desired = record && lrpOf(state, record);
     if (desired === undefined || record === undefined || slot !== 'ordinary') return [];
+    if (desired.completes === 'must') return [];
     const leaving = record.retire !== undefined;
     const resources = withOverhead(resourcesOf(desired), overheadMemoryMb);
     return [

@@ -56,6 +56,7 @@ function counted(state: ClusterState): ClusterCounts {
     instancesDesired: [...state.desired.values()].reduce((sum, { value }) => sum + wantedInstances(value), 0),
     instancesRunning: inState('RUNNING'),
     crashed: inState('CRASHED'),
+    completed: inState('COMPLETED'),
     suspect: suspects.length,
     unplaced: keysOf(
       ordinary.filter(({ value }) => value.state === 'UNCLAIMED' && value.placementError !== undefined),

@@ -15,6 +15,7 @@ export interface ClusterCounts {
   /** Counts only ordinary records, not suspect or evacuating ones. */
   readonly instancesRunning: number;
   readonly crashed: number;
+  readonly completed: number;
   readonly suspect: number;
   /** Keys of instances without a place. */
   readonly unplaced: ReadonlySet<string>;
@@ -37,6 +38,7 @@ export class Counts implements ClusterCounts {
   instancesDesired = 0;
   instancesRunning = 0;
   crashed = 0;
+  completed = 0;
   suspect = 0;
   readonly unplaced = new Set<string>();
   readonly stuck = new Set<string>();
@@ -73,6 +75,7 @@ export class Counts implements ClusterCounts {
     if (lrp.retire?.overdueAt !== undefined) this.#mark(this.stuck, key, sign);
     if (slot === 'evacuating') return;
     if (lrp.state === 'RUNNING') this.instancesRunning += sign;
+    if (lrp.state === 'COMPLETED') this.completed += sign;
     if (lrp.state === 'CRASHED') this.crashed += sign;
     if (lrp.state === 'UNCLAIMED' && lrp.placementError !== undefined) this.#mark(this.unplaced, key, sign);
   }

@@ -39,6 +39,10 @@ export function lrpOf(state: Known, { guid, definition = 1 }: Pick<ActualLrp, 'g
   return desired && lrpAt(state, desired, definition);
 }
 
+/** Whether the instance is meant to end, so that nothing may repeat or move it without asking. */
+export const runsOnce = (state: Known, lrp: Pick<ActualLrp, 'guid' | 'definition'>): boolean =>
+  lrpOf(state, lrp)?.completes === 'must';
+
 /**
  * The number of the definition that an instance gets when it starts next. While an update goes on, only an instance that
  * has its turn gets the new one. So a crash or a lost cell never spreads a definition that nobody has seen work.

@@ -49,7 +49,8 @@ export function rolloutCounts(state: ClusterState, rollout: Rollout): RolloutCou
     const lrp = actual?.get(index)?.ordinary?.value;
     const isEmpty = lrp === undefined || lrp.state === 'UNCLAIMED';
     if (isEmpty) counts.skipped += rollout.change === undefined || hasNoPlace(rollout, lrp) ? 1 : 0;
-    else if (lrp.state === 'RUNNING' && !isOutdated(rollout, lrp)) counts.done += 1;
+    else if ((lrp.state === 'RUNNING' || lrp.state === 'COMPLETED') && !isOutdated(rollout, lrp))
+      counts.done += 1;
   }
   return counts;
 }

@@ -97,6 +97,7 @@ function countsLine(counts: LrpView['counts']): TextLine | undefined {
     unclaimed: 'without a place',
     crashed: 'crashed',
     crashing: 'running, but keep crashing',
+    completed: 'completed',
     suspect: 'suspect',
     evacuating: 'leaving a drained cell',
     stopping: 'stopping',
