@@ -1,0 +1,92 @@
+/** The files of one reading. Each is read and parsed once. */
+import { type EnvEntry, readEnvFile } from './env-file.ts';
+import type { Path, Place } from './finding.ts';
+import type { Lookup } from './interpolate.ts';
+import { newlinesIn } from './pasted.ts';
+import { isRemote } from './paths.ts';
+import { maxFileBytes, type ReadRequest } from './reading.ts';
+import type { Report } from './report.ts';
+import type { Mapping } from './tree.ts';
+import { readYaml } from './yaml-tree.ts';
+
+/** A file, and the line that asks for it. */
+export interface Wanted {
+  readonly file: string;
+  readonly place: Place;
+  readonly path: Path;
+  readonly isOptional?: boolean;
+}
+
+export const givenFile = (file: string): Wanted => ({ file, place: { file, line: 0 }, path: [] });
+
+export class Files {
+  readonly #read: ReadRequest['read'];
+  readonly #report: Report;
+  readonly #documents = new Map<string, readonly Mapping[] | undefined>();
+
+  constructor(read: ReadRequest['read'], report: Report) {
+    this.#read = read;
+    this.#report = report;
+  }
+
+  /** Without a byte-order mark, and with Unix line ends. */
+  text({ file, place, path, isOptional }: Wanted): string | undefined {
+    const refuse = (text: string) => this.#report.refuse(place, path, text);
+    if (isRemote(file))
+      return refuse('Skep reads only files of this machine. Download this one, and name the copy.');
+    let text: string | undefined;
+    try {
+      text = this.#read(file);
+    } catch (error) {
+      const { message, hint } = error as { readonly message?: string; readonly hint?: string };
+      return refuse(`${message ?? 'The file cannot be read'}${hint ? `; ${hint}` : ''}`);
+    }
+    if (text === undefined) return isOptional ? undefined : refuse(`The file ${file} does not exist.`);
+    if (text.length > maxFileBytes)
+      return refuse(`The file ${file} is larger than 1 MiB, which is the limit.`);
+    this.#report.spend(10 + (text.length >> 5), place);
+    const unix = text.replace(/^\ufeff+/, '').replace(/\r{1,2}\n|\r/g, '\n');
+    const broken = /[^\P{Cc}\t\n\u0085]|\ufffd/u.exec(unix);
+    if (!broken) return unix;
+    const line = 1 + newlinesIn(unix.slice(0, broken.index));
+    const advice = 'Type it again, and save the file as UTF-8.';
+    return this.#report.refuse(
+      { file, line },
+      [],
+      `This line has a control character or a damaged one. ${advice}`,
+    );
+  }
+
+  yaml(wanted: Wanted): readonly Mapping[] | undefined {
+    if (!this.#documents.has(wanted.file)) {
+      const text = this.text(wanted);
+      this.#documents.set(
+        wanted.file,
+        text === undefined ? undefined : readYaml(text, wanted.file, this.#report),
+      );
+    }
+    return this.#documents.get(wanted.file);
+  }
+
+  /** The variables of env files. A later file wins. */
+  variables(
+    files: readonly (Wanted & { readonly isRaw?: boolean })[],
+    lookup: Lookup,
+  ): Map<string, EnvEntry> {
+    const entries = new Map<string, EnvEntry>();
+    for (const wanted of files) {
+      const text = this.text(wanted);
+      if (text !== undefined) readEnvFile({ ...wanted, text }, entries, { lookup, report: this.#report });
+    }
+    return entries;
+  }
+
+  /** `outer`, and then what the files have. */
+  lookup(files: readonly Wanted[], outer: Lookup): Lookup {
+    const entries = this.variables(files, outer);
+    return (name) => {
+      const entry = entries.get(name);
+      return outer(name) ?? (entry && { text: entry.text, from: '.env' });
+    };
+  }
+}

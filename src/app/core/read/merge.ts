@@ -1,0 +1,36 @@
+/** Lays one file, or a service that extends another, over an earlier one. Both are in long form. */
+import { distinct } from './shape.ts';
+import { isNull, type Mapping, mapEntries, type Node, textAt } from './tree.ts';
+
+/** Tags stay in the result, because it may be laid over a still earlier file. */
+export function merge(base: Mapping, over: Mapping): Mapping {
+  const entries = new Map(base.entries);
+  for (const [key, value] of over.entries) {
+    const earlier = entries.get(key);
+    entries.set(key, earlier ? mergeValue(earlier, value, key) : value);
+  }
+  return { ...base, entries };
+}
+
+function mergeValue(base: Node, over: Node, key: string): Node {
+  if (over.tag || over.isAtomic) return over;
+  if (isNull(over)) return base;
+  if (base.kind === 'list' && over.kind === 'list')
+    return distinct({ ...base, items: [...base.items, ...over.items] });
+  if (base.kind !== 'mapping' || over.kind !== 'mapping') return over;
+  // The options of one logging driver mean nothing to another.
+  const [before, after] = [textAt(base, 'driver'), textAt(over, 'driver')];
+  return key === 'logging' && before && after && before !== after ? over : merge(base, over);
+}
+
+/** Removes what `!reset` marks, and the tags. */
+export const settled = (node: Mapping): Mapping =>
+  mapEntries({ ...node, tag: undefined }, (value) =>
+    value.tag === 'reset' ? undefined : settledValue(value),
+  );
+
+function settledValue(node: Node): Node {
+  if (node.kind === 'mapping') return settled(node);
+  if (node.kind === 'list') return { ...node, tag: undefined, items: node.items.map(settledValue) };
+  return node.tag ? { ...node, tag: undefined } : node;
+}

@@ -1,0 +1,19 @@
+/** Paths of files, without the file system. */
+
+export function cleanPath(path: string): string {
+  const isAbsolute = path.startsWith('/');
+  const steps: string[] = [];
+  for (const step of path.split('/')) {
+    if (step === '..' && steps.length > 0 && steps.at(-1) !== '..') steps.pop();
+    else if (step !== '' && step !== '.' && !(step === '..' && isAbsolute)) steps.push(step);
+  }
+  return isAbsolute ? `/${steps.join('/')}` : steps.join('/') || '.';
+}
+
+export const joinPath = (folder: string, path: string): string =>
+  cleanPath(/^[/~]/.test(path) ? path : `${folder}/${path}`);
+
+export const folderOf = (path: string): string => cleanPath(`${path}/..`);
+
+/** Addresses of Git repositories and registries. */
+export const isRemote = (path: string): boolean => /^([a-z][a-z\d+.-]*:\/\/|git@|github\.com\/)/.test(path);

@@ -1,0 +1,47 @@
+/** Collects the findings of one reading, and ends a reading that grows too large. */
+import { type Finding, keyOf, type Path, type Place } from './finding.ts';
+
+/** In the unit of `weightOf`. A file of 1,000 ordinary services takes about a third of it. */
+const maxWeight = 300_000;
+const maxFindings = 200;
+
+/** Thrown when it makes no sense to read on. The report has the reason. */
+export class GivenUp extends Error {}
+
+export class Report {
+  readonly findings: Finding[] = [];
+  /** How often something was refused, repeats included. */
+  refusals = 0;
+  readonly #said = new Set<string>();
+  #weight = 0;
+
+  refuse(place: Place, path: Path, text: string): undefined {
+    this.refusals += 1;
+    this.say('refused', place, path, text);
+    if (this.findings.length < 2 * maxFindings) return undefined;
+    return this.giveUp(place, 'There are too many mistakes to list. Correct these first.');
+  }
+
+  /** A line that aliases repeat is reported once. */
+  say(severity: Finding['severity'], { file, line }: Place, path: Path, text: string): void {
+    const identity = `${file}:${line}:${text}`;
+    if (this.#said.has(identity) || (severity !== 'refused' && this.findings.length >= maxFindings)) return;
+    this.#said.add(identity);
+    this.findings.push({ severity, file, line, key: keyOf(path), text });
+  }
+
+  giveUp(place: Place, text: string): never {
+    this.say('refused', place, [], text);
+    throw new GivenUp(text);
+  }
+
+  /** Counts what aliases, variables, ranges, `extends` and `include` multiply. */
+  spend(weight: number, place: Place): void {
+    this.#weight += weight;
+    if (this.#weight <= maxWeight) return;
+    this.giveUp(
+      place,
+      'The project grows beyond 300,000 values or 9 MB here. Look for aliases, variables, ranges or includes that multiply each other.',
+    );
+  }
+}
