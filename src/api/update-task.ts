@@ -5,6 +5,7 @@ import { optionsOf } from '../model/container-options.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
 import type { Millis, TaskGuid } from '../model/ids.ts';
 import { imageToRun } from '../model/image-name.ts';
+import type { Mount } from '../model/mount.ts';
 import type { Rollout } from '../model/rollout.ts';
 import { desireTask, type Task, taskSpecSchema } from '../model/task.ts';
 import type { ClusterState } from '../store/core/state.ts';
@@ -19,19 +20,31 @@ export function taskName({ tasks }: ClusterState, guid: string, definition: numb
   }
 }
 
-/** It has the new image, environment and options, but no ports or checks. The old instances still hold the devices. */
+const isOfOneInstance = (mount: Mount): boolean => mount.kind === 'volume' && mount.each === true;
+
+export const mountsLeftOut = ({ mounts = [] }: DesiredLrp): string[] =>
+  mounts
+    .filter(isOfOneInstance)
+    .map(
+      ({ path }) =>
+        `the command before the update has no volume at ${path}, because each instance has its own`,
+    );
+
+/** It has the new image, environment, mounts and options, but no ports or checks. The old instances still hold the devices. */
 export function taskBefore(next: DesiredLrp, guid: TaskGuid, args: readonly string[], now: Millis): Task {
   const { domain, action, env, memoryMb, diskMb, cpuWeight, cpuMilli, maxPids, privileged, placement } = next;
   const [program = '', ...rest] = args;
   const { sticky: _sticky, maxPerCell: _max, sameCellAs: _same, spreadBy: _spread, ...rules } = placement;
   const limits = { memoryMb, diskMb, cpuWeight, cpuMilli, maxPids, privileged, ...optionsOf(next) };
   const image = imageToRun(next);
+  const mounts = (next.mounts ?? []).filter((mount) => !isOfOneInstance(mount));
   const run = {
     entrypoint: [program],
     action: { ...action, args: rest },
     env,
     secrets: next.secrets,
     files: next.files,
+    mounts: mounts.length === 0 ? undefined : mounts,
     pull: next.pull,
     placement: rules,
   };

@@ -24,6 +24,7 @@ import { refuseLostPort } from './edge/ports.ts';
 import { pinSecrets } from './secrets/pin.ts';
 import { refuseReached } from './service-refusals.ts';
 import { recordsOf } from './views.ts';
+import { admitMounts, refuseSwitch } from './volumes/admit.ts';
 
 export interface PinnedWish extends UpdateWish {
   /** Of the image in `change`, as `pinWished` found it. */
@@ -54,12 +55,14 @@ export function wishedOf(
 ): Wished {
   refuseOther(desired, wish);
   const { defined: named, number, isKnown } = targetOf(state, desired, wish);
-  const defined = pinSecrets(state, named);
+  const scaled = scaledAs(desired, wish, now);
+  const { domain, everyCell } = scaled;
+  const defined = definedBy(admitMounts(state, { ...pinSecrets(state, named), domain, everyCell }));
   const fields = changedFields(desired, defined);
   const isSame = number === desired.generation || (!isKnown && fields.length === 0);
-  const scaled = scaledAs(desired, wish, now);
   const next = isSame ? scaled : redefineLrp(awake(scaled, now), defined, number, now);
   refuseAutoscale(next);
+  refuseSwitch(desired, next);
   if (next.service !== desired.service || fields.some((field) => portFields.has(field)))
     refuseReached(state, next);
   refuseLostPort(state, desired, next);

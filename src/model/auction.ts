@@ -1,4 +1,5 @@
 /** The input and the output of the auction, which chooses cells for work (scheduler/core/auction.ts). */
+
 import type { Refusal } from './actual-lrp.ts';
 import type { CellPresence } from './cell.ts';
 import type { Allowed } from './container-rights.ts';
@@ -7,6 +8,7 @@ import type { CellId, ProcessGuid, TaskGuid } from './ids.ts';
 import type { Needs } from './needs.ts';
 import type { PlacementRules } from './placement.ts';
 import type { Resources } from './resources.ts';
+import type { CellStorage, Storage } from './storage.ts';
 
 /** One cell as the auction sees it. */
 export interface AuctionCell {
@@ -40,6 +42,10 @@ export interface AuctionCell {
   readonly devices?: CellPresence['devices'];
   /** What all claims on the cell take of them. */
   readonly usedDevices?: DeviceCounts | undefined;
+  /** What it offers to mounts. Absent: its agent is older. */
+  readonly storage?: CellStorage | undefined;
+  /** Only in plans: the keys of volumes that would get their home here. */
+  readonly newVolumes?: readonly string[] | undefined;
   /** Host ports that instances here have reserved. */
   readonly fixedPorts: ReadonlySet<number>;
   /** Why nothing can be placed here now, such as "the container engine is down". */
@@ -72,6 +78,7 @@ export interface LrpWork {
   /** All instances of one LRP share this object. */
   readonly rules: PlacementRules;
   readonly needs?: Needs | undefined;
+  readonly storage?: Storage | undefined;
   readonly priority: number;
   /** It replaces an instance of a rollout, which may have stopped to make room. So it comes before others. */
   readonly isRenewal?: boolean;
@@ -95,6 +102,7 @@ export interface TaskWork {
   readonly resources: Resources;
   readonly rules: PlacementRules;
   readonly needs?: Needs | undefined;
+  readonly storage?: Storage | undefined;
 }
 
 export type Work = LrpWork | TaskWork;

@@ -39,6 +39,10 @@ const phrases = {
   stays: ({ cellId }) => `it can stay on cell ${cellId}, because no replacement runs yet`,
   empty: () => 'no instance and no task is left on it',
 
+  'volume-held': ({ volume, said }) => `nothing may mount volume ${volume} now: ${said}`,
+  'volume-moved': ({ volume, to }) =>
+    `volume ${volume} ${to === undefined ? 'was removed' : `is on ${to} now`}`,
+
   rebalanced: ({ from, to }) => `it moves from ${from} to ${to}, so that the cells are evenly used`,
   restarted: ({ by }) => `${by} asked to restart it`,
   updated: ({ definition }) => `it is replaced by definition ${definition}`,
@@ -74,6 +78,7 @@ const fields = {
   /** The number of the definition that runs next. */
   definition: z.number().int().optional(),
   said: z.string().optional(),
+  volume: z.string().optional(),
   /** No replacement runs yet. */
   isUnreplaced: z.boolean().optional(),
   /** Its cell is lost too. Empty when the record names no cell. */

@@ -5,6 +5,27 @@
 import { z } from 'zod';
 import { cellIdSchema } from './ids.ts';
 
+const mountCodes = [
+  /** Its volume `wanted` is on `cellId`. `said`: why that cell cannot take it. */
+  'volume-home',
+  /** Nothing may mount its volume now. `said`: why. */
+  'volume-held',
+  'volume-unreadable',
+  /** Its volumes have different homes. `said` names two. */
+  'volumes-apart',
+  /** The instance that it replaces may still write to its volume, on `cellId`. `said`: that cell is lost. */
+  'volume-in-use',
+  /** No cell that it may use can take its new volumes. */
+  'new-volume',
+  /** No cell that it may use allows these folders of the host. */
+  'host-folders',
+  /** All cells that it may use run a release without mounts. */
+  'mounts',
+] as const;
+type MountCode = (typeof mountCodes)[number];
+export const isOfMounts = (code: string): code is MountCode =>
+  (mountCodes as readonly string[]).includes(code);
+
 /** Each code, with the fields that come with it. */
 export const refusalCodes = [
   /** No cell that it may use has room. `lacking`: what all of them have too little of. */
@@ -29,6 +50,7 @@ export const refusalCodes = [
   'target',
   /** Its LRP runs one instance on every cell, and this one belongs to `cellId`. */
   'own-cell',
+  ...mountCodes,
   'same-cell-as',
   'not-with',
   /** Every cell runs something that must not share a cell with it. */
@@ -63,7 +85,9 @@ const startLimit = 'waiting to start instance: reached in-flight start limit';
 const noCell = 'found no compatible cell';
 
 /** The words are Diego's where it has some. Older releases read them back, so they must stay as they are. */
-export function refusalText({ code, lacking = [], wanted = [], cellId, count, said }: RefusalCause): string {
+export function refusalText(cause: RefusalCause): string {
+  const { code, lacking = [], wanted = [], cellId, count, said } = cause;
+  if (isOfMounts(code)) return mountsText(code, cause);
   switch (code) {
     case 'no-room':
       return lacking.length === 0
@@ -114,6 +138,28 @@ export function refusalText({ code, lacking = [], wanted = [], cellId, count, sa
       return `${noCell} with service addresses, which its egress rules need`;
     case 'none':
       return noCell;
+  }
+}
+
+function mountsText(code: MountCode, { wanted = [], cellId, said }: RefusalCause): string {
+  const what = wanted.join(', ');
+  switch (code) {
+    case 'volume-home':
+      return `volume ${what} is on cell ${cellId}, which ${said}`;
+    case 'volume-held':
+      return `it waits for volume ${what}: ${said}`;
+    case 'volume-unreadable':
+      return `the record of volume ${what} cannot be read`;
+    case 'volumes-apart':
+      return `its volumes are on different cells: ${said}`;
+    case 'volume-in-use':
+      return `the old instance may still write to volume ${what} on cell ${cellId}${said ? `, which ${said}` : ''}`;
+    case 'new-volume':
+      return `${noCell} for the new volume ${what}`;
+    case 'host-folders':
+      return `${noCell} that allows mounting ${what}`;
+    case 'mounts':
+      return `${noCell} with a release that knows mounts`;
   }
 }
 

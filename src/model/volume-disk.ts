@@ -39,3 +39,11 @@ export type VolumeDisk = Readonly<z.infer<typeof volumeDiskSchema>>;
 /** The latest epoch of its volume that a set has seen. */
 export const latestEpoch = ({ epoch, replacedIn = 0 }: Pick<FoundSet, 'epoch' | 'replacedIn'>): number =>
   Math.max(epoch, replacedIn);
+
+/** With less room than this, a database soon cannot write. */
+const fullBelowMb = 256;
+
+/** A small disk counts as full when a twentieth is left. */
+export function isFull({ freeMb, totalMb = Infinity }: Partial<VolumeDisk> = {}): boolean {
+  return freeMb !== undefined && freeMb < Math.min(fullBelowMb, totalMb / 20);
+}

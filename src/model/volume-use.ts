@@ -1,6 +1,7 @@
 /** The names of volumes, and which volumes an instance or a task mounts. */
 import { defaultDomain } from './defaults.ts';
 import type { Mount } from './mount.ts';
+import type { Volume } from './volume.ts';
 
 export interface VolumeId {
   /** The application that it belongs to. */
@@ -53,3 +54,42 @@ export function volumesOf(work: Mounting, { index, cellId }: Place = {}): Volume
     mount,
   }));
 }
+
+/**
+ * What an operator can do while the home of a volume is away, the safest first.
+ *
+ * @param whenText says how old a copy is, such as `from 4 min ago`
+ */
+export function waysWithoutHome(volume: Volume, whenText: (at: number) => string): string[] {
+  const name = volumeText(volume);
+  const copy = volume.sets.findLast(({ kind }) => kind === 'standby');
+  return [
+    `bring cell ${volume.home} back`,
+    ...(copy
+      ? [`take over the copy on ${copy.cellId} ${whenText(copy.at)}: skep volume takeover ${name}`]
+      : []),
+    `restore a backup: skep volume restore ${name}`,
+    `give up its data and begin empty: skep volume rm --lost ${name}`,
+  ];
+}
+
+/** `volume data, read-only`, `host folder /srv/www`. */
+export function mountText(mount: Mount): string {
+  const words =
+    mount.kind === 'host'
+      ? [`host folder ${mount.source}`, mount.create === true && 'created if missing']
+      : [
+          `volume ${mount.volume}${mount.each === true ? ' for each instance' : ''}`,
+          mount.subpath !== undefined && `only ${mount.subpath}`,
+          mount.noCopy === true && 'without the files of the image',
+        ];
+  return [...words, mount.readOnly === true && 'read-only'].filter(Boolean).join(', ');
+}
+
+/** By the name under which differences show them. */
+export const mountFacts = ({ mounts = [] }: Pick<Mounting, 'mounts'>): (readonly [string, string])[] =>
+  mounts.map((mount) => [`mount ${mount.path}`, mountText(mount)]);
+
+/** The folders of an image's `VOLUME`s whose data goes with the container. A mount at a folder above does not help. */
+export const unmounted = (folders: readonly string[], { mounts = [] }: Pick<Mounting, 'mounts'>): string[] =>
+  folders.filter((folder) => !mounts.some(({ path }) => path === folder.replace(/\/+$/, '')));

@@ -2,6 +2,7 @@
  * Keeps the list of work that needs a place. It holds an auction when that may help, writes the claims, and notes in
  * the records why the rest has no place.
  */
+
 import type { Clock } from '../base/clock.ts';
 import { type Rng, randomName } from '../base/core/rng.ts';
 import type { ClaimTerms, Refusal } from '../model/actual-lrp.ts';
@@ -25,6 +26,7 @@ import {
   refuseLrpMutation,
   refuseTaskMutation,
 } from './core/mutations.ts';
+import { homeEvents, oneForEachNewVolume, withVolumes } from './core/volume-claims.ts';
 import { isLrp, isNowhere, type Waiting, waitingLrp, waitingTask } from './core/waiting.ts';
 import { OneBehind } from './one-behind.ts';
 import type { BrainObserver } from './ports.ts';
@@ -126,6 +128,7 @@ export class Placer {
   hear(touched: Touched, state: ClusterState): void {
     this.#usage.hear(touched, state);
     this.#heard ||= touched.all || touched.cells.size > 0 || touched.assignments.size > 0;
+    this.#newWork ||= touched.volumes.size > 0 && this.#waiting.size > 0;
   }
 
   /**
@@ -280,25 +283,30 @@ export class Placer {
 
   /**
    * A claim that was not written gives its room back. It also leaves the list: the record that changed brings it back.
+   * Work with mounts stays listed, because its claim also fails when only the progress of a copy has changed.
    */
   async #claim(state: ClusterState, { placed, unheard }: Decided): Promise<void> {
     const { writer, rng, observers } = this.#options;
     const { now } = this.#moment();
     const context = { now, unique: () => randomName(rng) };
-    const committed = await writer.commit(placed, ({ waiting, placement: { cellId } }): Mutation => {
-      return isLrp(waiting)
-        ? claimMutation(waiting.record, cellId, context, termsOf(state, waiting.work))
-        : assignMutation(waiting.record, cellId, now);
+    const committed = await writer.commit(oneForEachNewVolume(placed), ({ waiting, placement }): Mutation => {
+      const claim = isLrp(waiting)
+        ? claimMutation(waiting.record, placement.cellId, context, termsOf(state, waiting.work))
+        : assignMutation(waiting.record, placement.cellId, now);
+      return withVolumes(state, claim, placement, context);
     });
-    for (const { waiting } of placed) this.#waiting.delete(waiting.listedAs);
+    for (const { waiting } of committed) this.#waiting.delete(waiting.listedAs);
     if (committed.length < placed.length) {
       const written = new Set(committed);
-      for (const item of placed) if (!written.has(item)) this.#usage.giveBack(state, item.waiting.record.key);
+      for (const { waiting } of placed.filter((item) => !written.has(item))) {
+        this.#usage.giveBack(state, waiting.record.key);
+        if (waiting.work.storage === undefined) this.#waiting.delete(waiting.listedAs);
+      }
     }
     this.#placedCount += committed.length;
     const placements = committed.map(({ placement }) => placement);
     const { events, more } = placedEvents(placements, now, unheard, writer.roomFor('instance.placed'));
-    writer.note(events);
+    writer.note([...homeEvents(placements, now), ...events]);
     writer.noteMore('instance.placed', more);
     for (const observer of observers) observer.placed(placements, placed.length - committed.length);
   }
@@ -357,7 +365,7 @@ function refusedItem(
     waiting,
     refusal: numbers || news || known === undefined ? refusal : known,
     news,
-    counts: counts && !isLrp(waiting),
+    counts: counts && !isLrp(waiting) && refusal.cause?.code !== 'volume-held',
   };
 }
 
@@ -374,8 +382,9 @@ function termsOf(state: ClusterState, work: LrpWork): ClaimTerms {
 
 const definitionOf = ({ definition = 1 }: LrpWork): number => definition;
 
-/** An update may give an instance without a place another definition, or take away its egress rules. */
+/** An update may give an instance without a place another definition, or take away its egress rules. A volume may be free now. */
 function isNews(known: Work | undefined, work: Work): boolean {
+  if (work.storage !== undefined) return true;
   if (known?.kind !== 'lrp' || work.kind !== 'lrp') return known === undefined;
   return known.definition !== work.definition || known.needs?.text !== work.needs?.text;
 }

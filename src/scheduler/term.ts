@@ -142,6 +142,7 @@ export class Term {
     markTouched(this.#scope, touched, state);
     this.placer.hear(touched, state);
     const { all, lrps, tasks, cells, assignments, domains, settings } = touched;
+    if (touched.volumes.size > 0 && this.placer.waitingCount > 0) return true;
     return all || settings || [lrps, tasks, cells, assignments, domains].some(({ size }) => size > 0);
   }
 

@@ -5,7 +5,7 @@
 import type { Refusal } from '../../model/actual-lrp.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { CellId } from '../../model/ids.ts';
-import type { RefusalCode } from '../../model/refusal-cause.ts';
+import { isOfMounts, type RefusalCode } from '../../model/refusal-cause.ts';
 import { resourceWords } from '../../model/resources.ts';
 import type { Task } from '../../model/task.ts';
 import { crashText } from './crash-text.ts';
@@ -40,7 +40,9 @@ export type LostWith = (tags: readonly string[]) => readonly CellId[];
 /** `needs 14G memory; most free is 12G, on host-d`. */
 export function refusalShort(refusal: Refusal, need: Need | undefined, lostWith: LostWith): string {
   const { code, wanted = [], cellId, count, said } = refusal.cause ?? { code: '' };
-  switch (code as RefusalCode) {
+  const known = code as RefusalCode;
+  if (isOfMounts(known)) return refusal.message;
+  switch (known) {
     case 'no-room':
       return roomText(refusal, need);
     case 'start-limit':

@@ -1,9 +1,11 @@
 /** What differs between two definitions, in words. Plans, the history and the terminal UI all show this text. */
+
 import type { Check } from '../../model/check.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { Defined, Definition } from '../../model/definition.ts';
 import { secretFacts } from '../../model/secret-use.ts';
 import type { ExposedPort } from '../../model/service.ts';
+import { mountFacts } from '../../model/volume-use.ts';
 import { shownEnv } from './hidden-values.ts';
 import { optionFacts } from './option-facts.ts';
 import type { Difference } from './plan-shapes.ts';
@@ -38,7 +40,18 @@ export function differenceText({ field, before, after }: Difference): string {
   return before === undefined ? `${field} added: ${after}` : `${field} ${before} → ${after}`;
 }
 
-const order = ['image', 'entrypoint', 'command', 'user', 'directory', 'env', 'secret', 'file', 'label'];
+const order = [
+  'image',
+  'entrypoint',
+  'command',
+  'user',
+  'directory',
+  'env',
+  'secret',
+  'file',
+  'mount',
+  'label',
+];
 const rankOf = (field: string): number => {
   const place = order.indexOf(field.split(' ')[0] ?? '');
   return place < 0 ? order.length : place;
@@ -59,6 +72,7 @@ function factsOf(defined: Defined): Facts {
     ['directory', action.dir ?? ofImage],
     ...shownEnv(defined).map(({ name, value }) => [`env ${name}`, value === '' ? '""' : value] as const),
     ...secretFacts(defined),
+    ...mountFacts(defined),
     ...Object.entries(defined.labels).map(([name, value]) => [`label ${name}`, value || '""'] as const),
     ['memory', sizeText(defined.memoryMb)],
     ['disk', sizeText(defined.diskMb)],

@@ -28,6 +28,12 @@ export function withoutValues(answer: unknown): unknown {
   const headers = parts['requestHeaders'] as readonly EnvVar[] | undefined;
   if (Array.isArray(headers) && 'targets' in parts && 'https' in parts)
     return { ...parts, requestHeaders: headers.map((one) => (one?.value ? { ...one, value: hidden } : one)) };
+  // The options of a volume's driver may hold the password of a file server.
+  const options = (parts['driver'] as { options?: object } | undefined)?.options;
+  if (typeof options === 'object') {
+    const shown = Object.entries(options).map(([name, value]) => [name, name === 'type' ? value : hidden]);
+    return { ...parts, driver: { ...(parts['driver'] as object), options: Object.fromEntries(shown) } };
+  }
   let copy: object | undefined;
   for (const name of Object.keys(parts)) {
     const part = withoutValues(parts[name]);

@@ -52,7 +52,7 @@ const updatePlanShape = {
         guid: processGuidSchema,
         index: z.number().int(),
         from: cellIdSchema,
-        /** `sticky`, `every-cell`, or why no cell takes both: `no-room`, `host-ports`, `devices-in-use`, `max-per-cell`. */
+        /** `sticky`, `mounts`, `every-cell`, or why no cell takes both, such as `no-room` and `host-ports`. */
         code: z.string(),
         /** The same for people. */
         reason: z.string(),
@@ -70,6 +70,18 @@ const updatePlanShape = {
 export const planSchema = z.object({
   /** One sentence. */
   summary: z.string(),
+  /** Only for a drain: the volumes that would have to move. Without `to`, no other cell takes their `instances`. */
+  volumes: z
+    .array(
+      z.object({
+        volume: z.string(),
+        from: cellIdSchema,
+        to: cellIdSchema.optional(),
+        bytes: z.number().optional(),
+        instances: z.array(z.string()),
+      }),
+    )
+    .optional(),
   /** Which instances would start, and where. `from`: where they run now. */
   moves: z.array(
     z.object({

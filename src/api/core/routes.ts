@@ -92,12 +92,15 @@ export const routes = {
     body: desiredLrpUpdateSchema,
     response: z.object({ revision: z.number(), desired: desiredLrpSchema, notes }),
   },
-  /** Stops all instances of an LRP, then removes it. Its `routes` stay. */
+  /** Stops all instances of an LRP, then removes it. Its `routes` and `volumes` stay. */
   removeLrp: {
     ...paths.removeLrp,
     params: z.object({ guid: processGuidSchema }),
     query: ifShownSchema,
-    response: written.extend({ routes: z.array(z.string()).optional() }),
+    response: written.extend({
+      routes: z.array(z.string()).optional(),
+      volumes: z.array(z.string()).optional(),
+    }),
   },
   /** Instances, by name and index. */
   listInstances: {

@@ -11,6 +11,7 @@ import {
 } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { laterOptionOf } from '../../model/later-options.ts';
+import { volumeText } from '../../model/volume-use.ts';
 import type { StoredRecord } from '../../store/bbs.ts';
 import { refuseAutoscale } from '../../store/core/autoscale.ts';
 import { refuseScaling } from '../../store/core/every-cell.ts';
@@ -18,6 +19,7 @@ import { desiredKey, strayEndKey } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { keepsStrays, straysOfLrp } from '../../store/core/restore-plan.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { volumesKept } from '../../store/core/volumes.ts';
 import { admitService } from '../admit-service.ts';
 import { autoscaleNotes, withNotes } from '../autoscale/explain.ts';
 import { asKnown } from '../away-cells.ts';
@@ -32,6 +34,8 @@ import { inOrder, pageOf } from '../paging.ts';
 import { pinSecrets } from '../secrets/pin.ts';
 import { refuseReached, uniquesOf } from '../service-refusals.ts';
 import { lrpView } from '../views.ts';
+import { admitMounts } from '../volumes/admit.ts';
+import { mountNotes } from '../volumes/notes.ts';
 import { journal, nounOf, put, write } from '../write.ts';
 
 export const listLrps: Handler<'listLrps'> = async (context, { query }, call) => {
@@ -74,7 +78,11 @@ export const desireLrp: Handler<'desireLrp'> = async (context, { body }, call) =
   const written = await write(context, call, [key, ...uniquesOf(body)], ([record]) => {
     refuseExisting(body.guid, record);
     refuseReached(context.replica.state, body);
-    const fresh = freshLrp(pinSecrets(state, body), context.clock.now(), randomName(context.rng));
+    const fresh = freshLrp(
+      admitMounts(state, pinSecrets(state, body)),
+      context.clock.now(),
+      randomName(context.rng),
+    );
     const desired = imageDigest === undefined ? fresh : { ...fresh, imageDigest };
     refuseAutoscale(desired);
     const wanted =
@@ -83,7 +91,10 @@ export const desireLrp: Handler<'desireLrp'> = async (context, { body }, call) =
     const event = journal(context, call, { type: 'lrp.desired', subject: body.guid, message });
     return { puts: [put(key, desired), event], result: desired };
   });
-  const told = withNotes(notes, autoscaleNotes(state, undefined, written.result));
+  const told = withNotes(notes, [
+    ...autoscaleNotes(state, undefined, written.result),
+    ...mountNotes(state, undefined, written.result),
+  ]);
   return { revision: written.revision, desired: written.result, ...told };
 };
 
@@ -130,7 +141,11 @@ export const updateLrp: Handler<'updateLrp'> = async (context, { params, query, 
     const event = journal(context, call, { type: 'lrp.changed', subject: params.guid, message });
     return { puts: [put(key, desired), event], result: desired };
   });
-  const told = withNotes(notes, autoscaleNotes(context.replica.state, shown, written.result));
+  const { state } = context.replica;
+  const told = withNotes(notes, [
+    ...autoscaleNotes(state, shown, written.result),
+    ...mountNotes(state, shown, written.result),
+  ]);
   return { revision: written.revision, desired: written.result, ...told };
 };
 
@@ -181,6 +196,7 @@ export const removeLrp: Handler<'removeLrp'> = async (context, { params: { guid 
   const key = desiredKey(guid);
   const now = context.clock.now();
   const { state } = context.replica;
+  const volumes = volumesKept(state, guid).map(volumeText);
   const strayEnd = keepsStrays(state, now) ? [put(strayEndKey(guid), { v: 1, guid, at: now })] : [];
   const { revision } = await write(context, call, [key], ([record]) => {
     const desired = nounOf('desired', record);
@@ -194,7 +210,7 @@ export const removeLrp: Handler<'removeLrp'> = async (context, { params: { guid 
     return { puts: [...removed, ...strayEnd, event], result: undefined };
   });
   const routes = state.edge.routesTo.get(guid);
-  return { revision, ...(routes && { routes: [...routes].sort() }) };
+  return { revision, ...(routes && { routes: [...routes].sort() }), ...(volumes.length > 0 && { volumes }) };
 };
 
 function instancesOf(count: number): string {

@@ -1,8 +1,10 @@
 /** The handlers of `skep why` and `skep plan`. */
+
 import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import type { Rollout } from '../../model/rollout.ts';
+import { unmounted } from '../../model/volume-use.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -21,8 +23,9 @@ import { imageOutlook, pinWished } from '../images.ts';
 import { askCells } from '../instance-questions.ts';
 import { noSuchLrp } from '../lookup.ts';
 import { rolloutView } from '../running-changes.ts';
-import { taskBefore, taskName, unfinishedTask } from '../update-task.ts';
+import { mountsLeftOut, taskBefore, taskName, unfinishedTask } from '../update-task.ts';
 import { wishedOf } from '../update-wish.ts';
+import { mountNotes } from '../volumes/notes.ts';
 import { refuseRemoved } from './lrps.ts';
 
 export const why: Handler<'why'> = async (context, { params, query }, call) => {
@@ -81,7 +84,8 @@ async function planUpdate(
   const isScaled = differences.length > 0;
   differences.push(...reached, ...autoscaleDifferences(desired, next));
   const { notes = [] } = reached.length === 0 ? {} : await admitService(context, next, desired, call.signal);
-  notes.push(...autoscaleNotes(state, desired, next));
+  notes.push(...autoscaleNotes(state, desired, next), ...mountNotes(state, desired, next));
+  if (wish.before !== undefined) notes.push(...mountsLeftOut(next));
   const known = { definition, differences, ...(notes.length === 0 ? {} : { warnings: notes }) };
   if (isDone && next !== desired && !isScaled) {
     const what = reached.length === 0 ? 'autoscaling changes' : 'names and published ports change';
@@ -99,17 +103,18 @@ async function planUpdate(
   const before = wish.before && taskBefore(next, taskName(state, guid, next.generation), wish.before, now);
   const { stopFirst, canary } = wish;
   const question = { kind: 'update', next, atOnce, stopFirst, canary, before } as const;
-  const [planned, { warnings: ofImages, deletes }] = await Promise.all([
+  const [planned, { warnings: ofImages, deletes: declared }] = await Promise.all([
     planOf(context, state, question, call),
     imageOutlook(context, state, desired, next, call.signal),
   ]);
+  const deletes = unmounted(declared, desired);
   const warnings = [
     ...notes,
     ...historyWarnings(state, next, running),
     ...ofImages,
     ...(planned.warnings ?? []),
   ];
-  return { ...planned, ...known, warnings, ...(deletes.length === 0 ? {} : { deletes: [...deletes] }) };
+  return { ...planned, ...known, warnings, ...(deletes.length === 0 ? {} : { deletes }) };
 }
 
 /** What differs beside the definition: how many instances there are. */

@@ -1,4 +1,5 @@
 /** Creates, lists, cancels and deletes tasks. */
+
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { TaskGuid } from '../../model/ids.ts';
@@ -23,6 +24,7 @@ import { noSuchTask } from '../lookup.ts';
 import { inOrder, pageOf } from '../paging.ts';
 import { taskWithPull } from '../pulls.ts';
 import { pinSecrets, refuseSignals } from '../secrets/pin.ts';
+import { admitTaskMounts } from '../volumes/admit.ts';
 import { journal, nounOf, put, write } from '../write.ts';
 
 export const listTasks: Handler<'listTasks'> = async (context, { query }, call) => {
@@ -65,7 +67,8 @@ export const desireTask: Handler<'desireTask'> = async (context, { body }, call)
     const failed = aside === undefined ? undefined : nounOf('task', record);
     const isFree = record === undefined || (failed !== undefined && givesUpName(failed, now));
     if (!isFree || taken !== undefined) throw taskExists(body.guid);
-    const task = freshTask(pinSecrets(context.replica.state, { ...body, image }), now);
+    const { state } = context.replica;
+    const task = freshTask(admitTaskMounts(state, pinSecrets(state, { ...body, image })), now);
     const moved = failed && aside && put(taskKey(aside), { ...failed, guid: aside });
     const event = journal(context, call, {
       type: 'task.desired',

@@ -2,11 +2,13 @@
  * Begins the update of each LRP that has not had the newest version of a secret or file. It runs on the leader, and
  * decides from records alone. So the next leader goes on where this one died.
  */
+
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { startLoop } from '../../base/loop.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { Secret, SecretUse } from '../../model/secret.ts';
 import { secretText } from '../../model/secret-use.ts';
+import { unmounted } from '../../model/volume-use.ts';
 import { clipReason } from '../../model/workload.ts';
 import { secretKey } from '../../store/core/keys.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
@@ -79,7 +81,7 @@ async function begin(
   await startUpdate(context, { params: { guid: lrp.guid }, body }, call);
 }
 
-/** The data in a `VOLUME` of the image goes with the container. Only an operator may decide that. */
+/** The data in a `VOLUME` of the image goes with the container, unless a mount is there. Only an operator may decide that. */
 async function foldersWithData(context: ApiContext, lrp: DesiredLrp, signal: AbortSignal): Promise<string[]> {
   const desk = new ImageDesk(context);
   const running = runningImages(context.replica.state, lrp);
@@ -88,7 +90,7 @@ async function foldersWithData(context: ApiContext, lrp: DesiredLrp, signal: Abo
   if (running.length > 0 && images.length === 0) {
     throw new SkepError('Unavailable', 'no cell said whether its containers hold data');
   }
-  return [...new Set(images.flatMap(({ volumes }) => volumes))];
+  return unmounted([...new Set(images.flatMap(({ volumes }) => volumes))], lrp);
 }
 
 async function skip(

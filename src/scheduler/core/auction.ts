@@ -178,6 +178,7 @@ function placementOf(
 
 function settle(run: Auction, work: Work, position: number): void {
   if (work.needs !== undefined) run.conflicts.takeDevices(work.needs.devices, position);
+  if (work.storage) run.conflicts.settleVolumes(work.storage.kin, run.pool.cellIds[position] as CellId);
   if (work.kind === 'task') return;
   run.spread.add(run.spread.of(work.guid) as ProcessSpread, position);
   if (work.fixedPorts.length > 0 || work.rules.notWith.length > 0) run.conflicts.add(work, position);
@@ -195,6 +196,7 @@ function isKnownToFail({ refusedLrps }: Auction, work: Work): boolean {
     known.rules === work.rules &&
     known.needs === work.needs &&
     known.home === work.home &&
+    known.storage?.text === work.storage?.text &&
     needKey(known.resources) === needKey(work.resources) &&
     known.fixedPorts.join() === work.fixedPorts.join()
   );
@@ -247,7 +249,7 @@ function but(except: number, allows: Allows): Allows {
 
 /** The few cells that it may go to, if its rules name them. */
 function fewCandidates(run: Auction, work: Work): readonly number[] | undefined {
-  const home = work.kind === 'lrp' ? work.home : undefined;
+  const home = work.kind === 'lrp' ? (work.home ?? work.storage?.home?.cellId) : undefined;
   if (home !== undefined) return [run.positions.get(home) ?? -1].filter((position) => position >= 0);
   if (work.rules.sameCellAs === undefined) return undefined;
   return [...(run.spread.of(work.rules.sameCellAs)?.onCell.keys() ?? [])];
@@ -382,7 +384,7 @@ function refusalOf(run: Auction, work: Work, live: readonly Filter[]): Refusal {
   // Rules about neighbours depend on the LRP and on what was placed before.
   const isAlone = live.every((filter) => filter === freeDevices || needFilters.includes(filter));
   const about = isAlone ? '' : `${work.guid}|${home}|${work.rules.sameCellAs ? run.placements.length : ''}`;
-  const key = `${classKey(work)}|${needKey(work.resources)}|${work.needs?.text}|${about}`;
+  const key = `${classKey(work)}|${needKey(work.resources)}|${work.needs?.text}|${work.storage?.text}|${about}`;
   const known = run.refusals.get(key);
   if (known !== undefined) return known;
   const refusal = explainRefusal({ cells: run.cells, pool: run.pool, work, live });

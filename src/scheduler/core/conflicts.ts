@@ -4,7 +4,7 @@
  */
 import type { AuctionCell, Work } from '../../model/auction.ts';
 import { addDevices, type DeviceCounts } from '../../model/devices.ts';
-import type { ProcessGuid } from '../../model/ids.ts';
+import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import type { Seat } from './filter.ts';
 
 export interface Conflicts {
@@ -14,6 +14,8 @@ export interface Conflicts {
   /** Notes what was placed at a position. */
   add(work: Work, position: number): void;
   takeDevices(taken: DeviceCounts, position: number): void;
+  /** The volumes with these keys get their home on the cell. */
+  settleVolumes(keys: readonly string[], cellId: CellId): void;
 }
 
 /** @param instancesAt how many instances of an LRP the cell at a position has, with those of this auction */
@@ -24,6 +26,11 @@ export function createConflicts(
   const ports = new Map<number, Set<number>>();
   const devices = new Map<number, DeviceCounts>();
   const repelled = new Map<ProcessGuid, Set<number>>();
+  const homes = new Map<string, CellId>();
+  const settleVolumes = (keys: readonly string[], cellId: CellId): void => {
+    for (const key of keys) if (!homes.has(key)) homes.set(key, cellId);
+  };
+  for (const { newVolumes, cellId } of cells) if (newVolumes !== undefined) settleVolumes(newVolumes, cellId);
   let anyRepels = cells.some(({ repels }) => repels !== undefined && repels.size > 0);
   return {
     get anyRepels() {
@@ -35,7 +42,9 @@ export function createConflicts(
       isPortTaken: (port) => cell.fixedPorts.has(port) || (ports.get(port)?.has(position) ?? false),
       devicesTaken: (name) => (cell.usedDevices?.get(name) ?? 0) + (devices.get(position)?.get(name) ?? 0),
       repels: (guid) => (cell.repels?.has(guid) ?? false) || (repelled.get(guid)?.has(position) ?? false),
+      homeOfNew: (key) => homes.get(key),
     }),
+    settleVolumes,
     takeDevices(taken, position) {
       devices.set(position, addDevices(devices.get(position), taken));
     },

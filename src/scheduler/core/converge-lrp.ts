@@ -1,4 +1,5 @@
 /** What one index of an LRP needs next. It depends on its records, their cells and the time. Drains are in drain.ts. */
+
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { defaults } from '../../model/defaults.ts';
 import { type DesiredLrp, isWanted } from '../../model/desired-lrp.ts';
@@ -10,6 +11,7 @@ import { actualKey } from '../../store/core/keys.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ActualSlots, ClusterState, Versioned } from '../../store/core/state.ts';
 import { isLost } from './cell-watch.ts';
+import { volumeVerdict } from './converge-volumes.ts';
 import type { LrpDecision } from './decision.ts';
 import type { DrainTurns } from './drain.ts';
 import { drained, suspectIsDrained } from './drain.ts';
@@ -17,6 +19,7 @@ import { isMisbound, whyLeaves } from './every-cell.ts';
 import { leaving } from './leaving.ts';
 import { isRouted, type Moment, stopGently, waitsForImage } from './replacement.ts';
 import { renewal } from './rollout.ts';
+import { writtenAlone, writtenBy } from './storage.ts';
 
 type Actual = Versioned<ActualLrp>;
 
@@ -57,6 +60,14 @@ export function convergeIndex(
   if (desired === undefined) return orphan(context, slots);
   if (!isWanted(desired, index)) {
     return dismiss(context, slots, whyUnwanted(state, slots, desired));
+  }
+  const stored = volumeVerdict(context, slots, desired);
+  if (stored !== undefined) {
+    return {
+      ...nothing,
+      decisions: stored.decision === undefined ? [] : [stored.decision],
+      dueAt: stored.dueAt,
+    };
   }
   const old = leaving(context, slots, desired);
   if (old.decision?.kind === 'recover') return decided(old.decision);
@@ -218,7 +229,8 @@ function onLostCell(context: ConvergeContext, slots: ActualSlots, suspectIsBack:
   const { suspect } = slots;
   const ordinary = slots.ordinary as Actual;
   const { cellId: lostCell, retire } = ordinary.value;
-  if (retire !== undefined) {
+  // The order to stop may not have arrived. So an instance that writes to a volume is suspect like any other.
+  if (retire !== undefined && writtenAlone(context.state, ordinary.value).length === 0) {
     const told = andLost({ code: 'told', said: retire.reason }, lostCell);
     return decided({ kind: 'delete', record: ordinary, because: told, lostCell });
   }
@@ -272,5 +284,6 @@ function claimed(
   if (now - record.value.since <= allowedMs) return nothing;
   const minutes = Math.round(allowedMs / 60_000);
   const because = { code: 'not-started', cellId: record.value.cellId, minutes } as const;
-  return decided({ kind: 'unclaim', record, because });
+  // Its container may write already, so the cell must confirm its end before another one starts.
+  return decided({ kind: writtenBy(state, record.value).length > 0 ? 'retire' : 'unclaim', record, because });
 }

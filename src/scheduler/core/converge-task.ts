@@ -2,13 +2,16 @@
  * What one task needs next. A task runs at most once. If its cell is lost after it started, it fails. If it did not
  * start yet, another cell may take it.
  */
+
 import { defaults } from '../../model/defaults.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import type { MoveCause, MoveCode } from '../../model/move-cause.ts';
 import type { Task } from '../../model/task.ts';
+import { volumesOf } from '../../model/volume-use.ts';
 import type { Versioned } from '../../store/core/state.ts';
 import { isLost } from './cell-watch.ts';
 import type { ConvergeContext } from './converge-lrp.ts';
+import { whyNotOn } from './converge-volumes.ts';
 import type { TaskDecision } from './decision.ts';
 import { cutShort, drainOf } from './drain.ts';
 
@@ -67,6 +70,8 @@ function pending({ state, now }: ConvergeContext, task: Versioned<Task>): TaskVe
   });
   if (isLost(state, cellId)) return elsewhere({ code: 'task-cell-lost', cellId }, cellId);
   if (drainOf(state, cellId) !== undefined) return elsewhere({ code: 'task-cell-drained', cellId });
+  const closed = task.value.mounts && whyNotOn(state, volumesOf(task.value), cellId);
+  if (closed !== undefined) return elsewhere(closed);
   const startBy = updatedAt + defaults.claimDeadlineMs;
   if (startBy > now) return { pending: false, dueAt: Math.min(expiresAt, startBy) };
   const minutes = Math.round(defaults.claimDeadlineMs / 60_000);

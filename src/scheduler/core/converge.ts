@@ -20,8 +20,8 @@ import { stepEveryCell } from './every-cell.ts';
 import { stepRebalance } from './rebalance-step.ts';
 import { stepRollout } from './rollout.ts';
 import { type Scope, wholeLrp } from './scope.ts';
+import { lrpToPlace, taskToPlace } from './storage.ts';
 import { pausedCells } from './storm.ts';
-import { lrpWork, taskWork } from './work.ts';
 
 /** Something to look at again at a certain time. */
 export interface Due {
@@ -164,7 +164,7 @@ function* convergeLrp(
     if (verdict.decisions.length > 0) into.decisions.push(...verdict.decisions);
     if (verdict.unclaimed && desired !== undefined) {
       const record = state.actual.get(guid)?.get(index)?.ordinary?.value;
-      const work = lrpWork(lrpToStart(state, desired.value, index, record), index);
+      const work = lrpToPlace(state, lrpToStart(state, desired.value, index, record), index);
       into.work.push(rollout.turns.includes(index) ? asRenewal(state, work) : work);
     }
     if (verdict.dueAt !== undefined)
@@ -193,6 +193,6 @@ function convergeOneTask(context: ConvergeContext, guid: TaskGuid, into: Collect
   if (task === undefined || state.corrupt.has(taskKey(guid))) return;
   const verdict = convergeTask(context, task);
   if (verdict.decision !== undefined) into.decisions.push(verdict.decision);
-  if (verdict.pending) into.work.push(taskWork(guid, task.value));
+  if (verdict.pending) into.work.push(taskToPlace(state, task.value));
   if (verdict.dueAt !== undefined) into.due.push({ at: verdict.dueAt, what: { kind: 'task', guid } });
 }

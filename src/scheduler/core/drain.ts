@@ -1,4 +1,5 @@
 /** What the drain of a cell means for its instances and itself. How they leave is in leaving.ts. */
+
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { CellSpec, Drain } from '../../model/cell-spec.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
@@ -7,6 +8,7 @@ import { runsOnce } from '../../store/core/definitions.ts';
 import type { ActualRef, ActualSlots, ClusterState, Versioned } from '../../store/core/state.ts';
 import type { LrpDecision } from './decision.ts';
 import { progressOf, type ReplacementVerdict } from './replacement.ts';
+import { writtenBy } from './storage.ts';
 
 // A cell can be drained a few instances at a time. Whose turn it is follows from the records alone, so every leader
 // decides the same.
@@ -81,8 +83,15 @@ export function drained({ state, now, turns }: DrainContext, slots: ActualSlots)
     return { dueAt: drain.deadlineAt };
   const drainedBy = state.cellSpecs.get(cellId);
   const because = { code: 'drained', cellId } as const;
-  if (record.value.state === 'CLAIMED') return { decision: { kind: 'unclaim', record, because, drainedBy } };
   const cut = cutShort(drain, cellId, now);
+  if (record.value.state === 'CLAIMED') {
+    if (writtenBy(state, record.value).length === 0)
+      return { decision: { kind: 'unclaim', record, because, drainedBy } };
+    // Its container may write already. It leaves like the others when it runs.
+    return cut
+      ? { decision: { kind: 'retire', record, because: cut, drainedBy } }
+      : { dueAt: drain.deadlineAt };
+  }
   if (slots.evacuating === undefined) {
     const { maxParallel } = drain;
     const isTurn =

@@ -15,9 +15,9 @@ import type { ActualSlots, ClusterState, Versioned } from '../../store/core/stat
 import type { DecisionOf } from './decision.ts';
 import { fixedFilters, liveFilters } from './filters.ts';
 import { seatOfCell } from './pool.ts';
+import { lrpToPlace } from './storage.ts';
 import { Tally } from './tally.ts';
 import { plainCell } from './usage.ts';
-import { lrpWork } from './work.ts';
 
 type Cells = readonly (CellId | null)[];
 
@@ -116,7 +116,10 @@ interface Fit {
 
 /** Uses the auction's own filters. Room does not count: an instance without room waits on its cell. */
 function fitOf(state: ClusterState, lrp: DesiredLrp): Fit {
-  const work = { ...lrpWork(lrp, 0), home: undefined };
+  const { storage, ...first } = lrpToPlace(state, lrp, 0);
+  // Each cell has volumes of its own, and an instance waits there for them.
+  const anywhere = storage && { ...storage, volumes: [], fresh: [], home: undefined, wait: undefined };
+  const work = { ...first, storage: anywhere, home: undefined };
   const around = neighboursOf(state, lrp);
   const passes = (filters: typeof fixedFilters, presence: CellPresence): boolean => {
     const seat = seatOfCell(plainCell(state, presence, around.get(presence.cellId) ?? nobody));
@@ -173,7 +176,7 @@ function isLastOn(state: ClusterState, cellId: CellId): boolean {
   return true;
 }
 
-const isForgotten = ({ roster }: ClusterState, cellId: CellId): boolean =>
+export const isForgotten = ({ roster }: ClusterState, cellId: CellId): boolean =>
   roster !== undefined && !Object.hasOwn(roster.value.cells, cellId);
 
 /** Why an instance must go whose index no cell has any more. */

@@ -2,6 +2,7 @@
  * Why work has no place: how many cells each filter ruled out, what the nearest cell lacks, and the smallest change
  * that would help. It uses the filters and numbers of the auction itself.
  */
+
 import type { Refusal } from '../../model/actual-lrp.ts';
 import type { AuctionCell, Work } from '../../model/auction.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -12,6 +13,7 @@ import type { Filter, Seat } from './filter.ts';
 import { fixedFilters, homeOf, liveFilters, repelled } from './filters.ts';
 import { needFilters } from './need-filters.ts';
 import { at, freeOn, type Pool, seatOfCell } from './pool.ts';
+import { storageRefusal } from './storage-filters.ts';
 
 export interface RefusedWork {
   readonly cells: readonly AuctionCell[];
@@ -39,6 +41,8 @@ const startingName = 'starting';
 
 /** The refusal of work that no cell of the pool takes. */
 export function explainRefusal({ cells, pool, work, live }: RefusedWork): Refusal {
+  const stored = work.storage && storageRefusal(cells, work);
+  if (stored !== undefined) return stored;
   const own = ownCellOf(work);
   if (own !== undefined && !pool.cellIds.includes(own)) return explainOwnCell(cells, work, own);
   if (pool.size === 0) return withChange(explainNoCell(cells), changeOf(undefined, undoable(cells, work)));
@@ -70,13 +74,22 @@ export function explainRefusal({ cells, pool, work, live }: RefusedWork): Refusa
     candidates > 0
       ? shortCause(counts, candidates)
       : filterCause(filters[deepest], work, homeState(cells, work, filters));
-  const refusal = refusedFor(cause, own === undefined ? cells.length : 1, counts);
-  if (nearest === undefined) return refusal;
+  const cellCount = own === undefined ? cells.length : 1;
+  if (nearest === undefined) return refusedFor(cause, cellCount, counts);
   const lacks = lacksText(nearest, work);
+  const refusal = refusedFor(atHome(cause, work, lacks), cellCount, counts);
   return withChange(
     { ...refusal, nearest: { cellId: nearest.seat.cell.cellId, lacks, ...missingOf(nearest.obstacles) } },
     changeOf({ ...nearest, text: changeText(nearest, work) }, undoable(cells, work)),
   );
+}
+
+/** Other cells may have what the home of its volume lacks, so the reason must name the volume. */
+function atHome(cause: RefusalCause, work: Work, lacks: string): RefusalCause {
+  const home = work.storage?.home;
+  if (home === undefined || home.cellId !== ownCellOf(work) || cause.code === 'cell-start-limit')
+    return cause;
+  return { code: 'volume-home', wanted: [home.volume], cellId: home.cellId, said: `lacks ${lacks}` };
 }
 
 function filterCause(filter: Filter | undefined, work: Work, said: string): RefusalCause {
@@ -239,9 +252,9 @@ function amountText([name, amount]: readonly [ResourceName, number]): string {
   return `${amount} MiB ${resourceWords[name]}`;
 }
 
-/** Other cells do not count for an instance that belongs to its cell. */
+/** Other cells do not count for work that belongs to its cell, or to the home of its volume. */
 export const ownCellOf = (work: Work): CellId | undefined =>
-  work.kind === 'lrp' && work.isOnEveryCell === true ? work.home : undefined;
+  work.kind === 'lrp' && work.isOnEveryCell === true ? work.home : work.storage?.home?.cellId;
 
 /** Its own cell is away, or takes nothing now. */
 function explainOwnCell(cells: readonly AuctionCell[], work: Work, cellId: CellId): Refusal {

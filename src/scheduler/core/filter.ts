@@ -1,6 +1,6 @@
 /** What a filter of the auction is, and what it sees of a cell. */
 import type { AuctionCell, Work } from '../../model/auction.ts';
-import type { ProcessGuid } from '../../model/ids.ts';
+import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import type { RefusalCause } from '../../model/refusal-cause.ts';
 
 /** A cell as it is now in the auction, with what was placed there. */
@@ -12,6 +12,8 @@ export interface Seat {
   devicesTaken(name: string): number;
   /** Whether something here must not share a cell with the LRP. */
   repels(guid: ProcessGuid): boolean;
+  /** The home that this auction has chosen for the volume with this key. It may be another cell. */
+  homeOfNew(key: string): CellId | undefined;
 }
 
 /** What a cell lacks, and what to do about it. */

@@ -2,12 +2,14 @@
  * The placement rules. Each filter says whether a cell passes, and if not, what it lacks and what would change that.
  * The auction and its explanations use the same filters.
  */
+
 import type { AuctionCell, Work } from '../../model/auction.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import type { PlacementRules } from '../../model/placement.ts';
 import { listed } from '../../model/refusal-cause.ts';
 import type { Filter, Seat } from './filter.ts';
 import { freeDevices, needFilters } from './need-filters.ts';
+import { storageFilters } from './storage-filters.ts';
 
 const missingFrom = (wanted: readonly string[], there: readonly string[]): string[] =>
   wanted.filter((word) => !there.includes(word));
@@ -178,6 +180,7 @@ const hostPorts: Filter = {
 /** Filters that depend on more than the rules, such as what was placed before. They run for every piece of work. */
 export const liveFilters: readonly Filter[] = [
   ...needFilters,
+  ...storageFilters,
   home,
   sameCellAs,
   notWith,
@@ -193,6 +196,7 @@ export function liveFiltersOf(work: Work, anyRepels: boolean): readonly Filter[]
   const { sameCellAs, notWith, maxPerCell } = work.rules;
   const isPlain =
     work.needs === undefined &&
+    work.storage === undefined &&
     sameCellAs === undefined &&
     notWith.length === 0 &&
     (work.kind === 'task' ||

@@ -251,6 +251,7 @@ function nature(cell: AuctionCell): string {
     cell.allowed,
     cell.hasServiceAddresses,
     cell.devices,
+    cell.storage,
   ]);
 }
 

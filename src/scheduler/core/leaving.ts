@@ -3,14 +3,17 @@
  * and updates: it stays until the replacement is ready. Unlike in Diego, it also stays when the replacement crashes or
  * finds no place, because a working instance is better than none.
  */
+
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { isOutdated, type Rollout } from '../../model/rollout.ts';
+import { lrpToStart } from '../../store/core/definitions.ts';
 import { cellSpecKey, rebalanceKey, rolloutKey } from '../../store/core/keys.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ActualSlots, ClusterState } from '../../store/core/state.ts';
 import { isLost } from './cell-watch.ts';
 import { cutShort, drainOf } from './drain.ts';
+import { refusalInsteadOf } from './plan-cells.ts';
 import { moveOf } from './rebalance-step.ts';
 import {
   followedAt,
@@ -22,6 +25,7 @@ import {
 } from './replacement.ts';
 import { turnOf } from './rollout.ts';
 import { mayStopFirst } from './stop-first.ts';
+import { lrpToPlace, writtenAlone } from './storage.ts';
 
 /** What the evacuating record of a wanted index needs. */
 export function leaving(moment: Moment, slots: ActualSlots, desired: DesiredLrp): ReplacementVerdict {
@@ -31,6 +35,8 @@ export function leaving(moment: Moment, slots: ActualSlots, desired: DesiredLrp)
   const { cellId, retire } = record.value;
   const rollout = turnOf(state, record.value);
   if (cellId === undefined || isLost(state, cellId)) {
+    // It may still write, so its replacement must know of it.
+    if (writtenAlone(state, record.value).length > 0) return {};
     const because = { code: rollout === undefined ? 'cell-lost-in-drain' : 'cell-lost', cellId } as const;
     return { decision: { kind: 'delete', record, because, lostCell: cellId } };
   }
@@ -55,7 +61,12 @@ export function leaving(moment: Moment, slots: ActualSlots, desired: DesiredLrp)
   if (keys.some((key) => state.corrupt.has(key))) return {};
   if (drain !== undefined) {
     const cut = cutShort(drain, cellId, now);
-    if (cut === undefined) return { dueAt: drain.deadlineAt };
+    if (cut === undefined) {
+      const isInTheWay = keepsItsVolume(state, slots, desired);
+      return isInTheWay
+        ? stopGently(moment, record, { code: 'drained', cellId })
+        : { dueAt: drain.deadlineAt };
+    }
     const because = { ...cut, isUnreplaced: true };
     return { decision: { kind: 'retire', record, because, drainedBy: state.cellSpecs.get(cellId) } };
   }
@@ -70,6 +81,18 @@ export function leaving(moment: Moment, slots: ActualSlots, desired: DesiredLrp)
   return {
     decision: { kind: 'recover', suspect: record, ordinary, because: { code: 'stays', cellId } },
   };
+}
+
+/** Whether the replacement has a place, and waits only for the old instance to let go of a volume. */
+function keepsItsVolume(
+  state: ClusterState,
+  { ordinary, evacuating }: ActualSlots,
+  desired: DesiredLrp,
+): boolean {
+  const next = ordinary?.value;
+  if (evacuating === undefined || next?.placementError?.cause?.code !== 'volume-in-use') return false;
+  const work = lrpToPlace(state, lrpToStart(state, desired, next.index, next), next.index, next.home);
+  return refusalInsteadOf(state, evacuating.value, work) === undefined;
 }
 
 /**

@@ -1,6 +1,7 @@
 /** Copies of cells as they would be after a placement or a departure, for plans. The given cells never change. */
-import type { ActualLrp } from '../../model/actual-lrp.ts';
+import type { ActualLrp, Refusal } from '../../model/actual-lrp.ts';
 import type { AuctionCell, LrpWork, Placement, Work } from '../../model/auction.ts';
+import type { CellPresence } from '../../model/cell.ts';
 import { defaultBrainSettings } from '../../model/cell-spec.ts';
 import { addDevices } from '../../model/devices.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
@@ -64,7 +65,9 @@ export function withWork(cell: AuctionCell, work: readonly Work[], starting: num
     for (const guid of item.rules.notWith) repels.add(guid);
   }
   const startingCount = cell.startingCount + starting;
-  return { ...cell, used, usedDevices, taskCount, startingCount, instancesByProcess, fixedPorts, repels };
+  const kin = work.flatMap(({ storage }) => storage?.kin ?? []);
+  const homed = kin.length === 0 ? cell : { ...cell, newVolumes: [...(cell.newVolumes ?? []), ...kin] };
+  return { ...homed, used, usedDevices, taskCount, startingCount, instancesByProcess, fixedPorts, repels };
 }
 
 const takenOn = ({ overheadMemoryMb = 0 }: AuctionCell, { resources }: Work): Resources =>
@@ -110,17 +113,38 @@ export function withoutPreemption(cell: AuctionCell): AuctionCell {
   return cell.evictable === undefined ? cell : { ...cell, evictable: undefined };
 }
 
+/** The cell as it would be without the old instance, if that runs there. */
+function cellWithout(state: ClusterState, presence: CellPresence, old: ActualLrp): AuctionCell {
+  const tally = new Tally();
+  claimsOn(state, presence.cellId, (_key, claim) => tally.add(claim));
+  const cell = auctionCell(state, presence, tally);
+  const lrp = presence.cellId === old.cellId ? lrpOf(state, old) : undefined;
+  return lrp === undefined
+    ? cell
+    : withoutInstance(cell, lrpWork(lrp, old.index), old.presence === 'EVACUATING');
+}
+
 /** What the cell of an old instance would lack for the work if that one were gone. Undefined: the work fits. */
 export function lackInPlaceOf(state: ClusterState, old: ActualLrp, work: LrpWork): string | undefined {
   const presence = old.cellId === undefined ? undefined : state.cells.get(old.cellId)?.value;
-  const lrp = lrpOf(state, old);
-  if (presence === undefined || lrp === undefined) return 'room';
-  const tally = new Tally();
-  claimsOn(state, presence.cellId, (_key, claim) => tally.add(claim));
-  const isLeaving = old.presence === 'EVACUATING';
-  const cell = withoutInstance(auctionCell(state, presence, tally), lrpWork(lrp, old.index), isLeaving);
-  const { placements, unplaced } = auction([cell], [work], settledOptions(state));
+  if (presence === undefined || lrpOf(state, old) === undefined) return 'room';
+  const { placements, unplaced } = auction(
+    [cellWithout(state, presence, old)],
+    [work],
+    settledOptions(state),
+  );
   return placements.length > 0 ? undefined : (unplaced[0]?.refusal.nearest?.lacks ?? 'room');
+}
+
+/** Why no cell would take the work if the old instance were gone. Undefined: one would. */
+export function refusalInsteadOf(state: ClusterState, old: ActualLrp, work: LrpWork): Refusal | undefined {
+  // The usual case, and it spares a look at all cells.
+  if (lackInPlaceOf(state, old, work) === undefined) return undefined;
+  const home = work.storage?.home?.cellId;
+  const cells = [...state.cells.values()]
+    .filter(({ value }) => (home ?? value.cellId) === value.cellId)
+    .map(({ value }) => cellWithout(state, value, old));
+  return auction(cells, [work], settledOptions(state)).unplaced[0]?.refusal;
 }
 
 /** Whether some cell could take the work if it were empty, and nobody had cordoned or drained it. */

@@ -24,6 +24,16 @@ export interface PlannedRefusal {
   readonly refusal: Refusal;
 }
 
+/** A volume whose home is drained. Its instances stay there until it has moved. */
+export interface PlannedVolume {
+  readonly volume: string;
+  readonly from: CellId;
+  /** Absent: no other cell would take its instances. */
+  readonly to?: CellId;
+  readonly bytes?: number;
+  readonly instances: string[];
+}
+
 /** The answer to a question. The API calls it `Plan`. */
 export interface PlanOutcome {
   readonly summary: string;
@@ -32,6 +42,8 @@ export interface PlanOutcome {
   readonly stops: PlannedStop[];
   readonly unplaced: PlannedRefusal[];
   readonly tasks: number;
+  /** Only for a drain. */
+  readonly volumes?: PlannedVolume[];
   // Only for an update.
   /** Instances that must stop before their replacements start. */
   readonly stopFirst?: StopFirst[];

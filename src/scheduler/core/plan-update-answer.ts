@@ -12,8 +12,8 @@ import { type PlanOutcome, updateSummary } from './plan-text.ts';
 import { type PlayedUpdate, playUpdate, type UpdateQuestion } from './plan-update.ts';
 import { survivalOf } from './plan-update-loss.ts';
 import { unwantedStops } from './plan-work.ts';
+import { lrpToPlace } from './storage.ts';
 import { auctionCellsSteps } from './usage.ts';
-import { lrpWork } from './work.ts';
 
 const namedMax = 3;
 
@@ -75,7 +75,7 @@ function roomWarnings({ next }: UpdateQuestion, played: PlayedUpdate): string[] 
 /** Whether it helps to wait for room: perhaps no cell could run it alone, or only one that takes nothing new. */
 function* limitWarnings(state: ClusterState, { next }: UpdateQuestion): Generator<void, string[]> {
   const cells = (yield* auctionCellsSteps(state)).map((cell) => emptied(cell, next));
-  const work = [lrpWork(next, 0)];
+  const work = [lrpToPlace(state, next, 0)];
   const options = settledOptions(state);
   const open = cells.map((cell) => ({ ...cell, unusable: undefined }));
   const able = auction(open, work, options);

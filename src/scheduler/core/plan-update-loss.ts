@@ -8,7 +8,7 @@ import { settledOptions } from './plan-cells.ts';
 import type { PlanOutcome } from './plan-text.ts';
 import type { PlayedUpdate, UpdateQuestion } from './plan-update.ts';
 import { displacedSteps } from './plan-work.ts';
-import { lrpWork } from './work.ts';
+import { afterLoss, lrpToPlace } from './storage.ts';
 
 /** The cell of each index. */
 type Places = ReadonlyMap<number, CellId>;
@@ -88,7 +88,7 @@ function* unplacedWithout(
   const { instances, pendingTasks } = yield* displacedSteps(state, [lost]);
   const others = instances.flatMap(({ work }) => (work.guid === next.guid ? [] : [work]));
   const own = [...after].flatMap(([index, cellId]): LrpWork[] =>
-    cellId === lost ? [lrpWork(next, index)] : [],
+    cellId === lost ? [afterLoss(state, lrpToPlace(state, next, index))] : [],
   );
   const cells = [...played.cells.values()].filter(({ cellId }) => cellId !== lost);
   const work = [...own, ...others, ...pendingTasks];

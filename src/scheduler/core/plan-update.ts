@@ -21,9 +21,10 @@ import {
   withWork,
 } from './plan-cells.ts';
 import type { PlannedMove, PlannedRefusal, StopFirst } from './plan-text.ts';
-import { isSticky } from './stop-first.ts';
+import { isSticky, writesData } from './stop-first.ts';
+import { lrpToPlace, taskToPlace } from './storage.ts';
 import { auctionCellsSteps } from './usage.ts';
-import { lrpWork, taskWork } from './work.ts';
+import { lrpWork } from './work.ts';
 
 export interface UpdateQuestion {
   readonly kind: 'update';
@@ -104,7 +105,7 @@ export function* playUpdate(
     leaving: [],
   };
   const { before } = question;
-  const prepared = before && auction([...cells.values()], [taskWork(before.guid, before)], play.options);
+  const prepared = before && auction([...cells.values()], [taskToPlace(state, before)], play.options);
   const queue = outdatedOf(state, question.next, heed);
   const outdated = queue.filter(({ isNew }) => !isNew).length;
   const size = Math.max(question.atOnce, Math.ceil(queue.length / groupsMax));
@@ -132,7 +133,7 @@ function outdatedOf(state: ClusterState, next: DesiredLrp, heed: (work: LrpWork)
     if (!takesPart(state, next, index)) continue;
     const lrp = slots?.get(index)?.ordinary?.value;
     if (lrp !== undefined && (lrp.definition ?? 1) === next.generation && lrp.state !== 'UNCLAIMED') continue;
-    const work = heed(lrpWork(next, index, lrp?.home ?? lrp?.cellId));
+    const work = heed(lrpToPlace(state, next, index, lrp?.home ?? lrp?.cellId));
     const isRunning = lrp?.state === 'RUNNING' || lrp?.state === 'CLAIMED';
     const old = isRunning
       ? { work, running: lrp }
@@ -166,11 +167,14 @@ function* placeBeside(play: Play, chosen: readonly Old[]): Generator<void, Waiti
       waiting.push({ old: stays(old) ? old : { ...old, running: undefined }, refusal });
     else if (stays(old)) play.leaving.push(old);
     else if (old.running?.state === 'RUNNING')
-      stopsFirst(play, old, next.everyCell === true ? isBound : sticky);
+      stopsFirst(play, old, next.everyCell === true ? isBound : whySticky(play, old.running));
   }
   return waiting;
 }
 
+const whySticky = ({ state, question }: Play, old: ActualLrp) =>
+  writesData(question.next) || writesData(lrpOf(state, old)) ? writes : sticky;
+const writes = { code: 'mounts', reason: 'two instances must not write to the same data' };
 const sticky = { code: 'sticky', reason: 'its data is on this cell' };
 const isBound = { code: 'every-cell', reason: 'each cell has one instance' };
 

@@ -10,7 +10,7 @@ import { lrpToStart } from '../../store/core/definitions.ts';
 import { desiredKey } from '../../store/core/keys.ts';
 import type { ActualRef, ClusterState } from '../../store/core/state.ts';
 import type { PlannedStop } from './plan-text.ts';
-import { lrpWork, taskWork } from './work.ts';
+import { lrpToPlace, taskToPlace } from './storage.ts';
 
 export interface Displaced {
   /** Instances that would need a new place, and where each runs now. */
@@ -36,7 +36,7 @@ export function* displacedSteps(state: ClusterState, cellIds: Iterable<CellId>):
     }
     for (const guid of state.tasksByCell.get(from) ?? []) {
       const task = state.tasks.get(guid)?.value;
-      if (task?.state === 'PENDING') pendingTasks.push(taskWork(guid, task));
+      if (task?.state === 'PENDING') pendingTasks.push(taskToPlace(state, task));
       else if (task?.state === 'RUNNING') runningTasks += 1;
     }
     yield;
@@ -68,5 +68,5 @@ export function wantedWork(state: ClusterState, { guid, index, slot }: ActualRef
   // An instance that belongs to its cell, or must not run twice, goes nowhere else.
   if (!isWanted(desired, index) || desired.everyCell === true || desired.completes === 'must')
     return undefined;
-  return lrpWork(lrpToStart(state, desired, index, record), index, record.home);
+  return lrpToPlace(state, lrpToStart(state, desired, index, record), index, record.home);
 }

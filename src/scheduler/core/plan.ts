@@ -2,6 +2,7 @@
  * What would happen if: tries a change on a copy of the cells, with the auction of the brain itself, and says where
  * everything would run.
  */
+
 import { SkepError, unreachable } from '../../base/core/errors.ts';
 import { allAtOnce, mapSteps } from '../../base/core/steps.ts';
 import type { AuctionCell, LrpWork, Work } from '../../model/auction.ts';
@@ -29,10 +30,11 @@ import {
 } from './plan-text.ts';
 import type { UpdateQuestion } from './plan-update.ts';
 import { planUpdate } from './plan-update-answer.ts';
+import { volumeMoves } from './plan-volumes.ts';
 import { displacedSteps, unwantedStops } from './plan-work.ts';
 import { rebalanceSteps } from './rebalance.ts';
+import { afterLoss, lrpToPlace } from './storage.ts';
 import { auctionCellsSteps } from './usage.ts';
-import { lrpWork } from './work.ts';
 
 /** The question. The API makes it from a `PlanRequest`. */
 export type WhatIf =
@@ -104,7 +106,7 @@ function* planNumber({ state, heed }: World, next: DesiredLrp): Generator<void, 
   for (const index of wantedIndexes(next)) {
     const record = slots?.get(index)?.ordinary?.value;
     const isWaiting = record === undefined || record.state === 'UNCLAIMED';
-    if (isWaiting) work.push(heed(lrpWork(lrpToStart(state, next, index, record), index)));
+    if (isWaiting) work.push(heed(lrpToPlace(state, lrpToStart(state, next, index, record), index)));
     if (index % workPerStep === 0) yield;
   }
   const stops = unwantedStops(state, next);
@@ -128,14 +130,12 @@ function* planDrain({ state, heed }: World, cellIds: ReadonlySet<CellId>): Gener
     const isGone = record?.value.state === 'CLAIMED';
     cells.set(from, isGone ? withoutInstance(cell, work) : withLeaving(cell, work));
   }
-  const played = yield* play(
-    state,
-    [...cells.values()],
-    yield* mapSteps(instances, ({ work }) => heed(work)),
-    yield* origins(instances),
-  );
+  const leaving = yield* mapSteps(instances, ({ work }) => heed(work));
+  const played = yield* play(state, [...cells.values()], leaving, yield* origins(instances));
+  const volumes = yield* volumeMoves(state, cellIds, [...cells.values()], leaving);
   const tasks = pendingTasks.length + runningTasks;
-  return answer(played, { summary: drainSummary([...cellIds], played, tasks), stops: [], tasks });
+  const outcome = answer(played, { summary: drainSummary([...cellIds], played, tasks), stops: [], tasks });
+  return volumes.length === 0 ? outcome : { ...outcome, volumes };
 }
 
 function* planLoss(
@@ -145,7 +145,10 @@ function* planLoss(
 ): Generator<void, PlanOutcome> {
   const { instances, pendingTasks, runningTasks } = yield* displacedSteps(state, cellIds);
   const cells = (yield* auctionCellsSteps(state)).filter((cell) => !cellIds.has(cell.cellId));
-  const work = [...(yield* mapSteps(instances, (item) => heed(item.work))), ...pendingTasks];
+  const work = [
+    ...(yield* mapSteps(instances, (item) => heed(afterLoss(state, item.work)))),
+    ...pendingTasks,
+  ];
   const played = yield* play(state, cells, work, yield* origins(instances));
   const isHeld = wouldBeHeld(state, cellIds);
   const summary = loseSummary({ cells: [...cellIds], zone, played, tasks: runningTasks, isHeld });

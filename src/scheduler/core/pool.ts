@@ -96,6 +96,7 @@ export function seatOfCell(cell: AuctionCell): Seat {
     isPortTaken: (port) => cell.fixedPorts.has(port),
     devicesTaken: (name) => cell.usedDevices?.get(name) ?? 0,
     repels: (guid) => cell.repels?.has(guid) ?? false,
+    homeOfNew: () => undefined,
   };
 }
 

@@ -107,7 +107,8 @@ function movableBy(state: ClusterState, heed: (work: LrpWork) => LrpWork): Searc
 function movableWork(state: ClusterState, ref: ActualRef): LrpWork | undefined {
   const work = wantedWork(state, ref);
   const slots = state.actual.get(ref.guid)?.get(ref.index);
-  if (work === undefined || work.rules.sticky || slots?.ordinary?.value.state !== 'RUNNING') return undefined;
+  if (work === undefined || work.rules.sticky || work.storage !== undefined) return undefined;
+  if (slots?.ordinary?.value.state !== 'RUNNING') return undefined;
   return slots.suspect === undefined && slots.evacuating === undefined ? work : undefined;
 }
 

@@ -14,11 +14,11 @@ import { isOpen } from '../../store/core/claims.ts';
 import { lrpOf, runsOnce } from '../../store/core/definitions.ts';
 import { hasNoPlace, takesPart } from '../../store/core/rollouts.ts';
 import type { ActualSlots, ClusterState } from '../../store/core/state.ts';
-import { lackInPlaceOf } from './plan-cells.ts';
+import { lackInPlaceOf, refusalInsteadOf } from './plan-cells.ts';
 import { progressOf } from './replacement.ts';
 import { lacksImage, mayStopFirst, mustStopFirst } from './stop-first.ts';
+import { lrpToPlace } from './storage.ts';
 import { pausedCells } from './storm.ts';
-import { lrpWork } from './work.ts';
 
 /** What everything about a rollout needs to know. */
 export interface Work {
@@ -45,6 +45,8 @@ export function fateOf(work: Work, { index, since, hadNone }: Rollout['turns'][n
   const progress = progressOf(state, lrp);
   const isNew = lrp !== undefined && !isOutdated(rollout, lrp);
   if (isNew && progress === 'ready') return steadyFate(work, lrp);
+  // A move or a restore ends by itself, and says nothing about the new definition.
+  if (lrp?.placementError?.cause?.code === 'volume-held') return { kind: 'going' };
   if ((hadNone === true || isBack(rollout, slots)) && hasNoPlace(rollout, lrp)) return { kind: 'over' };
   if (progress === 'pulling' || isHeld(state, slots)) return { kind: 'going' };
   // Nothing gets on while nobody leads, as when all hosts are off.
@@ -104,7 +106,7 @@ function crowdedBy(
   const lrp = ordinary?.value;
   if (lrp?.state === 'RUNNING' && isOutdated(work.rollout, lrp) && lrp.retire === undefined) {
     if (!mustStopFirst(work, lrp) || mayStopFirst(work, lrp)) return undefined;
-    return { old: lrp, why: `cell ${lrp.cellId} ${whyKept(work, lrp)}` };
+    return { old: lrp, why: whyKept(work, lrp) };
   }
   // What was refused for another definition says nothing about this one.
   const isTried = lrp?.state === 'UNCLAIMED' && !isOutdated(work.rollout, lrp);
@@ -114,9 +116,14 @@ function crowdedBy(
 }
 
 function whyKept({ state, rollout, desired }: Work, old: ActualLrp): string {
-  if (lacksImage(rollout, old)) return `does not have image ${desired.image}, and no registry gave it`;
-  if (!isOpen(state, old.cellId)) return 'takes no new instances';
-  return `lacks ${lackInPlaceOf(state, old, lrpWork(desired, old.index)) ?? 'room'}`;
+  const cell = `cell ${old.cellId}`;
+  if (lacksImage(rollout, old))
+    return `${cell} does not have image ${desired.image}, and no registry gave it`;
+  const work = lrpToPlace(state, desired, old.index, old.home);
+  const refusal = work.storage && refusalInsteadOf(state, old, work);
+  if (refusal !== undefined) return refusal.message;
+  if (!isOpen(state, old.cellId)) return `${cell} takes no new instances`;
+  return `${cell} lacks ${lackInPlaceOf(state, old, work) ?? 'room'}`;
 }
 
 export const problemOf = (code: RolloutProblemCode, text: string, index?: number): RolloutProblem => ({

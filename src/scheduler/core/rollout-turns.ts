@@ -28,7 +28,7 @@ import { isReady } from './replacement.ts';
 import { commandOf } from './rollout-command.ts';
 import { type Fate, fateOf, noPlace, problemOf, type Work } from './rollout-fate.ts';
 import { lacksImage, mayStopFirst } from './stop-first.ts';
-import { lrpWork } from './work.ts';
+import { lrpToPlace } from './storage.ts';
 
 type Turn = Rollout['turns'][number];
 
@@ -172,7 +172,7 @@ function stuckOf(work: Work, going: readonly Going[]): RolloutProblem | undefine
   const { state, rollout, desired } = work;
   for (const { turn, fate } of going) {
     if (fate.kind !== 'crowded' || mayStopFirst(work, fate.old)) continue;
-    const replacement = lrpWork(desired, turn.index, fate.old.cellId);
+    const replacement = lrpToPlace(state, desired, turn.index, fate.old.cellId);
     const isHopeless = lacksImage(rollout, fate.old) || !fitsWhenEmpty(state, replacement);
     if (rollout.change === undefined || isHopeless) return noPlace(work, turn.index, fate.why);
   }

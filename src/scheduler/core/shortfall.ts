@@ -10,8 +10,8 @@ import { lostCellsOf } from '../../model/roster.ts';
 import { lrpToStart } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type CellLack, lackOn, ownCellOf } from './explain.ts';
+import { besideOld, lrpToPlace, taskToPlace } from './storage.ts';
 import { auctionCellsSteps } from './usage.ts';
-import { lrpWork, taskWork } from './work.ts';
 
 /** More cells than this are counted only: those that come next are like them. */
 const listedMax = 12;
@@ -68,6 +68,8 @@ export function* shortfallSteps(
   const waiting = refusedOf(state, guid, index);
   if (waiting === undefined) return undefined;
   const { name, work } = waiting;
+  // No cell lacks anything: the refusal itself says what it waits for.
+  if (work.storage?.wait !== undefined) return undefined;
   const own = ownCellOf(work);
   const mayTake = ({ cellId }: { readonly cellId: CellId }): boolean => own === undefined || own === cellId;
   const ranOn = own === undefined || state.cells.has(own) ? waiting.ranOn : own;
@@ -98,12 +100,12 @@ function refusedOf(state: ClusterState, guid: string, index: number | undefined)
     const { ordinary, suspect } = slots?.get(at) ?? {};
     const next = desired && lrpToStart(state, desired, at, ordinary?.value);
     if (next === undefined || !isRefused(ordinary?.value)) continue;
-    const work = lrpWork(next, at, ordinary?.value.home);
+    const work = besideOld(state, lrpToPlace(state, next, at, ordinary?.value.home));
     return { name: instanceName(guid, at), work, ranOn: suspect?.value.cellId };
   }
   const task = state.tasks.get(guid as TaskGuid)?.value;
   if (index !== undefined || task?.state !== 'PENDING' || task.placementError === undefined) return undefined;
-  return { name: guid, work: taskWork(guid as TaskGuid, task) };
+  return { name: guid, work: taskToPlace(state, task) };
 }
 
 const isRefused = (lrp: ActualLrp | undefined): boolean =>
@@ -146,5 +148,5 @@ function helpsOf(all: readonly Judged[], work: Work, ranOn: CellId | undefined):
   if (nearest !== undefined && change)
     helps.push({ code: 'change', cellId: nearest.cell.cellId, text: change });
   // Memory alone would not be enough on a new cell.
-  return work.needs === undefined ? [...helps, { code: 'join', memoryMb }] : helps;
+  return (work.needs ?? work.storage) === undefined ? [...helps, { code: 'join', memoryMb }] : helps;
 }

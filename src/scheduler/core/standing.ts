@@ -19,11 +19,12 @@ import { createLayouts } from './layout.ts';
 import { at, createPool, fits } from './pool.ts';
 import type { ScoreWeights } from './scoring.ts';
 import { createSpread } from './spread.ts';
+import { lrpToPlace } from './storage.ts';
 import { auctionCells } from './usage.ts';
-import { lrpWork } from './work.ts';
 
 /** The placement rules of an LRP in the words of the command line, one phrase for each. */
-function rulesText({ rules, needs, fixedPorts, home, isOnEveryCell, priority }: LrpWork): string[] {
+function rulesText(work: LrpWork): string[] {
+  const { rules, needs, storage, fixedPorts, home, isOnEveryCell, priority } = work;
   const one = (words: string, value: string | number | undefined): string[] =>
     value === undefined ? [] : [`${words} ${value}`];
   return [
@@ -33,6 +34,8 @@ function rulesText({ rules, needs, fixedPorts, home, isOnEveryCell, priority }: 
     ...one('runtime', rules.runtime),
     ...rules.volumeDrivers.map((driver) => `volume driver ${driver}`),
     ...(isOnEveryCell === true ? ['one instance on every cell'] : one('sticky, at home on', home)),
+    ...one(`volume ${storage?.home?.volume}, at home on`, storage?.home?.cellId),
+    ...(storage?.drivers ?? []).map((driver) => `volume driver ${driver}`),
     ...one('spread by', rules.spreadBy),
     ...one('same cell as', rules.sameCellAs),
     ...rules.notWith.map((guid) => `not with ${guid}`),
@@ -68,7 +71,7 @@ export function standingOf(
   const record = state.actual.get(guid)?.get(index)?.ordinary?.value;
   const desired = record && lrpOf(state, record);
   if (desired === undefined || record?.cellId === undefined) return undefined;
-  const work = lrpWork(desired, index, record.home);
+  const work = lrpToPlace(state, desired, index, record.home);
   const cells = auctionCells(state).map((cell) =>
     cell.cellId === record.cellId ? withoutInstance(cell, work, record) : cell,
   );
@@ -79,7 +82,11 @@ export function standingOf(
   const here = ranked.find(({ isHere }) => isHere);
   const others = ranked.filter(({ isHere }) => !isHere).slice(0, othersMax);
   const ranking = ranked.filter((cell) => cell === here || others.includes(cell));
-  const summary = summarise(record.cellId, here, ranked);
+  const home = work.storage?.home;
+  const summary =
+    home?.cellId === record.cellId
+      ? `it runs on ${home.cellId}, because volume ${home.volume} is there`
+      : summarise(record.cellId, here, ranked);
   return { summary, rules: rulesText(work), cells: cells.length, candidates: ranked.length, ranking };
 }
 

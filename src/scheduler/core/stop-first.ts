@@ -5,8 +5,8 @@ import type { Rollout } from '../../model/rollout.ts';
 import { isOpen } from '../../store/core/claims.ts';
 import { lrpOf, runsOnce } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { lackInPlaceOf } from './plan-cells.ts';
-import { lrpWork } from './work.ts';
+import { lackInPlaceOf, refusalInsteadOf } from './plan-cells.ts';
+import { lrpToPlace } from './storage.ts';
 
 interface Work {
   readonly state: ClusterState;
@@ -20,24 +20,31 @@ export function mustStopFirst({ state, rollout, desired }: Work, old: ActualLrp)
   return rollout.change === undefined && rollout.stopsFirst === true && isOpen(state, old.cellId);
 }
 
-/** Whether it belongs to its cell. */
+export const writesData = (lrp: DesiredLrp | undefined): boolean =>
+  lrp?.mounts?.some(({ readOnly }) => readOnly !== true) === true;
+
+/** Whether it belongs to its cell, or it or its replacement writes to a mount. */
 export const isSticky = (state: ClusterState, desired: DesiredLrp, old: ActualLrp): boolean =>
-  desired.everyCell === true || desired.placement.sticky || lrpOf(state, old)?.placement.sticky === true;
+  desired.everyCell === true ||
+  [desired, lrpOf(state, old)].some((lrp) => lrp?.placement.sticky || writesData(lrp));
 
 /** Whether its cell can neither find nor pull the new image. Then nothing would run in its place. */
 export const lacksImage = ({ change }: Rollout, { cellId }: ActualLrp): boolean =>
   change?.back === undefined && cellId !== undefined && change?.withoutImage?.includes(cellId) === true;
 
-/** Whether the replacement then fits in its place. Otherwise the old instance must not stop. */
+/** Whether the replacement then fits in its place, or where its mounts lead it. Otherwise the old instance must not stop. */
 export function mayStopFirst({ state, rollout, desired }: Work, old: ActualLrp): boolean {
-  if (!isOpen(state, old.cellId)) return false;
   const { change } = rollout;
-  const work = lrpWork(desired, old.index);
+  const work = lrpToPlace(state, desired, old.index, old.home);
+  const fits = (): boolean =>
+    work.storage === undefined
+      ? isOpen(state, old.cellId) && lackInPlaceOf(state, old, work) === undefined
+      : refusalInsteadOf(state, old, work) === undefined;
   // A restart takes the same room, but the cell may have lost a tag, a device or a right since.
-  if (change === undefined) return lackInPlaceOf(state, old, work) === undefined;
+  if (change === undefined) return fits();
   if (lacksImage(rollout, old)) return false;
   // Without its only instance the LRP serves nobody, so an operator must allow it.
   const isAlone = wantedInstances(desired) === 1 && old.routable && !isSticky(state, desired, old);
   if (isAlone && !change.stopFirst && change.back === undefined && !runsOnce(state, old)) return false;
-  return lackInPlaceOf(state, old, work) === undefined;
+  return fits();
 }

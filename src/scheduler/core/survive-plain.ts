@@ -90,6 +90,7 @@ function isPlain(work: Work): boolean {
   if (work.kind === 'lrp' && (work.fixedPorts.length > 0 || work.home !== undefined)) return false;
   return (
     work.needs === undefined &&
+    work.storage === undefined &&
     rules.os === undefined &&
     rules.arch === undefined &&
     rules.runtime === undefined &&

@@ -2,6 +2,7 @@
  * Which single cell or zone the cluster could lose and still run everything. Each loss is played with the auction
  * itself, in short steps. If the state changes in between, the next round plays it again.
  */
+
 import type { Refusal } from '../../model/actual-lrp.ts';
 import type { AuctionCell, LrpWork, Work } from '../../model/auction.ts';
 import { defaults } from '../../model/defaults.ts';
@@ -12,6 +13,7 @@ import { type AuctionOptions, auction } from './auction.ts';
 import { orderBatch } from './batch.ts';
 import { afterPlacements, cellsById, settledOptions, withoutPreemption } from './plan-cells.ts';
 import { displacedBy } from './plan-work.ts';
+import { afterLoss } from './storage.ts';
 import { DisplacedSum, plainOutcome } from './survive-plain.ts';
 
 /** A loss after which some instances would find no place. */
@@ -136,7 +138,7 @@ interface Outcome {
 
 function displacedWork(state: ClusterState, cellId: CellId): Work[] {
   const { instances, pendingTasks } = displacedBy(state, [cellId]);
-  return [...instances.map(({ work }) => work), ...pendingTasks];
+  return [...instances.map(({ work }) => afterLoss(state, work)), ...pendingTasks];
 }
 
 /** Plays one auction in parts, each on the cells as the last part left them. The result is the same. */

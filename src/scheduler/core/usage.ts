@@ -2,6 +2,7 @@
  * The cells as the auction sees them: what each one has, and what its claims take. kept-usage.ts holds the same for
  * callers that ask often.
  */
+
 import { allAtOnce } from '../../base/core/steps.ts';
 import type { AuctionCell, Evictable } from '../../model/auction.ts';
 import { type CellPresence, serviceAddresses } from '../../model/cell.ts';
@@ -10,6 +11,9 @@ import type { CellId } from '../../model/ids.ts';
 import { needsOf } from '../../model/needs.ts';
 import { noNewContainers } from '../../model/new-containers.ts';
 import { withOverhead } from '../../model/resources.ts';
+import type { CellStorage } from '../../model/storage.ts';
+import { volumeRecords } from '../../model/volume.ts';
+import { isFull } from '../../model/volume-disk.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { claimsOn, Tally } from './tally.ts';
@@ -70,11 +74,17 @@ export function plainCell(
     hasServiceAddresses: presence.knows?.includes(serviceAddresses) === true,
     devices: presence.devices,
     usedDevices: tally.devices,
+    storage: storageOn(presence),
     fixedPorts: tally.ports,
     repels: tally.repels,
     unusable: whyUnusable(presence, spec),
     undo: undoOf(cellId, spec),
   };
+}
+
+function storageOn({ knows, hostMounts, volumeDisk }: CellPresence): CellStorage | undefined {
+  if (knows?.includes(volumeRecords) !== true) return undefined;
+  return { hostMounts, noNewVolume: volumeDisk?.problem ?? (isFull(volumeDisk) ? 'it is full' : undefined) };
 }
 
 /** Instances that preemption may stop, and those that stop already. */

@@ -11,7 +11,7 @@ import type { Task } from '../../model/task.ts';
 import { lrpToStart } from '../../store/core/definitions.ts';
 import type { ClusterState, Versioned } from '../../store/core/state.ts';
 import { towardsTarget } from './rebalance-step.ts';
-import { lrpWork, taskWork } from './work.ts';
+import { besideOld, lrpToPlace, taskToPlace } from './storage.ts';
 
 /** Work with its record, which the claim compares, and its name on the list. */
 export type Waiting =
@@ -54,7 +54,9 @@ export function waitingLrp(
   const next = lrpToStart(state, desired.value, index, record.value);
   const { isRenewal = false, ownsRoom = false } = listed;
   const place = { ...(isRenewal ? { isRenewal } : {}), ...(ownsRoom ? { ownsRoom } : {}) };
-  const plain = isAsListed(listed, next) ? listed : { ...lrpWork(next, index, record.value.home), ...place };
+  const plain = isAsListed(listed, next)
+    ? listed
+    : { ...besideOld(state, lrpToPlace(state, next, index, record.value.home)), ...place };
   return { listedAs, work: heed(towardsTarget(state, plain)), record };
 }
 
@@ -65,7 +67,7 @@ function isAsListed(
 ): boolean {
   if (definition !== desired.generation || desired.everyCell === true) return false;
   if (rules !== desired.placement || rules.sticky || priority !== desired.priority) return false;
-  if (needs !== needsOf(desired)) return false;
+  if (needs !== needsOf(desired) || desired.mounts !== undefined) return false;
   if (resources.memoryMb !== desired.memoryMb || resources.diskMb !== desired.diskMb) return false;
   return fixedPorts.length + desired.fixedPorts.length === 0 && (home ?? lastResort) === undefined;
 }
@@ -74,5 +76,5 @@ function isAsListed(
 export function waitingTask(state: ClusterState, listedAs: string, { guid }: TaskWork): Waiting | undefined {
   const record = state.tasks.get(guid);
   if (record?.value.state !== 'PENDING' || record.value.cellId !== undefined) return undefined;
-  return { listedAs, work: taskWork(guid, record.value), record };
+  return { listedAs, work: taskToPlace(state, record.value), record };
 }

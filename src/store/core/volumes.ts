@@ -1,6 +1,6 @@
 /** What the API and the brain ask about volumes: where one is, and who mounts it. */
 import { cellOfIndex, type DesiredLrp, isWanted } from '../../model/desired-lrp.ts';
-import type { CellId, InstanceGuid } from '../../model/ids.ts';
+import type { CellId, InstanceGuid, ProcessGuid } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import {
   isSameVolume,
@@ -102,4 +102,16 @@ export function usersOf(state: ClusterState, id: VolumeId): VolumeUser[] {
     return user('task', guid, uses);
   });
   return [...lrps, ...tasks];
+}
+
+/** The volumes that an LRP mounts by its newest definition, also those of instances that it no longer has. */
+export function volumesKept(state: ClusterState, guid: ProcessGuid): Volume[] {
+  const lrp = state.desired.get(guid)?.value;
+  const mounts = volumeMounts(lrp ?? {});
+  const isNamed = ({ name }: Volume): boolean =>
+    mounts.some(({ volume, each }) => (each === true ? name.startsWith(`${volume}.`) : name === volume));
+  return [...(mounts.length === 0 ? [] : state.volumes.all.values())]
+    .map(({ value }) => value)
+    .filter((volume) => volume.domain === lrp?.domain && isNamed(volume))
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
 }

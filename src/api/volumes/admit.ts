@@ -1,0 +1,167 @@
+/** Checks the mounts of an LRP or a task, and the volumes that somebody asks for. All of it is pure. */
+import { SkepError } from '../../base/core/errors.ts';
+import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import { boundFolder } from '../../model/host-mounts.ts';
+import type { Mount } from '../../model/mount.ts';
+import { newVolume, type Volume } from '../../model/volume.ts';
+import { type Mounting, type VolumeId, volumeMounts, volumeText } from '../../model/volume-use.ts';
+import { refuseHostsWithoutVolumes } from '../../store/core/older-hosts.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { usersOf, volumeOf } from '../../store/core/volumes.ts';
+
+/** The name of a cell, with a dot before it, must still fit behind the name. */
+const eachNameMax = 126;
+
+const refusal = (message: string, hint: string): SkepError =>
+  new SkepError('InvalidRequest', message, { field: 'mounts', hint });
+
+/**
+ * Throws when a container could not get a mount. An empty list becomes none. With `everyCell`, each cell gets a volume of
+ * its own unless the volume has a driver.
+ *
+ * @param made volumes that the same transaction creates
+ */
+export function admitMounts<T extends Mounting>(
+  state: ClusterState,
+  work: T,
+  made: readonly Volume[] = [],
+): T {
+  if (work.mounts === undefined) return work;
+  const { mounts, ...rest } = work;
+  if (mounts.length === 0) return rest as T;
+  refuseHostsWithoutVolumes(state);
+  const admitted = mounts.map((mount): Mount => {
+    if (mount.kind === 'host') return mount;
+    const id = { domain: work.domain, name: mount.volume };
+    const volume = made.find(({ name }) => name === id.name) ?? volumeOf(state, id);
+    if (volume?.driver !== undefined) {
+      if (mount.each === true) throw notForEach(id, 'has a driver');
+      if (mount.readOnly !== true) refuseOtherWriter(state, volume);
+      return mount;
+    }
+    if (mount.each !== true && work.everyCell !== true) return mount;
+    if (mount.each !== true && volume?.home !== undefined) throw notForEach(id, `lies on ${volume.home}`);
+    if (id.name.length <= eachNameMax) return { ...mount, each: true };
+    throw refusal(
+      `the name of a volume for each instance has ${id.name.length} characters`,
+      `use at most ${eachNameMax}`,
+    );
+  });
+  return { ...work, mounts: admitted };
+}
+
+const notForEach = (id: VolumeId, why: string): SkepError =>
+  refusal(
+    `volume ${volumeText(id)} ${why}, so the instances cannot each have their own under that name`,
+    'choose another name for their volumes',
+  );
+
+/** Equal for two volumes that lead to the same files. Undefined: only the name of the volume decides that. */
+function deviceOf({ driver }: Volume): string | undefined {
+  if (driver === undefined) return undefined;
+  const { type, o = '', device } = driver.options;
+  if (driver.name !== 'local') {
+    const options = Object.entries(driver.options).sort(([a], [b]) => (a < b ? -1 : 1));
+    return options.length === 0 ? undefined : JSON.stringify([driver.name, options]);
+  }
+  if (device === undefined || type === 'tmpfs') return undefined;
+  const address = /(?:^|,)addr=([^,]+)/.exec(o)?.[1] ?? '';
+  // `device=nas:/shop` and `o=addr=nas,device=:/shop` are the same.
+  const [, host, path = ''] = /^(?:([^/]*):)?(.*)$/s.exec(device) ?? [];
+  return `${(host || (path.startsWith('//') ? '' : address)).toLowerCase()}:${path.replace(/\/+$/, '')}`;
+}
+
+function refuseOtherWriter(state: ClusterState, volume: Volume): void {
+  const device = deviceOf(volume);
+  for (const { value: other } of device === undefined ? [] : state.volumes.all.values()) {
+    if (other.domain === volume.domain || deviceOf(other) !== device) continue;
+    const writer = usersOf(state, other).find(({ readOnly }) => !readOnly);
+    if (writer === undefined) continue;
+    throw new SkepError(
+      'ResourceConflict',
+      `volume ${volumeText(volume)} is the same storage as ${volumeText(other)}, and ${writer.guid} of the application ${other.domain} writes to it`,
+      {
+        field: 'mounts',
+        hint: 'only one application may write to a volume: mount it read-only, or use another folder',
+      },
+    );
+  }
+}
+
+export function admitTaskMounts<T extends Mounting>(state: ClusterState, task: T): T {
+  const own = volumeMounts(task).find(({ each }) => each === true);
+  if (own === undefined) return admitMounts(state, task);
+  throw refusal(
+    'a task has no instances, so it cannot have a volume for each',
+    `name one of them: ${own.volume}.0`,
+  );
+}
+
+/** The volume of an instance is named after its index or its cell. So the switch would start all of them empty. */
+export function refuseSwitch(before: DesiredLrp, next: DesiredLrp): void {
+  if (before.everyCell === next.everyCell) return;
+  const own =
+    volumeMounts(before).find(({ each }) => each === true) ?? volumeMounts(next).find(({ each }) => each);
+  if (own === undefined) return;
+  throw refusal(
+    `${next.guid} cannot switch to or from one instance on every cell: its volumes "${own.volume}" would get other names, and begin empty`,
+    'run it under a new name, and bring its data there with `skep volume export` and `skep volume import`',
+  );
+}
+
+/**
+ * The record that a volume is to have: the same object when it exists as it is wished. Throws when it exists in another
+ * way. A volume without a driver needs no record in advance: the brain makes it with the first claim.
+ *
+ * @param draw gives a random name each time
+ */
+export function ensureVolume(
+  existing: Volume | undefined,
+  wish: Pick<Volume, 'domain' | 'name' | 'home' | 'driver'>,
+  now: number,
+  draw: () => string,
+): Volume {
+  refuseBadDriver(wish);
+  if (existing === undefined) return newVolume(wish, now, draw);
+  const text = volumeText(wish);
+  const driverText = ({ driver }: typeof wish): string =>
+    JSON.stringify([
+      driver?.name,
+      Object.entries(driver?.options ?? {}).sort(([a], [b]) => (a < b ? -1 : 1)),
+    ]);
+  if (driverText(existing) !== driverText(wish)) {
+    const has = existing.driver === undefined ? 'without a driver' : 'with another driver or other options';
+    const loses = existing.driver === undefined ? 'which deletes its data' : 'which deletes no files';
+    throw new SkepError('ResourceExists', `volume ${text} exists already, ${has}`, {
+      hint: `choose another name, or remove it first, ${loses}: skep volume rm ${text}`,
+    });
+  }
+  if (wish.home === undefined || wish.home === existing.home) return existing;
+  if (existing.home === undefined) return { ...existing, home: wish.home };
+  throw new SkepError('ResourceExists', `volume ${text} exists already, on ${existing.home}`, {
+    hint: `to bring it to ${wish.home}: skep volume move ${text} ${wish.home}`,
+  });
+}
+
+function refuseBadDriver({ driver, home }: Pick<Volume, 'driver' | 'home'>): void {
+  const refuse = (message: string, hint: string) =>
+    new SkepError('InvalidRequest', message, { field: 'driver', hint });
+  if (driver === undefined) return;
+  if (home !== undefined) throw refuse('a volume with a driver has no home', 'leave the cell out');
+  if (driver.name !== 'local') return;
+  // Each cell would have an empty volume of its own, and an instance that moves would lose its data.
+  if (!driver.options['type'] || !driver.options['device']) {
+    const example = 'type=nfs, o=addr=nas.example.com and device=:/shop';
+    throw refuse(
+      'the driver "local" needs the options type and device',
+      `for example ${example}. A volume on the disk of a cell needs no driver`,
+    );
+  }
+  const source = boundFolder({ driver })?.source;
+  if (source !== undefined && !/^\/(?!(.*\/)?\.\.?(\/|$))/.test(source)) {
+    throw refuse(
+      `with o=bind, device must be an absolute path without "..", and not "${source}"`,
+      'for example device=/srv/shop',
+    );
+  }
+}

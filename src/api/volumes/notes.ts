@@ -1,0 +1,62 @@
+/** What somebody should know about the mounts of an LRP that is created or changed. */
+import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import { engineSockets } from '../../model/host-mounts.ts';
+import { type VolumeMount, volumeMounts, volumesOf, volumeText } from '../../model/volume-use.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { volumeOf } from '../../store/core/volumes.ts';
+
+const mostOf = ({ autoscale, instances }: DesiredLrp): number => autoscale?.max ?? instances;
+
+/** Says each thing once: when it becomes true. */
+export function mountNotes(state: ClusterState, before: DesiredLrp | undefined, next: DesiredLrp): string[] {
+  if ((before?.mounts ?? next.mounts) === undefined) return [];
+  const known = before === undefined ? [] : standingNotes(state, before);
+  const notes = standingNotes(state, next).filter((note) => !known.includes(note));
+  return before === undefined ? notes : [...notes, ...changeNotes(state, before, next)];
+}
+
+function standingNotes(state: ClusterState, lrp: DesiredLrp): string[] {
+  if (lrp.everyCell === true) return [];
+  const shared = volumesOf(lrp).filter(
+    (use) =>
+      use.mount.each !== true && use.mount.readOnly !== true && volumeOf(state, use)?.driver === undefined,
+  );
+  const folders = (lrp.placement.sticky ? [] : (lrp.mounts ?? [])).flatMap((mount) =>
+    mount.kind === 'host' && mount.readOnly !== true && !engineSockets.includes(mount.source)
+      ? [mount.source]
+      : [],
+  );
+  return [
+    ...(mostOf(lrp) > 1 ? shared : []).map(
+      (use) =>
+        `all instances of ${lrp.guid} run on one cell and write to volume ${volumeText(use)}. That breaks most databases: --volume-each gives each instance its own`,
+    ),
+    ...folders.map(
+      (source) =>
+        `${source} is another folder on each cell, and an instance may start on any cell that allows it. --sticky keeps it on one; a volume can also move and have copies`,
+    ),
+  ];
+}
+
+function changeNotes(state: ClusterState, before: DesiredLrp, next: DesiredLrp): string[] {
+  const only = (one: DesiredLrp, other: DesiredLrp): VolumeMount[] =>
+    volumeMounts(one).filter(
+      (a) => !volumeMounts(other).some((b) => a.volume === b.volume && a.each === b.each),
+    );
+  const first = (mount: VolumeMount) =>
+    volumesOf({ ...next, mounts: [mount] }, { index: 0, cellId: next.cells?.[0] ?? undefined });
+  const text = ({ volume, each }: VolumeMount): string =>
+    volumeText({ domain: next.domain, name: each === true ? `${volume}.*` : volume });
+  const empty = only(next, before).filter((mount) =>
+    first(mount).some((use) => volumeOf(state, use)?.isNew ?? !volumeOf(state, use)),
+  );
+  return [
+    ...empty.map(
+      (mount) =>
+        `volume ${text(mount)} is new: what the old instances have in ${mount.path} is not copied into it`,
+    ),
+    ...only(before, next).map(
+      (mount) => `${next.guid} no longer mounts volume ${text(mount)}. Its data stays`,
+    ),
+  ];
+}

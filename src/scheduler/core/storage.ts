@@ -1,0 +1,187 @@
+/** Adds to work what its mounts ask of a cell. Work without mounts stays as it is. */
+
+import type { ActualLrp } from '../../model/actual-lrp.ts';
+import type { LrpWork, TaskWork } from '../../model/auction.ts';
+import { cellOfIndex, type DesiredLrp } from '../../model/desired-lrp.ts';
+import { boundFolder, type HostPath } from '../../model/host-mounts.ts';
+import { type CellId, instanceName, type ProcessGuid, type TaskGuid } from '../../model/ids.ts';
+import type { Storage } from '../../model/storage.ts';
+import type { Task } from '../../model/task.ts';
+import type { Volume } from '../../model/volume.ts';
+import {
+  isSameVolume,
+  type Mounting,
+  type Place,
+  type VolumeId,
+  type VolumeUse,
+  volumesOf,
+  volumeText,
+  waysWithoutHome,
+} from '../../model/volume-use.ts';
+import { lrpOf } from '../../store/core/definitions.ts';
+import { volumeKey } from '../../store/core/keys.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { usersOf, volumeOf } from '../../store/core/volumes.ts';
+import { isLost } from './cell-watch.ts';
+import { lrpWork, taskWork } from './work.ts';
+
+export function lrpToPlace(state: ClusterState, desired: DesiredLrp, index: number, home?: CellId): LrpWork {
+  const work = lrpWork(desired, index, home);
+  if (desired.mounts === undefined) return work;
+  return { ...work, storage: storageOf(state, desired, { index, cellId: cellOfIndex(desired, index) }) };
+}
+
+export function taskToPlace(state: ClusterState, task: Task): TaskWork {
+  const work = taskWork(task.guid, task);
+  return task.mounts === undefined ? work : { ...work, storage: storageOf(state, task, {}) };
+}
+
+type Homed = Volume & { readonly home: CellId };
+const isHomed = (volume: Volume | undefined): volume is Homed => volume?.home !== undefined;
+
+const distinct = (ids: readonly VolumeId[]): VolumeId[] => [
+  ...new Map(ids.map(({ domain, name }) => [name, { domain, name }])).values(),
+];
+
+function storageOf(state: ClusterState, work: Mounting, place: Place): Storage {
+  const ids = distinct(volumesOf(work, place));
+  const records = ids.flatMap((id) => volumeOf(state, id) ?? []);
+  const volumes = ids.filter((id) => volumeOf(state, id)?.driver === undefined);
+  const fresh = volumes.filter((id) => !isHomed(volumeOf(state, id)));
+  const kin = kinOf(state, fresh);
+  const first = records.find(isHomed) ?? kin.map((id) => volumeOf(state, id)).find(isHomed);
+  const needs = {
+    volumes,
+    home: first && { cellId: first.home, volume: volumeText(first), remedy: remedyOf(first) },
+    fresh,
+    kin: kin.filter((id) => !isHomed(volumeOf(state, id))).map(volumeKey),
+    drivers: [...new Set(records.flatMap(({ driver }) => driver?.name ?? []))],
+    folders: foldersOf(state, work),
+    wait: waitOf(state, ids, records),
+  };
+  const read = ids
+    .map(volumeKey)
+    .map((key) => ({ key, revision: state.volumes.all.get(key)?.revision ?? 0 }));
+  return { ...needs, read, text: JSON.stringify(needs) };
+}
+
+function foldersOf(state: ClusterState, { domain, mounts = [] }: Mounting): HostPath[] {
+  return mounts.flatMap((mount) => {
+    const folder: HostPath | undefined =
+      mount.kind === 'host' ? mount : boundFolder(volumeOf(state, { domain, name: mount.volume }) ?? {});
+    return folder
+      ? [{ source: folder.source, readOnly: folder.readOnly === true || mount.readOnly === true }]
+      : [];
+  });
+}
+
+/** A record keeps this text, so it names the time of a copy and not its age. */
+const remedyOf = (volume: Homed): string =>
+  waysWithoutHome(
+    volume,
+    (at) => `from ${new Date(at).toISOString().slice(0, 16).replace('T', ' ')} UTC`,
+  ).join('; or ');
+
+/**
+ * These volumes, and all that must lie on the same cell because something mounts them together. So two services that
+ * start first do not take two volumes apart that a third one needs.
+ */
+export function kinOf(state: ClusterState, ids: readonly VolumeId[]): VolumeId[] {
+  const found = new Map(ids.map((id) => [id.name, id]));
+  for (const id of found.values()) {
+    for (const use of usersOf(state, id).flatMap((user) => mountedWith(state, user, id))) {
+      if (!found.has(use.name) && volumeOf(state, use)?.driver === undefined) found.set(use.name, use);
+    }
+  }
+  return distinct([...found.values()]);
+}
+
+function mountedWith(state: ClusterState, user: { kind: string; guid: string }, id: VolumeId): VolumeUse[] {
+  const work = (
+    user.kind === 'lrp' ? state.desired.get(user.guid as ProcessGuid) : state.tasks.get(user.guid as TaskGuid)
+  )?.value;
+  if (work === undefined) return [];
+  const stem = volumesOf(work).find(
+    ({ mount, name }) => mount.each === true && id.name.startsWith(`${name}.`),
+  );
+  const own = stem === undefined ? '0' : id.name.slice(stem.name.length + 1);
+  const uses = volumesOf(work, { index: Number(own), cellId: own });
+  return uses.some((use) => isSameVolume(use, id)) ? uses : [];
+}
+
+function waitOf(state: ClusterState, ids: readonly VolumeId[], records: readonly Volume[]): Storage['wait'] {
+  const unread = ids.find((id) => state.corrupt.has(volumeKey(id)));
+  if (unread !== undefined) {
+    const cause = { code: 'volume-unreadable', wanted: [volumeText(unread)] } satisfies Cause;
+    return { cause, change: 'repair the record: `skep status` says what is wrong with it' };
+  }
+  const held = records.find(({ hold }) => hold !== undefined);
+  if (held !== undefined) {
+    const cause = { code: 'volume-held', wanted: [volumeText(held)], said: held.hold?.text } satisfies Cause;
+    return { cause, change: `wait. To see how far it is: skep volume show ${volumeText(held)}` };
+  }
+  const [first, ...others] = records.filter(isHomed);
+  const apart = others.find(({ home }) => home !== first?.home);
+  if (first === undefined || apart === undefined) return undefined;
+  const said = [first, apart].map((one) => `${volumeText(one)} is on ${one.home}`).join(', and ');
+  const [stays, goes] = isLost(state, first.home) ? [apart, first] : [first, apart];
+  const change = isLost(state, goes.home)
+    ? remedyOf(goes)
+    : `bring them together: skep volume move ${volumeText(goes)} ${stays.home}`;
+  return { cause: { code: 'volumes-apart', said }, change };
+}
+
+type Cause = NonNullable<Storage['wait']>['cause'];
+
+/** The volumes that an instance may change. */
+export function writtenBy(state: ClusterState, instance: ActualLrp): VolumeUse[] {
+  const lrp = lrpOf(state, instance);
+  if (lrp?.mounts === undefined) return [];
+  return volumesOf(lrp, instance).filter(({ mount }) => mount.readOnly !== true);
+}
+
+/**
+ * The volumes that no replacement may write to while nobody knows whether this instance has ended. Several instances
+ * that share a volume with a driver write side by side anyway, so they do not wait for each other.
+ */
+export function writtenAlone(state: ClusterState, instance: ActualLrp): VolumeUse[] {
+  const lrp = state.desired.get(instance.guid)?.value;
+  const isOne = (lrp?.autoscale?.max ?? lrp?.instances ?? 1) <= 1;
+  return writtenBy(state, instance).filter(
+    (use) => isOne || use.mount.each === true || volumeOf(state, use)?.driver === undefined,
+  );
+}
+
+/** The work waits while an old instance of its index may still write to one of its volumes. */
+export function besideOld(state: ClusterState, work: LrpWork): LrpWork {
+  if (work.storage === undefined) return work;
+  const { suspect, evacuating } = state.actual.get(work.guid)?.get(work.index) ?? {};
+  const olds = [suspect?.value ?? [], evacuating?.value ?? []].flat();
+  return olds.reduce((next, old) => behind(state, next, old, isLost(state, old.cellId)), work);
+}
+
+/** The work of an instance that runs now, as it would be if its cell were lost. */
+export function afterLoss(state: ClusterState, work: LrpWork): LrpWork {
+  const old = work.storage && state.actual.get(work.guid)?.get(work.index)?.ordinary?.value;
+  return old === undefined ? work : behind(state, work, old, true);
+}
+
+function behind(state: ClusterState, work: LrpWork, old: ActualLrp, isAway: boolean): LrpWork {
+  const { storage } = work;
+  if (storage === undefined || storage.wait !== undefined) return work;
+  const written = isAway ? writtenAlone(state, old) : writtenBy(state, old);
+  const use = written.find((one) => storage.read.some(({ key }) => key === volumeKey(one)));
+  if (use === undefined) return work;
+  const { cellId } = old;
+  const said = isAway ? 'is lost' : undefined;
+  const cause = {
+    code: 'volume-in-use',
+    wanted: [volumeText(use)],
+    cellId,
+    ...(said && { said }),
+  } satisfies Cause;
+  const change = isAway
+    ? `bring cell ${cellId} back; or make sure that the host is off, then: skep cell forget ${cellId}`
+    : `wait until the old ${instanceName(old.guid, old.index)} has stopped`;
+  return { ...work, storage: { ...storage, wait: { cause, change }, text: `${storage.text}${change}` } };
+}
