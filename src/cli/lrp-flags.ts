@@ -1,18 +1,21 @@
 /** The flags that say what an LRP runs. `skep run` and `skep update` share them. */
+
 import type { Command } from 'commander';
+import type { Mount } from '../model/mount.ts';
 import type { Cli } from './cli.ts';
 import { containerFlagFields } from './container-flags.ts';
 import { parseCheck } from './core/check-flag.ts';
 import { parseDurationMs } from './core/quantity.ts';
 import { type LrpPlacementFlags, lrpPlacementOf, withLrpPlacementFlags } from './placement-flags.ts';
 import { type ServiceFlags, serviceFieldsOf, withServiceFlags } from './service-flags.ts';
-import { collect, type SpecFlags, specOf, withSpecFlags } from './spec-flags.ts';
+import { collect, collectMounts, type SpecFlags, specOf, withSpecFlags } from './spec-flags.ts';
 
 export interface LrpFlags extends SpecFlags, LrpPlacementFlags, ServiceFlags {
   readonly check?: readonly string[];
   readonly ready?: readonly string[];
   readonly startTimeout?: number;
   readonly stopGrace?: number;
+  readonly volumeEach?: readonly Mount[];
 }
 
 export function withLrpFlags(command: Command): Command {
@@ -31,7 +34,11 @@ export function withLrpFlags(command: Command): Command {
     .option('--stop-grace <duration>', 'time between the stop signal and SIGKILL (default: 10s)', (text) =>
       parseDurationMs('--stop-grace', text),
     );
-  withSpecFlags(command);
+  withSpecFlags(command).option(
+    '--volume-each <name:path>',
+    'mount a volume of its own in each instance: NAME.0, NAME.1, …',
+    collectMounts('--volume-each'),
+  );
   return withLrpPlacementFlags(command);
 }
 
@@ -47,6 +54,7 @@ export function lrpFieldsOf(cli: Pick<Cli, 'io' | 'note'>, flags: LrpFlags, args
     ...(flags.startTimeout === undefined ? {} : { startTimeoutMs: flags.startTimeout }),
     ...(flags.stopGrace === undefined ? {} : { stopGraceMs: flags.stopGrace }),
     ...specOf(cli, flags, args),
+    ...(flags.volumeEach === undefined ? {} : { mounts: [...(flags.volume ?? []), ...flags.volumeEach] }),
     ...lrpPlacementOf(flags, reached.ports ?? []),
   };
 }
@@ -69,6 +77,8 @@ export const flagFields: Readonly<Record<Exclude<keyof LrpFlags, 'allowFrom'>, s
     envFile: 'env',
     secret: 'secrets',
     file: 'files',
+    volume: 'mounts',
+    volumeEach: 'mounts',
     pull: 'pull',
     memory: 'memoryMb',
     disk: 'diskMb',

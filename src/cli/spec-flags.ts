@@ -1,6 +1,8 @@
 /** The flags of `run` and `task run` that say what to run, and with which limits. */
+
 import type { Command } from 'commander';
 import { messageOf, SkepError, violationsText } from '../base/core/errors.ts';
+import type { Mount } from '../model/mount.ts';
 import type { EnvVar, PullPolicy } from '../model/workload.ts';
 import type { Cli } from './cli.ts';
 import {
@@ -11,6 +13,7 @@ import {
 } from './container-flags.ts';
 import { odditiesOf, parseEnvFile, parseEnvVar } from './core/env-file.ts';
 import { escapeText } from './core/escape.ts';
+import { type MountFlag, parseMount } from './core/mount-flag.ts';
 import {
   parseCpuMilli,
   parseLabel,
@@ -35,6 +38,7 @@ export interface SpecFlags extends ContainerFlags, SecretFlags {
   readonly entrypoint?: string;
   readonly privileged?: boolean;
   readonly label?: readonly string[];
+  readonly volume?: readonly Mount[];
 }
 
 /** For flags that may be repeated: adds the value to the earlier ones. */
@@ -42,10 +46,19 @@ export function collect(text: string, before: readonly string[] = []): readonly 
   return [...before, text];
 }
 
+export const collectMounts =
+  (flag: MountFlag) =>
+  (text: string, before: readonly Mount[] = []) => [...before, parseMount(flag, text)];
+
 export function withSpecFlags(command: Command): Command {
   command
     .option('-e, --env <name=value>', 'set a variable; NAME alone takes the value from your shell', collect)
     .option('--env-file <file>', 'set variables from a file with NAME=VALUE lines', collect)
+    .option(
+      '-v, --volume <name:path>',
+      "mount a volume, or /FOLDER of the host; see 'skep volume --help'",
+      collectMounts('--volume'),
+    )
     .option('-m, --memory <size>', 'memory limit in MiB, or 256M, 1.3G; 0: none (default: 128M)', (text) =>
       parseMebibytes('-m', text),
     )
@@ -111,6 +124,10 @@ const fieldFlags: Readonly<Record<string, string>> = {
   'readinessChecks.timeoutMs': '--ready timeout in ms',
   'readinessChecks.intervalMs': '--ready every in ms',
   'readinessChecks.path': '--ready path',
+  mounts: '--volume',
+  'mounts.volume': '--volume name',
+  'mounts.source': '--volume folder',
+  'mounts.path': '--volume path',
   resultFile: '--result-file',
   priority: '--priority',
   fixedPorts: '--host-port',
@@ -171,6 +188,7 @@ export function specOf({ io, note }: Pick<Cli, 'io' | 'note'>, flags: SpecFlags,
     ...(entrypoint === undefined ? {} : { entrypoint: [entrypoint] }),
     ...(isEnvGiven ? { env: environmentOf({ io, note }, flags) } : {}),
     ...secretFieldsOf(note, flags),
+    ...(flags.volume === undefined ? {} : { mounts: [...flags.volume] }),
     ...(flags.label === undefined ? {} : { labels: Object.fromEntries(flags.label.map(parseLabel)) }),
     ...(flags.pull === undefined ? {} : { pull: flags.pull }),
     ...(flags.memory === undefined ? {} : { memoryMb: flags.memory }),

@@ -48,8 +48,8 @@ async function unheardCells({ client, signal }: Cli): Promise<readonly string[]>
 
 const manual = `
 Asks first on a terminal; without one, --yes is needed. Waits until the instances
-have stopped. You cannot undo it: 'skep stop NAME' keeps the definition. After a restore,
-it also ends containers of the LRP that the restored state does not know.
+have stopped. You cannot undo it: 'skep stop NAME' keeps the definition. Volumes stay.
+After a restore, it also ends containers of the LRP that the restored state does not know.
 
 Examples:
   $ skep rm hello
@@ -103,11 +103,16 @@ async function find(cli: Cli, name: string): Promise<Doomed> {
 async function removeOne(cli: Cli, doomed: Doomed, flags: WaitFlags): Promise<number> {
   const { guid } = doomed;
   try {
-    const { routes = [] } = await cli.client.call('removeLrp', { params: { guid } }, { signal: cli.signal });
+    const { routes = [], volumes = [] } = await cli.client.call(
+      'removeLrp',
+      { params: { guid } },
+      { signal: cli.signal },
+    );
     for (const route of routes.map((name) => escapeText(name)))
       cli.warn(
         `The route ${route} stays, and a new ${guid} would get its visitors. To change that: skep route --help`,
       );
+    if (volumes.length > 0) cli.note(volumesStay(volumes));
     if (flags.detach === true) cli.note(`${guid} is being removed.`);
     else await untilGone(cli, doomed, flags.timeout);
     return exitCodes.done;
@@ -118,6 +123,13 @@ async function removeOne(cli: Cli, doomed: Doomed, flags: WaitFlags): Promise<nu
     if (error.hint !== undefined) cli.warn(`  hint: ${escapeText(error.hint)}`);
     return exitCodeOf(error.code);
   }
+}
+
+function volumesStay(volumes: readonly string[]): string {
+  const names = `${volumes.slice(0, 5).join(', ')}${volumes.length > 5 ? ` and ${volumes.length - 5} more` : ''}`;
+  return volumes.length === 1
+    ? `The volume ${names} stays. To delete its data: skep volume rm ${names}`
+    : `The volumes ${names} stay. To delete their data: skep volume rm VOLUME…`;
 }
 
 async function untilGone(cli: Cli, { guid, isKnown }: Doomed, timeoutMs: number): Promise<void> {

@@ -38,6 +38,7 @@ interface Flags extends AutoscaleFlags, LrpFlags, RouteOption, PolicyFlags, Stee
   readonly envRm?: readonly string[];
   readonly secretRm?: readonly string[];
   readonly fileRm?: readonly string[];
+  readonly volumeRm?: readonly string[];
   readonly labelRm?: readonly string[];
   readonly canary?: number;
   readonly before?: string;
@@ -49,6 +50,7 @@ one; any other option that may be repeated replaces the whole list. --no-… ret
 to its default: --no-memory, --no-check, --no-env, --no-entrypoint. --no-command runs the
 image's own command again.
 --secret and --file add or replace one too, in its newest version. NAME alone keeps its options.
+--volume adds a mount, or replaces the one at its path. An instance that writes to one stops first.
 Names, -p 8080:80, --may-reach, --egress and --autoscale change at once, and replace no instance.
 --route adds a route when the update is done. 'skep route' changes and removes routes.
 
@@ -91,6 +93,7 @@ export function updateCommand(host: Host): Command {
     .option('--env-rm <name>', 'remove this variable; may be repeated', collect)
     .option('--secret-rm <name>', 'take this secret away; may be repeated', collect)
     .option('--file-rm <name>', 'take this file away; may be repeated', collect)
+    .option('--volume-rm <path>', 'remove the mount at this path, or of this volume; its data stays', collect)
     .option('--label-rm <name>', 'remove this label; may be repeated', collect);
   withPolicyFlags(command)
     .option('--canary <n>', 'replace this many instances, then wait for --continue or --abort', (text) =>
@@ -152,11 +155,12 @@ function wishOf(cli: Cli, desired: DesiredLrp, args: readonly string[], flags: F
     labelRm = [],
     secretRm = [],
     fileRm = [],
+    volumeRm = [],
     canary,
     before,
   } = flags;
   const given = { ...(image === undefined ? {} : { image }), ...lrpFieldsOf(cli, flags, args) };
-  const named = { given, reset: resetFields(flags), envRm, labelRm, secretRm, fileRm };
+  const named = { given, reset: resetFields(flags), envRm, labelRm, secretRm, fileRm, volumeRm };
   for (const line of unknownNames(desired, named)) cli.warn(line);
   const { service, ...change } = changeOf(desired, named);
   const autoscale = autoscaleOf(flags, desired.autoscale);

@@ -1,5 +1,7 @@
 /** Prints a plan for people: the result, then tables of what finds no place, stops and moves. */
+
 import type { Plan } from '../../api/core/plan-shapes.ts';
+import { sizeText } from '../../api/core/volume-text.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { escapeLines } from './escape.ts';
 import type { Paint } from './format.ts';
@@ -33,6 +35,16 @@ const stopColumns: readonly Column<Stop>[] = [
   { title: 'ON', cell: ({ from }) => from ?? '' },
 ];
 
+export type PlannedVolume = NonNullable<Plan['volumes']>[number];
+
+export const volumeColumns: readonly Column<PlannedVolume>[] = [
+  { title: 'VOLUME TO MOVE', cell: ({ volume }) => volume },
+  { title: 'SIZE', align: 'right', cell: ({ bytes }) => sizeText(bytes) },
+  { title: 'FROM', cell: ({ from }) => from },
+  { title: 'TO', cell: ({ to }) => to ?? 'no cell fits' },
+  { title: 'MOUNTED BY', cell: ({ instances }) => instances.join(', ') },
+];
+
 export interface PlanTextOptions {
   readonly paint: Paint;
   readonly headers: boolean;
@@ -46,6 +58,7 @@ export function planLines(plan: Plan, options: PlanTextOptions): string[] {
   return [
     options.paint(colour, escapeLines(plan.summary)),
     ...section(refusedColumns, plan.unplaced, options),
+    ...section(volumeColumns, plan.volumes ?? [], options),
     ...section(stopColumns, plan.stops, options),
     ...section(moveColumns, plan.moves, options),
   ];

@@ -1,9 +1,12 @@
 /** Works out the fields that `skep update` sends: those that the operator named, on top of what the LRP has. */
+
 import { didYouMean } from '../../api/core/words.ts';
 import { type DesiredLrp, desiredLrpSpecSchema, type UpdatedFields } from '../../model/desired-lrp.ts';
+import type { Mount } from '../../model/mount.ts';
 import type { SecretUse } from '../../model/secret.ts';
 import type { ServiceSettings } from '../../model/service.ts';
 import type { EnvVar } from '../../model/workload.ts';
+import { mergeMounts, namesOfMount } from './mount-flag.ts';
 import { mergeUses } from './secret-flag.ts';
 
 export interface NamedFields {
@@ -15,6 +18,7 @@ export interface NamedFields {
   readonly labelRm: readonly string[];
   readonly secretRm?: readonly string[];
   readonly fileRm?: readonly string[];
+  readonly volumeRm?: readonly string[];
 }
 
 type Named = EnvVar | SecretUse;
@@ -24,7 +28,7 @@ type Change = UpdatedFields & { readonly service?: ServiceSettings };
 
 /** Each field is whole, because the server replaces whole fields. First what is removed goes, then what is given comes. */
 export function changeOf(desired: DesiredLrp, named: NamedFields): Change {
-  const { given, reset, envRm, labelRm, secretRm = [], fileRm = [] } = named;
+  const { given, reset, envRm, labelRm, secretRm = [], fileRm = [], volumeRm = [] } = named;
   const { guid, image } = desired;
   const usual: Fields = desiredLrpSpecSchema.parse({ guid, image });
   const next: Record<string, unknown> = {};
@@ -37,6 +41,10 @@ export function changeOf(desired: DesiredLrp, named: NamedFields): Change {
   for (const [field, names] of Object.entries({ env: envRm, secrets: secretRm, files: fileRm })) {
     if (names.length > 0)
       next[field] = ((now(field) ?? []) as Named[]).filter(({ name }) => !names.includes(name));
+  }
+  if (volumeRm.length > 0) {
+    const isKept = (mount: Mount) => !namesOfMount(mount).some((name) => volumeRm.includes(name));
+    next['mounts'] = ((now('mounts') ?? []) as Mount[]).filter(isKept);
   }
   if (labelRm.length > 0) {
     const labels = Object.entries(now('labels') as object).filter(([name]) => !labelRm.includes(name));
@@ -56,6 +64,7 @@ function withoutPart(whole: unknown, usual: unknown, part: string): Fields {
 function merged(field: string, before: unknown, value: unknown): unknown {
   if (field === 'secrets' || field === 'files')
     return mergeUses((before ?? []) as SecretUse[], value as SecretUse[]);
+  if (field === 'mounts') return mergeMounts((before ?? []) as Mount[], value as Mount[]);
   if (field === 'env') {
     const all = [...(before as EnvVar[]), ...(value as EnvVar[])];
     return [...new Map(all.map((variable) => [variable.name, variable])).values()];
@@ -65,8 +74,9 @@ function merged(field: string, before: unknown, value: unknown): unknown {
 }
 
 /** Says which names to remove are not there, because that is probably a typing mistake. */
-export function unknownNames({ env, labels, secrets, files }: DesiredLrp, named: NamedFields): string[] {
-  const { envRm, labelRm, secretRm = [], fileRm = [] } = named;
+export function unknownNames(desired: DesiredLrp, named: NamedFields): string[] {
+  const { env, labels, secrets, files, mounts = [] } = desired;
+  const { envRm, labelRm, secretRm = [], fileRm = [], volumeRm = [] } = named;
   const namesOf = (all: readonly Named[] = []): string[] => all.map(({ name }) => name);
   const missing = (flag: string, names: readonly string[], known: readonly string[]): string[] =>
     names
@@ -78,6 +88,7 @@ export function unknownNames({ env, labels, secrets, files }: DesiredLrp, named:
     ...missing('--env-rm', envRm, namesOf(env)),
     ...missing('--secret-rm', secretRm, namesOf(secrets)),
     ...missing('--file-rm', fileRm, namesOf(files)),
+    ...missing('--volume-rm', volumeRm, mounts.flatMap(namesOfMount)),
     ...missing('--label-rm', labelRm, Object.keys(labels)),
   ];
 }

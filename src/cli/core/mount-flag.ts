@@ -1,0 +1,71 @@
+/** Reads `--volume` and `--volume-each`: `SOURCE:PATH[:OPTION,…]`, as Docker writes it. */
+import { SkepError } from '../../base/core/errors.ts';
+import type { Mount } from '../../model/mount.ts';
+
+export type MountFlag = '--volume' | '--volume-each';
+
+/** Docker accepts these, and they change nothing on Linux. */
+const idle = ['rw', 'cached', 'delegated', 'consistent', 'rprivate'];
+
+const tidy = (path: string): string => path.replace(/\/+/g, '/').replace(/(.)\/$/, '$1');
+
+export function parseMount(flag: MountFlag, text: string): Mount {
+  const refuse = (what: string, hint: string): SkepError =>
+    new SkepError('InvalidRequest', `${flag} ${JSON.stringify(text)}: ${what}`, { field: flag, hint });
+  const [source = '', path, list, ...more] = text.split(':');
+  if (source.startsWith('/') && (path === undefined || path === 'ro' || path === 'rw')) {
+    throw refuse(
+      'a volume needs a name, so that the next instance finds it',
+      `for example ${flag} data:${source}`,
+    );
+  }
+  if (source === '' || path === undefined || more.length > 0 || !path.startsWith('/')) {
+    throw refuse('write NAME:/PATH, or NAME:/PATH:ro', `for example ${flag} data:/var/lib/postgresql/data`);
+  }
+  if (/^[.~]/.test(source)) {
+    throw refuse(
+      'instances run on other hosts, which do not have your folders',
+      "name a volume, or the absolute path of a folder of the cell. For one file: 'skep file --help'",
+    );
+  }
+  const isHost = source.startsWith('/');
+  if (isHost && flag === '--volume-each')
+    throw refuse('it takes the name of a volume', `use --volume ${text}`);
+  if (!isHost && source.includes('/')) {
+    const [application, name] = source.split('/');
+    throw refuse(
+      'a volume belongs to one application, and only its LRPs and tasks may mount it',
+      `for a volume of ${application}: --app ${application} ${flag} ${name}:${path}. A folder of the host begins with "/"`,
+    );
+  }
+  const options = list?.split(',') ?? [];
+  const own = isHost ? 'create' : 'nocopy';
+  const unknown = options.find((option) => !['ro', own, ...idle].includes(option));
+  if (unknown === 'z' || unknown === 'Z')
+    throw refuse('Skep changes no SELinux labels', `leave "${unknown}" out`);
+  if (unknown !== undefined)
+    throw refuse(`there is no option "${unknown}"`, `the options are ro, rw and ${own}`);
+  if (options.includes('ro') && options.includes('rw'))
+    throw refuse('it is either ro or rw', 'leave one out');
+  const place = { path: tidy(path), ...(options.includes('ro') && { readOnly: true }) };
+  if (isHost)
+    return { kind: 'host', source: tidy(source), ...(options.includes(own) && { create: true }), ...place };
+  const each = flag === '--volume-each' && { each: true };
+  return {
+    kind: 'volume',
+    volume: source,
+    ...each,
+    ...(options.includes(own) && { noCopy: true }),
+    ...place,
+  };
+}
+
+/** For `skep update`. A mount replaces the one at its path. */
+export const mergeMounts = (before: readonly Mount[], given: readonly Mount[]): Mount[] => [
+  ...before.map((old) => given.find(({ path }) => path === old.path) ?? old),
+  ...given.filter(({ path }) => !before.some((old) => old.path === path)),
+];
+
+/** What `--volume-rm` may call a mount: its path in the container, or the name of its volume. */
+export const namesOfMount = (mount: Mount): string[] =>
+  mount.kind === 'volume' ? [mount.path, mount.volume] : [mount.path];
