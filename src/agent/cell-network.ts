@@ -9,7 +9,7 @@ import { intBetween, type Rng } from '../base/core/rng.ts';
 import type { Log } from '../base/log.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
 import { imageToRun } from '../model/image-name.ts';
-import type { ExposedPort } from '../model/service.ts';
+import { type ExposedPort, networkZone } from '../model/service.ts';
 import type { Task } from '../model/task.ts';
 import type { LocalContainer, LocalPort, Newcomer, Router } from '../router/ports.ts';
 import type { Container, ContainerSpec } from './core/container.ts';
@@ -89,15 +89,18 @@ export class CellNetwork {
     create: (placed: ContainerSpec) => Promise<T>,
   ): Promise<T> {
     const { router, clock } = this.#options;
+    if (work.networkMode === 'none') return await create(spec);
+    if (work.networkMode === 'host') this.#refuseLimits(work, 'the container uses the network of the host');
     const newcomer = router && (await this.#newcomer(spec, work, signal));
     const place = newcomer && (await router?.place(newcomer, { signal }));
     if (newcomer === undefined || place === undefined) {
-      this.#refuseLimits(work);
+      this.#refuseLimits(work, 'it has no service addresses');
       return await create(spec);
     }
     const { application, exposed, instanceGuid } = newcomer;
     const { network, address } = place;
-    const local = { ...newcomer, ...instanceOf(spec), network, address, ports: spec.ports };
+    const { resolver: _names, isOnHost: _where, ...lasting } = newcomer;
+    const local = { ...lasting, ...instanceOf(spec), network, address, ports: spec.ports };
     this.#coming.set(instanceGuid, { local, since: clock.monotonic() });
     this.look();
     try {
@@ -147,7 +150,17 @@ export class CellNetwork {
 
   async #newcomer(spec: ContainerSpec, work: DesiredLrp | Task, signal: AbortSignal): Promise<Newcomer> {
     const exposed = isLrp(work) ? await this.#expose(work, signal) : [];
-    return { instanceGuid: spec.identity.instanceGuid, application: work.domain, ...rightsOf(work), exposed };
+    const { networks, dns, dnsSearch, dnsOptions } = work;
+    return {
+      instanceGuid: spec.identity.instanceGuid,
+      application: work.domain,
+      ...rightsOf(work),
+      exposed,
+      ...((networks ?? dns ?? dnsSearch ?? dnsOptions) && {
+        resolver: { networks, dns, dnsSearch, dnsOptions },
+      }),
+      ...(work.networkMode === 'host' && { isOnHost: true }),
+    };
   }
 
   /** If there are too few ports, those that only the image names go without. */
@@ -155,14 +168,16 @@ export class CellNetwork {
     const { runtime, log } = this.#options;
     const asked = portsToExpose(lrp);
     const all = portsToExpose(lrp, await runtime.exposedPorts(imageToRun(lrp), { signal }));
-    const exposed = this.#pick(all);
+    const exposed = this.#pick(all, lrp);
     if (exposed.length < asked.length) throw noPorts(asked.length);
     if (exposed.length < all.length) log.warn('network.ports_left_out', { lrp: lrp.guid, ports: all.length });
     return exposed;
   }
 
-  #pick(ports: readonly ExposedPort[]): LocalPort[] {
-    if (ports.length === 0) return [];
+  #pick(ports: readonly ExposedPort[], { networkMode }: DesiredLrp): LocalPort[] {
+    if (ports.length === 0 || networkMode === 'none') return [];
+    if (networkMode === 'host')
+      return ports.map(({ port, protocol }) => ({ containerPort: port, hostPort: port, protocol }));
     const picked = portsInTurn(this.#nextPort, ports.length, this.#takenPorts());
     this.#nextPort = (picked.at(-1) ?? this.#nextPort) + 1;
     return ports
@@ -213,17 +228,17 @@ export class CellNetwork {
     const missing = portsToExpose(work).filter((port) => !exposed.some(isFor(port)));
     if (missing.length === 0) return exposed;
     const before = [...(this.#added.get(identity.instanceGuid) ?? []), ...recorded];
-    const added = missing.flatMap((port) => before.find(isFor(port)) ?? this.#pick([port]));
+    const added = missing.flatMap((port) => before.find(isFor(port)) ?? this.#pick([port], work));
     this.#added.set(identity.instanceGuid, added);
     return [...exposed, ...added];
   }
 
   /** Without rules for its address, the container could connect to everything. */
-  #refuseLimits(work: DesiredLrp | Task): void {
+  #refuseLimits(work: DesiredLrp | Task, why: string): void {
     if (!isLrp(work) || work.service?.egress === undefined) return;
     throw new SkepError(
       'InvalidRequest',
-      `cell ${this.#options.config.cellId} cannot limit where containers connect to, because it has no service addresses`,
+      `cell ${this.#options.config.cellId} cannot limit where containers connect to, because ${why}`,
       { hint: 'see why: skep doctor. Or run the LRP on other cells, or without egress rules' },
     );
   }
@@ -233,8 +248,14 @@ const isLrp = (work: DesiredLrp | Task): work is DesiredLrp => 'ports' in work;
 
 type Rights = Pick<Newcomer, 'egress' | 'mayReach'>;
 
-const rightsOf = (work: DesiredLrp | Task): Rights =>
-  isLrp(work) ? { egress: work.service?.egress, mayReach: work.service?.mayReach } : {};
+function rightsOf(work: DesiredLrp | Task): Rights {
+  const own: Rights = isLrp(work) ? { egress: work.service?.egress, mayReach: work.service?.mayReach } : {};
+  if (work.networks === undefined) return own;
+  return {
+    ...own,
+    mayReach: [...(own.mayReach ?? []), ...work.networks.map(({ name }) => networkZone(name))],
+  };
+}
 
 /** A container that no server assigns keeps its last rights. If a new agent does not know its limits, it reaches nothing outside. */
 function rightsLeft({ identity }: Container, last: Rights | undefined): Rights {
@@ -248,7 +269,8 @@ const instanceOf = ({
   kind === 'lrp' ? { instance: { guid, index } } : {};
 
 /** One that was created but does not run has an address only if Skep chose it. */
-const isThere = ({ state, ipAddress }: Container): boolean => state !== 'exited' && ipAddress !== '';
+const isThere = ({ state, ipAddress, network }: Container): boolean =>
+  state !== 'exited' && (ipAddress !== '' || network === 'host');
 
 const notYet = Number.MAX_SAFE_INTEGER;
 const byStart = (a: HeldContainer, b: HeldContainer): number =>

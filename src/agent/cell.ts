@@ -244,7 +244,7 @@ class RunningCell implements Cell {
   #owner(): SpecOwner {
     const { cellId, address } = this.#options.config;
     const { clusterId } = this.#links;
-    if (clusterId !== undefined) return { clusterId, cellId, address };
+    if (clusterId !== undefined) return { clusterId, cellId, address, arch: process.arch };
     throw new SkepError('Unavailable', 'no server has welcomed this cell yet, so its cluster is unknown');
   }
 

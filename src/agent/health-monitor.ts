@@ -47,6 +47,8 @@ export interface HealthChecks {
   readonly slots: Limit;
   /** For the output of commands. */
   readonly hide?: Hide;
+  /** Fills in the references of a command. Messages show it without that. */
+  readonly fill?: (text: string) => string;
 }
 
 /** The monitors of a cell share these. */
@@ -195,7 +197,9 @@ async function askOnce(
       return withDeadline(checks.clock, check.timeoutMs, signal, late, (inner) =>
         check.kind === 'command'
           ? probeCommand(checks, check.args, container.id, inner)
-          : checks.prober.probe(check, container.ipAddress, { signal: inner }),
+          : checks.prober.probe(check, container.network === 'host' ? '127.0.0.1' : container.ipAddress, {
+              signal: inner,
+            }),
       );
     }, signal);
     return result.ok
@@ -221,7 +225,9 @@ async function judgeCommandError(
   if (isAway || !(await checks.engine.check())) return { kind: 'inconclusive' };
   const wasSlow = checks.clock.monotonic() - askedAt > check.timeoutMs;
   if (isTimeout && wasSlow) return { kind: 'inconclusive' };
-  const output = isTimeout ? messageOf(error) : failureOf(check, container, messageOf(error));
+  const output = isTimeout
+    ? messageOf(error)
+    : failureOf(check, container, checks.hide?.(messageOf(error)) ?? messageOf(error));
   return { kind: 'failed', output: output.slice(0, maxOutputChars) };
 }
 
@@ -238,12 +244,12 @@ function failureOf(check: Check, container: Container, cause: string): string {
 
 /** Exit status 0 means healthy. The end of its output is kept. */
 async function probeCommand(
-  { runtime, hide = (text) => text }: HealthChecks,
+  { runtime, hide = (text) => text, fill = (text) => text }: HealthChecks,
   args: readonly string[],
   containerId: string,
   signal: AbortSignal,
 ): Promise<ProbeResult> {
-  const process = await runtime.exec(containerId, { args, tty: false, stdin: false, signal });
+  const process = await runtime.exec(containerId, { args: args.map(fill), tty: false, stdin: false, signal });
   const decoder = new TextDecoder();
   let text = '';
   for await (const { data } of process.output) {

@@ -16,6 +16,7 @@ import type { Container, ContainerSpec } from './core/container.ts';
 import { lrpSpec } from './core/container-spec.ts';
 import { withLastLines } from './core/exit-reason.ts';
 import { type Health, lastOutput, startHealth } from './core/health.ts';
+import { withHealthcheck } from './core/healthcheck.ts';
 import type { Deed } from './core/instance-doing.ts';
 import type { InstanceStep } from './core/instance-step.ts';
 import { causeOf } from './core/start-error.ts';
@@ -73,7 +74,7 @@ export class InstanceActions {
       if (unwanted.aborted || (await cell.engine.isAwayAfter(error))) return;
       if (error instanceof SecretAway || (instance.container !== undefined && isNoAnswer(error))) throw error;
       const what = instance.container === undefined ? 'create' : 'run';
-      this.#crashed(instance, startFailure(what, messageOf(error)), causeOf(error));
+      this.#notStarted(instance, what, error);
     } finally {
       instance.deed = undefined;
       instance.launch = undefined;
@@ -91,7 +92,7 @@ export class InstanceActions {
       if (await this.#cell.engine.isAwayAfter(error)) return;
       if (isNoAnswer(error)) throw error;
       if (isPortConflict(error)) await this.#removeForAnother(instance, containerId, error);
-      else this.#crashed(instance, startFailure('run', messageOf(error)), causeOf(error));
+      else this.#notStarted(instance, 'run', error);
     } finally {
       instance.deed = undefined;
     }
@@ -101,7 +102,11 @@ export class InstanceActions {
   async watch(instance: Instance, container: Container): Promise<void> {
     const { desired, assigned } = instance;
     if (desired === undefined || assigned === undefined) return;
-    const { clock, checks, hostPorts } = this.#cell;
+    const { clock, checks, hostPorts, runtime, secrets, signal } = this.#cell;
+    const ofImage = desired.healthcheck && (await runtime.imageHealthcheck(container.id, { signal }));
+    const fill = await secrets.filler(instance.key, desired, signal);
+    // The container may have ended meanwhile.
+    if (instance.container?.id !== container.id || instance.container.state !== 'running') return;
     const now = clock.monotonic();
     const { state, containerId, routable, since } = assigned.actual;
     const adopted = state === 'RUNNING' && containerId === container.id ? { routable } : undefined;
@@ -110,14 +115,14 @@ export class InstanceActions {
       container.ports.map((port) => port.hostPort),
     );
     // A container that was found gets the whole start timeout, because nobody has checked it in the meantime.
-    const health = startHealth(desired, { startedAt: now, adopted }, now);
+    const health = startHealth(withHealthcheck(desired, ofImage ?? {}), { startedAt: now, adopted }, now);
     instance.health = health;
     const ranMs = adopted === undefined ? 0 : Math.max(0, clock.now() - since);
     instance.healthySince = health.phase === 'healthy' ? now - ranMs : undefined;
     this.#countStart(instance);
     instance.monitor?.stop();
-    const hide = this.#cell.secrets.hider(instance.key);
-    instance.monitor = monitorHealth({ ...checks, hide }, container, health, (next) => {
+    const hide = secrets.hider(instance.key);
+    instance.monitor = monitorHealth({ ...checks, hide, fill }, container, health, (next) => {
       if (next.phase === 'healthy') instance.healthySince ??= clock.monotonic();
       this.#countStart(instance);
       const before = instance.health ?? health;
@@ -263,6 +268,12 @@ export class InstanceActions {
     instance.launchedAt = undefined;
   }
 
+  /** The engine quotes the command, which may hold a secret. */
+  #notStarted(instance: Instance, what: 'create' | 'run', error: unknown): void {
+    const hide = this.#cell.secrets.hider(instance.key);
+    this.#crashed(instance, startFailure(what, hide(messageOf(error))), causeOf(error, hide));
+  }
+
   #crashed(instance: Instance, reason: string, cause: KnownCause): void {
     const at = this.#cell.clock.monotonic();
     const ending = endingOf(instance.desired?.completes, cause);
@@ -289,8 +300,11 @@ function definitionFor({ desired, guid }: Instance): DesiredLrp {
 }
 
 function specOf(cell: CellContext, { instanceGuid, index }: Instance, desired: DesiredLrp): ContainerSpec {
-  const fixed = desired.fixedPorts;
-  const free = desired.ports.filter((port) => !fixed.some(({ containerPort }) => containerPort === port));
+  // Without a network of its own, the engine has nothing to publish.
+  const { ports: asked = [], fixedPorts: fixed = [] } = desired.networkMode === undefined ? desired : {};
+  const free = asked.filter(
+    (port) => !fixed.some((one) => one.containerPort === port && one.protocol === undefined),
+  );
   const insisted = fixed.map(({ hostPort }) => hostPort);
   const hosts = cell.hostPorts.reserve(instanceGuid, free.length, insisted);
   const picked = free.map((containerPort, at) => ({ containerPort, hostPort: hosts[at] ?? 0 }));

@@ -48,6 +48,7 @@ export interface Presence {
 export function presenceBySettings(config: CellConfig) {
   const { cellId, zone, address, version, labels = {}, overheadMemoryMb = 0 } = config;
   const { allowPrivileged, allowCapabilities = [], allowSysctls = [], allowUlimits = [] } = config;
+  const { allowOptions = [] } = config;
   return {
     cellId,
     zone,
@@ -56,7 +57,13 @@ export function presenceBySettings(config: CellConfig) {
     labels,
     requiredTags: [...(config.requiredTags ?? [])],
     optionalTags: [...(config.optionalTags ?? [])],
-    allowed: { allowPrivileged, allowCapabilities, allowSysctls, allowUlimits },
+    allowed: {
+      allowPrivileged,
+      allowCapabilities,
+      allowSysctls,
+      allowUlimits,
+      ...(allowOptions.length > 0 && { allowOptions }),
+    },
     ...(overheadMemoryMb === 0 ? {} : { overheadMemoryMb }),
   };
 }

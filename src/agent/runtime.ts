@@ -7,6 +7,7 @@ import type { Source } from '../model/registry.ts';
 import type { ExposedPort } from '../model/service.ts';
 import type { EnvVar, PullPolicy } from '../model/workload.ts';
 import type { Container, ContainerIdentity, ContainerSpec } from './core/container.ts';
+import type { ImageHealthcheck } from './core/healthcheck.ts';
 import type { StoredImage } from './core/old-images.ts';
 import type { PullProgress } from './core/pull-progress.ts';
 
@@ -122,6 +123,8 @@ export interface Runtime {
   ): Promise<string | undefined>;
   /** The ports that an image of this host names. Right after `ensureImage` the engine need not be asked again. */
   exposedPorts(image: string, options: { readonly signal: AbortSignal }): Promise<readonly ExposedPort[]>;
+  /** What the image of a container says about its health. Empty: nothing, or there is no such container. */
+  imageHealthcheck(id: string, options: { readonly signal: AbortSignal }): Promise<ImageHealthcheck>;
   /** What this host has under a name. Undefined: nothing. */
   heldImage(image: string, options: { readonly signal: AbortSignal }): Promise<HeldImage | undefined>;
   /** Asks the registry what it has under a name. Throws with its reason when it has nothing or does not answer. */

@@ -80,9 +80,15 @@ export class TaskActions {
     } catch (error) {
       if (unwanted.aborted || (await engine.isAwayAfter(error))) return;
       if (isNoAnswer(error)) throw error;
-      const failureReason = startFailure('run', messageOf(error));
-      attempt.outcome = { failed: true, failureReason, crashCause: causeOf(error) };
-      log.warn('task.run_failed', { task: task.guid, reason: messageOf(error) });
+      // The engine quotes the command, which may hold a secret.
+      const hide = this.#cell.secrets.hider(attempt.key);
+      const reason = hide(messageOf(error));
+      attempt.outcome = {
+        failed: true,
+        failureReason: startFailure('run', reason),
+        crashCause: causeOf(error, hide),
+      };
+      log.warn('task.run_failed', { task: task.guid, reason });
     } finally {
       attempt.launch = undefined;
       this.#cell.devices.release(attempt.key);

@@ -1,6 +1,7 @@
 /** Looks at the names and ports that an LRP is to have, before anything is written. */
 
 import { serviceAddresses } from '../model/cell.ts';
+import { takenNames } from '../store/core/networks.ts';
 import { type ApiContext, currentState } from './context.ts';
 import { refuseRoutedPorts } from './edge/ports.ts';
 import { refuseListeners } from './listeners.ts';
@@ -16,7 +17,7 @@ export async function admitService(
   before: Reached | undefined,
   signal: AbortSignal,
 ): Promise<{ notes?: string[] }> {
-  if ((lrp.service ?? lrp.expose) === undefined && lrp.fixedPorts.length === 0) return {};
+  if ((lrp.service ?? lrp.expose ?? lrp.networks) === undefined && lrp.fixedPorts.length === 0) return {};
   const state = await currentState(context, signal);
   refuseReached(state, lrp);
   const known = (before?.service?.publish ?? []).map(({ hostPort, protocol }) => `${hostPort}/${protocol}`);
@@ -26,9 +27,13 @@ export async function admitService(
   const cells = [...state.cells.values()].map(({ value }) => value);
   // Other hosts cannot tell who listens there, and their published ports do not answer.
   const routing = cells.filter(({ knows }) => knows?.includes(serviceAddresses) === true);
-  const isReached = (lrp.service ?? lrp.expose) !== undefined;
+  const isReached = (lrp.service ?? lrp.expose ?? lrp.networks) !== undefined;
   if (isReached && cells.length > 0 && routing.length === 0) return { notes: [noAddresses] };
   const ids = routing.map(({ cellId }) => cellId);
-  const notes = [...refuseRoutedPorts(state, lrp), ...(await refuseListeners(context, ids, fresh, signal))];
+  const notes = [
+    ...takenNames(state, lrp),
+    ...refuseRoutedPorts(state, lrp),
+    ...(await refuseListeners(context, ids, fresh, signal)),
+  ];
   return notes.length === 0 ? {} : { notes };
 }

@@ -8,7 +8,10 @@ import type { ClusterState } from '../store/core/state.ts';
 import { refuseRoutedPorts } from './edge/ports.ts';
 import type { Unique } from './write.ts';
 
-export type Reached = Pick<DesiredLrp, 'guid' | 'domain' | 'fixedPorts' | 'expose' | 'service'>;
+export type Reached = Pick<
+  DesiredLrp,
+  'guid' | 'domain' | 'fixedPorts' | 'expose' | 'service' | 'ports' | 'networkMode' | 'networks'
+>;
 
 /** Skep gives these ports of hosts to containers by itself. */
 const chosenPorts = { from: 20_000, to: 32_767 } as const;
@@ -19,6 +22,7 @@ const ownPorts: ReadonlySet<number> = new Set([7_400, 7_401, 7_402, 7_453, 7_454
 export function refuseReached(state: ClusterState, lrp: Reached): void {
   if ((lrp.service ?? lrp.expose) !== undefined) refuseOlderHosts(state, 'names and ports of services');
   refuseTwice(lrp);
+  refuseContradiction(lrp);
   refuseRoutedPorts(state, lrp);
   for (const port of portsOf(lrp)) if (port.isPublished) refuseReserved(port.hostPort);
   if (portsOf(lrp).length === 0 && chosenNames(lrp.service).length === 0) return;
@@ -55,7 +59,11 @@ const portsOf = ({ service, fixedPorts = [] }: WithPorts): HostPort[] => [
     hostPort,
     isPublished: true,
   })),
-  ...fixedPorts.map(({ hostPort }) => ({ name: `${hostPort}/tcp`, hostPort, isPublished: false })),
+  ...fixedPorts.map(({ hostPort, protocol }) => ({
+    name: `${hostPort}/${protocol ?? 'tcp'}`,
+    hostPort,
+    isPublished: false,
+  })),
 ];
 
 const chosenNames = ({ name, aliases = [] }: ServiceSettings = {}): string[] =>
@@ -66,6 +74,35 @@ function refuseTwice(lrp: Reached): void {
   if (host !== undefined) throw twice(`port ${host} of the hosts`, 'service.publish');
   const exposed = repeated((lrp.expose ?? []).map(({ port, protocol }) => `${port}/${protocol}`));
   if (exposed !== undefined) throw twice(`the exposed port ${exposed}`, 'expose');
+}
+
+function refuseContradiction(lrp: Reached): void {
+  const { networkMode, service, fixedPorts } = lrp;
+  const refuse = (field: string, message: string, hint: string): never => {
+    throw new SkepError('InvalidRequest', message, { field, hint });
+  };
+  if (service?.dnsrr === true && service.nameInstances !== true)
+    refuse('service.dnsrr', 'dnsrr needs an address for each instance', 'set service.nameInstances, too');
+  if (networkMode === 'none' && (hasPorts(lrp) || lrp.networks !== undefined))
+    refuse(
+      'networkMode',
+      'a container without a network has no ports and no shared networks',
+      'leave them out',
+    );
+  if (networkMode !== 'host') return;
+  if (service?.egress !== undefined)
+    refuse(
+      'service.egress',
+      'Skep cannot limit where a container on the network of its host connects to',
+      'leave out egress or networkMode',
+    );
+  const moved = fixedPorts.find(({ containerPort, hostPort }) => containerPort !== hostPort);
+  if (moved !== undefined)
+    refuse(
+      'fixedPorts',
+      `on the network of the host, port ${moved.containerPort} cannot become port ${moved.hostPort}`,
+      'let the program listen there',
+    );
 }
 
 const repeated = (names: readonly string[]): string | undefined =>

@@ -85,7 +85,7 @@ export function wishedOf(
 const awake = (lrp: DesiredLrp, now: Millis): DesiredLrp =>
   isAsleep(lrp) ? updateLrp(lrp, { instances: 1 }, now) : lrp;
 
-const portFields: ReadonlySet<string> = new Set(['expose', 'fixedPorts']);
+const portFields: ReadonlySet<string> = new Set(['expose', 'fixedPorts', 'ports', 'networkMode', 'networks']);
 
 /** The LRP with the instances and names that it is to have. The same object when nothing changes. */
 function scaledAs(desired: DesiredLrp, wish: UpdateWish, now: Millis): DesiredLrp {

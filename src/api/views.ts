@@ -4,7 +4,7 @@ import type { DesiredLrp } from '../model/desired-lrp.ts';
 import { devicesOf } from '../model/devices.ts';
 import type { CellId } from '../model/ids.ts';
 import { instanceName } from '../model/instance-name.ts';
-import { addResources, noResources, type Resources, withOverhead } from '../model/resources.ts';
+import { addResources, noResources, type Resources, reservedMb, withOverhead } from '../model/resources.ts';
 import { keepsCrashing } from '../model/restart-policy.ts';
 import type { Task } from '../model/task.ts';
 import { lrpOf } from '../store/core/definitions.ts';
@@ -90,7 +90,11 @@ export function cellView(state: ClusterState, cellId: CellId): CellView | undefi
   let used: Resources = noResources;
   const usedDevices: NonNullable<CellView['usedDevices']> = [];
   const take = (work: DesiredLrp | Task | undefined, guid: string, index?: number): void => {
-    used = addResources(used, { memoryMb: work?.memoryMb ?? 0, diskMb: work?.diskMb ?? 0, containers: 1 });
+    used = addResources(used, {
+      memoryMb: work === undefined ? 0 : reservedMb(work),
+      diskMb: work?.diskMb ?? 0,
+      containers: 1,
+    });
     for (const [name, count] of devicesOf(work))
       usedDevices.push({ name, count, by: index === undefined ? guid : instanceName(guid, index) });
   };

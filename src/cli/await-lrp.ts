@@ -40,7 +40,7 @@ export interface Wait {
    * The record that the server acknowledged. A server that is behind may still show an older one, which does not
    * count.
    */
-  readonly desired: Pick<DesiredLrp, 'epoch' | 'modificationIndex' | 'checks'>;
+  readonly desired: Pick<DesiredLrp, 'epoch' | 'modificationIndex' | 'checks' | 'healthcheck'>;
   readonly timeoutMs: number;
   /** The command that undoes the request. */
   readonly takeBack: string;
@@ -115,7 +115,7 @@ interface Steadiness {
 }
 
 function steadiness({ io: { clock } }: Cli, { wanted, desired }: Wait, look: () => void): Steadiness {
-  const areChecked = wanted === 0 || desired.checks.length > 0;
+  const areChecked = wanted === 0 || desired.checks.length > 0 || desired.healthcheck?.test !== undefined;
   const beganAt = clock.monotonic();
   let neededMs = 0;
   let containers: string | undefined;

@@ -18,6 +18,8 @@ export const containerFlagFields = {
   shmSize: 'shmMb',
   hostname: 'hostname',
   tmpfs: 'tmpfs',
+  addHost: 'extraHosts',
+  network: 'networks',
   gpu: 'gpus',
   device: 'devices',
 } as const;
@@ -50,6 +52,16 @@ export function withContainerFlags(command: Command): Command {
     .option('--ulimit <name=soft[:hard]>', 'set a limit, such as nofile=4096; -1: none', each(parseUlimit))
     .option('--sysctl <name=value>', 'set a kernel parameter of the container', each(parseSysctl))
     .option('--hostname <name>', 'host name inside the container')
+    .option(
+      '--add-host <name=address>',
+      'add a line to /etc/hosts; host-gateway is the host',
+      each(parseHost),
+    )
+    .option(
+      '--network <name>',
+      'share this network with other applications; may be repeated',
+      each(parseNetwork),
+    )
     .option('--gpu <n>', 'give each container this many GPUs of its own', (text) =>
       parseWhole('--gpu', text, 1, 64),
     )
@@ -95,6 +107,24 @@ function parseSysctl(text: string) {
   const at = text.indexOf('=');
   if (at < 1) throw wrongValue('--sysctl', text, 'NAME=VALUE, such as net.core.somaxconn=1024');
   return { name: text.slice(0, at), value: text.slice(at + 1) };
+}
+
+/** Docker takes a colon, too. */
+function parseHost(text: string) {
+  const [, name, address] = /^([^=:]+)[=:](.+)$/.exec(text) ?? [];
+  if (name === undefined || address === undefined)
+    throw wrongValue('--add-host', text, 'NAME=ADDRESS, such as mail=10.0.0.5');
+  return { name, address };
+}
+
+function parseNetwork(name: string) {
+  if (['host', 'none', 'bridge'].includes(name))
+    throw wrongValue(
+      '--network',
+      name,
+      'the name of a shared network (for host and none, set networkMode in a file)',
+    );
+  return { name };
 }
 
 function parseTmpfs(text: string) {

@@ -95,6 +95,7 @@ export const flagFields: Readonly<Record<Exclude<keyof LrpFlags, 'allowFrom'>, s
     arch: 'placement.arch',
     tag: 'placement.tags',
     runtime: 'placement.runtime',
+    constraint: 'placement.constraints',
     volumeDriver: 'placement.volumeDrivers',
     sameCellAs: 'placement.sameCellAs',
     notWith: 'placement.notWith',

@@ -9,6 +9,7 @@ export interface PlacementFlags {
   readonly arch?: string;
   readonly tag?: readonly string[];
   readonly runtime?: string;
+  readonly constraint?: readonly string[];
   readonly volumeDriver?: readonly string[];
   readonly sameCellAs?: string;
   readonly notWith?: readonly string[];
@@ -28,6 +29,11 @@ export function withPlacementFlags(command: Command): Command {
     .option('--os <name>', 'only on cells with this operating system, such as linux')
     .option('--arch <name>', 'only on cells with this processor: x64, arm64')
     .option('--tag <tag>', 'only on cells with this placement tag; may be repeated', collect)
+    .option(
+      '--constraint <rule>',
+      'only on cells that meet it, such as node.labels.disk==ssd; may be repeated',
+      collect,
+    )
     .option('--runtime <name>', 'only on cells with this OCI runtime, and use it')
     .option('--volume-driver <name>', 'only on cells with this volume driver; may be repeated', collect)
     .option('--same-cell-as <name>', 'only on cells that run an instance of this LRP')
@@ -58,6 +64,7 @@ function rulesOf(flags: LrpPlacementFlags): Readonly<Record<string, unknown>> | 
     arch: flags.arch,
     tags: flags.tag,
     runtime: flags.runtime,
+    constraints: flags.constraint,
     volumeDrivers: flags.volumeDriver,
     sameCellAs: flags.sameCellAs,
     notWith: flags.notWith,

@@ -134,6 +134,7 @@ const fieldFlags: Readonly<Record<string, string>> = {
   'placement.os': '--os',
   'placement.arch': '--arch',
   'placement.tags': '--tag',
+  'placement.constraints': '--constraint',
   'placement.runtime': '--runtime',
   'placement.volumeDrivers': '--volume-driver',
   'placement.spreadBy': '--spread-by',

@@ -234,7 +234,7 @@ export const clusterVerbs: readonly Verb[] = [
     name: 'cell',
     summary: 'take hosts out of service and back',
     group: cluster,
-    commands: ['ls', 'show', 'cordon', 'uncordon', 'drain', 'undrain', 'forget', 'shell'],
+    commands: ['ls', 'show', 'label', 'cordon', 'uncordon', 'drain', 'undrain', 'forget', 'shell'],
     reads: ['ls', 'show'],
     load: async () => (await import('./commands/cell.ts')).cellCommand,
   },

@@ -32,6 +32,7 @@ export interface AuctionCell {
   readonly os: string;
   readonly arch: string;
   readonly labels: Readonly<Record<string, string>>;
+  readonly isServer?: boolean;
   readonly requiredTags: readonly string[];
   readonly optionalTags: readonly string[];
   readonly volumeDrivers: readonly string[];

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { networkNameSchema } from './container-network.ts';
 import { defaults } from './defaults.ts';
 import { cellIdSchema } from './ids.ts';
+import { labelNameSchema } from './placement.ts';
 import { defaultServiceRange, serviceRangeSchema } from './service.ts';
 
 const who = { by: z.string(), at: z.number(), reason: z.string().default('') };
@@ -22,6 +23,14 @@ export const drainSchema = z.object({
 });
 export type Drain = Readonly<z.infer<typeof drainSchema>>;
 
+export const cellLabelsSchema = z.record(
+  labelNameSchema,
+  z
+    .string()
+    .max(256)
+    .regex(/^\P{Cc}*$/u, 'must be one line'),
+);
+
 export const cellSpecSchema = z.object({
   v: z.literal(1),
   cellId: cellIdSchema,
@@ -29,6 +38,8 @@ export const cellSpecSchema = z.object({
   cordon: z.object(who).optional(),
   /** Everything here moves to other cells. Replacements start first. A drained cell is cordoned too. */
   drain: drainSchema.optional(),
+  /** Labels that operators set. They win over those from the settings of the cell. */
+  labels: cellLabelsSchema.optional(),
 });
 export type CellSpec = Readonly<z.infer<typeof cellSpecSchema>>;
 

@@ -48,6 +48,7 @@ export const cellPresenceSchema = z.object({
       allowCapabilities: names,
       allowSysctls: names,
       allowUlimits: names,
+      allowOptions: names,
     })
     .optional(),
   /** Which folders of its host containers may mount. Absent: its agent is older. */

@@ -41,6 +41,7 @@ export interface Allowed {
   readonly allowCapabilities?: readonly string[] | undefined;
   readonly allowSysctls?: readonly string[] | undefined;
   readonly allowUlimits?: readonly string[] | undefined;
+  readonly allowOptions?: readonly string[] | undefined;
 }
 
 export interface ContainerRight {
@@ -54,6 +55,10 @@ export interface AsksRights {
   readonly capAdd?: readonly string[] | undefined;
   readonly sysctls?: readonly { readonly name: string }[] | undefined;
   readonly ulimits?: readonly { readonly name: string; readonly hard: number }[] | undefined;
+  readonly securityOpt?: readonly string[] | undefined;
+  readonly networkMode?: string | undefined;
+  readonly pidMode?: string | undefined;
+  readonly logging?: { readonly driver: string } | undefined;
 }
 
 /** The rights beyond the default that an LRP or a task asks for. */
@@ -62,6 +67,10 @@ export function rightsOf({
   capAdd = [],
   sysctls = [],
   ulimits = [],
+  securityOpt = [],
+  networkMode,
+  pidMode,
+  logging,
 }: AsksRights): ContainerRight[] {
   if (privileged) return [{ setting: 'allowPrivileged', name: 'containers' }];
   const rights: ContainerRight[] = [];
@@ -71,6 +80,14 @@ export function rightsOf({
     if (!isListed(name, harmlessSysctls)) rights.push({ setting: 'allowSysctls', name });
   for (const { name, hard } of ulimits)
     if (hard !== 0 && isListed(name, guardedUlimits)) rights.push({ setting: 'allowUlimits', name });
+  const options = [
+    ...securityOpt,
+    ...(networkMode === 'host' ? ['network=host'] : []),
+    ...(pidMode === 'host' ? ['pid=host'] : []),
+    // With other drivers the engine writes to the host, or connects from there to any address.
+    ...(logging && !['json-file', 'local'].includes(logging.driver) ? [`log-driver=${logging.driver}`] : []),
+  ];
+  for (const name of options) rights.push({ setting: 'allowOptions', name });
   return rights;
 }
 
@@ -87,6 +104,7 @@ const nouns = {
   allowCapabilities: 'capability',
   allowSysctls: 'sysctl',
   allowUlimits: 'ulimit',
+  allowOptions: 'option',
 } as const;
 
 /** `capability NET_ADMIN (cell.allowCapabilities)`. */

@@ -58,6 +58,7 @@ export const eventTypes = [
   'cell.changed',
   'cell.cordoned',
   'cell.uncordoned',
+  'cell.labelled',
   'cell.draining',
   'cell.undrained',
   'cell.forgotten',

@@ -18,7 +18,8 @@ const known = new WeakMap<DesiredLrp | Task, Needs>();
 export function needsOf(work: DesiredLrp | Task): Needs | undefined {
   const limitsEgress = 'service' in work && work.service?.egress !== undefined;
   const asked = work.capAdd ?? work.sysctls ?? work.ulimits ?? work.gpus ?? work.devices;
-  if (asked === undefined && !work.privileged && !limitsEgress) return undefined;
+  const option = work.securityOpt ?? work.networkMode ?? work.pidMode ?? work.logging;
+  if ((asked ?? option) === undefined && !work.privileged && !limitsEgress) return undefined;
   if (known.has(work)) return known.get(work);
   const [rights, devices] = [rightsOf(work), devicesOf(work)];
   const words = [

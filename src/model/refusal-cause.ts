@@ -43,6 +43,7 @@ export const refusalCodes = [
   'volume-drivers',
   'tags',
   'runtime',
+  'constraints',
   /**
    * It may run only on `cellId`: its volume is there, or it is being moved there. `said`: why that cell cannot take it.
    */
@@ -112,6 +113,8 @@ export function refusalText(cause: RefusalCause): string {
       return `${noCell} with placement tag${wanted.length === 1 ? '' : 's'} ${listed(wanted)}`;
     case 'runtime':
       return `${noCell} with OCI runtime ${listed(wanted)}`;
+    case 'constraints':
+      return `${noCell} with ${wanted.join(' and ')}`;
     case 'home':
       return `${noCell}: its volume is on cell ${cellId}, which ${said}`;
     case 'target':

@@ -42,3 +42,9 @@ export function subtractResources(a: Resources, b: Resources): Resources {
     containers: a.containers - b.containers,
   };
 }
+
+/** The memory that a container takes from its cell: its limit, or its reservation if it has no limit. */
+export const reservedMb = (work: {
+  readonly memoryMb: number;
+  readonly memoryReservationMb?: number | undefined;
+}): number => work.memoryMb || (work.memoryReservationMb ?? 0);

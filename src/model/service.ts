@@ -163,29 +163,39 @@ export function serviceNames({ guid, service }: Named): string[] {
 /** The name of an application as a part of host names. */
 export const applicationZone = (domain: string): string => domain.toLowerCase();
 
+/** The same for a shared network. No application begins with `_`. */
+export const networkZone = (name: string): string => `_${name.toLowerCase()}`;
+
 /** What the addresses of an LRP depend on. */
 interface Reached {
   readonly ports: readonly unknown[];
   readonly fixedPorts: readonly unknown[];
   readonly expose?: readonly unknown[] | undefined;
   readonly service?: ServiceSettings | undefined;
+  readonly networks?: readonly unknown[] | undefined;
 }
 
 /** Whether others can reach the LRP. Its image may name ports, too: then its instances have them. */
 export const hasPorts = ({ ports, fixedPorts, expose = [], service }: Reached): boolean =>
   ports.length + fixedPorts.length + expose.length + (service?.publish?.length ?? 0) > 0;
 
+/** Programs look up the names of others before they connect, so a chosen name answers even without a port. */
+export const needsAddress = (lrp: Reached): boolean =>
+  hasPorts(lrp) || lrp.service?.name !== undefined || lrp.networks !== undefined;
+
 interface Declared {
   readonly ports?: readonly number[] | undefined;
-  readonly fixedPorts?: readonly { readonly containerPort: number }[] | undefined;
+  readonly fixedPorts?:
+    | readonly { readonly containerPort: number; readonly protocol?: Protocol | undefined }[]
+    | undefined;
   readonly expose?: readonly ExposedPort[] | undefined;
   readonly service?: ServiceSettings | undefined;
 }
 
 /** The TCP ports that answer at the address of the service, without those that only the image names. */
 export function tcpPortsOf({ ports = [], fixedPorts = [], expose = [], service }: Declared): number[] {
-  const isTcp = ({ protocol }: { readonly protocol: Protocol }): boolean => protocol === 'tcp';
-  const behind = [...fixedPorts, ...(service?.publish ?? []).filter(isTcp)].map((one) => one.containerPort);
+  const isTcp = ({ protocol }: { readonly protocol?: Protocol | undefined }): boolean => protocol !== 'udp';
+  const behind = [...fixedPorts, ...(service?.publish ?? [])].filter(isTcp).map((one) => one.containerPort);
   return [...new Set([...ports, ...behind, ...expose.filter(isTcp).map(({ port }) => port)])];
 }
 
@@ -208,7 +218,7 @@ export function isShortOfAddresses(
   services: ReadonlyMap<string, { readonly value: Service }>,
 ): boolean {
   const own = services.get(lrp.guid)?.value;
-  const isComplete = own === undefined ? !hasPorts(lrp) : (own.instances?.length ?? 0) >= namedCount(lrp);
+  const isComplete = own === undefined ? !needsAddress(lrp) : (own.instances?.length ?? 0) >= namedCount(lrp);
   if (isComplete) return false;
   let taken = 0;
   for (const { value } of services.values()) taken += 1 + (value.instances?.length ?? 0);

@@ -1,6 +1,7 @@
 /** What the router needs from whoever looks after the names of services on this host. */
 import type { ListedService } from '../api/core/service-list.ts';
 import type { HostTrouble } from '../model/host-trouble.ts';
+import type { Resolver } from './core/names.ts';
 
 export interface ServiceNames {
   /** The addresses of services and containers, such as 198.19.0.0/16. */
@@ -15,7 +16,7 @@ export interface Names {
    */
   serve(list: ServiceNames): Promise<void>;
   /** The path of the resolv.conf for containers of an application. Rejects when the disk refuses the file. */
-  resolvConf(application: string, range: string): Promise<string>;
+  resolvConf(application: string, range: string, resolver?: Resolver): Promise<string>;
   readonly troubles: readonly HostTrouble[];
   onTroubles(changed: () => void): void;
   /** Resolves when the signal has aborted. The name servers run on. */

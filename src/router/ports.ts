@@ -7,6 +7,7 @@ import type { ListenersAnswer, WantedPort } from '../api/core/listener-shapes.ts
 import type { Routing, ServicesMessage } from '../api/core/service-list.ts';
 import type { HostTrouble } from '../model/host-trouble.ts';
 import type { EgressRule, Protocol } from '../model/service.ts';
+import type { Resolver } from './core/names.ts';
 import type { AppNetwork, OtherNetwork } from './core/places.ts';
 
 /** A container that is about to be created. */
@@ -17,10 +18,13 @@ export interface Newcomer {
   readonly application: string;
   /** Absent: it may connect to everything outside the cluster. */
   readonly egress?: readonly EgressRule[] | undefined;
-  /** Other applications whose services it may reach. */
+  /** Other applications, and the zones of shared networks, whose services it may reach. */
   readonly mayReach?: readonly string[] | undefined;
   /** Chosen before the container is made, so that the way to it can be in force before it runs. */
   readonly exposed: readonly LocalPort[];
+  readonly resolver?: Resolver | undefined;
+  /** It uses the network of the host, so it gets names but no address. */
+  readonly isOnHost?: boolean | undefined;
 }
 
 /** Where a container goes. */
@@ -31,6 +35,8 @@ export interface Place {
   readonly address: string;
   /** The file of this host that becomes its `/etc/resolv.conf`. */
   readonly resolvConf: string;
+  /** Names for its `/etc/hosts`, because it asks other name servers. */
+  readonly hosts?: readonly { readonly name: string; readonly address: string }[] | undefined;
 }
 
 /** A port of the host that leads to a container. Only hosts of the cluster reach it. */

@@ -14,6 +14,7 @@ import type { HostTrouble } from '../model/host-trouble.ts';
 import type { CellId } from '../model/ids.ts';
 import type { HostFacts } from './core/host-rules.ts';
 import type { ListChange } from './core/list.ts';
+import { shortNames } from './core/names.ts';
 import type { HostContainer } from './core/service-elements.ts';
 import type { PortHolder } from './held-ports.ts';
 import type { Kernel } from './kernel-port.ts';
@@ -174,12 +175,20 @@ class HostRouter implements Router {
   }
 
   async place(newcomer: Newcomer, { signal }: { readonly signal: AbortSignal }): Promise<Place | undefined> {
-    const { clock, places, names } = this.#options;
+    const { clock, places, names, list } = this.#options;
     await this.#keeper.checked;
     const range = this.isOn ? await this.#range(signal) : undefined;
     if (range === undefined) return undefined;
+    const { application, resolver } = newcomer;
+    const naming = async () => ({
+      resolvConf: await names.resolvConf(application, range, resolver),
+      ...(resolver?.dns && {
+        hosts: shortNames([...(list.current?.services.values() ?? [])], application, resolver),
+      }),
+    });
+    if (newcomer.isOnHost) return { network: 'host', address: '', ...(await naming()) };
     const spot = await places.choose(newcomer, range, { signal });
-    const resolvConf = await names.resolvConf(newcomer.application, range);
+    const named = await naming();
     const arrival: Arrival = { newcomer, spot, placedAt: undefined };
     this.#arrive(arrival);
     try {
@@ -189,7 +198,7 @@ class HostRouter implements Router {
       throw error;
     }
     arrival.placedAt = clock.monotonic();
-    if (this.isOn) return { network: spot.network.name, address: spot.address, resolvConf };
+    if (this.isOn) return { network: spot.network.name, address: spot.address, ...named };
     this.#leave(arrival);
     return undefined;
   }

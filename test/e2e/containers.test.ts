@@ -4,6 +4,7 @@ import { chownSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { taskGuidSchema } from '../../src/model/ids.ts';
 import { type E2eCluster, e2eCluster, eventually, testImage } from '../kit/e2e-cluster.ts';
 import { skepProgram } from '../kit/program.ts';
 import { openTerminal } from '../kit/pty.ts';
@@ -21,7 +22,12 @@ beforeAll(async () => {
     execFileSync('mknod', ['-m', '660', path, 'c', '1', '5']);
     chownSync(path, 0, 20);
   }
-  const cell = { devices, allowCapabilities: ['NET_ADMIN'], services: false };
+  const cell = {
+    devices,
+    allowCapabilities: ['NET_ADMIN'],
+    allowOptions: ['seccomp=unconfined'],
+    services: false,
+  };
   cluster = await e2eCluster({ cells: 2, servers: 1, own: { 'cell-2': { cell } } });
 }, 180_000);
 afterAll(async () => {
@@ -56,6 +62,51 @@ test('each option has its effect', async () => {
     'size=3072k',
   ];
   expect(stdout.trim().split('\n'), stderr).toEqual(expected.map((text) => expect.stringContaining(text)));
+}, 180_000);
+
+test('a file sets the other options, a label chooses the cell, and an entrypoint can give up root', async () => {
+  // The log of a task stays only when it has failed.
+  const script = `hostname; cat /proc/sys/kernel/domainname; echo $WHERE; id -G; grep '^Seccomp:' /proc/self/status
+    grep -h -e mail -e 192.0.2.53 -e corp -e ndots /etc/hosts /etc/resolv.conf | sort
+    echo app:x:70:70::/:/bin/sh >> /etc/passwd; mkdir /data && chown 70:70 /data && chmod 700 /data
+    su app -c 'touch /data/x && stat -c %u /data/x'; exit 1`;
+  const guid = taskGuidSchema.parse('more');
+  expect((await skep('cell label cell-2 disk=SSD')).stdout).toBe('disk=SSD\n');
+  const body = {
+    guid,
+    image: testImage,
+    entrypoint: [],
+    action: { kind: 'run' as const, args: ['/bin/sh', '-c', script] },
+    placement: { constraints: ['node.labels.disk == ssd', 'node.role != manager'] },
+    templates: true,
+    env: [{ name: 'WHERE', value: '{{.Service.Name}}@{{ .Node.Hostname }}{{.Other}}' }],
+    hostname: 'db-{{.Task.Slot}}',
+    domainname: 'example.test',
+    groupAdd: ['4242'],
+    securityOpt: ['seccomp=unconfined'],
+    extraHosts: [{ name: 'mail', address: '192.0.2.25' }],
+    dns: ['192.0.2.53'],
+    dnsSearch: ['corp.test'],
+    dnsOptions: ['ndots:2'],
+    memoryReservationMb: 512,
+    logging: { driver: 'local', options: { 'max-size': '1m' } },
+  };
+  await cluster.client().call('desireTask', { body }, { signal: AbortSignal.timeout(60_000) });
+  await shows('task logs more', '\n70\n');
+  expect((await skep('task logs more')).stdout.trim().split('\n')).toEqual([
+    'db-1',
+    'example.test',
+    'more@cell-2{{.Other}}',
+    expect.stringContaining('4242'),
+    'Seccomp:\t0',
+    '192.0.2.25\tmail',
+    'nameserver 192.0.2.53',
+    'options ndots:2',
+    'search corp.test',
+    '70',
+  ]);
+  await skep('run picky --constraint node.labels.disk==ssd --constraint node.role==manager -d', 'true');
+  await shows('why picky', 'skep cell label cell-1 disk=ssd');
 }, 180_000);
 
 test('why names the setting, also when no cell gets an instance', async () => {

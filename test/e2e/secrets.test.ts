@@ -1,7 +1,11 @@
 /** Secrets and files from the command to the container, with real etcd and Docker. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, statfsSync } from 'node:fs';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, statfsSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { packFolder } from '../../src/base/folder-archive.ts';
+import type { DesiredLrpInput } from '../../src/model/desired-lrp.ts';
 import { type E2eCluster, e2eCluster, eventually, testImage } from '../kit/e2e-cluster.ts';
 
 let cluster: E2eCluster;
@@ -50,4 +54,74 @@ test('a container reads them from memory, follows new versions, and leaves nothi
   });
   await skep('rm -y web');
   await eventually('the values are gone', 120_000, async () => expect(existsSync(source)).toBe(false));
+}, 600_000);
+
+test("references are filled in and never shown, a folder arrives, and the image's check runs", async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'skep-folder-'));
+  const image = `skep-test/checked:${process.pid}`;
+  onTestFinished(() => {
+    rmSync(folder, { recursive: true });
+    execFileSync('docker', ['rmi', '--force', image]);
+  });
+  mkdirSync(join(folder, 'empty'));
+  writeFileSync(join(folder, 'hello.sh'), '#!/bin/sh\necho hello\n', { mode: 0o755 });
+  symlinkSync('hello.sh', join(folder, 'link'));
+  const input = `FROM ${testImage}\nHEALTHCHECK --interval=200ms --retries=2 CMD test ! -e /sick\n`;
+  execFileSync('docker', ['build', '--quiet', '--tag', image, '-'], { input, stdio: 'pipe' });
+  const limits = { signal: AbortSignal.timeout(500_000) };
+  const base64 = (await packFolder(folder)).toString('base64');
+  await cluster
+    .client()
+    .call('setSecret', { params: { name: 'site' }, query: { kind: 'file' }, body: { base64 } }, limits);
+  await skep('secret set pw', { input: 'open-sesame' });
+  await skep('secret set none --allow-empty');
+  await skep('file set run.sh', { input: '#!/bin/sh\necho "got $1 and $URL"; exec sleep 10000\n' });
+  const check = 'test ${PW} = $(cat /expected || echo ${PW}) || { echo "refused ${PW}"; exit 1; }';
+  const body: DesiredLrpInput = {
+    guid: 'cache',
+    image,
+    stopGraceMs: 0,
+    secrets: [
+      { name: 'pw', ref: 'PW' },
+      { name: 'none', ref: 'NONE' },
+    ],
+    files: [
+      { name: 'site', path: '/site', folder: true },
+      { name: 'run.sh', path: '/run.sh', mode: '0755' },
+    ],
+    env: [{ name: 'URL', value: 'redis://:${PW}@db${NONE}/$${PW}/${HOME}' }],
+    entrypoint: ['/run.sh', '${PW}'],
+    healthcheck: {},
+    readinessChecks: [
+      { kind: 'command', args: ['/bin/sh', '-c', check], intervalMs: 500, timeoutMs: 30_000 },
+    ],
+  };
+  await cluster.client().call('desireLrp', { body }, limits);
+  const shows = (words: string, text: string) =>
+    eventually(`skep ${words}`, 120_000, async () => {
+      const { stdout } = await cluster.skep(words.split(' '));
+      expect(stdout).toContain(text);
+      return stdout;
+    });
+  await shows('ps cache -o json', '"routable": true');
+  await shows('logs cache/0', 'got [secret pw] and redis://:[secret pw]@db/${PW}/${HOME}');
+  const script = 'echo $URL; /site/link; ls /site; touch /site/x 2>&1 | grep -o Read-only';
+  expect(await skep('exec cache/0', { script })).toBe(
+    'redis://:open-sesame@db/${PW}/${HOME}\nhello\nempty\nhello.sh\nlink\nRead-only\n',
+  );
+  const [container] = (await cluster.containers()).map(({ id }) => id);
+
+  const agent = cluster.agentNamed('cell-1');
+  await cluster.kill(agent, 'SIGKILL');
+  execFileSync('docker', ['exec', container ?? '', '/bin/sh', '-c', 'echo other > /expected']);
+  cluster.start(agent);
+  expect(await shows('ps cache -o json', 'refused [secret pw]')).not.toContain('open-sesame');
+  await skep('exec cache/0', { script: 'touch /sick' });
+  expect(await shows('ps cache -o json', "test ! -e /sick' exited with status 1")).not.toContain(
+    'open-sesame',
+  );
+
+  await skep(`run lost ${testImage} -d --secret pw,ref=PW --entrypoint \${PW}`);
+  expect(await shows('ps lost -o json', '[secret pw]')).not.toContain('open-sesame');
+  await skep('rm -y cache lost');
 }, 600_000);

@@ -106,6 +106,11 @@ class MemoryRuntime implements FakeRuntime {
     return this.#script(image)?.exposes ?? [];
   }
 
+  async imageHealthcheck(_id: string, { signal }: { readonly signal: AbortSignal }) {
+    await this.#reach('inspect', signal);
+    return {};
+  }
+
   async heldImage(image: string, { signal }: { readonly signal: AbortSignal }) {
     await this.#reach('heldImage', signal);
     return this.#images.held(image);

@@ -50,7 +50,7 @@ const owners: Readonly<Record<string, readonly string[]>> = {
   '@grpc/grpc-js': ['src/store/etcd/'],
   protobufjs: ['src/store/etcd/'],
   dockerode: ['src/agent/docker/'],
-  'tar-stream': ['src/agent/docker/'],
+  'tar-stream': ['src/base/folder-archive.ts', 'src/agent/docker/'],
   systeminformation: ['src/agent/host/'],
   'acme-client': ['src/api/acme/'],
   fastify: ['src/api/http/'],

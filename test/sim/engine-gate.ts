@@ -40,6 +40,7 @@ export function gatedRuntime(options: EngineGateOptions): Runtime {
     inspect: (id, { signal }) => ask(signal, () => engine.inspect(id, { signal })),
     ensureImage: (image, { signal }) => ask(signal, () => engine.ensureImage(image, { signal })),
     exposedPorts: (image, { signal }) => ask(signal, () => engine.exposedPorts(image, { signal })),
+    imageHealthcheck: (id, { signal }) => ask(signal, () => engine.imageHealthcheck(id, { signal })),
     heldImage: (image, { signal }) => ask(signal, () => engine.heldImage(image, { signal })),
     testSource: (source, { signal }) => ask(signal, () => engine.testSource(source, { signal })),
     registryImage: (image, { signal }) => ask(signal, () => engine.registryImage(image, { signal })),

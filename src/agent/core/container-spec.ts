@@ -6,6 +6,7 @@ import { type DesiredLrp, definitionOf } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
 import { imageToRun } from '../../model/image-name.ts';
 import type { Task } from '../../model/task.ts';
+import { fillTemplates } from '../../model/templates.ts';
 import type { EnvVar } from '../../model/workload.ts';
 import type { ContainerIdentity, ContainerSpec, PortMapping } from './container.ts';
 
@@ -58,6 +59,8 @@ function lastWins(env: readonly EnvVar[]): EnvVar[] {
 export interface SpecOwner {
   readonly clusterId: string;
   readonly cellId: CellId;
+  /** Its processor, such as `x64`. */
+  readonly arch?: string | undefined;
   /** The address of host ports. */
   readonly address: string;
 }
@@ -76,12 +79,32 @@ export function lrpSpec(
   const env = lrpEnvironment(lrp.env, { ...names, address: owner.address, ports });
   const { guid, stopGraceMs } = lrp;
   const identity = { kind: 'lrp', guid, ...names, definition: definitionOf(lrp), stopGraceMs } as const;
-  return { ...common(owner, lrp, identity), env, ports };
+  return withTemplates({ ...common(owner, lrp, identity), env, ports }, owner, lrp);
 }
 
 export function taskSpec(owner: SpecOwner, task: Task, attempt: string): ContainerSpec {
   const names = { kind: 'task', guid: task.guid, index: 0, instanceGuid: attempt } as const;
-  return { ...common(owner, task, names), env: taskEnvironment(task.env, owner.address), ports: [] };
+  const env = taskEnvironment(task.env, owner.address);
+  return withTemplates({ ...common(owner, task, names), env, ports: [] }, owner, task);
+}
+
+/** Linux has no room for a longer host name. */
+const hostnameMax = 64;
+
+function withTemplates(
+  spec: ContainerSpec,
+  { arch = '' }: SpecOwner,
+  work: DesiredLrp | Task,
+): ContainerSpec {
+  const { domain, labels, hostname, templates } = work;
+  const fill = (text: string): string => fillTemplates(text, { ...spec.identity, domain, labels, arch });
+  return {
+    ...spec,
+    ...(templates && { env: spec.env.map(({ name, value }) => ({ name, value: fill(value) })) }),
+    ...(hostname !== undefined && {
+      options: { ...spec.options, hostname: fill(hostname).slice(0, hostnameMax) },
+    }),
+  };
 }
 
 function common(

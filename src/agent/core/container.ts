@@ -55,6 +55,8 @@ export interface ContainerPlace {
   readonly address: string;
   /** The file of this host that becomes its `/etc/resolv.conf`. */
   readonly resolvConf: string;
+  /** Names for its `/etc/hosts`, because it asks other name servers. */
+  readonly hosts?: readonly { readonly name: string; readonly address: string }[] | undefined;
 }
 
 export interface ContainerSpec {

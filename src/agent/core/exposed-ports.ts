@@ -8,16 +8,23 @@ export const exposedRange = exposedPorts;
 
 /** What an LRP asks for itself. The engine publishes TCP ports of `ports` and `fixedPorts` already. */
 export function portsToExpose(
-  lrp: Pick<DesiredLrp, 'ports' | 'fixedPorts' | 'expose' | 'service'>,
+  lrp: Pick<DesiredLrp, 'ports' | 'fixedPorts' | 'expose' | 'service' | 'networkMode'>,
   ofImage: readonly ExposedPort[] = [],
 ): ExposedPort[] {
-  const published = [...lrp.ports, ...lrp.fixedPorts.map(({ containerPort }) => containerPort)];
-  const seen = new Set(published.map((port) => `${port}/tcp`));
+  const open: ExposedPort[] = [
+    ...lrp.ports.map((port) => ({ port, protocol: 'tcp' as const })),
+    ...lrp.fixedPorts.map(({ containerPort: port, protocol }) => ({
+      port,
+      protocol: protocol ?? ('tcp' as const),
+    })),
+  ];
+  const published = lrp.networkMode === 'host' ? [] : open.filter(({ protocol }) => protocol === 'tcp');
+  const seen = new Set(published.map(({ port }) => `${port}/tcp`));
   const behind = (lrp.service?.publish ?? []).map(({ containerPort: port, protocol }) => ({
     port,
     protocol,
   }));
-  return [...(lrp.expose ?? []), ...behind, ...ofImage].filter(({ port, protocol }) => {
+  return [...(lrp.expose ?? []), ...behind, ...open, ...ofImage].filter(({ port, protocol }) => {
     const name = `${port}/${protocol}`;
     return !seen.has(name) && seen.add(name);
   });

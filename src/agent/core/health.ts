@@ -16,8 +16,14 @@ export type CheckOutcome =
   | { readonly kind: 'failed'; readonly output: string }
   | { readonly kind: 'inconclusive' };
 
+/**
+ * With `start` it keeps Docker's pace and is never hurried. Images rely on that: a database that sets itself up answers
+ * for a moment, and then starts again.
+ */
+type PacedCheck = Check & { readonly start?: { readonly periodMs: number; readonly intervalMs: number } };
+
 export interface ProbeState {
-  readonly check: Check;
+  readonly check: PacedCheck;
   readonly purpose: 'liveness' | 'readiness';
   readonly dueAt: number;
   /** The check is running now. */
@@ -34,6 +40,7 @@ export interface ProbeState {
 
 export interface Health {
   readonly phase: 'starting' | 'healthy' | 'failed';
+  readonly startedAt: number;
   /** When the start timeout ends. Undefined: never. */
   readonly startDeadlineAt: number | undefined;
   readonly startTimeoutMs: number;
@@ -46,7 +53,7 @@ export interface Health {
 }
 
 export interface HealthPlan {
-  readonly checks: readonly Check[];
+  readonly checks: readonly PacedCheck[];
   readonly readinessChecks: readonly Check[];
   /** 0: no limit. */
   readonly startTimeoutMs: number;
@@ -62,10 +69,10 @@ export interface HealthStart {
 /** Without checks an instance is healthy at once. Without readiness checks it is also ready at once. */
 export function startHealth(plan: HealthPlan, start: HealthStart, now: number): Health {
   const healthy = start.adopted !== undefined || plan.checks.length === 0;
-  const probe = (purpose: ProbeState['purpose'], passed: boolean) => (check: Check) => ({
+  const probe = (purpose: ProbeState['purpose'], passed: boolean) => (check: PacedCheck) => ({
     check,
     purpose,
-    dueAt: passed ? now + check.intervalMs : now,
+    dueAt: passed ? now + check.intervalMs : now + (dockerPauseMs(check, 0) ?? 0),
     inFlight: false,
     failures: 0,
     everPassed: passed,
@@ -75,6 +82,7 @@ export function startHealth(plan: HealthPlan, start: HealthStart, now: number): 
   const ready = plan.readinessChecks.length === 0 || start.adopted?.routable === true;
   return {
     phase: healthy ? 'healthy' : 'starting',
+    startedAt: start.startedAt,
     startDeadlineAt: plan.startTimeoutMs > 0 ? start.startedAt + plan.startTimeoutMs : undefined,
     startTimeoutMs: plan.startTimeoutMs,
     probes: [
@@ -124,9 +132,10 @@ export function probeEnded(health: Health, index: number, outcome: CheckOutcome,
   const isPassed = outcome.kind === 'passed';
   const failures = isPassed ? 0 : probe.failures + 1;
   const isOver = failures >= failuresOf(health, probe);
+  const pauseMs = dockerPauseMs(probe.check, probe.everPassed ? Infinity : now - health.startedAt);
   const after = withProbe(health, index, {
     inFlight: false,
-    dueAt: now + (isPassed ? probe.check.intervalMs : pauseAfterFailureMs(health, probe)),
+    dueAt: now + (isPassed ? probe.check.intervalMs : (pauseMs ?? pauseAfterFailureMs(health, probe))),
     failures,
     everPassed: probe.everPassed || isPassed,
     passed: isPassed || (probe.passed && !isOver),
@@ -145,6 +154,10 @@ function failuresOf({ phase }: Health, { check, purpose }: ProbeState): number {
   if (phase === 'starting') return 1;
   return check.failures ?? (purpose === 'liveness' ? defaults.checkFailures : 1);
 }
+
+/** Undefined: it is a check of Skep's own kind. */
+const dockerPauseMs = ({ start, intervalMs }: PacedCheck, startingMs: number): number | undefined =>
+  start && (startingMs < start.periodMs ? start.intervalMs : intervalMs);
 
 /** During the start 100 ms, then twice as long each time, up to 2 s. A check that has passed once always waits 2 s. */
 function pauseAfterFailureMs(

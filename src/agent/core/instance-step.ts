@@ -211,7 +211,10 @@ const pausedText =
 type Exposed = Readonly<NonNullable<NetInfo['exposed']>>;
 
 function netInfoOf(container: Container, address: string, exposed: Exposed): NetInfo {
-  const ports = container.ports.map(({ containerPort, hostPort }) => ({ containerPort, hostPort }));
+  // These are all TCP. A fixed UDP port is among the exposed ones.
+  const ports = container.ports.flatMap(({ containerPort, hostPort, protocol }) =>
+    protocol === 'udp' ? [] : [{ containerPort, hostPort }],
+  );
   const closed = exposed.length === 0 ? {} : { exposed: [...exposed] };
   return { address, instanceAddress: container.ipAddress, ports, ...closed };
 }

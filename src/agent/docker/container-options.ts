@@ -9,18 +9,42 @@ export function processOptions({
   tty = false,
   stopSignal,
   hostname,
+  domainname,
 }: ContainerOptions = {}): Docker.ContainerCreateOptions {
   return {
     Tty: tty,
     ...(stopSignal === undefined ? {} : { StopSignal: stopSignal }),
     ...(hostname === undefined ? {} : { Hostname: hostname }),
+    ...(domainname === undefined ? {} : { Domainname: domainname }),
   };
 }
 
-export function hostOptions({ privileged, options = {} }: ContainerSpec): Docker.HostConfig {
-  const { readOnly, init, ulimits, sysctls, shmMb, tmpfs } = options;
+const newPrivileges = 'no-new-privileges=false';
+
+export function hostOptions({
+  privileged,
+  memoryMb,
+  devices = [],
+  options = {},
+}: ContainerSpec): Docker.HostConfig {
+  const { readOnly, init, ulimits, sysctls, shmMb, tmpfs, pidMode, memoryReservationMb } = options;
+  const { securityOpt = [], groupAdd = [] } = options;
+  const mayGain = privileged || securityOpt.includes(newPrivileges);
+  const security = [
+    ...(mayGain ? [] : ['no-new-privileges']),
+    ...securityOpt.filter((one) => one !== newPrivileges),
+  ];
+  const groups = [...groupAdd, ...filesOf(devices).flatMap(({ gid }) => (gid === 0 ? [] : [String(gid)]))];
   return {
-    ...(privileged ? { Privileged: true } : { ...capabilities(options), SecurityOpt: ['no-new-privileges'] }),
+    ...(privileged ? { Privileged: true } : capabilities(options)),
+    ...(security.length > 0 && { SecurityOpt: security }),
+    ...(groups.length > 0 && { GroupAdd: [...new Set(groups)] }),
+    ...(pidMode && { PidMode: pidMode }),
+    // The engine refuses a reservation above the limit.
+    ...(memoryReservationMb !== undefined && {
+      MemoryReservation: Math.min(memoryReservationMb, memoryMb || Infinity) * 2 ** 20,
+    }),
+    LogConfig: logConfig(options),
     ...(readOnly && { ReadonlyRootfs: true }),
     ...(init && { Init: true }),
     ...(ulimits && {
@@ -29,6 +53,32 @@ export function hostOptions({ privileged, options = {} }: ContainerSpec): Docker
     ...(sysctls && { Sysctls: Object.fromEntries(sysctls.map(({ name, value }) => [name, value])) }),
     ...(shmMb === undefined ? {} : { ShmSize: shmMb * 2 ** 20 }),
     ...(tmpfs && { Tmpfs: Object.fromEntries(tmpfs.map((mount) => [mount.path, mount.options ?? ''])) }),
+  };
+}
+
+/** With a driver that sends the output away, Docker keeps a copy. `skep logs` reads that, so nobody may turn it off. */
+function logConfig({ logging }: ContainerOptions): NonNullable<Docker.HostConfig['LogConfig']> {
+  const { driver = 'json-file', options: { 'cache-disabled': _, ...options } = {} } = logging ?? {};
+  const limits = driver === 'json-file' ? { 'max-size': '10m', 'max-file': '3' } : {};
+  return { Type: driver, Config: { ...limits, ...options } } as NonNullable<Docker.HostConfig['LogConfig']>;
+}
+
+/** A container with a place has a resolv.conf from the router. For others, the engine writes one. */
+export function networkOptions({ place, options = {} }: ContainerSpec): Docker.HostConfig {
+  const { networkMode = place?.network, extraHosts = [], dns, dnsSearch, dnsOptions } = options;
+  const hosts = [
+    ...extraHosts,
+    ...(place?.hosts ?? []).filter(({ name }) => !extraHosts.some((own) => own.name === name)),
+  ];
+  const self = place?.address || '127.0.0.1';
+  return {
+    ...(networkMode !== undefined && { NetworkMode: networkMode }),
+    ...(hosts.length > 0 && {
+      ExtraHosts: hosts.map(({ name, address }) => `${name}:${address === 'self' ? self : address}`),
+    }),
+    ...(!place && dns && { Dns: dns }),
+    ...(!place && dnsSearch && { DnsSearch: dnsSearch }),
+    ...(!place && dnsOptions && { DnsOptions: dnsOptions }),
   };
 }
 
@@ -55,7 +105,6 @@ export function deviceOptions({ devices }: ContainerSpec, engineName = ''): Dock
       })),
       ...(isPodman ? ids.map((id) => ({ PathOnHost: `nvidia.com/gpu=${id}` })) : []),
     ],
-    GroupAdd: [...new Set(files.flatMap(({ gid }) => (gid === 0 ? [] : [String(gid)])))],
     ...(isPodman || ids.length === 0
       ? {}
       : { DeviceRequests: [{ Driver: 'nvidia', DeviceIDs: ids, Capabilities: [['gpu']] }] }),

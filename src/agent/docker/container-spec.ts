@@ -7,7 +7,7 @@
 import type Docker from 'dockerode';
 import { deviceEnvironment } from '../core/devices.ts';
 import type { ContainerSpec, PortMapping } from '../runtime.ts';
-import { deviceOptions, hostOptions, processOptions } from './container-options.ts';
+import { deviceOptions, hostOptions, networkOptions, processOptions } from './container-options.ts';
 import { containerName, devicesLabel, exposedLabel, labelsOf, withoutOurs } from './container-view.ts';
 
 /** What the engine can do, as far as it matters here. */
@@ -64,11 +64,10 @@ function hostConfig(spec: ContainerSpec, ability: EngineAbility): Docker.HostCon
     ...deviceOptions(spec, ability.name),
     ...(spec.runtime === undefined ? {} : { Runtime: spec.runtime }),
     PortBindings: portBindings(spec),
-    ...(spec.place && { NetworkMode: spec.place.network }),
+    ...networkOptions(spec),
     ...binds(spec),
     // The cell restarts containers. If the engine did so too, they would disturb each other.
     RestartPolicy: { Name: 'no' },
-    LogConfig: { Type: 'json-file', Config: { 'max-size': '10m', 'max-file': '3' } },
   };
 }
 
@@ -80,7 +79,7 @@ function binds({ place, files = [] }: ContainerSpec): Docker.HostConfig {
 }
 
 function networking(place: ContainerSpec['place']): Pick<Docker.ContainerCreateOptions, 'NetworkingConfig'> {
-  if (place === undefined) return {};
+  if (place === undefined || place.network === 'host') return {};
   const endpoint = { IPAMConfig: { IPv4Address: place.address } };
   return { NetworkingConfig: { EndpointsConfig: { [place.network]: endpoint } } };
 }

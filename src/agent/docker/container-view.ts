@@ -184,7 +184,7 @@ function ownNetwork({
   Config,
 }: Docker.ContainerInspectInfo): Pick<Container, 'network' | 'exposed'> {
   const { NetworkMode: network = 'default' } = HostConfig;
-  if (!network.startsWith('skep-')) return {};
+  if (!network.startsWith('skep-') && network !== 'host') return {};
   return { network, exposed: exposedOf(Config.Labels[exposedName]) };
 }
 

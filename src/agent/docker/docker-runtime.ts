@@ -18,7 +18,14 @@ import { followEvents } from './engine-events.ts';
 import { type EngineInfo, readEngineInfo } from './engine-info.ts';
 import { execIn } from './exec.ts';
 import { endLeftExecs } from './exec-processes.ts';
-import { ExposedPorts, heldImage, listImages, registryImage, removeImage } from './image-store.ts';
+import {
+  ExposedPorts,
+  heldImage,
+  imageHealthcheck,
+  listImages,
+  registryImage,
+  removeImage,
+} from './image-store.ts';
 import { ensureImage } from './images.ts';
 import { KnownContainers } from './known-containers.ts';
 import { testSource } from './registry-sources.ts';
@@ -55,6 +62,7 @@ export function dockerRuntime(options: DockerRuntimeOptions): Runtime {
     ensureImage: (image, pullOptions) =>
       ensureImage(engine, image, pullOptions, (found) => ports.learn(image, found)),
     exposedPorts: (image, { signal }) => ports.of(image, signal),
+    imageHealthcheck: (id, { signal }) => imageHealthcheck(engine, id, signal),
     heldImage: (image, { signal }) => heldImage(engine, image, signal),
     registryImage: (image, { signal, sources = [] }) => registryImage(engine, image, sources, signal),
     testSource: (source, { signal }) => testSource(engine, source, signal),

@@ -8,6 +8,7 @@ import { imageIdOf, repositoryOf, splitImage } from '../../model/image-name.ts';
 import type { Source } from '../../model/registry.ts';
 import type { ExposedPort } from '../../model/service.ts';
 import { copyName, isCopyName, originalName } from '../core/copy-name.ts';
+import type { ImageHealthcheck } from '../core/healthcheck.ts';
 import { imagePorts } from '../core/image-ports.ts';
 import type { StoredImage } from '../core/old-images.ts';
 import { engineStatus } from './docker-errors.ts';
@@ -15,6 +16,11 @@ import type { Engine } from './engine.ts';
 import { fromSources } from './registry-sources.ts';
 
 const rememberedImages = 512;
+
+/** Times are in nanoseconds. 0 means that the image does not say. */
+type EngineHealthcheck = { readonly Test?: string[] | null } & Readonly<
+  Partial<Record<'Interval' | 'Timeout' | 'Retries' | 'StartPeriod' | 'StartInterval', number>>
+>;
 
 export interface ImageAnswer {
   readonly Id: string;
@@ -27,7 +33,11 @@ export interface ImageAnswer {
     readonly Volumes?: Readonly<Record<string, unknown>> | null;
     readonly Entrypoint?: readonly string[] | null;
     readonly ExposedPorts?: Readonly<Record<string, unknown>> | null;
+    readonly Healthcheck?: EngineHealthcheck | null;
+    readonly Shell?: readonly string[] | null;
   } | null;
+  /** Podman has it here. */
+  readonly Healthcheck?: EngineHealthcheck | null;
   /** Where the image is from. Only since Docker 29. */
   readonly Identity?: { readonly Pull?: readonly unknown[]; readonly Build?: readonly unknown[] };
 }
@@ -88,6 +98,32 @@ export class ExposedPorts {
     const found = await findImage(this.#engine, image, signal);
     return found === undefined ? [] : this.learn(image, found);
   }
+}
+
+/** It asks by the id of the image, because its name may lead to another one by now. */
+export async function imageHealthcheck(
+  engine: Engine,
+  id: string,
+  signal: AbortSignal,
+): Promise<ImageHealthcheck> {
+  const what = `inspect container ${id.slice(0, 12)}`;
+  const container = await engine
+    .getJson<{ Image: string }>({ what, signal }, `/containers/${id}/json`)
+    .catch((error: unknown) => {
+      if (!(error instanceof SkepError && error.code === 'ResourceNotFound')) throw error;
+    });
+  const found = container ? await inspectImage(engine, container.Image, signal) : undefined;
+  const said = found?.Config?.Healthcheck ?? found?.Healthcheck ?? {};
+  const ms = (nanos = 0): number | undefined => (nanos > 0 ? Math.ceil(nanos / 1e6) : undefined);
+  return {
+    test: said.Test ?? undefined,
+    shell: found?.Config?.Shell ?? undefined,
+    intervalMs: ms(said.Interval),
+    timeoutMs: ms(said.Timeout),
+    retries: said.Retries || undefined,
+    startPeriodMs: ms(said.StartPeriod),
+    startIntervalMs: ms(said.StartInterval),
+  };
 }
 
 export async function heldImage(

@@ -7,6 +7,7 @@ import {
   chmodSync,
   chownSync,
   existsSync,
+  lchownSync,
   lstatSync,
   mkdirSync,
   readdirSync,
@@ -14,6 +15,7 @@ import {
   rmdirSync,
   rmSync,
   statfsSync,
+  symlinkSync,
   truncateSync,
   writeFileSync,
 } from 'node:fs';
@@ -75,6 +77,30 @@ export function secretFolder({
       truncateSync(path, content.length);
       chownSync(path, uid, gid);
       chmodSync(path, mode);
+    },
+    writeFolder(owner, name, entries, { uid = -1, gid = -1 }) {
+      const top = pathOf(owner, name);
+      makeRoot(root);
+      rmSync(top, { recursive: true, force: true });
+      // An archive need not name the folders above a file.
+      const makeFolder = (path: string): void => {
+        if (existsSync(path)) return;
+        makeFolder(dirname(path));
+        mkdirSync(path);
+        chownSync(path, uid, gid);
+        chmodSync(path, 0o755);
+      };
+      mkdirSync(dirname(top), { recursive: true });
+      makeFolder(top);
+      for (const { path: below, kind, mode, content } of entries) {
+        const path = join(top, below);
+        makeFolder(kind === 'directory' ? path : dirname(path));
+        if (kind === 'file') writeFileSync(path, content);
+        if (kind === 'symlink') symlinkSync(content, path);
+        lchownSync(path, uid, gid);
+        // An agent that is not root could not empty a folder that its owner may not write.
+        if (kind !== 'symlink') chmodSync(path, kind === 'file' ? mode : mode | 0o700);
+      }
     },
     remove(owner) {
       if (!isPrivate(root)) return;

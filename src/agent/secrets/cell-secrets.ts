@@ -6,6 +6,7 @@ import type { InstanceDoing } from '../../api/core/instance-doing.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Rng } from '../../base/core/rng.ts';
+import { type FolderEntry, unpackFolder } from '../../base/folder-archive.ts';
 import type { Log } from '../../base/log.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
 import { defaults } from '../../model/defaults.ts';
@@ -64,12 +65,23 @@ export class CellSecrets {
     if (held.has(uses)) return;
     const [instances] = this.#options.units();
     const stamp = instances.get(owner)?.assigned?.secretsStamp;
-    held.fill(await this.#fetch([...uses.entries()], signal), stamp);
+    const values = await this.#fetch([...uses.entries()], signal);
+    held.fill(
+      await Promise.all(values.map(async (one) => ({ ...one, entries: await entriesOf(one) }))),
+      stamp,
+    );
   }
 
   /** The container with what `ensure` has fetched. */
   addTo(spec: ContainerSpec, work: SecretUser): ContainerSpec {
     return hasSecrets(work) ? this.#heldBy(spec.identity.instanceGuid).addTo(spec, usesOf(work)) : spec;
+  }
+
+  /** Fills in the references of a check. The values outlive the agent, so this needs no server. */
+  async filler(owner: string, work: SecretUser, signal: AbortSignal): Promise<(text: string) => string> {
+    if (usesOf(work).every(({ ref }) => ref === undefined)) return (text) => text;
+    await this.ensure(owner, work, signal);
+    return this.#heldBy(owner).filler(usesOf(work));
   }
 
   /** Hides the secrets of this container, also those that it gets later. */
@@ -151,5 +163,14 @@ export class CellSecrets {
       log.info('instance.signalled', { instance: `${lrp.actual.guid}/${lrp.actual.index}`, signal: name });
     }
     held.signalled(lrp.secretsStamp);
+  }
+}
+
+async function entriesOf({ use, value }: Fetched): Promise<FolderEntry[] | undefined> {
+  try {
+    return use.folder ? await unpackFolder(value) : undefined;
+  } catch (cause) {
+    const message = `${secretText(use)} is no folder packed with tar and gzip: ${messageOf(cause)}`;
+    throw new SkepError('InvalidRequest', message, { cause });
   }
 }

@@ -1,4 +1,5 @@
 /** The port to where a cell keeps secrets: files in the memory of the host, which outlive the agent but not the host. */
+import type { FolderEntry } from '../../base/folder-archive.ts';
 
 export interface FileAccess {
   readonly uid?: number | undefined;
@@ -16,6 +17,13 @@ export interface SecretFolder {
    * reason when this host has no room in memory.
    */
   write(owner: string, name: string, content: Uint8Array, access?: FileAccess): void;
+  /** Replaces a folder with what `unpackFolder` gave. */
+  writeFolder(
+    owner: string,
+    name: string,
+    entries: readonly FolderEntry[],
+    access: Omit<FileAccess, 'mode'>,
+  ): void;
   /** The path on the host. */
   pathOf(owner: string, name: string): string;
   /** Removes all files of this owner. */

@@ -5,6 +5,8 @@
 import { isUtf8 } from 'node:buffer';
 import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
+import type { FolderEntry } from '../../base/folder-archive.ts';
+import { fillReferences } from '../../model/references.ts';
 import { type KnownUse, pathOf, secretText } from '../../model/secret-use.ts';
 import type { ContainerSpec } from '../core/container.ts';
 import { type Hide, hiderOf } from '../core/hide-secrets.ts';
@@ -12,7 +14,7 @@ import type { FileAccess, SecretFolder } from './folder.ts';
 
 const noteSchema = z.object({
   /** What is hidden in the output of the container. */
-  hidden: z.array(z.object({ file: z.string(), name: z.string() })),
+  hidden: z.array(z.object({ file: z.string(), name: z.string(), isRef: z.boolean().optional() })),
   /** The stamp of the assignment that the files follow. */
   stamp: z.string().optional(),
   /** Signals that the container has yet to get. */
@@ -28,6 +30,8 @@ export interface Fetched {
   readonly at: number;
   readonly use: KnownUse;
   readonly value: Uint8Array;
+  /** What is in it, if it is a folder. */
+  readonly entries?: readonly FolderEntry[] | undefined;
 }
 
 export class HeldSecrets {
@@ -59,8 +63,8 @@ export class HeldSecrets {
 
   fill(values: readonly Fetched[], stamp: string | undefined): void {
     for (const one of values) this.#write(one);
-    const hidden = values.flatMap(({ at, use: { kind, name } }) =>
-      kind === 'secret' ? [{ file: `${at}`, name }] : [],
+    const hidden = values.flatMap(({ at, use: { kind, name, ref } }) =>
+      kind === 'secret' ? [{ file: `${at}`, name, isRef: ref !== undefined }] : [],
     );
     this.#save({ hidden, stamp, owed: [] });
   }
@@ -87,20 +91,42 @@ export class HeldSecrets {
   /** The container with its mounts and variables. */
   addTo(spec: ContainerSpec, uses: readonly KnownUse[]): ContainerSpec {
     const files = uses.flatMap((use, at) =>
-      use.env === undefined
-        ? [{ source: this.#folder.pathOf(this.#owner, `${at}`), target: pathOf(use) }]
+      (use.env ?? use.ref) === undefined
+        ? [
+            {
+              source: this.#folder.pathOf(this.#owner, use.folder ? `${at}.d` : `${at}`),
+              target: pathOf(use),
+            },
+          ]
         : [],
     );
     const variables = uses.flatMap((use, at) =>
       use.env === undefined ? [] : [{ name: use.env, value: variableOf(use, this.#read(`${at}`)) }],
     );
-    return { ...spec, files, env: [...variables, ...spec.env] };
+    const fill = this.filler(uses);
+    return {
+      ...spec,
+      files,
+      entrypoint: spec.entrypoint?.map(fill),
+      args: spec.args.map(fill),
+      env: [...variables, ...spec.env.map(({ name, value }) => ({ name, value: fill(value) }))],
+    };
+  }
+
+  /** Puts the values in the place of their references. */
+  filler(uses: readonly KnownUse[]): (text: string) => string {
+    const values = new Map(
+      uses.flatMap((use, at) =>
+        use.ref === undefined ? [] : [[use.ref, variableOf(use, this.#read(`${at}`))]],
+      ),
+    );
+    return (text) => fillReferences(text, values);
   }
 
   hider(): Hide {
     this.#hide ??= hiderOf(
-      (this.#note?.hidden ?? []).flatMap(({ file, name }) =>
-        [file, `${file}.old`].map((one) => ({ name, text: this.#read(one).toString() })),
+      (this.#note?.hidden ?? []).flatMap(({ file, name, isRef }) =>
+        [file, `${file}.old`].map((one) => ({ name, isRef, text: this.#read(one).toString() })),
       ),
     );
     return this.#hide;
@@ -116,7 +142,8 @@ export class HeldSecrets {
     return Buffer.from(this.#folder.read(this.#owner, name) ?? []);
   }
 
-  #write({ at, use, value }: Fetched): void {
+  #write({ at, use, value, entries }: Fetched): void {
+    if (entries !== undefined) this.#folder.writeFolder(this.#owner, `${at}.d`, entries, use);
     this.#folder.write(this.#owner, `${at}`, value, accessOf(use));
   }
 
@@ -136,10 +163,11 @@ function accessOf({ uid, gid, mode }: KnownUse): FileAccess {
 /** The engine would refuse it too, but with the value in its answer. */
 function variableOf(use: KnownUse, value: Buffer): string {
   const isText = isUtf8(value) && !value.includes(0);
-  if (isText && Buffer.byteLength(`${use.env}=`) + value.length <= variableMaxBytes) return value.toString();
+  if (isText && Buffer.byteLength(`${use.env ?? use.ref}=`) + value.length <= variableMaxBytes)
+    return value.toString();
   const why = isText ? 'is larger than 128 KiB' : 'is not text';
   throw new SkepError(
     'InvalidRequest',
-    `${secretText(use)} ${why}, so it cannot be the variable ${use.env}: use a file`,
+    `${secretText(use)} ${why}, so it cannot be the variable ${use.env ?? use.ref}: use a file`,
   );
 }

@@ -45,6 +45,7 @@ export const routeRights: { readonly [N in RouteName]: Right } = {
   forgetCell: 'change',
   cordonCell: 'change',
   uncordonCell: 'change',
+  labelCell: 'change',
   drainCell: 'change',
   undrainCell: 'change',
   getDrain: 'read',

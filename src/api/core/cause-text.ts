@@ -62,6 +62,8 @@ export function refusalShort(refusal: Refusal, need: Need | undefined, lostWith:
       return tagsText(refusal, wanted, lostWith);
     case 'runtime':
       return `no cell has runtime ${wanted.join(', ')}`;
+    case 'constraints':
+      return `no cell with ${wanted.join(' and ')}`;
     case 'home':
       return `its volume is on ${cellId}, which ${said}`;
     case 'target':

@@ -1,6 +1,6 @@
 /** Input and output of the routes about cells, drains and the settings of the brain. */
 import { z } from 'zod';
-import { brainSettingsSchema, cellSpecSchema } from '../../model/cell-spec.ts';
+import { brainSettingsSchema, cellLabelsSchema, cellSpecSchema } from '../../model/cell-spec.ts';
 import { defaults } from '../../model/defaults.ts';
 import { cellIdSchema, processGuidSchema } from '../../model/ids.ts';
 
@@ -83,7 +83,18 @@ export const drainViewSchema = z.object({
 });
 export type DrainView = z.infer<typeof drainViewSchema>;
 
+/** Labels that are not named stay as they are. */
+export const labelChangeSchema = z.strictObject({
+  /** Labels to add or change. */
+  set: cellLabelsSchema.default({}),
+  /** Names of labels to remove. */
+  remove: z.array(z.string().max(128)).max(64).default([]),
+});
+
+export const labelledSchema = z.object({ revision: z.number(), labels: z.record(z.string(), z.string()) });
+
 const {
+  networks,
   maxStarting,
   maxStartingPerCell,
   startingWeight,
@@ -102,6 +113,7 @@ export const settingsChangeSchema = z.strictObject({
   preemption: preemption.unwrap().optional(),
   autoRebalance: autoRebalance.unwrap().optional(),
   serviceRange: serviceRange.unwrap().optional(),
+  networks,
   /**
    * How long losses count as confirmed, in ms. During this time the storm guard replaces what is lost. 0: ends it now.
    */

@@ -7,7 +7,7 @@ import { secretFacts } from '../../model/secret-use.ts';
 import type { ExposedPort } from '../../model/service.ts';
 import { mountFacts } from '../../model/volume-use.ts';
 import { shownEnv } from './hidden-values.ts';
-import { optionFacts } from './option-facts.ts';
+import { healthcheckText, optionFacts } from './option-facts.ts';
 import type { Difference } from './plan-shapes.ts';
 
 /**
@@ -66,7 +66,7 @@ function factsOf(defined: Defined): Facts {
   return new Map([
     ['image', imageText(image, imageDigest)],
     ['pull policy', defined.pull ?? 'missing'],
-    ['entrypoint', commandText(defined.entrypoint ?? [])],
+    ['entrypoint', defined.entrypoint?.length === 0 ? none : commandText(defined.entrypoint ?? [])],
     ['command', commandText(action.args)],
     ['user', action.user ?? ofImage],
     ['directory', action.dir ?? ofImage],
@@ -83,8 +83,16 @@ function factsOf(defined: Defined): Facts {
     ...optionFacts(defined).map(([name, text, usual]) => [name, text ?? usual] as const),
     ['ports', listText(defined.ports)],
     ['exposed ports', listText((defined.expose ?? []).map(exposedText))],
-    ['host ports', listText(defined.fixedPorts.map((port) => `${port.containerPort}:${port.hostPort}`))],
+    [
+      'host ports',
+      listText(
+        defined.fixedPorts.map(
+          (port) => `${port.containerPort}:${port.hostPort}${port.protocol ? '/udp' : ''}`,
+        ),
+      ),
+    ],
     ['health checks', listText(defined.checks.map(checkText))],
+    ['healthcheck', defined.healthcheck ? healthcheckText(defined.healthcheck) : none],
     ['readiness checks', listText(defined.readinessChecks.map(checkText))],
     ['start timeout', defined.startTimeoutMs === 0 ? noLimit : timeText(defined.startTimeoutMs)],
     ['time to stop', timeText(defined.stopGraceMs)],
@@ -94,6 +102,7 @@ function factsOf(defined: Defined): Facts {
     ['placement tags', listText(placement.tags)],
     ['runtime', placement.runtime ?? any],
     ['volume drivers', listText(placement.volumeDrivers)],
+    ['constraints', listText(placement.constraints ?? [])],
     ['sticky', yesOrNo(placement.sticky)],
     ['spread by', placement.spreadBy ?? 'zone'],
     ['same cell as', placement.sameCellAs ?? none],

@@ -18,6 +18,8 @@ export function listedHead(lrp: DesiredLrp, { address }: Service): ServiceHead {
     address,
     names: isRemoved ? [] : serviceNames(lrp),
     ...(service?.name === undefined ? {} : { named: true }),
+    ...(service?.dnsrr === true && { dnsrr: true }),
+    ...(lrp.networks && !isRemoved && { networks: lrp.networks, since: lrp.createdAt }),
     ...(publish.length === 0 ? {} : { publish }),
   };
 }

@@ -1,4 +1,5 @@
 /** Options, rights and devices in words: what a container asks for, and what a cell offers. */
+import type { Healthcheck } from '../../model/check.ts';
 import type { ContainerOptions } from '../../model/container-options.ts';
 import { type AsksDevices, gpu } from '../../model/devices.ts';
 import type { CellView } from './row-shapes.ts';
@@ -7,7 +8,8 @@ import type { CellView } from './row-shapes.ts';
 type Fact = readonly [name: string, text: string | undefined, usual: string];
 
 export function optionFacts(work: ContainerOptions & AsksDevices): readonly Fact[] {
-  const { ulimits = [], sysctls = [], tmpfs = [], shmMb } = work;
+  const { ulimits = [], sysctls = [], tmpfs = [], shmMb, memoryReservationMb: reserved, logging } = work;
+  const { networks = [], extraHosts = [] } = work;
   return [
     list('capabilities added', work.capAdd),
     list('capabilities dropped', work.capDrop),
@@ -29,9 +31,62 @@ export function optionFacts(work: ContainerOptions & AsksDevices): readonly Fact
       sysctls.map(({ name, value }) => `${name}=${value}`),
     ),
     ['host name', work.hostname, "the container's id"],
+    ['domain name', work.domainname, 'none'],
+    flag('templates', work.templates),
+    ['reserved memory', reserved === undefined ? undefined : `${reserved} MiB`, 'its limit'],
+    list('more groups', work.groupAdd),
+    list('security options', work.securityOpt),
+    flag('processes of the host', work.pidMode === 'host'),
+    [
+      'log driver',
+      logging &&
+        [
+          logging.driver,
+          ...Object.entries(logging.options ?? {})
+            .map(logOptionText)
+            .sort(),
+        ].join(' '),
+      'json-file',
+    ],
+    ['network', work.networkMode, "its application's"],
+    list(
+      'shared networks',
+      networks.map(({ name, aliases = [] }) =>
+        aliases.length === 0 ? name : `${name} (as ${aliases.join(', ')})`,
+      ),
+    ),
+    list(
+      'more hosts',
+      extraHosts.map(({ name, address }) => `${name}=${address}`),
+    ),
+    ['name servers', work.dns?.join(', '), "Skep's"],
+    ['searched domains', work.dnsSearch && (work.dnsSearch.join(', ') || 'none'), "the host's"],
+    list('resolver options', work.dnsOptions),
     ['GPUs', work.gpus?.toString(), 'none'],
     list('devices', work.devices),
   ];
+}
+
+const logOptionText = ([name, value]: readonly [string, string]): string =>
+  `${name}=${/token|password|secret/i.test(name) ? '(hidden)' : value}`;
+
+/** Only what the definition says. The rest comes from the image. */
+export function healthcheckText({ test, retries, ...times }: Healthcheck): string {
+  const spans = [
+    ['interval', times.intervalMs],
+    ['timeout', times.timeoutMs],
+    ['start period', times.startPeriodMs],
+    ['start interval', times.startIntervalMs],
+  ] as const;
+  return [
+    test === undefined
+      ? "the image's own"
+      : test[0] === 'CMD'
+        ? JSON.stringify(test.slice(1))
+        : test.slice(1).join(' '),
+    ...spans.flatMap(([name, ms]) => (ms === undefined ? [] : [`${name} ${ms / 1_000} s`])),
+    ...(retries === undefined ? [] : [`retries ${retries}`]),
+  ].join(', ');
 }
 
 const list = (name: string, items: readonly string[] = []): Fact => [
@@ -68,6 +123,7 @@ export function offerFacts({
         ...allowCapabilities.map((name) => `capability ${name}`),
         ...allowSysctls.map((name) => `sysctl ${name}`),
         ...allowUlimits.map((name) => `ulimit ${name}`),
+        ...(allowed?.allowOptions ?? []).map((name) => `option ${name}`),
       ];
   return rights.length === 0 ? facts : [...facts, { key: 'allows', text: rights.join(', ') }];
 }

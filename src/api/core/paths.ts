@@ -35,6 +35,7 @@ export const paths = {
   getCell: { method: 'GET', path: '/v1/cells/:id' },
   forgetCell: { method: 'DELETE', path: '/v1/cells/:id' },
   cordonCell: { method: 'POST', path: '/v1/cells/:id/cordon' },
+  labelCell: { method: 'POST', path: '/v1/cells/:id/labels' },
   uncordonCell: { method: 'POST', path: '/v1/cells/:id/uncordon' },
   drainCell: { method: 'POST', path: '/v1/cells/:id/drain' },
   undrainCell: { method: 'POST', path: '/v1/cells/:id/undrain' },

@@ -18,6 +18,8 @@ import {
   cellReasonSchema,
   drainRequestSchema,
   drainViewSchema,
+  labelChangeSchema,
+  labelledSchema,
   lostCellSchema,
   settingsChangeSchema,
 } from './cell-shapes.ts';
@@ -181,6 +183,7 @@ export const routes = {
   /** Places nothing new on a cell. What runs there stays. */
   cordonCell: { ...paths.cordonCell, params: cellParams, body: cellReasonSchema, response: written },
   /** Places work on the cell again. `InvalidStateTransition` while it is drained. */
+  labelCell: { ...paths.labelCell, params: cellParams, body: labelChangeSchema, response: labelledSchema },
   uncordonCell: { ...paths.uncordonCell, params: cellParams, response: written },
   /**
    * Moves everything off a cell. `InsufficientResources` when an instance would find no other place. `anyway` drains it

@@ -18,6 +18,7 @@ function factsOf(service: ServiceSettings = {}): Readonly<Record<string, string>
     'service name': name ?? "the LRP's own",
     aliases: listText(aliases),
     'names of instances': nameInstances === true ? 'yes' : 'no',
+    'address of the name': service.dnsrr === true ? 'one for each ready instance' : 'one for all',
     'published ports': listText(publish.map(publishedText)),
     'may reach': listText(mayReach),
     egress: egress === undefined ? 'everywhere' : listText(egress.map(egressText)),

@@ -30,6 +30,12 @@ export const listedServiceSchema = z.object({
   names: z.array(z.string()),
   /** `true`: the names are its own choice. They win over those that were made from the names of LRPs. */
   named: z.boolean().optional(),
+  /** `true`: its names have the addresses of its ready instances. */
+  dnsrr: z.boolean().optional(),
+  /** The networks that it shares with other applications, and its aliases there. */
+  networks: z.array(z.object({ name: z.string(), aliases: z.array(z.string()).optional() })).optional(),
+  /** With `networks`: when its LRP was created. There the oldest service gets a name that several have. */
+  since: z.number().optional(),
   publish: z.array(publishedPortSchema).optional(),
   /** Those that run, by index. */
   instances: z.array(listedInstanceSchema),

@@ -30,7 +30,7 @@ export function portsText({
 export function wantedPorts({ service, fixedPorts, ports, expose = [] }: DesiredLrp): string[] {
   return [
     ...(service?.publish ?? []).map((port) => published({ ...port, allowFrom: undefined })),
-    ...fixedPorts.map((port) => published({ ...port, protocol: 'tcp' })),
+    ...fixedPorts.map((port) => published({ ...port, protocol: port.protocol ?? 'tcp' })),
     ...ports.filter((port) => !fixedPorts.some(({ containerPort }) => containerPort === port)).map(String),
     ...expose.map(({ port, protocol }) => (protocol === 'tcp' ? `${port}` : `${port}/${protocol}`)),
   ];

@@ -2,7 +2,8 @@
 import type { HostTrouble } from '../../model/host-trouble.ts';
 import type { CellId } from '../../model/ids.ts';
 import { instanceName } from '../../model/instance-name.ts';
-import { applicationZone, type Protocol, serviceZone } from '../../model/service.ts';
+import { applicationZone, networkZone, type Protocol, serviceZone } from '../../model/service.ts';
+import { networkOwners } from './network-names.ts';
 import type { ListedInstance } from './service-list.ts';
 import type { ServiceTrace, ServiceView, TraceStep } from './service-shapes.ts';
 import { troubleText } from './status-text.ts';
@@ -82,12 +83,28 @@ export function findService(
     );
     return all.find((one) => one.named === true) ?? all[0];
   };
-  for (const { index, word, application } of meaningsOf(short)) {
-    const service = named(word, application ?? applicationZone(from));
-    if (service !== undefined) return { service, ...(index === undefined ? {} : { index }) };
+  const owners = networkOwners(services);
+  for (const near of [applicationZone(from), ...networksOf(services, from)]) {
+    for (const { index, word, application = near } of [
+      { word: short },
+      ...meaningsOf(short),
+      ...meaningsOf(short.replace(/^tasks\./, '')),
+    ]) {
+      const service = named(word, application) ?? owners.get(application)?.get(word);
+      if (service !== undefined) return { service, ...(index === undefined ? {} : { index }) };
+    }
   }
   return undefined;
 }
+
+/** The zones of the shared networks that services of an application are on. */
+const networksOf = (services: readonly ServiceView[], application: string): string[] => [
+  ...new Set(
+    services
+      .flatMap((one) => (one.application === application ? (one.networks ?? []) : []))
+      .map(({ name }) => networkZone(name)),
+  ),
+];
 
 interface Meaning {
   readonly index?: number;
@@ -118,11 +135,18 @@ function unknownName(name: string, { services, portless, from }: TraceFacts): Tr
   return { ok: false, text, hint: 'see all names: skep services' };
 }
 
-function reachStep(service: ServiceView, { from, mayReach }: TraceFacts): TraceStep {
+function reachStep(service: ServiceView, { services, from, mayReach }: TraceFacts): TraceStep {
   const { application, publish = [] } = service;
   if (application === from || mayReach.has(application)) {
     return { ok: true, text: `containers of application ${from} may reach it` };
   }
+  const ours = networksOf(services, from);
+  const shared = service.networks?.find(({ name }) => ours.includes(networkZone(name)));
+  if (shared !== undefined)
+    return {
+      ok: true,
+      text: `containers of application ${from} may reach it if they are on the network ${shared.name}`,
+    };
   const text = `containers of application ${from} may not reach services of ${application}`;
   const hint =
     publish.length === 0

@@ -173,7 +173,9 @@ const checksMaxChars = 200;
 
 /** A cell reports a start only when it has succeeded. Until then, the definition says what the start waits for. */
 function startingText(defined: Defined | undefined): string {
-  const { checks = [], startTimeoutMs = 0 } = defined ?? {};
+  const { checks = [], startTimeoutMs = 0, healthcheck } = defined ?? {};
+  if (healthcheck !== undefined)
+    return 'its image is being pulled, or it has not passed its health check yet';
   if (checks.length === 0) return 'its image is being pulled, or its container is being created';
   const texts = checks.map(checkText).join(', ');
   const named = texts.length > checksMaxChars ? `${texts.slice(0, checksMaxChars - 1)}…` : texts;

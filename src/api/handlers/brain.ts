@@ -23,6 +23,7 @@ export const updateSettings: Handler<'updateSettings'> = async (context, { body 
     const before = nounOf('settings', record) ?? defaultBrainSettings;
     if (body.serviceRange !== undefined && body.serviceRange !== before.serviceRange)
       refuseOtherRange(state, before.serviceRange);
+    if (body.networks !== undefined) refuseOlderHosts(state, 'shared networks');
     const settings = changed(before, body, context.clock.now());
     if (JSON.stringify(settings) === JSON.stringify(before)) return { result: before };
     const message = `set ${Object.entries(body)

@@ -1,10 +1,13 @@
 /** Lists cells, and cordons, drains and forgets them. */
+
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellSpec } from '../../model/cell-spec.ts';
 import type { EventType } from '../../model/event.ts';
 import { type CellId, instanceName } from '../../model/ids.ts';
+import { clipReason } from '../../model/workload.ts';
 import { movableWork } from '../../store/core/every-cell.ts';
 import { cellSpecKey, rosterKey } from '../../store/core/keys.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { awayCells } from '../away-cells.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
@@ -130,6 +133,44 @@ export const undrainCell: Handler<'undrainCell'> = async (context, { params }, c
       : { spec, type: 'cell.undrained', message: 'is no longer drained; what has moved stays where it is' },
   );
 
+const labelsMax = 64;
+
+/** Changes nothing when the cell has these labels already. */
+export const labelCell: Handler<'labelCell'> = async (context, { params: { id }, body }, call) => {
+  const state = await currentState(context, call.signal);
+  refuseOlderHosts(state, 'labels that operators set on cells');
+  let labels: Record<string, string> = {};
+  const { revision } = await change(context, call, id, ({ labels: before = {}, ...spec }) => {
+    const missing = body.remove.find((name) => !Object.hasOwn(before, name));
+    if (missing !== undefined) throw noSuchLabel(state, id, missing);
+    const kept = Object.entries(before).filter(([name]) => !body.remove.includes(name));
+    labels = { ...Object.fromEntries(kept), ...body.set };
+    const words = Object.entries(labels).map(([name, value]) => `${name}=${value}`);
+    if (words.length > labelsMax)
+      throw new SkepError(
+        'InvalidRequest',
+        `cell ${id} would have ${words.length} labels, but at most ${labelsMax} are allowed`,
+      );
+    if (JSON.stringify(labels) === JSON.stringify(before)) return undefined;
+    const message =
+      words.length === 0
+        ? 'has only the labels of its settings'
+        : clipReason(`has the labels ${words.join(' ')}`);
+    return { spec: { ...spec, ...(words.length > 0 && { labels }) }, type: 'cell.labelled', message };
+  });
+  return { revision, labels };
+};
+
+function noSuchLabel({ cells }: ClusterState, id: CellId, name: string): SkepError {
+  if (!Object.hasOwn(cells.get(id)?.value.labels ?? {}, name))
+    return new SkepError('ResourceNotFound', `cell ${id} has no label "${name}"`, {
+      hint: `to see its labels: skep cell show ${id}`,
+    });
+  return new SkepError('InvalidRequest', `the label "${name}" comes from the settings of cell ${id}`, {
+    hint: 'remove it from cell.labels there, and restart its agent',
+  });
+}
+
 const because = (reason: string): string => (reason === '' ? '' : `: ${reason}`);
 
 interface Change {
@@ -151,7 +192,7 @@ async function change(
     const change = decide(nounOf('cellSpec', record) ?? { v: 1, cellId });
     if (change === undefined) return { result: undefined };
     const { spec, type, message } = change;
-    const isEmpty = spec.cordon === undefined && spec.drain === undefined;
+    const isEmpty = (spec.cordon ?? spec.drain ?? spec.labels) === undefined;
     return {
       puts: [
         ...(isEmpty ? [] : [put(key, spec)]),

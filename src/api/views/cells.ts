@@ -2,7 +2,9 @@
  * The list of cells. It also has cells that are away, if they still hold work, are expected back, or were cordoned or
  * drained.
  */
+
 import type { CellPresence } from '../../model/cell.ts';
+import { cellLabels } from '../../model/cell-labels.ts';
 import type { CellSpec } from '../../model/cell-spec.ts';
 import { type CellId, instanceName } from '../../model/ids.ts';
 import { noNewContainers } from '../../model/new-containers.ts';
@@ -14,15 +16,7 @@ import type { Figures } from '../figures.ts';
 import { cellView } from '../views.ts';
 import { healthValues, type SourceContext } from './health.ts';
 import { memberOf, zoneOf } from './instances.ts';
-import {
-  clipText,
-  labelText,
-  noLabels,
-  RosterChanges,
-  rounded,
-  type Values,
-  type ViewSource,
-} from './source.ts';
+import { clipText, labelText, RosterChanges, rounded, type Values, type ViewSource } from './source.ts';
 
 interface Known {
   readonly presence: CellPresence | undefined;
@@ -106,7 +100,7 @@ function usage(state: ClusterState, cellId: CellId): Values {
     engine: clipText(presence.engine.name),
     version: clipText(presence.version),
     platform: clipText(`${presence.os}/${presence.arch}`),
-    labels: clipText(labelText(presence.labels)),
+    labels: clipText(labelText(cellLabels(presence, state.cellSpecs.get(presence.cellId)?.value))),
   };
 }
 
@@ -179,6 +173,7 @@ export function cellsSource({ figures }: SourceContext): ViewSource {
     },
     measured: (_state, id) => [{ cellId: id as CellId }],
     showing: (_state, cellId) => [cellId],
-    labels: (state, id) => state.cells.get(id as CellId)?.value.labels ?? noLabels,
+    labels: (state, id) =>
+      cellLabels(state.cells.get(id as CellId)?.value ?? {}, state.cellSpecs.get(id as CellId)?.value),
   };
 }

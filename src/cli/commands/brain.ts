@@ -52,6 +52,7 @@ const kinds = {
   preemption: 'boolean',
   autoRebalance: 'boolean',
   serviceRange: 'text',
+  networks: 'list',
 } as const;
 type Name = keyof typeof kinds;
 
@@ -63,11 +64,13 @@ const settingsManual = `
   preemption          whether an instance may displace instances of lower priority
   autoRebalance       whether Skep spreads instances evenly by itself
   serviceRange        addresses of services and containers; fixed as soon as an LRP has ports
+  networks            networks that applications may share, with commas between them
 
 Examples:
   $ skep brain settings
   $ skep brain settings maxStarting=200 preemption=true
-  $ skep brain settings serviceRange=10.66.0.0/16`;
+  $ skep brain settings serviceRange=10.66.0.0/16
+  $ skep brain settings networks=proxy,monitoring`;
 
 export function brainSettingsCommand(host: Host): Command {
   const command = new Command('settings')
@@ -87,10 +90,12 @@ async function settings(cli: Cli, changes: readonly string[]): Promise<undefined
       ? await client.call('getSettings', {}, { signal })
       : (await client.call('updateSettings', { body }, { signal })).settings;
   if (isData(cli)) await printData(cli, now);
-  else for (const name of Object.keys(kinds) as Name[]) cli.print(`${name.padEnd(20)}${now[name]}`);
+  else
+    for (const name of Object.keys(kinds) as Name[])
+      cli.print(`${name.padEnd(20)}${String(now[name] ?? '') || 'none'}`);
 }
 
-function parseChange(text: string): readonly [Name, number | boolean | string] {
+function parseChange(text: string): readonly [Name, number | boolean | string | string[]] {
   const at = text.indexOf('=');
   const name = text.slice(0, at === -1 ? undefined : at);
   const value = text.slice(at + 1);
@@ -104,6 +109,7 @@ function parseChange(text: string): readonly [Name, number | boolean | string] {
     if (!/^\d{1,9}(\.\d{1,6})?$/.test(value)) throw wrongValue(name, value, 'a number of 0 or more');
     return [name as Name, Number(value)];
   }
+  if (kinds[name as Name] === 'list') return [name as Name, value.split(',').filter(Boolean)];
   if (kinds[name as Name] === 'text') return [name as Name, value];
   if (value !== 'true' && value !== 'false') throw wrongValue(name, value, 'true or false');
   return [name as Name, value === 'true'];

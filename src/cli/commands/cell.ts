@@ -1,6 +1,7 @@
 /** `skep cell`: shows hosts that run containers, and takes them out of service and back. */
 import { Command } from 'commander';
 import { cellDrainCommand } from '../cell/drain.ts';
+import { cellLabelCommand } from '../cell/label.ts';
 import { cellShellCommand } from '../cell/shell.ts';
 import { cellShowCommand } from '../cell/show.ts';
 import {
@@ -27,6 +28,7 @@ export function cellCommand(host: Host): Command {
     .usage('COMMAND [OPTIONS]')
     .addCommand(cellListCommand(host, 'ls'))
     .addCommand(cellShowCommand(host))
+    .addCommand(cellLabelCommand(host))
     .addCommand(cellCordonCommand(host))
     .addCommand(cellUncordonCommand(host))
     .addCommand(cellDrainCommand(host))

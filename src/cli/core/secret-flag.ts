@@ -3,7 +3,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { SecretKind, SecretUse } from '../../model/secret.ts';
 import { parseWhole } from './quantity.ts';
 
-const options = ['path', 'uid', 'gid', 'mode', 'env', 'signal'];
+const options = ['path', 'uid', 'gid', 'mode', 'env', 'ref', 'signal'];
 
 export function parseUse(kind: SecretKind, text: string): SecretUse {
   const field = `--${kind}`;

@@ -121,6 +121,7 @@ function cellConfig({ config, version }: AgentContext): CellConfig {
     allowCapabilities: config.cell.allowCapabilities,
     allowSysctls: config.cell.allowSysctls,
     allowUlimits: config.cell.allowUlimits,
+    allowOptions: config.cell.allowOptions,
     maxCreations: creationsOf(availableParallelism()),
   };
 }

@@ -13,6 +13,7 @@ import { changeSteps, fullSteps, nameElements } from './rules.ts';
 import {
   containerCaller,
   containerElements,
+  groupsOf,
   type HostContainer,
   type HostNetwork,
   type HostView,
@@ -168,7 +169,7 @@ export class HostRules {
 }
 
 function concerns({ cells, instances, applications }: Touched, service: ListedService): boolean {
-  if (applications.has(service.application)) return true;
+  if (applications.size > 0 && groupsOf(service).some((group) => applications.has(group))) return true;
   return service.instances.some((one) => cells.has(one.cell) || instances.has(one.instanceGuid));
 }
 

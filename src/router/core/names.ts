@@ -2,9 +2,11 @@
  * The names of services as text: hosts files for the two name servers of a host, and the resolv.conf of its containers.
  * Names may come from users, so only those that are host names get into a file.
  */
+import { networkOwners } from '../../api/core/network-names.ts';
 import type { ListedService } from '../../api/core/service-list.ts';
+import type { ContainerOptions } from '../../model/container-options.ts';
 import { ipv4Range, ipv4Text } from '../../model/ipv4-range.ts';
-import { applicationZone, serviceZone } from '../../model/service.ts';
+import { applicationZone, networkZone, serviceZone } from '../../model/service.ts';
 
 /** A port of their own, so that whatever holds port 53 of the host may keep it. The rules of the kernel lead here. */
 export const namePort = 7453;
@@ -15,34 +17,79 @@ export function nameServers(range: string): readonly [string, string] {
   return [ipv4Text(first + 1), ipv4Text(first + 2)];
 }
 
+interface HostLine {
+  /** Of an application or a shared network. */
+  readonly zone: string;
+  readonly name: string;
+  readonly address: string;
+}
+
 /**
- * One hosts file for each application. A name leads to one address only: names that somebody chose come first, then
- * those made from the names of LRPs, each by the name of the LRP. Instances come last, below names that their service has.
+ * A name belongs to one service only. In an application, names that somebody chose come first, then those made from the
+ * names of LRPs, each by the name of the LRP. Instances come last, below names that their service has.
  */
-export function hostsFiles(services: readonly ListedService[]): Map<string, string> {
+function hostLines(services: readonly ListedService[]): HostLine[] {
   const sorted = services.toSorted((a, b) => (a.guid < b.guid ? -1 : 1));
-  const owners = new Map<string, ListedService>();
-  const files = new Map<string, string[]>();
-  const claim = (name: string, service: ListedService, address = service.address): void => {
-    const zone = applicationZone(service.application);
+  const taken = new Set<string>();
+  const lines: HostLine[] = [];
+  const put = (zone: string, name: string, addresses: Iterable<string>): boolean => {
     const host = `${name}.${zone}.${serviceZone}`;
-    if (owners.has(host) || !isHostName(host)) return;
-    owners.set(host, service);
-    const lines = files.get(zone) ?? [];
-    if (lines.length === 0) files.set(zone, lines);
-    lines.push(`${address} ${host}\n`);
+    if (taken.has(host) || !isHostName(host)) return false;
+    taken.add(host);
+    for (const address of addresses) lines.push({ zone, name, address });
+    return true;
   };
-  for (const service of sorted) for (const name of chosenNames(service)) claim(name, service);
-  for (const service of sorted) for (const name of service.names) claim(name, service);
-  for (const service of sorted) {
-    const own = service.instances.filter((one) => one.address !== undefined);
-    if (own.length === 0) continue;
-    const zone = `${applicationZone(service.application)}.${serviceZone}`;
-    const held = service.names.filter((name) => owners.get(`${name}.${zone}`) === service);
-    for (const { index, address } of own)
-      for (const name of held) claim(`${index}.${name}`, service, address);
+  const held: (readonly [zone: string, name: string, service: ListedService])[] = [];
+  const claim = (zone: string, name: string, service: ListedService): void => {
+    const ready = service.dnsrr === true ? readyAddresses(service) : [];
+    // Without any address, the resolver would go on to a service of this name on a shared network.
+    if (put(zone, name, ready.length > 0 ? ready : [service.address])) held.push([zone, name, service]);
+  };
+  for (const one of sorted)
+    for (const name of chosenNames(one)) claim(applicationZone(one.application), name, one);
+  for (const one of sorted) for (const name of one.names) claim(applicationZone(one.application), name, one);
+  for (const [zone, owners] of networkOwners(services))
+    for (const [name, one] of owners) claim(zone, name, one);
+  for (const [zone, name, service] of held) {
+    if (service.instances.every(({ address }) => address === undefined)) continue;
+    for (const { index, address } of service.instances)
+      if (address !== undefined) put(zone, `${index}.${name}`, [address]);
+    put(zone, `tasks.${name}`, readyAddresses(service));
   }
-  return new Map([...files].map(([zone, lines]) => [zone, lines.toSorted().join('')]));
+  return lines;
+}
+
+const readyAddresses = ({ instances }: ListedService): string[] => [
+  ...new Set(instances.flatMap(({ ready, address }) => (ready && address !== undefined ? [address] : []))),
+];
+
+/** One hosts file for each application and each shared network. */
+export function hostsFiles(services: readonly ListedService[]): Map<string, string> {
+  const text = ({ zone, name, address }: HostLine): string => `${address} ${name}.${zone}.${serviceZone}\n`;
+  const zones = Map.groupBy(hostLines(services), ({ zone }) => zone);
+  return new Map([...zones].map(([zone, lines]) => [zone, lines.map(text).sort().join('')]));
+}
+
+/** How a container finds names, where it differs from the others of its application. */
+export type Resolver = Pick<ContainerOptions, 'networks' | 'dns' | 'dnsSearch' | 'dnsOptions'>;
+
+/** Its own application comes first, so those names win. */
+const zonesOf = (application: string, { networks = [] }: Resolver): string[] => [
+  applicationZone(application),
+  ...networks.map(({ name }) => networkZone(name)),
+];
+
+/** The short names that a container would find by asking our name servers. */
+export function shortNames(
+  services: readonly ListedService[],
+  application: string,
+  resolver: Resolver,
+): Pick<HostLine, 'name' | 'address'>[] {
+  const zones = zonesOf(application, resolver);
+  // The addresses of services stay, but those of ready instances change.
+  const all = hostLines(services.map((service) => ({ ...service, instances: [] })));
+  const lines = zones.toReversed().flatMap((zone) => all.filter((line) => line.zone === zone));
+  return [...new Map(lines.map(({ name, address }) => [name, { name, address }])).values()];
 }
 
 /** The first name may be made from the name of the LRP. Aliases are always chosen. */
@@ -53,9 +100,20 @@ export function hasOtherNames(before: ListedService | undefined, after: ListedSe
   return before !== after && (before === undefined || namesKey(before) !== namesKey(after));
 }
 
-function namesKey({ application, address, names, named, instances }: ListedService): string {
-  const own = instances.filter((one) => one.address !== undefined).map((one) => [one.index, one.address]);
-  return JSON.stringify([application, address, names, named ?? false, own]);
+function namesKey({
+  application,
+  address,
+  names,
+  named,
+  dnsrr,
+  networks,
+  since,
+  instances,
+}: ListedService): string {
+  const own = instances
+    .filter((one) => one.address !== undefined)
+    .map((one) => [one.index, one.address, one.ready]);
+  return JSON.stringify([application, address, names, named ?? false, own, dnsrr, networks, since]);
 }
 
 const hostNamePattern = /^(?:[a-z0-9_-]{1,63}\.)*[a-z0-9_-]{1,63}$/;
@@ -77,21 +135,29 @@ const ownOptions = ['ndots:1', 'timeout:1', 'attempts:3'] as const;
  * options, except those that `ownOptions` sets.
  * @param host the text of the host's own resolv.conf
  */
-export function resolvConf(application: string, range: string, host: string): string {
+export function resolvConf(
+  application: string,
+  range: string,
+  host: string,
+  resolver: Resolver = {},
+): string {
   const lines = host.split('\n').map((line) => line.trim().split(/\s+/));
   const last = lines.findLast(([word]) => word === 'search' || word === 'domain') ?? [];
-  const zone = `${applicationZone(application)}.${serviceZone}`;
+  const { dns, dnsSearch = last.slice(1), dnsOptions = [] } = resolver;
+  // Other name servers do not know our zones.
+  const zones = dns ? [] : zonesOf(application, resolver).map((zone) => `${zone}.${serviceZone}`);
   const search: string[] = [];
-  for (const domain of [zone, ...last.slice(1).map((one) => one.toLowerCase().replace(/\.$/, ''))]) {
+  for (const domain of [...zones, ...dnsSearch.map((one) => one.toLowerCase().replace(/\.$/, ''))]) {
     const fits = search.length < searchDomains && [...search, domain].join(' ').length <= searchChars;
     if (isHostName(domain) && !search.includes(domain) && fits) search.push(domain);
   }
   const options = lines
     .flatMap(([word, ...rest]) => (word === 'options' ? rest : []))
     .filter((option) => /^[a-z0-9:-]+$/.test(option) && !/^(?:ndots|timeout|attempts):/.test(option));
-  const servers = nameServers(range).map((address) => `nameserver ${address}\n`);
+  const servers = (dns ?? nameServers(range)).map((address) => `nameserver ${address}\n`);
   const searched = search.length === 0 ? '' : `search ${search.join(' ')}\n`;
-  return `${servers.join('')}${searched}options ${[...ownOptions, ...new Set(options)].join(' ')}\n`;
+  const all = new Map([...ownOptions, ...options, ...dnsOptions].map((one) => [one.split(':')[0], one]));
+  return `${servers.join('')}${searched}options ${[...all.values()].join(' ')}\n`;
 }
 
 /** The settings of one name server. See packaging/skep-dns@.service. */

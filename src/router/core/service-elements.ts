@@ -1,7 +1,7 @@
 /** What the kernel needs to know about a service, a published port, a container and a network. */
 import type { ListedCell, ListedInstance, ListedService } from '../../api/core/service-list.ts';
 import type { CellId } from '../../model/ids.ts';
-import type { EgressRule, Protocol, PublishedPort } from '../../model/service.ts';
+import { type EgressRule, networkZone, type Protocol, type PublishedPort } from '../../model/service.ts';
 import { egressChain } from './egress.ts';
 import type { Elements } from './elements.ts';
 import { addressRange, addressText, isAddress, mergeRanges } from './ranges.ts';
@@ -19,7 +19,7 @@ export interface HostContainer {
     readonly protocol: Protocol;
   }[];
   readonly egress?: readonly EgressRule[] | undefined;
-  /** Other applications whose services it may reach. */
+  /** Other applications, and the zones of shared networks, whose services it may reach. */
   readonly mayReach?: readonly string[] | undefined;
 }
 
@@ -39,7 +39,7 @@ export interface HostView {
   readonly silent: ReadonlySet<CellId>;
   /** Containers of this host, by instance guid. */
   readonly containers: ReadonlyMap<string, HostContainer>;
-  /** Who on this host may connect to the services of an application. */
+  /** Who on this host may connect to the services of an application or a shared network. */
   readonly callers: ReadonlyMap<string, readonly string[]>;
 }
 
@@ -48,6 +48,12 @@ export const networkCaller = (bridge: string): string => `may-reach "${bridge}"`
 /** A container that may reach the services of another application. */
 export const containerCaller = (bridge: string, address: string): string =>
   `may-also-reach "${bridge}" . ${address}`;
+
+/** Who may reach one of these may reach the service. */
+export const groupsOf = ({ application, networks = [] }: ListedService): string[] => [
+  application,
+  ...networks.map(({ name }) => networkZone(name)),
+];
 
 /** The address of the service, and those of its instances. */
 export function serviceElements(service: ListedService, view: HostView): Elements {
@@ -67,7 +73,7 @@ export function serviceElements(service: ListedService, view: HostView): Element
     // The instances of a database look for each other before they are ready. During a replacement the ready one counts.
     serve(all, address, ready.length > 0 ? ready : holders, view);
   }
-  for (const caller of view.callers.get(service.application) ?? []) {
+  for (const caller of groupsOf(service).flatMap((group) => view.callers.get(group) ?? [])) {
     for (const address of addresses) if (isAddress(address)) all.set(`${caller} . ${address}`, '');
   }
   return all;

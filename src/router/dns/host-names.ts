@@ -2,6 +2,7 @@
  * Makes the names of services valid on this host. It writes files for two dnsmasq and for containers, and sees to it
  * that both servers answer. They outlive the agent, and one answers while the other starts again.
  */
+import { createHash } from 'node:crypto';
 import { dirname, join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { pause } from '../../base/clock.ts';
@@ -11,7 +12,7 @@ import type { Log } from '../../base/log.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
 import type { HostTrouble } from '../../model/host-trouble.ts';
 import { applicationZone, serviceZone } from '../../model/service.ts';
-import { nameServerConf, nameServers, resolvConf } from '../core/names.ts';
+import { nameServerConf, nameServers, type Resolver, resolvConf } from '../core/names.ts';
 import type { Names, ServiceNames } from '../names.ts';
 import { ask } from './ask.ts';
 import { keepEtcHosts } from './etc-hosts.ts';
@@ -110,11 +111,13 @@ export class HostNames implements Names {
     if (isFirst || this.#diskFailure !== undefined) this.#loop.wake();
   }
 
-  async resolvConf(application: string, range: string): Promise<string> {
+  async resolvConf(application: string, range: string, resolver?: Resolver): Promise<string> {
     const folder = join(this.#options.folder, 'resolv');
-    const path = join(folder, applicationZone(application));
+    const own =
+      resolver && `+${createHash('sha256').update(JSON.stringify(resolver)).digest('hex').slice(0, 16)}`;
+    const path = join(folder, applicationZone(application) + (own ?? ''));
     await openFolder(folder);
-    await putText(path, resolvConf(application, range, await this.#hostConf()));
+    await putText(path, resolvConf(application, range, await this.#hostConf(), resolver));
     return path;
   }
 

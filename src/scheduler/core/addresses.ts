@@ -10,8 +10,8 @@ import { instanceName, type ProcessGuid } from '../../model/ids.ts';
 import {
   addressAt,
   firstServicePlace,
-  hasPorts,
   namedCount,
+  needsAddress,
   placeOf,
   type Service,
   servicePlaces,
@@ -88,7 +88,7 @@ function isService(
   before: Versioned<Service> | undefined,
   indexes: ReadonlySet<number>,
 ): boolean {
-  if (before !== undefined || hasPorts(lrp)) return true;
+  if (before !== undefined || needsAddress(lrp)) return true;
   const instances = actual.get(lrp.guid);
   if (instances === undefined) return false;
   for (const index of indexes.has(wholeLrp) ? instances.keys() : indexes) {

@@ -3,6 +3,7 @@
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { defaults } from '../../model/defaults.ts';
 import { type DesiredLrp, isWanted } from '../../model/desired-lrp.ts';
+import { paceOf } from '../../model/healthcheck-pace.ts';
 import type { CellId, Millis, ProcessGuid } from '../../model/ids.ts';
 import { andLost, type MoveCause } from '../../model/move-cause.ts';
 import { nextStartOf } from '../../model/restart-policy.ts';
@@ -275,12 +276,15 @@ function crashed(record: Actual, now: Millis): IndexVerdict {
 function claimed(
   { state, now }: ConvergeContext,
   record: Actual,
-  { startTimeoutMs }: DesiredLrp,
+  { startTimeoutMs, healthcheck }: DesiredLrp,
 ): IndexVerdict {
   if (startTimeoutMs === 0 || record.value.retire !== undefined) return nothing;
   if (waitsForImage(state, record.value)) return nothing;
+  // Only the cell knows the start period of the image. An hour covers it.
+  const patienceMs = healthcheck ? paceOf(healthcheck, { startPeriodMs: 3_600_000 }).patienceMs : 0;
   const allowedMs =
-    defaults.claimDeadlineMs + (startTimeoutMs > defaults.claimDeadlineMs ? startTimeoutMs : 0);
+    defaults.claimDeadlineMs +
+    Math.max(patienceMs, startTimeoutMs > defaults.claimDeadlineMs ? startTimeoutMs : 0);
   if (now - record.value.since <= allowedMs) return nothing;
   const minutes = Math.round(allowedMs / 60_000);
   const because = { code: 'not-started', cellId: record.value.cellId, minutes } as const;

@@ -7,6 +7,7 @@ import type { AuctionCell, Work } from '../../model/auction.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import type { PlacementRules } from '../../model/placement.ts';
 import { listed } from '../../model/refusal-cause.ts';
+import { constraints } from './constraint-filter.ts';
 import type { Filter, Seat } from './filter.ts';
 import { freeDevices, needFilters } from './need-filters.ts';
 import { storageFilters } from './storage-filters.ts';
@@ -84,7 +85,13 @@ const ociRuntime: Filter = {
 };
 
 /** Filters that depend only on the cell and the rules. Their results are kept for the whole auction. */
-export const fixedFilters: readonly Filter[] = [platform, volumeDrivers, placementTags, ociRuntime];
+export const fixedFilters: readonly Filter[] = [
+  platform,
+  volumeDrivers,
+  placementTags,
+  ociRuntime,
+  constraints,
+];
 
 export const homeOf = (work: Work): CellId | undefined => (work.kind === 'lrp' ? work.home : undefined);
 

@@ -248,6 +248,7 @@ function nature(cell: AuctionCell): string {
     volumeDrivers,
     runtimes,
     overheadMemoryMb,
+    cell.isServer,
     cell.allowed,
     cell.hasServiceAddresses,
     cell.devices,

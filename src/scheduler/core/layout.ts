@@ -61,12 +61,24 @@ export function classKey({ kind, rules }: Work): string {
   const { os, arch, tags, runtime, volumeDrivers, spreadBy } = rules;
   if (isPlain(rules)) return kind;
   const sets = [tags, volumeDrivers].map((words) => (words.length > 1 ? words.toSorted() : words));
-  return JSON.stringify([kind, os, arch, ...sets, runtime, kind === 'lrp' ? spreadBy : '']);
+  return JSON.stringify([
+    kind,
+    os,
+    arch,
+    ...sets,
+    runtime,
+    rules.constraints,
+    kind === 'lrp' ? spreadBy : '',
+  ]);
 }
 
 /** The usual case: the work has no placement rules. */
-function isPlain({ os, arch, tags, runtime, volumeDrivers, spreadBy }: PlacementRules): boolean {
-  return tags.length === 0 && volumeDrivers.length === 0 && (os ?? arch ?? runtime ?? spreadBy) === undefined;
+function isPlain({ os, arch, tags, runtime, volumeDrivers, spreadBy, constraints }: PlacementRules): boolean {
+  return (
+    tags.length === 0 &&
+    volumeDrivers.length === 0 &&
+    (os ?? arch ?? runtime ?? spreadBy ?? constraints) === undefined
+  );
 }
 
 function createLayout(pool: Pool, work: Work, baseOf: BaseOf): Layout {

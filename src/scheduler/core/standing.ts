@@ -32,6 +32,7 @@ function rulesText(work: LrpWork): string[] {
     ...one('arch', rules.arch),
     ...rules.tags.map((tag) => `tag ${tag}`),
     ...one('runtime', rules.runtime),
+    ...(rules.constraints ?? []),
     ...rules.volumeDrivers.map((driver) => `volume driver ${driver}`),
     ...(isOnEveryCell === true ? ['one instance on every cell'] : one('sticky, at home on', home)),
     ...one(`volume ${storage?.home?.volume}, at home on`, storage?.home?.cellId),

@@ -94,6 +94,7 @@ function isPlain(work: Work): boolean {
     rules.os === undefined &&
     rules.arch === undefined &&
     rules.runtime === undefined &&
+    rules.constraints === undefined &&
     rules.sameCellAs === undefined &&
     rules.maxPerCell === undefined &&
     !rules.sticky &&

@@ -2,10 +2,12 @@
  * What all claims on one cell take together. It is updated claim by claim. An instance counts until its record is
  * deleted, also while it stops.
  */
+
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { Work } from '../../model/auction.ts';
 import { addDevices, type DeviceCounts, devicesOf, noDevices } from '../../model/devices.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
+import { reservedMb } from '../../model/resources.ts';
 import type { Task } from '../../model/task.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import { parseKey, taskKey } from '../../store/core/keys.ts';
@@ -125,7 +127,8 @@ function instanceClaim(state: ClusterState, record: ActualLrp): Claim {
     isLeaving: record.presence === 'EVACUATING',
   };
   if (lrp === undefined) return { ...claim, memoryMb: 0, diskMb: 0, keeps: undefined };
-  const { memoryMb, diskMb, fixedPorts, placement } = lrp;
+  const { diskMb, fixedPorts, placement } = lrp;
+  const memoryMb = reservedMb(lrp);
   const ports = fixedPorts.length === 0 ? noPorts : fixedPorts.map(({ hostPort }) => hostPort);
   return { ...claim, memoryMb, diskMb, keeps: keepsOf(devicesOf(lrp), ports, placement.notWith) };
 }
@@ -133,11 +136,10 @@ function instanceClaim(state: ClusterState, record: ActualLrp): Claim {
 const noPorts: readonly number[] = [];
 
 function taskClaim(task: Task | undefined): Claim {
-  const { memoryMb = 0, diskMb = 0 } = task ?? {};
   return {
     guid: undefined,
-    memoryMb,
-    diskMb,
+    memoryMb: task === undefined ? 0 : reservedMb(task),
+    diskMb: task?.diskMb ?? 0,
     isStarting: task?.state === 'PENDING',
     keeps: keepsOf(devicesOf(task)),
   };

@@ -6,6 +6,7 @@
 import { allAtOnce } from '../../base/core/steps.ts';
 import type { AuctionCell, Evictable } from '../../model/auction.ts';
 import { type CellPresence, serviceAddresses } from '../../model/cell.ts';
+import { cellLabels } from '../../model/cell-labels.ts';
 import type { CellSpec } from '../../model/cell-spec.ts';
 import type { CellId } from '../../model/ids.ts';
 import { needsOf } from '../../model/needs.ts';
@@ -65,7 +66,8 @@ export function plainCell(
     taskCount: tally.taskCount,
     os: presence.os,
     arch: presence.arch,
-    labels: presence.labels,
+    labels: cellLabels(presence, spec),
+    isServer: presence.serving?.is === true,
     requiredTags: presence.requiredTags,
     optionalTags: presence.optionalTags,
     volumeDrivers: presence.volumeDrivers,

@@ -2,11 +2,13 @@
  * Work that needs a place, read from the state again when the auction begins. A list from before only says where to
  * look.
  */
+
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { LrpWork, TaskWork } from '../../model/auction.ts';
 import { type DesiredLrp, isWanted } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { needsOf } from '../../model/needs.ts';
+import { reservedMb } from '../../model/resources.ts';
 import type { Task } from '../../model/task.ts';
 import { lrpToStart } from '../../store/core/definitions.ts';
 import type { ClusterState, Versioned } from '../../store/core/state.ts';
@@ -68,7 +70,7 @@ function isAsListed(
   if (definition !== desired.generation || desired.everyCell === true) return false;
   if (rules !== desired.placement || rules.sticky || priority !== desired.priority) return false;
   if (needs !== needsOf(desired) || desired.mounts !== undefined) return false;
-  if (resources.memoryMb !== desired.memoryMb || resources.diskMb !== desired.diskMb) return false;
+  if (resources.memoryMb !== reservedMb(desired) || resources.diskMb !== desired.diskMb) return false;
   return fixedPorts.length + desired.fixedPorts.length === 0 && (home ?? lastResort) === undefined;
 }
 

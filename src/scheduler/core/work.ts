@@ -3,7 +3,7 @@ import type { LrpWork, TaskWork } from '../../model/auction.ts';
 import { cellOfIndex, type DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId, TaskGuid } from '../../model/ids.ts';
 import { needsOf } from '../../model/needs.ts';
-import type { Resources } from '../../model/resources.ts';
+import { type Resources, reservedMb } from '../../model/resources.ts';
 import type { Task } from '../../model/task.ts';
 
 const noPorts: readonly number[] = [];
@@ -37,6 +37,6 @@ export function taskWork(guid: TaskGuid, task: Task): TaskWork {
 }
 
 /** What one container takes from a cell. A limit of 0 reserves nothing. */
-export function resourcesOf(limits: { readonly memoryMb: number; readonly diskMb: number }): Resources {
-  return { memoryMb: limits.memoryMb, diskMb: limits.diskMb, containers: 1 };
+export function resourcesOf(limits: Pick<Task, 'memoryMb' | 'diskMb' | 'memoryReservationMb'>): Resources {
+  return { memoryMb: reservedMb(limits), diskMb: limits.diskMb, containers: 1 };
 }

@@ -104,6 +104,19 @@ const cellSchema = z.strictObject({
     .default([]),
   /** Which of the limits `memlock`, `nice` and `rtprio` `--ulimit` may raise here. */
   allowUlimits: z.array(z.enum(guardedUlimits)).max(64).default([]),
+  /** Options that loosen a container's walls, such as `[network=host, pid=host, seccomp=unconfined, log-driver=*]`. */
+  allowOptions: z
+    .array(
+      z
+        .string()
+        .max(128)
+        .regex(
+          /^(network|pid|seccomp|apparmor|label|no-new-privileges|log-driver)=\S+$/,
+          'must be an option such as network=host, seccomp=unconfined or log-driver=*',
+        ),
+    )
+    .max(64)
+    .default([]),
   /** Devices that work may ask for, such as `[{name: zigbee, path: /dev/ttyUSB0}]`. The cell finds GPUs by itself. */
   devices: z
     .array(deviceSchema)

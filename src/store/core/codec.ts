@@ -72,11 +72,12 @@ export type Decoded<K extends Key['kind']> =
  * something else. A record that depends on such a field says format 2, so they leave it alone. In memory it is format 1.
  * The same holds for settings with another `serviceRange`.
  */
-const twoFormats: ReadonlySet<Key['kind']> = new Set(['desired', 'actual', 'task', 'settings']);
+const twoFormats: ReadonlySet<Key['kind']> = new Set(['desired', 'actual', 'task', 'settings', 'cellSpec']);
 
 function needsFormat2(value: Noun): boolean {
   if ('number' in value) return false;
   if ('env' in value && (hasSecrets(value) || value.mounts !== undefined)) return true;
+  if ('cellId' in value && 'labels' in value && !('bootId' in value || 'env' in value)) return true;
   if ('serviceRange' in value)
     return value.serviceRange !== defaultServiceRange || value.networks !== undefined;
   if ('definition' in value && value.definition !== undefined) return true;

@@ -1,4 +1,6 @@
 /** The networks that applications share. */
+import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import { networkZone, serviceNames } from '../../model/service.ts';
 import type { ClusterState } from './state.ts';
 
 /** A network exists while an LRP is on it, or while the setting `networks` names it. */
@@ -8,4 +10,32 @@ export function knownNetworks({ settings, desired }: Pick<ClusterState, 'setting
     if (value.networks !== undefined && value.removedAt === undefined)
       for (const { name } of value.networks) names.add(name);
   return [...names].sort();
+}
+
+type Member = Pick<DesiredLrp, 'guid' | 'service' | 'networks'>;
+
+const namesOn = (lrp: Member, zone: string): string[] =>
+  (lrp.networks ?? []).flatMap(({ name, aliases = [] }) =>
+    networkZone(name) === zone ? [...serviceNames(lrp), ...aliases] : [],
+  );
+
+/** For each name that an older LRP has on a network of this one: where the name leads. */
+export function takenNames({ desired }: Pick<ClusterState, 'desired'>, lrp: Member): string[] {
+  if (lrp.networks === undefined) return [];
+  const since = desired.get(lrp.guid)?.value.createdAt ?? Infinity;
+  const older = [...desired.values()]
+    .map(({ value }) => value)
+    .filter((other) => other.networks && other.removedAt === undefined && other.createdAt < since)
+    .sort((a, b) => a.createdAt - b.createdAt);
+  const own = lrp.guid.toLowerCase();
+  return lrp.networks.flatMap(({ name: network }) =>
+    namesOn(lrp, networkZone(network)).flatMap((name) => {
+      const other = name !== own && older.find((one) => namesOn(one, networkZone(network)).includes(name));
+      return other
+        ? [
+            `on the network ${network}, "${name}" leads to ${other.guid}, which is older. Other applications reach ${lrp.guid} as ${own}`,
+          ]
+        : [];
+    }),
+  );
 }

@@ -4,6 +4,7 @@ import { offerFacts } from '../../../api/core/option-facts.ts';
 import type { CellView } from '../../../api/core/routes.ts';
 import type { ViewRow } from '../../../api/core/view-shapes.ts';
 import { roughSpan } from '../../../api/core/words.ts';
+import { cellLabels } from '../../../model/cell-labels.ts';
 import { formatMb, grouped } from '../columns-format.ts';
 import type { PageContext } from '../page.ts';
 import type { TextLine } from '../text-page.ts';
@@ -20,7 +21,7 @@ export function cellState(cell: CellView | undefined): string {
 
 export function cellLines(cell: CellView, context: PageContext): readonly TextLine[] {
   const { presence } = cell;
-  const labels = Object.entries(presence.labels).map(([name, value]) => `${name}=${value}`);
+  const labels = Object.entries(cellLabels(presence, cell.spec)).map(([name, value]) => `${name}=${value}`);
   const optional = (key: string, text: string): readonly TextLine[] => (text === '' ? [] : [{ key, text }]);
   return [
     { key: 'state', text: cellState(cell), role: 'strong' },

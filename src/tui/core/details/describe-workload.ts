@@ -2,7 +2,7 @@
 
 import { asleepWords, autoscaleText, isAsleep } from '../../../api/core/autoscale-text.ts';
 import { shownEnv } from '../../../api/core/hidden-values.ts';
-import { optionFacts } from '../../../api/core/option-facts.ts';
+import { healthcheckText, optionFacts } from '../../../api/core/option-facts.ts';
 import type { LrpView } from '../../../api/core/routes.ts';
 import { serviceDifferences } from '../../../api/core/service-diff.ts';
 import { roughSpan, spanOf } from '../../../api/core/words.ts';
@@ -116,10 +116,10 @@ function workloadLines(work: DesiredLrp | Task): readonly (TextLine | undefined)
   return [
     { key: 'image', text: work.image },
     ...(work.pull === undefined ? [] : [{ key: 'pull', text: work.pull }]),
-    fact('entrypoint', work.entrypoint?.map(quoted).join(' ')),
+    fact('entrypoint', work.entrypoint && (work.entrypoint.map(quoted).join(' ') || 'none')),
     {
       key: 'command',
-      text: action.args.map(quoted).join(' ') || (work.entrypoint === undefined ? "the image's own" : 'none'),
+      text: action.args.map(quoted).join(' ') || (work.entrypoint?.length ? 'none' : "the image's own"),
     },
     fact('folder', action.dir),
     fact('user', action.user),
@@ -140,7 +140,9 @@ const quoted = (argument: string): string =>
 
 function lrpOnlyLines(desired: DesiredLrp): readonly (TextLine | undefined)[] {
   const { ports, fixedPorts, checks, readinessChecks, startTimeoutMs, stopGraceMs, priority } = desired;
-  const fixed = fixedPorts.map(({ containerPort, hostPort }) => `${hostPort} to ${containerPort}`);
+  const fixed = fixedPorts.map(
+    ({ containerPort, hostPort, protocol }) => `${hostPort} to ${containerPort}${protocol ? '/udp' : ''}`,
+  );
   return [
     fact('ports', ports.join(', ')),
     fact('fixed host ports', fixed.join(', ')),
@@ -150,6 +152,7 @@ function lrpOnlyLines(desired: DesiredLrp): readonly (TextLine | undefined)[] {
     ),
     ...serviceDifferences(undefined, desired.service).map(({ field, after }) => fact(field, after)),
     fact('health checks', checks.map(checkText).join('; ')),
+    fact('healthcheck', desired.healthcheck && healthcheckText(desired.healthcheck)),
     fact('readiness checks', readinessChecks.map(checkText).join('; ')),
     { key: 'start within', text: startTimeoutMs === 0 ? 'no limit' : spanOf(startTimeoutMs) },
     { key: 'stop', text: `SIGKILL ${spanOf(stopGraceMs)} after ${desired.stopSignal ?? 'SIGTERM'}` },
@@ -175,6 +178,7 @@ function placementText(rules: PlacementRules): string {
     tags.length === 0 ? '' : `tags ${tags.join(' ')}`,
     runtime === undefined ? '' : `runtime ${runtime}`,
     volumeDrivers.length === 0 ? '' : `volume drivers ${volumeDrivers.join(' ')}`,
+    ...(rules.constraints ?? []),
     sticky ? 'back to the cell it ran on' : '',
     spreadBy === undefined ? '' : `spread by ${spreadBy}`,
     sameCellAs === undefined ? '' : `where ${sameCellAs} runs`,

@@ -1,0 +1,103 @@
+/** A small folder as one value of the store: a tar archive with gzip. It keeps names, modes, empty folders and links. */
+import { lstat, readdir, readFile, readlink, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { gunzipSync, gzipSync } from 'node:zlib';
+import { extract, pack } from 'tar-stream';
+import { secretMaxBytes } from '../model/secret-use.ts';
+import { SkepError } from './core/errors.ts';
+
+/** Each container has its own copy, in the memory of its host. */
+const maxBytes = 8 * 2 ** 20;
+const maxEntries = 2_000;
+/** With the headers and the padding of all entries. */
+const maxArchiveBytes = maxBytes + maxEntries * 4_096;
+
+export interface FolderEntry {
+  /** From the top of the folder, such as `conf.d/site.conf`. */
+  readonly path: string;
+  readonly kind: 'file' | 'directory' | 'symlink';
+  readonly mode: number;
+  /** For a link: where it leads. */
+  readonly content: Buffer;
+}
+
+const tooLarge = (what: string): SkepError =>
+  new SkepError('TooLarge', `the folder has more than ${what}`, {
+    hint: 'put it into the image, or into a volume',
+  });
+
+/** Counts entries, and throws at the first that is too much. */
+function budget(): (bytes: number) => void {
+  let [entries, sum] = [0, 0];
+  return (bytes) => {
+    if (++entries > maxEntries) throw tooLarge('2,000 files and folders');
+    sum += bytes;
+    if (sum > maxBytes) throw tooLarge('8 MiB');
+  };
+}
+
+/** The same content gives the same bytes: times and owners are left out. Links are not followed. */
+export async function packFolder(folder: string): Promise<Buffer> {
+  if (!(await stat(folder)).isDirectory()) throw new SkepError('InvalidRequest', `${folder} is no folder`);
+  const tar = pack();
+  const spend = budget();
+  const walk = async (below: string): Promise<void> => {
+    for (const one of (await readdir(join(folder, below))).sort()) {
+      const name = join(below, one);
+      const path = join(folder, name);
+      const found = await lstat(path);
+      spend(found.isFile() ? found.size : 0);
+      const header = { name, mode: found.mode & 0o777, mtime: new Date(0) };
+      if (found.isFile()) tar.entry(header, await readFile(path));
+      else if (found.isSymbolicLink())
+        tar.entry({ ...header, type: 'symlink', linkname: await readlink(path) });
+      else if (found.isDirectory()) {
+        tar.entry({ ...header, type: 'directory' });
+        await walk(name);
+      } else throw new SkepError('InvalidRequest', `${path} is no file, folder or link`);
+    }
+  };
+  await walk('');
+  tar.finalize();
+  const packed = gzipSync(await buffer(tar), { level: 9 });
+  if (packed.length > secretMaxBytes) throw tooLarge('500 KiB when it is compressed');
+  return packed;
+}
+
+/** No entry leaves the folder, has the name of another, or lies below a link. Throws with the reason otherwise. */
+export async function unpackFolder(packed: Uint8Array): Promise<FolderEntry[]> {
+  const tar = extract();
+  const spend = budget();
+  const entries = new Map<string, FolderEntry>();
+  tar.end(gunzipSync(packed, { maxOutputLength: maxArchiveBytes }));
+  for await (const entry of tar) {
+    const { name, type: kind, mode = 0o644, size = 0, linkname } = entry.header;
+    spend(size);
+    const content = kind === 'directory' ? Buffer.alloc(0) : await buffer(entry);
+    if (kind === 'directory') entry.resume();
+    const parts = name.split('/').filter((part) => part !== '' && part !== '.');
+    const path = parts.join('/');
+    if (kind === 'directory' && path === '') continue;
+    if (kind !== 'file' && kind !== 'directory' && kind !== 'symlink')
+      throw wrong(name, 'is no file, folder or symbolic link');
+    if (path === '' || parts.includes('..')) throw wrong(name, 'is outside the folder');
+    if (entries.has(path)) throw wrong(name, 'is there twice');
+    entries.set(path, {
+      path,
+      kind,
+      mode: mode & 0o777,
+      content: kind === 'symlink' ? Buffer.from(linkname ?? '') : content,
+    });
+  }
+  for (const path of entries.keys()) {
+    for (const { index } of path.matchAll(/\//g)) {
+      const above = entries.get(path.slice(0, index));
+      if (above !== undefined && above.kind !== 'directory') throw wrong(path, 'lies below a link or a file');
+    }
+  }
+  return [...entries.values()];
+}
+
+const wrong = (name: string, why: string): SkepError =>
+  new SkepError('InvalidRequest', `${JSON.stringify(name)} ${why}`);
