@@ -81,7 +81,7 @@ describe('the hosts files', () => {
     [
       'an instance has a name when it has an address',
       [service('db', 1, { names: ['db', 'sql'], instances: [instance(0, '198.19.1.10'), instance(1)] })],
-      ['shop: 0.db 10, 0.sql 10, db 1, sql 1'],
+      ['shop: 0.db 10, 0.sql 10, db 1, sql 1, tasks.db 10, tasks.sql 10'],
     ],
     [
       'an instance has none below a name that belongs to another service',
@@ -107,7 +107,11 @@ describe('the hosts files', () => {
     const parent = service('db', 1, { application: 'eu', instances: [instance(0, '198.19.1.10')] });
     const child = service('0', 2, { application: 'db.eu' });
     const lines = [...hostsFiles([parent, child]).values()].join('').trimEnd().split('\n');
-    expect(lines.sort()).toEqual(['198.19.1.1 db.eu.skep.internal', '198.19.1.2 0.db.eu.skep.internal']);
+    expect(lines.sort()).toEqual([
+      '198.19.1.1 db.eu.skep.internal',
+      '198.19.1.10 tasks.db.eu.skep.internal',
+      '198.19.1.2 0.db.eu.skep.internal',
+    ]);
   });
 });
 
