@@ -65,7 +65,7 @@ import { cancelTask, deleteTask, desireTask, getTask, listTasks } from './handle
 import { startUpdate } from './handlers/updates.ts';
 import { getUsage } from './handlers/usage.ts';
 import { view } from './handlers/view.ts';
-import { getVolume, listVolumes } from './handlers/volumes.ts';
+import { createVolume, getVolume, listVolumes, removeVolume } from './handlers/volumes.ts';
 
 export const operations: { readonly [N in RouteName]: Handler<N> } = {
   version,
@@ -98,6 +98,8 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   readFile,
   listVolumes,
   getVolume,
+  createVolume,
+  removeVolume,
   listCells,
   getCell,
   forgetCell,

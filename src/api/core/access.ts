@@ -40,6 +40,8 @@ export const routeRights: { readonly [N in RouteName]: Right } = {
   readFile: 'change',
   listVolumes: 'read',
   getVolume: 'read',
+  createVolume: 'change',
+  removeVolume: 'change',
   listCells: 'read',
   getCell: 'read',
   forgetCell: 'change',

@@ -31,6 +31,8 @@ export const paths = {
   readFile: { method: 'GET', path: '/v1/files/:name' },
   listVolumes: { method: 'GET', path: '/v1/volumes' },
   getVolume: { method: 'GET', path: '/v1/volumes/:domain/:name' },
+  createVolume: { method: 'PUT', path: '/v1/volumes/:domain/:name' },
+  removeVolume: { method: 'DELETE', path: '/v1/volumes/:domain/:name' },
   listCells: { method: 'GET', path: '/v1/cells' },
   getCell: { method: 'GET', path: '/v1/cells/:id' },
   forgetCell: { method: 'DELETE', path: '/v1/cells/:id' },

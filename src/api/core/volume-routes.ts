@@ -1,11 +1,18 @@
 /** Routes for volumes. */
 import { z } from 'zod';
-import { domainNameSchema } from '../../model/ids.ts';
-import { volumeNameSchema, volumeSchema } from '../../model/volume.ts';
+import { cellIdSchema, domainNameSchema } from '../../model/ids.ts';
+import { drawnIdSchema, volumeDriverSchema, volumeNameSchema, volumeSchema } from '../../model/volume.ts';
 import { paths } from './paths.ts';
 
 /** Names one volume in a path. */
 export const volumeParams = z.object({ domain: domainNameSchema, name: volumeNameSchema });
+
+const problemSchema = z.object({
+  severity: z.enum(['error', 'warning']),
+  text: z.string(),
+  hint: z.string(),
+});
+export type VolumeProblem = z.infer<typeof problemSchema>;
 
 /** The record of a volume, and what a server knows besides. */
 export const volumeViewSchema = volumeSchema.extend({
@@ -13,8 +20,8 @@ export const volumeViewSchema = volumeSchema.extend({
   text: z.string(),
   /** Absent: it has no home. */
   homeState: z.enum(['present', 'draining', 'away']).optional(),
-  /** Its size, as its home measured it last. */
-  bytes: z.number().optional(),
+  /** Where its home keeps the files. */
+  folder: z.string().optional(),
   /** Free space on the disk that holds it. */
   freeBytes: z.number().optional(),
   /** The LRPs and tasks that need it, whether they run or not. */
@@ -24,7 +31,7 @@ export const volumeViewSchema = volumeSchema.extend({
   /** The instances and tasks that mount it now, such as `db/0`. */
   mountedBy: z.array(z.string()),
   /** What is wrong with it, and what to do. The worst comes first. */
-  problems: z.array(z.object({ severity: z.enum(['error', 'warning']), text: z.string(), hint: z.string() })),
+  problems: z.array(problemSchema),
 });
 export type VolumeView = z.infer<typeof volumeViewSchema>;
 
@@ -37,4 +44,25 @@ export const volumeRoutes = {
   },
   /** One volume, with its users. */
   getVolume: { ...paths.getVolume, params: volumeParams, response: volumeViewSchema },
+  /** Creates a volume with a chosen `home` or a `driver`. `ResourceExists` when it exists with another one. */
+  createVolume: {
+    ...paths.createVolume,
+    params: volumeParams,
+    body: z.strictObject({ home: cellIdSchema.optional(), driver: volumeDriverSchema.optional() }),
+    response: z.object({ revision: z.number(), volume: volumeViewSchema, isNew: z.boolean() }),
+  },
+  /**
+   * Removes a volume and deletes its data, or only the `set` with this id. `ResourceConflict` while it is used, unless its
+   * home is away and `lost` is set. With `ifId` it removes only the volume that has this id.
+   */
+  removeVolume: {
+    ...paths.removeVolume,
+    params: volumeParams,
+    query: z.strictObject({
+      set: drawnIdSchema.optional(),
+      lost: z.stringbool().default(false),
+      ifId: drawnIdSchema.optional(),
+    }),
+    response: z.object({ revision: z.number() }),
+  },
 } as const;

@@ -1,7 +1,10 @@
 /** The facts of a volume in words, for the command line and the terminal UI. */
+import { SkepError } from '../../base/core/errors.ts';
 import type { Millis } from '../../model/ids.ts';
+import type { DataSet, Volume } from '../../model/volume.ts';
+import { volumeText } from '../../model/volume-use.ts';
 import type { VolumeView } from './volume-routes.ts';
-import { roughSpan, sizeOf } from './words.ts';
+import { roughSpan, sizeOf, spanOf } from './words.ts';
 
 export interface VolumeFact {
   /** The title of its column in a list. */
@@ -33,11 +36,52 @@ function copyAge({ sets }: VolumeView, now: Millis): string {
 
 const usersText = ({ users }: VolumeView): string => users.map(({ guid }) => guid).join(', ');
 
+const mountsText = ({ users }: VolumeView): string =>
+  users
+    .map(
+      ({ kind, guid, path, readOnly }) =>
+        `${kind === 'task' ? 'task ' : ''}${guid} at ${path}${readOnly ? ', read-only' : ''}`,
+    )
+    .join('; ') || 'nothing';
+
 /** The columns of `skep volumes`, and the lines of `skep volume show`. */
 export const volumeFacts: readonly VolumeFact[] = [
   { title: 'HOME', label: 'Home', cell: homeText },
   { title: 'SIZE', label: 'Size', align: 'right', cell: ({ bytes }) => sizeText(bytes) },
   { title: 'FREE', label: 'Free', align: 'right', cell: ({ freeBytes }) => sizeText(freeBytes) },
   { title: 'COPY', label: 'Copy', align: 'right', cell: copyAge },
-  { title: 'USED BY', label: 'Used by', cell: usersText },
+  { title: 'USED BY', label: 'Used by', cell: usersText, long: mountsText },
 ];
+
+/** As `skep volume rm` takes it: `data@2` for what was kept aside in epoch 2, otherwise with the id of the set. */
+export function setName(volume: Volume, set: DataSet): string {
+  const alike = volume.sets.filter(({ kind, epoch }) => kind === 'aside' && epoch === set.epoch);
+  return `${volumeText(volume)}@${set.kind === 'aside' && alike.length === 1 ? set.epoch : set.id}`;
+}
+
+export function setText({ kind, cellId, at, bytes, before }: DataSet, now: Millis): string {
+  const snapshot = before ? `snapshot from before definition ${before.to} of ${before.lrp}` : 'snapshot';
+  const what = { standby: 'standby copy', snapshot, aside: 'data that was kept aside' }[kind];
+  const size = bytes === undefined ? '' : `, ${sizeText(bytes)}`;
+  return `${what}, on ${cellId}${size}, with the writes until ${spanOf(now - at)} ago`;
+}
+
+/** Why a volume may not be removed. || @param isAway nothing can reach its data now */
+export function inUse(
+  { text, users, mountedBy }: Pick<VolumeView, 'text' | 'users' | 'mountedBy'>,
+  isAway: boolean,
+): SkepError | undefined {
+  const [first] = users;
+  if (first === undefined && mountedBy.length === 0) return undefined;
+  const names = first === undefined ? mountedBy : users.map(({ guid }) => guid);
+  const end =
+    first?.kind === 'task'
+      ? `skep task cancel ${first.guid}`
+      : `skep rm ${first?.guid}, or skep update ${first?.guid} --volume-rm ${first?.path}`;
+  const usual = first === undefined ? 'try again when it has stopped' : `first: ${end}`;
+  return new SkepError('ResourceConflict', `volume ${text} is used by ${names.join(', ')}`, {
+    hint: isAway
+      ? `if its data is gone for good, and they are to begin empty: skep volume rm --lost ${text}`
+      : usual,
+  });
+}

@@ -1,10 +1,12 @@
 /** Explains one instance of an LRP in a sentence, and says what to do. */
+
 import type { ActualLrp, Refusal } from '../../model/actual-lrp.ts';
 import type { Check } from '../../model/check.ts';
 import { endedByItself, lastCrash, neverRan } from '../../model/crash-cause.ts';
 import type { Defined } from '../../model/definition.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { type CellId, instanceName, type Millis, type ProcessGuid } from '../../model/ids.ts';
+import { isOfMounts } from '../../model/refusal-cause.ts';
 import { nextStartOf } from '../../model/restart-policy.ts';
 import { type Roster, type Storm, stormsOf } from '../../model/roster.ts';
 import { lastCrashText } from './crash-text.ts';
@@ -217,6 +219,10 @@ function explainUnclaimed(state: Surroundings, lrp: ActualLrp): Explanation {
 
 /** Why the auction found no place, with the nearest cell. */
 export function explainRefusal(refusal: Refusal): Explanation {
+  // Without a nearest cell, its volumes keep it off all cells.
+  if (isOfMounts(refusal.cause?.code ?? '') && refusal.nearest === undefined) {
+    return { summary: refusal.message, ...(refusal.change && { hint: refusal.change }) };
+  }
   if (refusal.cells === 0) {
     return {
       summary: `${refusal.message} (no cell is present)`,

@@ -60,6 +60,8 @@ export interface WhyQuestion {
   readonly rollout?: RolloutView | undefined;
   /** What autoscaling does with the LRP. */
   readonly scaling?: string | undefined;
+  /** Which volumes decide where it runs. */
+  readonly homes?: string | undefined;
   /** What cells said about their instances just now, by instance guid. */
   readonly told?: ReadonlyMap<string, Told> | undefined;
 }
@@ -153,14 +155,16 @@ const isWell = (lrp: ActualLrp): boolean =>
 function summarise(
   desired: DesiredLrp | undefined,
   instances: readonly Instance[],
-  { guid, index, now, rollout, scaling = '' }: WhyQuestion,
+  { guid, index, now, rollout, scaling = '', homes = '' }: WhyQuestion,
   address: string,
 ): Pick<Why, 'summary' | 'head'> {
   const [first] = instances;
   if (index !== undefined && first !== undefined) return { summary: first.summary, head: '' };
   const counted = countedText(desired, instances, now);
   const changes = rollout === undefined ? '' : rolloutText(guid, rollout);
-  const head = [counted.text, changes, address, scaling].filter((text) => text !== '').join('; ');
+  const head = [counted.text, changes, address, scaling, counted.isAll ? homes : '']
+    .filter((text) => text !== '')
+    .join('; ');
   if (counted.isAll || first === undefined) return { summary: head };
   const name = instanceName(first.actual.guid, first.actual.index);
   return { summary: `${head}; ${name} ${first.summary}`, head };

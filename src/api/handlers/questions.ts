@@ -26,6 +26,7 @@ import { rolloutView } from '../running-changes.ts';
 import { mountsLeftOut, taskBefore, taskName, unfinishedTask } from '../update-task.ts';
 import { wishedOf } from '../update-wish.ts';
 import { mountNotes } from '../volumes/notes.ts';
+import { homesText, withAges } from '../volumes/why.ts';
 import { refuseRemoved } from './lrps.ts';
 
 export const why: Handler<'why'> = async (context, { params, query }, call) => {
@@ -36,7 +37,14 @@ export const why: Handler<'why'> = async (context, { params, query }, call) => {
   const held = state.rollouts.get(params.guid as ProcessGuid)?.value;
   const rollout = held && rolloutView(state, held);
   const scaling = explainAutoscale(context, params.guid as ProcessGuid);
-  const answer = explain(state, { ...question, now, told, rollout, scaling });
+  const answer = explain(state, {
+    ...question,
+    now,
+    told,
+    rollout,
+    scaling,
+    homes: homesText(state, params.guid),
+  });
   if (answer === undefined) throw noSuchLrp(state, params.guid);
   const { index } = query;
   const standing =
@@ -45,7 +53,7 @@ export const why: Handler<'why'> = async (context, { params, query }, call) => {
       : context.explainer?.standing(state, params.guid as ProcessGuid, index, now);
   const shortfall = await context.explainer?.shortfall(state, question, context.clock, call.signal);
   return {
-    ...answer,
+    ...withAges(state, answer, now),
     ...(standing === undefined ? {} : { standing }),
     ...(shortfall === undefined ? {} : { shortfall }),
   };

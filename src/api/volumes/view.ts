@@ -1,10 +1,12 @@
 /** What people see of a volume. */
-import { instanceName } from '../../model/ids.ts';
+
+import { instanceName, type Millis } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { mountersOf, usersOf } from '../../store/core/volumes.ts';
 import type { VolumeView } from '../core/volume-routes.ts';
+import { foundProblem, foundSets, volumeProblems } from './problems.ts';
 
 function homeState({ cells, cellSpecs }: ClusterState, { home }: Volume): Pick<VolumeView, 'homeState'> {
   if (home === undefined) return {};
@@ -12,7 +14,8 @@ function homeState({ cells, cellSpecs }: ClusterState, { home }: Volume): Pick<V
   return { homeState: cellSpecs.get(home)?.value.drain === undefined ? 'present' : 'draining' };
 }
 
-export function volumeView(state: ClusterState, volume: Volume): VolumeView {
+export function volumeView(state: ClusterState, volume: Volume, now: Millis): VolumeView {
+  const disk = volume.home && state.cells.get(volume.home)?.value.volumeDisk;
   const mounters = mountersOf(state, volume).map(({ guid, instance }) =>
     instance === undefined ? guid : instanceName(guid, instance.index),
   );
@@ -20,8 +23,10 @@ export function volumeView(state: ClusterState, volume: Volume): VolumeView {
     ...volume,
     text: volumeText(volume),
     ...homeState(state, volume),
+    ...(disk && { folder: `${disk.folder}/${volume.data}/data` }),
+    ...(disk?.freeMb !== undefined && { freeBytes: disk.freeMb * 2 ** 20 }),
     users: usersOf(state, volume),
     mountedBy: [...new Set(mounters)],
-    problems: [],
+    problems: [...volumeProblems(state, volume, now), ...foundSets(state, volume).map(foundProblem)],
   };
 }

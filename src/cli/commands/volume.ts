@@ -1,11 +1,23 @@
 /** `skep volume`: data that outlives containers. */
+
 import { Command } from 'commander';
 import type { Host } from '../io.ts';
+import { volumeCreateCommand } from '../volume/create.ts';
 import { volumeListCommand, volumeShowCommand } from '../volume/list.ts';
+import { volumeRemoveCommand } from '../volume/remove.ts';
 
 const manual = `
 A volume lies on the disk of one cell, its home. Whatever mounts it runs there. Skep
 creates a volume when it is first used, and only 'skep volume rm' deletes its data.
+
+'skep run', 'skep update' and 'skep task run' mount with -v SOURCE:PATH[:OPTION,…]:
+
+  -v data:/data             the volume "data" of the application, for all instances
+  --volume-each data:/data  data.0, data.1, … With --every-cell: data.CELL
+  -v /srv/www:/www          a folder or file of the host, if the cell's settings allow it
+  ro                        read-only
+  nocopy                    do not fill a new volume with the files of the image
+  create                    create the folder of the host if it is missing
 
 Examples:
   $ skep run db postgres:17 --volume data:/var/lib/postgresql/data
@@ -19,5 +31,7 @@ export function volumeCommand(host: Host): Command {
     .usage('COMMAND [OPTIONS]')
     .addCommand(volumeListCommand(host, 'ls'))
     .addCommand(volumeShowCommand(host))
+    .addCommand(volumeCreateCommand(host))
+    .addCommand(volumeRemoveCommand(host))
     .addHelpText('after', manual);
 }

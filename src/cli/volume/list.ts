@@ -1,15 +1,17 @@
 /** `skep volume ls` and `skep volume show`. */
+
 import { Command } from 'commander';
 import type { VolumeView } from '../../api/core/volume-routes.ts';
-import { volumeFacts } from '../../api/core/volume-text.ts';
+import { setName, setText, volumeFacts } from '../../api/core/volume-text.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
+import { formatAge, type Paint } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { findVolume, volumeArgument } from './find.ts';
 
 interface ListFlags {
-  readonly domain?: string;
+  readonly app?: string;
   readonly cell?: string;
 }
 
@@ -17,13 +19,13 @@ export function volumeListCommand(host: Host, name = 'volumes'): Command {
   const command: Command = new Command(name)
     .summary('list volumes: homes, sizes, copies and users')
     .description('Lists volumes with their home, their size, the free space there, and who uses them.')
-    .option('--domain <name>', 'only those of this application')
+    .option('--app <name>', 'only those of this application')
     .option('--cell <name>', 'only those whose home is this cell')
     .action((flags: ListFlags) => runCli(host, command, (cli) => list(cli, flags)));
   return withGlobals(command);
 }
 
-async function list(cli: Cli, { domain, cell }: ListFlags): Promise<undefined> {
+async function list(cli: Cli, { app: domain, cell }: ListFlags): Promise<undefined> {
   const { rows } = await cli.client.call('listVolumes', { query: { domain, cell } }, { signal: cli.signal });
   const now = cli.io.clock.now();
   await printListing<VolumeView>(cli, {
@@ -33,8 +35,18 @@ async function list(cli: Cli, { domain, cell }: ListFlags): Promise<undefined> {
     ],
     rows,
     nameOf: (row) => row.text,
-    none: 'No volumes. Skep creates one when it is first used: skep run NAME IMAGE --volume data:/data',
+    none:
+      (domain ?? cell)
+        ? 'No volume matches.'
+        : 'No volumes. Skep creates one when it is first used: skep run NAME IMAGE --volume data:/data',
   });
+  if (cli.format !== 'table' && cli.format !== 'wide') return;
+  for (const {
+    text,
+    problems: [worst],
+  } of rows) {
+    if (worst !== undefined) cli.note(escapeText(`${text}: ${worst.text}. See: skep volume show ${text}`));
+  }
 }
 
 export function volumeShowCommand(host: Host): Command {
@@ -48,10 +60,39 @@ export function volumeShowCommand(host: Host): Command {
 
 async function show(cli: Cli, text: string): Promise<undefined> {
   const volume = await findVolume(cli, text);
-  if (isData(cli)) return await printData(cli, volume).then(() => undefined);
-  const now = cli.io.clock.now();
-  for (const fact of volumeFacts) {
-    const value = (fact.long ?? fact.cell)(volume, now);
-    if (value !== '') cli.print(`${`${fact.label}:`.padEnd(12)} ${escapeText(value)}`);
-  }
+  if (isData(cli)) await printData(cli, volume);
+  else if (cli.format === 'name') cli.print(volume.text);
+  else for (const line of volumeLines(volume, cli.io.clock.now(), cli.paint)) cli.print(line);
+}
+
+function volumeLines(volume: VolumeView, now: number, paint: Paint): string[] {
+  const { driver, hold, sets, problems } = volume;
+  const options = Object.entries(driver?.options ?? {}).map(([name, value]) => `${name}=${value}`);
+  const facts = [
+    ['Volume', volume.text],
+    ...volumeFacts.map((fact) => [fact.label, (fact.long ?? fact.cell)(volume, now)]),
+    ['Mounted by', volume.mountedBy.join(', ')],
+    ['Held', hold && `${hold.text}. Nothing may mount it now`],
+    // Somebody may be looking at the screen. `-o json` has the password.
+    [
+      'Driver',
+      driver && [driver.name, ...options].join(' ').replace(/(pass\w*|secret\w*)=[^,\s]*/gi, '$1=…'),
+    ],
+    ['Folder', volume.isNew === true ? undefined : volume.folder],
+    ['Epoch', driver ? undefined : `${volume.epoch}`],
+    ['Created', `${formatAge(volume.createdAt, now)} ago`],
+  ];
+  const older = sets.filter(({ kind }) => kind !== 'standby');
+  return [
+    ...facts.flatMap(([label, value]) =>
+      value && value !== '-' ? [`${`${label}:`.padEnd(13)}${escapeText(value)}`] : [],
+    ),
+    ...(older.length === 0 ? [] : ['', 'Older data, until you remove it with skep volume rm:']),
+    ...older.map((set) => escapeText(`  ${setName(volume, set)}  ${setText(set, now)}`)),
+    ...problems.flatMap(({ severity, text, hint }) => [
+      '',
+      paint(severity === 'error' ? 'red' : 'yellow', escapeText(`${volume.text}: ${text}`)),
+      `  ${paint('cyan', 'Try:')} ${escapeText(hint)}`,
+    ]),
+  ];
 }

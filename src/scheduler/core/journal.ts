@@ -238,7 +238,9 @@ export function unplacedEvents(unplaced: readonly Unplaced[], now: Millis): Jour
       refusal.nearest === undefined
         ? ''
         : `; nearest is ${refusal.nearest.cellId}, which lacks ${refusal.nearest.lacks}`;
-    const text = `cannot be placed: ${refusal.message}${nearest}`;
+    // Only an operator can end the wait for a home, so the line says how.
+    const ways = refusal.cause?.code === 'volume-home' && nearest === '' ? `; ${refusal.change}` : '';
+    const text = `cannot be placed: ${refusal.message}${nearest}${ways}`;
     const { guid, index } = work;
     return [{ type: 'instance.unplaced', guid, index, text, cellId: undefined, cause: refusal.cause }];
   });

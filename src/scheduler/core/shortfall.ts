@@ -2,11 +2,13 @@
  * What keeps an instance or a task without a place off each cell, and which changes would help. Like the refusals of the
  * auction it uses the auction's own filters, but for every cell and by the state as it is now.
  */
+
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { AuctionCell, Work } from '../../model/auction.ts';
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { lostCellsOf } from '../../model/roster.ts';
+import { isOpen } from '../../store/core/claims.ts';
 import { lrpToStart } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type CellLack, lackOn, ownCellOf } from './explain.ts';
@@ -68,8 +70,9 @@ export function* shortfallSteps(
   const waiting = refusedOf(state, guid, index);
   if (waiting === undefined) return undefined;
   const { name, work } = waiting;
-  // No cell lacks anything: the refusal itself says what it waits for.
-  if (work.storage?.wait !== undefined) return undefined;
+  // Room would not help then, and the refusal itself says what does.
+  const { wait, home } = work.storage ?? {};
+  if (wait !== undefined || (home !== undefined && !isOpen(state, home.cellId))) return undefined;
   const own = ownCellOf(work);
   const mayTake = ({ cellId }: { readonly cellId: CellId }): boolean => own === undefined || own === cellId;
   const ranOn = own === undefined || state.cells.has(own) ? waiting.ranOn : own;

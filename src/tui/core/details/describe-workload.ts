@@ -11,6 +11,7 @@ import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import type { PlacementRules } from '../../../model/placement.ts';
 import { secretFacts } from '../../../model/secret-use.ts';
 import type { Task } from '../../../model/task.ts';
+import { mountText } from '../../../model/volume-use.ts';
 import { formatMb, grouped } from '../columns-format.ts';
 import type { PageContext } from '../page.ts';
 import type { TextLine } from '../text-page.ts';
@@ -190,7 +191,7 @@ function placementText(rules: PlacementRules): string {
 
 /** Facts that may take many lines. They come last. */
 function longLines(
-  work: Pick<DesiredLrp, 'env' | 'secrets' | 'files' | 'labels' | 'annotation'> & {
+  work: Pick<DesiredLrp, 'env' | 'secrets' | 'files' | 'mounts' | 'labels' | 'annotation'> & {
     readonly routes?: object;
   },
 ): readonly TextLine[] {
@@ -198,6 +199,10 @@ function longLines(
   const listed = (title: string, entries: readonly (readonly [string, string])[]): readonly TextLine[] =>
     entries.length === 0 ? [] : [gap, heading(title), ...entries.map(([key, text]) => ({ key, text }))];
   return [
+    ...listed(
+      'Mounts',
+      (work.mounts ?? []).map((mount) => [mount.path, mountText(mount)] as const),
+    ),
     ...listed('Secrets and files', secretFacts(work)),
     ...listed('Labels', Object.entries(labels)),
     ...listed(

@@ -1,0 +1,97 @@
+/** What is wrong with volumes, and what to do about it. */
+import type { CellId, Millis } from '../../model/ids.ts';
+import type { Volume } from '../../model/volume.ts';
+import { type FoundSet, isFull } from '../../model/volume-disk.ts';
+import { isSameVolume, type VolumeId, volumeText, waysWithoutHome } from '../../model/volume-use.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { usersOf } from '../../store/core/volumes.ts';
+import type { VolumeProblem } from '../core/volume-routes.ts';
+import { setName } from '../core/volume-text.ts';
+import { sizeOf, spanOf } from '../core/words.ts';
+
+export const waysText = (volume: Volume, now: Millis): string =>
+  waysWithoutHome(volume, (at) => `from ${spanOf(now - at)} ago`).join('; or ');
+
+/** Whether no instance can reach the data that counts: its home is away, or has lost it. */
+export function isOutOfReach({ cells }: ClusterState, { home, data }: Volume): boolean {
+  if (home === undefined) return false;
+  return !cells.has(home) || cells.get(home)?.value.volumeDisk?.missing?.includes(data) === true;
+}
+
+function homeProblems(state: ClusterState, volume: Volume, now: Millis): VolumeProblem[] {
+  const { home } = volume;
+  if (home === undefined) return [];
+  const name = volumeText(volume);
+  const disk = state.cells.get(home)?.value.volumeDisk;
+  if (!state.cells.has(home)) {
+    const severity = usersOf(state, volume).length > 0 ? 'error' : 'warning';
+    return [{ severity, text: `its home ${home} is away`, hint: waysText(volume, now) }];
+  }
+  if (disk?.problem !== undefined) {
+    const text = `${home} cannot read ${disk.folder}: ${disk.problem}`;
+    return [{ severity: 'error', text, hint: `repair or mount that disk on ${home}` }];
+  }
+  if (isOutOfReach(state, volume)) {
+    const others = waysWithoutHome(volume, (at) => `from ${spanOf(now - at)} ago`).slice(1);
+    const hint = [`mount the disk that has it at ${disk?.folder}`, ...others].join('; or ');
+    return [{ severity: 'error', text: `its data is missing on ${home}`, hint }];
+  }
+  if (!isFull(disk)) return [];
+  const text = `the disk of its home ${home} is full: ${sizeOf(disk?.freeMb ?? 0)} free`;
+  return [
+    { severity: 'error', text, hint: `make room in ${disk?.folder}, or: skep volume move ${name} CELL` },
+  ];
+}
+
+/** The worst first. */
+export function volumeProblems(state: ClusterState, volume: Volume, now: Millis): VolumeProblem[] {
+  return homeProblems(state, volume, now);
+}
+
+type Found = FoundSet & { readonly cellId: CellId; readonly folder: string };
+
+/** Complete sets that cells have, and that no record names. With `id`: only those of this volume. */
+export function foundSets({ cells }: ClusterState, id?: VolumeId): Found[] {
+  return [...cells.values()].flatMap(({ value: { cellId, volumeDisk } }) =>
+    (volumeDisk?.found ?? [])
+      .filter((set) => id === undefined || isSameVolume(set, id))
+      .map((set) => ({ ...set, cellId, folder: `${volumeDisk?.folder}/${set.id}/data` })),
+  );
+}
+
+export function foundProblem({ cellId, folder, epoch, id, ...volume }: Found): VolumeProblem {
+  const name = volumeText(volume);
+  return {
+    severity: 'warning',
+    text: `${cellId} has data of epoch ${epoch} that the records do not name, in ${folder}`,
+    hint: `to run on it: skep volume use ${name} ${id}. To delete it: skep volume rm ${name}@${id}`,
+  };
+}
+
+const shownMax = 5;
+
+/** For `skep status`. Data that is kept aside needs nobody at once, so it is a note. */
+export function volumeStatus(state: ClusterState, now: Millis): { problems: string[]; notes: string[] } {
+  const volumes = [...state.volumes.all.values()].map(({ value }) => value);
+  const told = [
+    ...volumes.flatMap((volume) =>
+      volumeProblems(state, volume, now).map((problem) => ({ volume, problem })),
+    ),
+    ...foundSets(state).map((volume) => ({ volume, problem: foundProblem(volume) })),
+  ].toSorted((a, b) => Number(b.problem.severity === 'error') - Number(a.problem.severity === 'error'));
+  const problems = told
+    .slice(0, shownMax)
+    .map(({ volume, problem }) => `volume ${volumeText(volume)}: ${problem.text}; ${problem.hint}`);
+  if (told.length > shownMax)
+    problems.push(`${told.length - shownMax} more problems of volumes: skep volumes`);
+  const aside = volumes.flatMap((volume) =>
+    volume.sets
+      .filter(({ kind }) => kind === 'aside')
+      .map((set) => `${setName(volume, set)} on ${set.cellId}`),
+  );
+  const named = `${aside.slice(0, shownMax).join(', ')}${aside.length > shownMax ? ` and ${aside.length - shownMax} more` : ''}`;
+  return {
+    problems,
+    notes: aside.length === 0 ? [] : [`older data is kept aside until you remove it: ${named}`],
+  };
+}

@@ -1,0 +1,80 @@
+/** Decides what the removal of a volume, or of one of its sets, deletes. */
+import { SkepError } from '../../base/core/errors.ts';
+import type { CellId } from '../../model/ids.ts';
+import type { Volume } from '../../model/volume.ts';
+import { type VolumeId, volumeText } from '../../model/volume-use.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { mountersOf, usersOf } from '../../store/core/volumes.ts';
+import { withoutJob } from '../core/volume-jobs.ts';
+import { inUse, setName } from '../core/volume-text.ts';
+import { foundSets, isOutOfReach } from './problems.ts';
+
+export interface Removal {
+  /** The record afterwards. Undefined: there is none. */
+  readonly next: Volume | undefined;
+  /** The sets that cells are to delete. */
+  readonly sets: readonly { readonly id: string; readonly cellId: CellId; readonly volumeId: string }[];
+  readonly message: string;
+}
+
+/** @param isLost the operator gives the data up, and its users begin on an empty volume */
+export function volumeRemoval(state: ClusterState, volume: Volume, isLost: boolean): Removal {
+  const text = volumeText(volume);
+  const isAway = isOutOfReach(state, volume);
+  if (isLost && !isAway) {
+    throw new SkepError(
+      'InvalidStateTransition',
+      `volume ${text} is not lost${volume.home ? `: it is on ${volume.home}` : ''}`,
+      {
+        hint: 'leave --lost out',
+      },
+    );
+  }
+  const mountedBy = mountersOf(state, volume).map(({ guid }) => guid);
+  const refusal = isLost ? undefined : inUse({ text, users: usersOf(state, volume), mountedBy }, isAway);
+  if (refusal !== undefined) throw refusal;
+  const { home, data, sets, spares = [], id: volumeId } = withoutJob(volume);
+  const all = [...(home === undefined ? [] : [{ id: data, cellId: home }]), ...sets, ...spares];
+  const how = isLost
+    ? `given up with its data on ${home}`
+    : home
+      ? `removed with its data on ${home}`
+      : 'removed';
+  return { next: undefined, sets: all.map(({ id, cellId }) => ({ id, cellId, volumeId })), message: how };
+}
+
+/** @param volume undefined: only a cell knows of it */
+export function setRemoval(
+  state: ClusterState,
+  id: VolumeId,
+  volume: Volume | undefined,
+  setId: string,
+): Removal {
+  const text = volumeText(id);
+  const set = volume?.sets.find((one) => one.id === setId);
+  if (setId === volume?.data || set?.kind === 'standby' || volume?.spares?.some((one) => one.id === setId)) {
+    const what = setId === volume?.data ? 'the data that counts' : 'a part of the standby copy';
+    throw new SkepError('InvalidRequest', `${text}@${setId} is ${what}`, { hint: 'see skep volume --help' });
+  }
+  if (volume !== undefined && set !== undefined) {
+    // A job may be reading the set. A standby copy does not, so it goes on.
+    withoutJob(volume);
+    return {
+      next: { ...volume, sets: volume.sets.filter((one) => one !== set) },
+      sets: [{ id: setId, cellId: set.cellId, volumeId: volume.id }],
+      message: `${setName(volume, set)} was removed from ${set.cellId}`,
+    };
+  }
+  const found = foundSets(state, id).find((one) => one.id === setId);
+  if (found !== undefined) {
+    const { cellId, volumeId } = found;
+    return {
+      next: volume,
+      sets: [{ id: setId, cellId, volumeId }],
+      message: `${text}@${setId} was removed from ${cellId}`,
+    };
+  }
+  throw new SkepError('ResourceNotFound', `volume ${text} has no older data ${text}@${setId}`, {
+    hint: `to see what it has: skep volume show ${text}`,
+  });
+}
