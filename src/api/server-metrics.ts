@@ -1,6 +1,8 @@
 /** The metrics of a server: its copy of the state, its cells and its store. */
+
 import type { Clock } from '../base/clock.ts';
 import type { Metrics } from '../base/core/metrics.ts';
+import { volumeText } from '../model/volume-use.ts';
 import type { ClusterState } from '../store/core/state.ts';
 import type { MemberStatus } from '../store/members.ts';
 import type { Replica } from '../store/replica.ts';
@@ -35,6 +37,17 @@ export function readServer(metrics: Metrics, options: ServerMetricsOptions): voi
   metrics.read('skep_server_cell_sessions', () => {
     return [...replica.state.cells.keys()].filter((cellId) => dispatcher.isConnected(cellId)).length;
   });
+  metrics.read('skep_volume_bytes', () =>
+    [...replica.state.volumes.all.values()].flatMap(({ value: volume }) =>
+      volume.bytes === undefined ? [] : [{ labels: { volume: volumeText(volume) }, value: volume.bytes }],
+    ),
+  );
+  metrics.read('skep_volume_free_bytes', () =>
+    [...replica.state.volumes.byCell.keys()].flatMap((cell) => {
+      const freeMb = replica.state.cells.get(cell)?.value.volumeDisk?.freeMb;
+      return freeMb === undefined ? [] : [{ labels: { cell }, value: freeMb * 2 ** 20 }];
+    }),
+  );
   metrics.read('skep_store_up', () => (health() === '' ? 1 : 0));
   metrics.read('skep_store_db_bytes', async () => await databaseSizes(options));
 }

@@ -157,6 +157,18 @@ export const metricCatalogue = {
     labels: [],
     help: 'Cells that are connected to this server.',
   },
+  skep_volume_bytes: {
+    part: 'server',
+    type: 'gauge',
+    labels: ['volume'],
+    help: 'Size of each volume, as its home measured it last.',
+  },
+  skep_volume_free_bytes: {
+    part: 'server',
+    type: 'gauge',
+    labels: ['cell'],
+    help: 'Free space on the disk that holds the volumes of a cell.',
+  },
   skep_server_sockets: {
     part: 'server',
     type: 'gauge',

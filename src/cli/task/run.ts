@@ -20,6 +20,7 @@ import { waitLimit } from '../wait-limit.ts';
 import { passOn, TaskOutput } from './output.ts';
 
 interface RunFlags extends SpecFlags, PlacementFlags, WaitFlags {
+  readonly app?: string;
   readonly resultFile?: string;
 }
 
@@ -52,7 +53,8 @@ export function taskRunCommand(host: Host): Command {
     .argument('<name>', 'what it is called: letters, digits, "_" and "-"')
     .argument('<image>', 'such as busybox:1.37')
     .argument('[command...]', "runs instead of the image's own command")
-    .option('--result-file <path>', 'a file in the container whose content is the result');
+    .option('--result-file <path>', 'a file in the container whose content is the result')
+    .option('--app <app>', 'the application whose volumes and services it uses (default: default)');
   withSpecFlags(command);
   withPlacementFlags(command);
   withWaitFlags(command);
@@ -89,7 +91,8 @@ interface Input {
 async function run(cli: Cli, { name, image, args, flags }: Input): Promise<number> {
   const { client, signal } = cli;
   const file = flags.resultFile === undefined ? {} : { resultFile: flags.resultFile };
-  const body = { guid: name, image, ...file, ...specOf(cli, flags, args), ...placementOf(flags) };
+  const app = flags.app === undefined ? {} : { domain: flags.app };
+  const body = { guid: name, image, ...app, ...file, ...specOf(cli, flags, args), ...placementOf(flags) };
   const { task } = await inFlags(client.call('desireTask', { body }, { signal }));
   if (cli.format === 'name') cli.print(task.guid);
   if (flags.detach !== true) {
