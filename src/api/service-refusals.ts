@@ -2,6 +2,7 @@
 
 import { SkepError } from '../base/core/errors.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
+import { chosenPorts, isChosen, whyReserved } from '../model/reserved-ports.ts';
 import { applicationZone, hasPorts, type ServiceSettings, serviceNames } from '../model/service.ts';
 import { refuseOlderHosts } from '../store/core/older-hosts.ts';
 import type { ClusterState } from '../store/core/state.ts';
@@ -12,11 +13,6 @@ export type Reached = Pick<
   DesiredLrp,
   'guid' | 'domain' | 'fixedPorts' | 'expose' | 'service' | 'ports' | 'networkMode' | 'networks'
 >;
-
-/** Skep gives these ports of hosts to containers by itself. */
-const chosenPorts = { from: 20_000, to: 32_767 } as const;
-/** The API, its store, the name servers, the question whether a host is there, and HAProxy in front of an old proxy. */
-const ownPorts: ReadonlySet<number> = new Set([7_400, 7_401, 7_402, 7_453, 7_454, 7_455, 7_456]);
 
 /** Throws when something speaks against the names or ports of an LRP. */
 export function refuseReached(state: ClusterState, lrp: Reached): void {
@@ -110,15 +106,6 @@ const repeated = (names: readonly string[]): string | undefined =>
 
 const twice = (what: string, field: string): SkepError =>
   new SkepError('InvalidRequest', `${what} is there twice`, { field, hint: 'leave one of them out' });
-
-const isChosen = (port: number): boolean => port >= chosenPorts.from && port <= chosenPorts.to;
-
-/** Undefined: operators may use this port of the hosts. */
-export function whyReserved(port: number): string | undefined {
-  if (isChosen(port))
-    return `Skep gives the ports ${chosenPorts.from} to ${chosenPorts.to} to containers by itself`;
-  return ownPorts.has(port) ? 'Skep itself uses it' : undefined;
-}
 
 function refuseReserved(port: number): void {
   const why = whyReserved(port);

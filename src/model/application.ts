@@ -1,6 +1,7 @@
 /** An application: services, volumes, routes and secrets that are planned, applied and removed together. It is a domain. */
 import { z } from 'zod';
 import { applicationLimits as limits, lrpNameOf } from './application-names.ts';
+import { networkNameSchema } from './container-network.ts';
 import { desiredLrpSpecSchema } from './desired-lrp.ts';
 import { rolloutAtOnceMax } from './rollout.ts';
 import { routeName, routeSpecSchema } from './route.ts';
@@ -97,6 +98,8 @@ export const applicationShape = {
   secrets: z.array(secretSchema).max(limits.secrets).default([]),
   /** Middlewares that the files of other applications may name. */
   middlewares: middlewaresSchema.default({}),
+  /** Networks of its services that must exist already. */
+  externalNetworks: z.array(networkNameSchema).max(256).default([]),
 };
 
 /** What a client sends. `specProblem` checks how its parts fit together. */

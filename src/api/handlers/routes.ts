@@ -1,6 +1,7 @@
 /** Adds, lists, changes and removes routes, and chooses the edge hosts. */
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
+import { whyReserved } from '../../model/reserved-ports.ts';
 import { type EdgeSettings, type Route, type RouteSpec, routeName } from '../../model/route.ts';
 import { canBeEdge, chosenEdgeHosts, edgeHosts } from '../../store/core/edge-hosts.ts';
 import { edgeSettingsKey, routeKey } from '../../store/core/keys.ts';
@@ -15,7 +16,6 @@ import { noSuchRoute, parseRouteName } from '../edge/name.ts';
 import { containerPortsOf, hostPortsOf, refuseLrpPorts, refuseTaken, routedPorts } from '../edge/ports.ts';
 import { edgeNeeds, edgeView, routeViewer } from '../edge/view.ts';
 import { noSuchCell } from '../lookup.ts';
-import { whyReserved } from '../service-refusals.ts';
 import { journal, nounOf, put, write } from '../write.ts';
 import { refuseRemoved } from './lrps.ts';
 

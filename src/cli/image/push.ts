@@ -67,7 +67,7 @@ function sending(host: Host, command: Command, sourceOf: (word: string) => Image
   return withGlobals(command);
 }
 
-async function pushAll(cli: Cli, source: ImageSource, flags: Flags): Promise<number> {
+export async function pushAll(cli: Cli, source: ImageSource, flags: Flags): Promise<number> {
   const { signal } = cli;
   const given = 'image' in source ? source.image : undefined;
   const name = flags.as ?? given;

@@ -51,7 +51,7 @@ function shortPort(node: Text, context: Context): Node | undefined {
       {
         mode: 'ingress',
         host_ip: address || undefined,
-        target: targets.first + index,
+        target: { kind: 'simple', value: targets.first + index, place: node.place, parts: node.parts },
         published: published && (published.size === targets.size ? String(published.first + index) : outer),
         protocol: protocol.toLowerCase(),
       },

@@ -91,7 +91,7 @@ function sourcesOf(root: Node): Sources {
     },
     parts: (path) => {
       const node = at(root, ...path);
-      return node?.kind === 'text' ? node.parts : [];
+      return node?.kind === 'text' || node?.kind === 'simple' ? (node.parts ?? []) : [];
     },
   };
 }

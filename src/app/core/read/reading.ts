@@ -47,7 +47,7 @@ export interface Sources {
    * value above it. A variable of an `env_file` has its line in that file.
    */
   place(path: Path): Place;
-  /** The parts of the string at this path, also of one word of a command. Empty if no string is there. */
+  /** The parts of the string at this path, also of one word of a command. For a number: those of the text it was read from. */
   parts(path: Path): readonly Part[];
 }
 

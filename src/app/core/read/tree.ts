@@ -21,6 +21,8 @@ export interface Text extends Common {
 export interface Simple extends Common {
   readonly kind: 'simple';
   readonly value: number | boolean | null;
+  /** Of the text that it was read from. */
+  readonly parts?: readonly Part[];
 }
 
 export interface List extends Common {

@@ -51,7 +51,7 @@ function parsed(
   return single(wanted, (node, context) => {
     const value = parse(node.value, node.isBare === true);
     if (value === undefined) return refuse(node, context, `${shown(node)} is not ${wanted}.`);
-    return leaf(value, node.place);
+    return { kind: 'simple', value, place: node.place, parts: node.parts };
   });
 }
 

@@ -1,0 +1,193 @@
+/**
+ * Writes an application as a Compose file. It reads its own result back, and puts whatever differs under `x-skep`. So
+ * `skep up` of the file changes nothing, also after somebody changed an LRP by hand.
+ */
+import { SkepError } from '../../../base/core/errors.ts';
+import type { ApplicationService, ApplicationSpec } from '../../../model/application.ts';
+import { routeName } from '../../../model/route.ts';
+import { usesOf } from '../../../model/secret-use.ts';
+import { volumeMounts } from '../../../model/volume-use.ts';
+import { readProject } from '../read/read-project.ts';
+import { holdsPassword } from '../translate/passwords.ts';
+import { distinct, isObject } from '../translate/spot.ts';
+import { translate } from '../translate/translate.ts';
+import { composeService, Interpolated, isMountedAsFile, variablesOf } from './service.ts';
+
+type Data = Record<string, unknown>;
+
+/** The data of the file. It holds the names of secrets and files, and never their content. */
+export function exportApplication(spec: ApplicationSpec): unknown {
+  let problem = '';
+  // Compose has no valid keys for some LRPs that were changed by hand. Then `x-skep` says all but the image.
+  for (const keysOf of [composeService, bareService]) {
+    const first = readBack(fileOf(spec, keysOf));
+    const file = first.spec && fileOf(spec, keysOf, first.spec);
+    const second = file === undefined ? first : readBack(file);
+    if (second.spec && spec.services.every((one) => isSame(extraOf(one, second.spec), {}))) return file;
+    problem = second.findings.find(({ severity }) => severity === 'refused')?.text ?? 'It would differ.';
+  }
+  throw new SkepError('Internal', `Skep cannot write ${spec.name} as a Compose file. ${problem}`);
+}
+
+function bareService(service: ApplicationService): Data {
+  const { image, depends_on, secrets, configs } = composeService(service);
+  return { image, depends_on, secrets, configs };
+}
+
+function readBack(file: unknown): Pick<ReturnType<typeof translate>, 'spec' | 'findings'> {
+  const read = (path: string) => (path === 'export' ? JSON.stringify(file) : undefined);
+  const { reading, findings } = readProject({ files: ['export'], read, shell: {}, folderName: '' });
+  return reading === undefined ? { findings } : translate(reading, new Map());
+}
+
+/** @param before what the file gave without corrections */
+function fileOf(
+  spec: ApplicationSpec,
+  keysOf: (service: ApplicationService) => Data,
+  before?: ApplicationSpec,
+): unknown {
+  const lrps = spec.services.map(({ lrp }) => lrp);
+  const services = spec.services.map((service) => {
+    const { priority, autoscale, guid } = service.lrp;
+    const own = {
+      routes: routesOf(spec, guid),
+      canary: service.update.canary,
+      priority: priority || undefined,
+      autoscale,
+    };
+    const extra = before && extraOf(service, before);
+    return [service.name, { ...keysOf(service), 'x-skep': { ...own, ...extra } }];
+  });
+  const networks = distinct(lrps.flatMap((lrp) => lrp.networks?.map(({ name }) => name) ?? []));
+  const plain = lrps.flatMap((lrp) => {
+    const refs = variablesOf(lrp).map((ref) => `\${${ref}}`);
+    const isSpelled = (value: string) => !refs.some((ref) => value.includes(ref));
+    return lrp.env
+      .filter(({ name, value }) => isSpelled(value) && holdsPassword(name, value))
+      .map(({ name }) => name);
+  });
+  return written({
+    name: spec.name,
+    'x-skep': {
+      stored: distinct(lrps.flatMap(variablesOf)).sort(),
+      plain: distinct(plain),
+      middlewares: new Kept(spec.middlewares),
+    },
+    services: Object.fromEntries(services),
+    volumes: volumesOf(spec),
+    networks: Object.fromEntries(
+      networks.map((name) => [name, { name, external: spec.externalNetworks.includes(name) || undefined }]),
+    ),
+    secrets: contentsOf(spec, 'secret'),
+    configs: contentsOf(spec, 'file'),
+  });
+}
+
+function routesOf({ routes }: ApplicationSpec, guid: string): unknown[] {
+  return routes.flatMap((route) => {
+    const { protocol, host: _host, path: _path, listen: _listen, targets, https, ...settings } = route;
+    const isUsual = https === (protocol === 'tcp' ? 'off' : 'redirect');
+    return targets
+      .filter((target) => target.guid === guid)
+      .map(
+        ({ port, weight }) =>
+          new Kept({
+            name: routeName(route),
+            port,
+            weight: weight === 100 ? undefined : weight,
+            https: isUsual ? undefined : https,
+            ...settings,
+          }),
+      );
+  });
+}
+
+function volumesOf({ name: application, services, volumes }: ApplicationSpec): Data {
+  const mounts = services.flatMap(({ lrp }) => volumeMounts(lrp).map((mount) => ({ ...mount, lrp })));
+  const names = distinct([...volumes.map(({ name }) => name), ...mounts.map(({ volume }) => volume)]);
+  const entries = names.map((name) => {
+    const {
+      driver,
+      external,
+      adopt,
+      fill: _fill,
+      name: _name,
+      ...settings
+    } = volumes.find((one) => one.name === name) ?? {};
+    const own = mounts.filter(({ volume }) => volume === name);
+    const isApart = own.some(({ lrp }) => lrp.everyCell || lrp.placement.maxPerCell === 1);
+    const each = own.some((mount) => mount.each) || (isApart ? false : undefined);
+    const dockerName = adopt === name ? name : external ? `${application}_${name}` : undefined;
+    const volume = {
+      name: dockerName,
+      external,
+      driver: driver?.name,
+      driver_opts: driver?.options,
+      'x-skep': { each, ...settings },
+    };
+    return [name, written(volume) === undefined ? null : volume];
+  });
+  return Object.fromEntries(entries);
+}
+
+function contentsOf({ services, secrets }: ApplicationSpec, kind: 'secret' | 'file'): Data {
+  const uses = services
+    .flatMap(({ lrp }) => usesOf(lrp))
+    .filter((use) => use.kind === kind && isMountedAsFile(use));
+  const entries = uses.map(({ name, folder }) => {
+    const isExternal = secrets.some((one) => one.kind === kind && one.name === name && one.external);
+    return [name, { external: true, 'x-skep': { stored: !isExternal || undefined, folder } }];
+  });
+  return Object.fromEntries(entries);
+}
+
+/** What `x-skep` must add so that the service in `read` becomes `wanted`. */
+function extraOf(wanted: ApplicationService, read: ApplicationSpec | undefined): Data {
+  const got = read?.services.find(({ name }) => name === wanted.name);
+  // Skep counts the instances of such an LRP itself.
+  const lrp: Data = differences({ ...wanted.lrp, ...(wanted.lrp.everyCell && { instances: 1 }) }, got?.lrp);
+  for (const name of ['placement', 'service'] as const)
+    if (isObject(lrp[name])) lrp[name] = differences(lrp[name], got?.lrp[name]);
+  const update = differences({ stopFirst: false, ...wanted.update }, { stopFirst: false, ...got?.update });
+  return {
+    ...(Object.keys(update).length > 0 && { update }),
+    ...(Object.keys(lrp).length > 0 && { lrp: new Kept(lrp) }),
+  };
+}
+
+/** Null removes a field. */
+function differences(wanted: Data, got: Data = {}): Data {
+  const names = distinct([...Object.keys(wanted), ...Object.keys(got)]);
+  return Object.fromEntries(
+    names.filter((name) => !isSame(wanted[name], got[name])).map((name) => [name, wanted[name] ?? null]),
+  );
+}
+
+const inOrder = (value: unknown): string | undefined =>
+  JSON.stringify(value, (_key, part: unknown) =>
+    isObject(part) ? Object.fromEntries(Object.entries(part).sort(([a], [b]) => (a < b ? -1 : 1))) : part,
+  );
+const isSame = (a: unknown, b: unknown): boolean => inOrder(a) === inOrder(b);
+
+/** Data in which an empty list or map means something. */
+class Kept {
+  readonly data: object;
+
+  constructor(data: object) {
+    this.data = data;
+  }
+}
+
+/** Doubles each `$`, and leaves out what is empty. */
+function written(value: unknown, keepsEmpty = false): unknown {
+  if (value instanceof Interpolated) return value.text;
+  if (value instanceof Kept)
+    return Object.keys(value.data).length === 0 ? undefined : written(value.data, true);
+  if (typeof value === 'string') return value.replaceAll('$', '$$$$');
+  if (typeof value !== 'object' || value === null) return value;
+  const entries = Object.entries(value)
+    .map(([key, item]) => [key, written(item, keepsEmpty)] as const)
+    .filter(([, item]) => item !== undefined);
+  if (entries.length === 0 && !keepsEmpty) return undefined;
+  return Array.isArray(value) ? entries.map(([, item]) => item) : Object.fromEntries(entries);
+}

@@ -1,0 +1,130 @@
+/** How many instances a service has, where they run, in which order they start, and how they are replaced. */
+import type { ApplicationService } from '../../../model/application.ts';
+import { constraintRule, parseConstraint } from '../../../model/constraint.ts';
+import { defaults } from '../../../model/defaults.ts';
+import { rolloutAtOnceMax } from '../../../model/rollout.ts';
+import { type Fields, isGlobal, type Job, type Member, replicasOf } from './job.ts';
+import { some } from './spot.ts';
+
+const modes = ['replicated', 'global', 'replicated-job', 'global-job'];
+
+export function deployFields(job: Job, member: Member, isSticky: boolean): Fields {
+  const { service, spot, extension } = member;
+  if (!modes.includes(service.deploy?.mode ?? 'replicated'))
+    spot.at('deploy', 'mode').refuse(`The mode must be one of ${modes.join(', ')}.`);
+  if (isGlobal(service) && replicasOf(service) !== 1)
+    spot
+      .at('deploy', 'replicas')
+      .warn('A global service has one instance on every cell, whatever this number says.');
+  return {
+    instances: isGlobal(service) ? 1 : replicasOf(service),
+    everyCell: isGlobal(service) || undefined,
+    autoscale: extension.autoscale,
+    priority: extension.priority,
+    completes: completesOf(job, member),
+    placement: { ...platformOf(member), ...placementOf(member), sticky: isSticky },
+  };
+}
+
+const restartsAnyway = 'Skep restarts an instance that fails, with growing pauses.';
+
+function completesOf({ members }: Job, { name, service, spot }: Member): Fields['completes'] {
+  const { restart, deploy: { mode = '', restart_policy: policy = {} } = {} } = service;
+  const condition = policy.condition ?? restart ?? '';
+  const place =
+    policy.condition === undefined ? spot.at('restart') : spot.at('deploy', 'restart_policy', 'condition');
+  if (!/^(|no|none|always|any|unless-stopped|on-failure(:\d+)?)$/.test(condition))
+    place.refuse(
+      'The policy must be no, always, unless-stopped or on-failure. Under deploy: none, any or on-failure.',
+    );
+  const isAwaited = members.some(
+    (other) => other.service.depends_on?.[name]?.condition === 'service_completed_successfully',
+  );
+  if (condition.includes(':'))
+    place.warn(`${restartsAnyway} It gives up after ${defaults.crashGiveUpCount} tries.`);
+  // `must` runs at most once, so only `may` is tried again after a failure.
+  if (isAwaited || mode.endsWith('-job')) return /^(|no|none)$/.test(condition) ? 'must' : 'may';
+  if (condition === 'no' || condition === 'none')
+    place.note(`It stays ended after status 0. ${restartsAnyway}`);
+  // A policy under `deploy` restarts after any end, unless it says otherwise.
+  const isAlways =
+    /^(always|any|unless-stopped)$/.test(condition) || (condition === '' && Object.keys(policy).length > 0);
+  return isAlways ? undefined : 'may';
+}
+
+const architectures = new Map([
+  ['amd64', 'x64'],
+  ['x86_64', 'x64'],
+  ['aarch64', 'arm64'],
+]);
+
+function platformOf({ service: { platform, runtime } }: Member) {
+  const [os, arch] = platform?.split('/') ?? [];
+  // An engine that runs WebAssembly does so on every processor.
+  const where = os === 'wasi' ? {} : { os: os || undefined, arch: arch && (architectures.get(arch) ?? arch) };
+  return { ...where, runtime: runtime || undefined };
+}
+
+function placementOf({ service, spot }: Member) {
+  const { constraints = [], preferences = [], max_replicas_per_node: most } = service.deploy?.placement ?? {};
+  const place = spot.at('deploy', 'placement');
+  const understood = constraints.filter(
+    (text, at) =>
+      parseConstraint(text) ?? place.at('constraints', at).refuse(`A constraint is ${constraintRule}.`),
+  );
+  let spreadBy: string | undefined;
+  for (const [at, { spread = '' }] of preferences.entries()) {
+    const label = /^(?:node|engine)\.labels\.(.+)$/.exec(spread)?.[1];
+    if (label !== undefined && spreadBy === undefined) spreadBy = label;
+    // Skep always spreads over cells.
+    else if (!/^node\.(id|hostname)$/.test(spread))
+      place
+        .at('preferences', at)
+        .warn('Skep spreads instances over one label, then over zones and cells. It leaves this out.');
+  }
+  return { constraints: some(understood), spreadBy, maxPerCell: most || undefined };
+}
+
+export function updateOf({ service, spot, extension }: Member): ApplicationService['update'] {
+  const { update_config: update = {}, rollback_config: back = {} } = service.deploy ?? {};
+  const { parallelism, delay, monitor, order, failure_action: action = 'rollback' } = update;
+  const place = spot.at('deploy', 'update_config');
+  if (action !== 'rollback')
+    place.at('failure_action').warn('When an update fails, Skep returns to the old version.');
+  if (order === 'stop-first')
+    place
+      .at('order')
+      .warn('The new instance starts first, unless a volume, a port of the host or a full cell forbids it.');
+  for (const key of ['parallelism', 'delay', 'monitor', 'order'] as const)
+    if (back[key] !== undefined && back[key] !== update[key])
+      spot.at('deploy', 'rollback_config', key).warn('A rollback follows update_config.');
+  return {
+    atOnce:
+      parallelism === undefined ? undefined : Math.min(parallelism || rolloutAtOnceMax, rolloutAtOnceMax),
+    steadyMs: delay === undefined ? undefined : Math.ceil(delay),
+    watchMs: monitor === undefined ? undefined : Math.ceil(monitor),
+    stopFirst: order !== 'start-first',
+    canary: extension.canary,
+    ...extension.update,
+  };
+}
+
+const conditions = {
+  service_started: 'started',
+  service_healthy: 'healthy',
+  service_completed_successfully: 'completed',
+} as const;
+
+export function dependenciesOf({ project }: Job, { service, spot }: Member): ApplicationService['dependsOn'] {
+  return Object.entries(service.depends_on ?? {}).flatMap(([name, { condition, required, restart }]) => {
+    const place = spot.at('depends_on', name);
+    if (project.services[name] === undefined)
+      return place.note(`${name} does not run, so nothing waits for it.`) ?? [];
+    const isImplied = service.links?.some((link) => link.split(':')[0] === name);
+    if (restart === true && !isImplied)
+      place
+        .at('restart')
+        .note(`${name} keeps its address when it is replaced, so this service goes on running.`);
+    return { service: name, condition: conditions[condition], optional: !required || undefined };
+  });
+}

@@ -1,0 +1,73 @@
+/** Finds the ports that services dial without anybody declaring them. Compose opens all ports, and Skep only named ones. */
+import type { Service } from '../read/project.ts';
+
+const schemePorts = new Map(
+  Object.entries({
+    http: 80,
+    ws: 80,
+    https: 443,
+    wss: 443,
+    postgres: 5432,
+    postgresql: 5432,
+    mysql: 3306,
+    mariadb: 3306,
+    redis: 6379,
+    mongodb: 27017,
+    amqp: 5672,
+    nats: 4222,
+    mqtt: 1883,
+    smtp: 25,
+    ldap: 389,
+  }),
+);
+
+const host = '(?<host>\\w[\\w.-]{0,127})';
+const port = '(?<port>\\d{1,5})(?![\\w.])';
+const forms = [
+  // In `postgres://db:1234@host` the number is a password.
+  `(?<![\\w.-])${host}:(?<port>\\d{1,5})(?!\\w|\\.\\d|[^\\s/,;@]{0,256}@)`,
+  `(?<![a-z])(?<scheme>[a-z]{2,12})(?:\\+\\w{1,20})?://(?:[^\\s/@]{0,512}@)?${host}(?![\\w.:@-])`,
+  // `-h db -p 5432`, `host=db port=5432`, and the same on neighbouring lines of a file.
+  `(?:(?<!\\S)-h|host(?:name)?|server)["']?[\\s=:]{1,9}["']?${host}[\\s\\S]{1,80}?(?:(?<!\\S)-p|port)["']?[\\s=:]{0,9}["']?${port}`,
+  `\\b(?:nc|ncat|telnet|cache_peer|wait-for[\\w.-]{0,9})(?: +-\\w+(?: \\d+)?){0,4} +${host} +${port}`,
+  `/dev/tcp/${host}/${port}`,
+].map((form) => new RegExp(form, 'gi'));
+
+export interface Dial {
+  /** In small letters. */
+  readonly host: string;
+  readonly port: number;
+}
+
+/** Everything in which a service may name another one. */
+export function textsOf({ environment = {}, command = [], entrypoint = [], healthcheck }: Service): string[] {
+  const lines = [[...entrypoint, ...command], healthcheck?.test ?? []].map((words) => words.join(' '));
+  return [...Object.values(environment).map((value) => value ?? ''), ...lines];
+}
+
+export function dialsOf({ environment = {} }: Service, texts: readonly string[]): Dial[] {
+  const inTexts = texts.flatMap((text) =>
+    forms.flatMap((form) =>
+      [...text.matchAll(form)].map(({ groups = {} }) => ({
+        host: groups['host'] ?? '',
+        port: Number(groups['port'] ?? schemePorts.get(groups['scheme']?.toLowerCase() ?? '')),
+      })),
+    ),
+  );
+  // `DB_HOST=db` beside `DB_PORT=5432`.
+  const byName = new Map(
+    Object.entries(environment).map(([name, value]) => [name.toUpperCase(), value ?? '']),
+  );
+  const inPairs = [...byName].flatMap(([name, value]) => {
+    const stem = name.replace(/HOST_?NAME|HOSTS?|SERVER|ADDR(ESS)?/g, (word, _more, at: number) =>
+      /HOST|SERVER|ADDR/.test(name.slice(at + word.length)) ? word : 'PORT',
+    );
+    const number = [stem, `${stem}_NUMBER`, `${name}_PORT`]
+      .map((one) => byName.get(one) ?? '')
+      .find((one) => /^\d+$/.test(one));
+    return number === undefined ? [] : [{ host: value, port: Number(number) }];
+  });
+  return [...inTexts, ...inPairs]
+    .filter((dial) => dial.port >= 1 && dial.port <= 65_535)
+    .map((dial) => ({ ...dial, host: dial.host.toLowerCase() }));
+}

@@ -1,0 +1,142 @@
+/** The names of services, their networks, and who may reach whom. */
+import { serviceNameSchema } from '../../../model/service.ts';
+import type { Service } from '../read/project.ts';
+import type { Fields, Job, Member } from './job.ts';
+import { cut, distinct, type Spot, some } from './spot.ts';
+
+/** Which service answers to which name in the application. The names of services come first. */
+export function ownersOf({ members }: Job): Map<string, Member> {
+  const owners = new Map<string, Member>();
+  const claim = (given: string | undefined, member: Member | undefined, spot: Spot | undefined): void => {
+    if (given === undefined || member === undefined) return;
+    const name = given.toLowerCase();
+    const other = owners.get(name);
+    if (!serviceNameSchema.safeParse(name).success)
+      spot?.warn(`${given} is no host name, so nobody finds the service by it.`);
+    else if (other === undefined) owners.set(name, member);
+    else if (other !== member)
+      spot?.warn(`${name} is a name of service ${other.name} already, and leads only there.`);
+  };
+  for (const member of members) {
+    const twin = members.find((other) => other.guid.toLowerCase() === member.guid.toLowerCase());
+    if (twin !== member)
+      member.spot.refuse(`The name is too close to that of service ${twin?.name}. Rename one of them.`);
+    else claim(member.name, member, member.spot);
+  }
+  for (const member of members) {
+    const { service, spot, guid } = member;
+    for (const [network, use] of Object.entries(service.networks ?? {}))
+      for (const [at, alias] of (use?.aliases ?? []).entries())
+        claim(alias, member, spot.at('networks', network, 'aliases', at));
+    claim(service.container_name, member, spot.at('container_name'));
+    for (const [at, link] of (service.links ?? []).entries()) {
+      const [name, alias] = cut(link, ':');
+      claim(
+        alias,
+        members.find((other) => other.name === name),
+        spot.at('links', at),
+      );
+    }
+    claim(guid, member, undefined);
+  }
+  // A host name is often that of the public site, which the other services must still find in the DNS.
+  for (const member of members)
+    if (!member.service.hostname?.includes('.')) claim(member.service.hostname, member, undefined);
+  return owners;
+}
+
+const networksOf = (service: Service): string[] => Object.keys(service.networks ?? {});
+
+export const isInternal = ({ project }: Job, { service }: Member): boolean =>
+  networksOf(service).length > 0 &&
+  networksOf(service).every((key) => project.networks?.[key]?.internal === true);
+
+/** All services of an application reach each other, so a file that keeps two apart would lose that protection. */
+export function refuseSeparation({ members, extension }: Job): void {
+  if (extension.oneNetwork) return;
+  const connected = members.filter(({ service }) => networksOf(service).length > 0);
+  for (const [at, one] of connected.entries()) {
+    const own = networksOf(one.service);
+    const other = connected
+      .slice(0, at)
+      .find(({ service }) => !networksOf(service).some((key) => own.includes(key)));
+    if (other === undefined) continue;
+    return one.spot
+      .at('networks')
+      .refuse(
+        `${one.name} and ${other.name} share no network, but all services of an application reach each other. If that is all right, add at the top: x-skep: {oneNetwork: true}`,
+      );
+  }
+}
+
+export function externalNetworksOf({ project, members }: Job): string[] {
+  const used = members
+    .flatMap(({ service }) => networksOf(service))
+    .flatMap((key) => project.networks?.[key] ?? []);
+  return distinct(used.filter(({ external }) => external).map(({ name }) => name)).sort();
+}
+
+/** The networks of a service on which other applications can be. */
+function sharedNetworksOf({ project }: Job, { service }: Member): Fields['networks'] {
+  return some(
+    Object.entries(service.networks ?? {}).flatMap(([key, use]) => {
+      const { name = '', external, attachable } = project.networks?.[key] ?? {};
+      if (!external && !attachable && name === `${project.name}_${key}`) return [];
+      return { name, aliases: some(use?.aliases?.map((alias) => alias.toLowerCase())) };
+    }),
+  );
+}
+
+/** @param dialsDotted it uses a name with a dot, which some resolvers look up only with `ndots:2` */
+export function networkFields(job: Job, member: Member, dialsDotted: boolean): Fields {
+  const { service, spot, name } = member;
+  const { network_mode: mode = 'default', dns_opt: options = [], deploy } = service;
+  const networkMode = mode === 'host' || mode === 'none' ? mode : undefined;
+  if (networkMode === undefined && mode !== 'default' && mode !== 'bridge')
+    spot
+      .at('network_mode')
+      .refuse(
+        'Containers share no network stack, so its traffic would not pass the other container. Remove this, and dial that service by its name.',
+      );
+  if (!['vip', 'dnsrr'].includes(deploy?.endpoint_mode ?? 'vip'))
+    spot.at('deploy', 'endpoint_mode').refuse('This must be vip or dnsrr.');
+  const hosts = (service.extra_hosts ?? []).map((line) => {
+    const [host, address = ''] = cut(line, '=');
+    return { name: host, address: address.replace(/^\[|\]$/g, '') };
+  });
+  // As with Docker, a container reaches itself by its name: on every port, and before it is ready.
+  const knowsItself =
+    networkMode === undefined && deploy?.endpoint_mode !== 'dnsrr' && !hosts.some((one) => one.name === name);
+  const needsDots = dialsDotted && !options.some((option) => option.startsWith('ndots:'));
+  if (some(service.dns))
+    spot
+      .at('dns')
+      .note('With name servers of its own, it knows only the services that exist when it starts.');
+  return {
+    networkMode,
+    networks: sharedNetworksOf(job, member),
+    hostname: service.hostname || undefined,
+    domainname: service.domainname || undefined,
+    extraHosts: some([...distinct(hosts), ...(knowsItself ? [{ name, address: 'self' }] : [])]),
+    dns: some(service.dns),
+    dnsSearch: some(service.dns_search),
+    dnsOptions: some([...options, ...(needsDots ? ['ndots:2'] : [])]),
+  };
+}
+
+const gossips =
+  /(^|\/)(consul|nomad|serf|cassandra|scylla|hazelcast|cockroach|redis-cluster|mariadb-galera)(:|@|$)/;
+
+/** The address of a container is valid only on its host. */
+export function warnOfOwnAddress({ service, spot }: Member, texts: readonly string[]): void {
+  const asksForIt = texts.some((text) =>
+    /hostname -[iI]\b|\bGet(Private|Interface)IP\b|--cluster-enabled[ =]yes/.test(text),
+  );
+  const key = gossips.test(service.image ?? '') ? ['image'] : asksForIt ? [] : undefined;
+  if (key === undefined) return;
+  spot
+    .at(...key)
+    .warn(
+      'This program seems to tell others the address of its container, which other hosts cannot reach. Let it announce a name, such as 0.SERVICE, or use network_mode: host.',
+    );
+}

@@ -1,0 +1,145 @@
+/** The volumes of an application: those that the file declares, and those that its writable folders become. */
+import type { ApplicationVolume } from '../../../model/application.ts';
+import { fillTemplates } from '../../../model/templates.ts';
+import type { Volume } from '../read/project.ts';
+import { localPathOf } from './disk.ts';
+import { extensionOf, volumeExtensionSchema } from './extension.ts';
+import type { Job, Member } from './job.ts';
+import { type Spot, slugOf } from './spot.ts';
+
+/** How services mount a declared volume. */
+export type Declared =
+  | { readonly host: string }
+  | { readonly tmpfs: string }
+  | { readonly name: string; readonly each: boolean | undefined; readonly isLocal: boolean };
+
+const perInstance = /[._-]?\{\{\s*\.(Task\.Slot|Node\.(ID|Hostname))\s*\}\}/g;
+
+export class Volumes {
+  readonly #job: Job;
+  readonly #all = new Map<string, { readonly volume: ApplicationVolume; readonly spot: Spot }>();
+  readonly #declared = new Map<string, Declared>();
+  /** The folders that become volumes. None lies inside another. */
+  readonly #roots: readonly string[];
+
+  constructor(job: Job) {
+    this.#job = job;
+    for (const [key, volume] of Object.entries(job.project.volumes ?? {}))
+      this.#declared.set(key, this.#declare(volume, job.top.at('volumes', key)));
+    this.#roots = rootsOf(job);
+  }
+
+  /** A name with a template needs no declaration. */
+  declared(key: string, spot: Spot): Declared {
+    return this.#declared.get(key) ?? this.#declare({ name: `${this.#job.project.name}_${key}` }, spot);
+  }
+
+  #declare(volume: Volume, spot: Spot): Declared {
+    const { each, ...settings } = extensionOf(volumeExtensionSchema, volume, spot);
+    const { driver = 'local', driver_opts: options = {}, external } = volume;
+    const { type = '', o = '', device = '' } = options;
+    if (driver === 'local' && type === 'tmpfs') return { tmpfs: o };
+    if (driver === 'local' && /(^|,)r?bind(,|$)/.test(o)) {
+      if (!device.startsWith('/'))
+        spot.at('driver_opts').refuse('The device must be an absolute path of the hosts.');
+      return { host: device };
+    }
+    const dockerName = this.#withoutTemplates(volume.name, spot);
+    const isNumbered = volume.name.search(perInstance) >= 0;
+    const isLocal = driver === 'local' && Object.keys(options).length === 0;
+    const name = this.#ownName(dockerName);
+    const adopt = isNumbered ? undefined : dockerName;
+    this.#add(
+      { name, adopt, external, driver: isLocal ? undefined : { name: driver, options }, ...settings },
+      spot,
+    );
+    return { name, each: each ?? (isNumbered || undefined), isLocal };
+  }
+
+  /** Docker knows a volume by its name, so another key with the same `name` must lead to the same data. */
+  #ownName(dockerName: string): string {
+    const prefix = `${this.#job.project.name}_`;
+    const rest = dockerName.slice(prefix.length);
+    return dockerName.startsWith(prefix) && /^[a-z\d]/i.test(rest) ? rest : dockerName;
+  }
+
+  #withoutTemplates(name: string, spot: Spot): string {
+    const domain = this.#job.project.name;
+    const plain = name.replace(perInstance, '');
+    const unknown = { guid: '{{', labels: {}, index: 0, instanceGuid: '{{', cellId: '{{', arch: '{{' };
+    const filled = fillTemplates(plain, { ...unknown, domain });
+    if (!filled.includes('{{')) return filled.replace(/^[._-]+/, '');
+    spot
+      .at('name')
+      .refuse(
+        'The name of a volume may hold the name of the stack, {{.Task.Slot}}, {{.Node.ID}} and {{.Node.Hostname}}.',
+      );
+    return slugOf(name);
+  }
+
+  #add(volume: ApplicationVolume, spot: Spot): string {
+    const other = this.#all.get(volume.name);
+    if (other === undefined) this.#all.set(volume.name, { volume, spot });
+    else if (JSON.stringify(other.volume) !== JSON.stringify(volume))
+      spot.refuse(
+        `This and ${other.spot.place.key} would both be the volume ${volume.name}. Rename one of them.`,
+      );
+    return volume.name;
+  }
+
+  /** Its name depends only on the service and the path, so that the next `skep up` finds it again. */
+  unnamed({ name }: Member, target: string, spot: Spot): string {
+    const own = `${slugOf(name)}-${slugOf(target)}`;
+    if (this.#all.has(own))
+      spot.refuse(`Skep would name this volume ${own}, but another one has that name. Give it a name.`);
+    return this.#add({ name: own }, spot);
+  }
+
+  /** The volume that holds this path of the project, and the place in it. Undefined: it travels as it is. */
+  holding(path: string, spot: Spot): { readonly volume: string; readonly subpath?: string } | undefined {
+    const root = this.#roots.find((one) => isInside(path, one));
+    if (root === undefined) return undefined;
+    const item = this.#job.disk.get(root);
+    const digest = item?.kind === 'folder' ? item.digest : undefined;
+    const name = `${slugOf(root)}.folder`.replace(/^folder\./, 'project.');
+    const twin = this.#roots.find((other) => other !== root && slugOf(other) === slugOf(root));
+    if (twin !== undefined)
+      spot.refuse(`${root} and ${twin} would both be the volume ${name}. Rename one of them.`);
+    else if (!this.#all.has(name))
+      spot.note(
+        `${root} becomes the volume ${name}. ${digest === undefined ? 'It begins empty.' : 'Skep fills it from the folder once.'}`,
+      );
+    if (twin === undefined)
+      this.#add({ name, fill: digest === undefined ? undefined : { folder: root, digest } }, spot);
+    return {
+      volume: name,
+      ...(path !== root && { subpath: root === '.' ? path : path.slice(root.length + 1) }),
+    };
+  }
+
+  list(): { readonly volume: ApplicationVolume; readonly spot: Spot }[] {
+    return [...this.#all.values()];
+  }
+}
+
+function isInside(path: string, folder: string): boolean {
+  if (path === folder) return true;
+  const rest = folder === '.' ? path : path.startsWith(`${folder}/`) ? path.slice(folder.length + 1) : '..';
+  return !/^\.\.(\/|$)/.test(rest);
+}
+
+/** What one service writes, all others must see. So a read-only folder around a writable one becomes a volume, too. */
+function rootsOf({ members, disk }: Job): string[] {
+  const folders = members.flatMap(({ service, spot }) =>
+    (service.volumes ?? []).flatMap((mount, at) => {
+      const path = localPathOf(mount, spot.at('volumes', at, 'source').parts);
+      const isFolder =
+        path !== undefined && ['folder', 'missing'].includes(disk.get(path)?.kind ?? 'missing');
+      return isFolder ? [{ path, isWritable: mount.read_only !== true }] : [];
+    }),
+  );
+  const written = folders.filter(({ isWritable }) => isWritable);
+  const paths = new Set(folders.map(({ path }) => path));
+  const shared = [...paths].filter((path) => written.some((one) => isInside(one.path, path)));
+  return shared.filter((path) => !shared.some((other) => other !== path && isInside(path, other)));
+}

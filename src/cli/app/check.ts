@@ -1,0 +1,26 @@
+/** Prints what Skep has to say about Compose files, and `skep up --check`. */
+import type { Finding } from '../../app/core/read/finding.ts';
+import { printable } from '../../app/core/read/printable.ts';
+import { type Cli, printData } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { exitCodes } from '../core/exit-codes.ts';
+import type { Loaded } from './load.ts';
+
+/** `compose.yml:12: warning: services.web.ipc: …`, as editors and compilers have it. */
+export function printFindings(cli: Cli, findings: readonly Finding[]): void {
+  for (const { severity, file, line, key, text } of findings) {
+    const all = escapeText(
+      [line === 0 ? file : `${file}:${line}`, severity, key, text].filter(Boolean).join(': '),
+    );
+    if (severity === 'note') cli.note(all);
+    else cli.warn(all);
+  }
+}
+
+/** Returns the exit status, which is 0 only when everything can be honoured. */
+export async function printCheck(cli: Cli, { reading, findings }: Loaded): Promise<number> {
+  if (reading !== undefined && cli.flags.quiet !== true)
+    await printData(cli.format === 'json' ? cli : { ...cli, format: 'yaml' }, printable(reading.project));
+  printFindings(cli, findings);
+  return findings.every(({ severity }) => severity === 'note') ? exitCodes.done : exitCodes.failed;
+}

@@ -1,0 +1,73 @@
+/** Loads the files and folders that a project mounts or names. */
+import { isUtf8 } from 'node:buffer';
+import { createHash } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { lstat, readdir, readFile, readlink, stat } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import type { Reading } from '../../app/core/read/reading.ts';
+import { type Disk, type DiskItem, pathsOf } from '../../app/core/translate/disk.ts';
+import { errnoOf } from '../../base/core/errno.ts';
+import { messageOf } from '../../base/core/errors.ts';
+import { packFolder } from '../../base/folder-archive.ts';
+import { secretMaxBytes } from '../../model/secret-use.ts';
+
+export async function loadDisk(reading: Reading, signal: AbortSignal): Promise<Disk> {
+  const disk = new Map<string, DiskItem>();
+  for (const path of pathsOf(reading)) disk.set(path, await itemAt(resolve(reading.folder, path), signal));
+  return disk;
+}
+
+async function itemAt(path: string, signal: AbortSignal): Promise<DiskItem> {
+  const found = await stat(path).catch((error: unknown) => ({ error }));
+  if ('error' in found && errnoOf(found.error) === 'ENOENT') return { kind: 'missing' };
+  try {
+    if ('error' in found) throw found.error;
+    if (found.isDirectory()) return await folderAt(path, signal);
+    if (!found.isFile()) return { kind: 'unreadable', why: 'it is no file or folder' };
+    const bytes = await buffer(createReadStream(path, { end: secretMaxBytes, signal }));
+    const isExecutable = (found.mode & 0o100) !== 0;
+    const content = bytes.length <= secretMaxBytes && { base64: bytes.toString('base64') };
+    return { kind: 'file', ...content, text: textOf(bytes), isExecutable };
+  } catch (error) {
+    signal.throwIfAborted();
+    return { kind: 'unreadable', why: messageOf(error) };
+  }
+}
+
+const textOf = (bytes: Buffer): string => (isUtf8(bytes) ? bytes.toString() : '');
+
+/** So much of a folder is read. Of the other files, size and time say whether they changed. */
+const readMaxBytes = 32 * 2 ** 20;
+const textMaxChars = 2 ** 20;
+
+async function folderAt(folder: string, signal: AbortSignal): Promise<DiskItem> {
+  const hash = createHash('sha256');
+  let [entries, read, text] = [0, 0, ''];
+  const visit = async (below: string): Promise<void> => {
+    for (const name of (await readdir(join(folder, below))).sort()) {
+      signal.throwIfAborted();
+      entries += 1;
+      const path = join(folder, below, name);
+      const found = await lstat(path);
+      hash.update(`${JSON.stringify(join(below, name))}\n`);
+      if (found.isDirectory()) await visit(join(below, name));
+      else if (found.isSymbolicLink()) hash.update(await readlink(path));
+      else if (!found.isFile()) continue;
+      else if (found.size > secretMaxBytes || read > readMaxBytes)
+        hash.update(`${found.size} ${found.mtimeMs}`);
+      else {
+        const bytes = await readFile(path);
+        read += bytes.length;
+        hash.update(`${bytes.length}\n`).update(bytes);
+        if (text.length < textMaxChars) text += `${textOf(bytes)}\n`;
+      }
+    }
+  };
+  await visit('');
+  const packed = await packFolder(folder).then(
+    (bytes) => ({ base64: bytes.toString('base64') }),
+    (error: unknown) => ({ why: messageOf(error) }),
+  );
+  return { kind: 'folder', ...(entries > 0 && { digest: hash.digest('hex') }), packed, text };
+}

@@ -1,0 +1,57 @@
+/** Compose files in memory as applications, with a disk in memory. */
+import { exportApplication } from '../../src/app/core/export/export.ts';
+import type { Finding } from '../../src/app/core/read/finding.ts';
+import type { ReadRequest } from '../../src/app/core/read/reading.ts';
+import type { Disk, DiskItem } from '../../src/app/core/translate/disk.ts';
+import { type Translation, translate, withoutStored } from '../../src/app/core/translate/translate.ts';
+import { stringifySafely } from '../../src/cli/yaml.ts';
+import type { ApplicationSpec } from '../../src/model/application.ts';
+import { readingOf, readTexts, type Texts } from './compose-files.ts';
+
+export const fileItem = (text: string, isExecutable = false): DiskItem => ({
+  kind: 'file',
+  text,
+  base64: Buffer.from(text).toString('base64'),
+  isExecutable,
+});
+
+export const folderItem = (digest = 'one'): DiskItem => ({
+  kind: 'folder',
+  digest,
+  packed: { base64: Buffer.from(digest).toString('base64') },
+  text: '',
+});
+
+export interface More extends Partial<ReadRequest> {
+  readonly disk?: Readonly<Record<string, DiskItem>>;
+}
+
+/** The application is `shop`. */
+export function translated(texts: Texts, { disk = {}, ...more }: More = {}): Translation {
+  const read = readTexts(texts, more);
+  const reading = readingOf(read);
+  const result = translate(reading, new Map(Object.entries(disk)) satisfies Disk);
+  return { ...result, findings: [...withoutStored(read.findings, reading), ...result.findings] };
+}
+
+export function specOf({ spec, findings }: Translation): ApplicationSpec {
+  if (spec === undefined) throw new Error(findings.map(lineOf).join('\n'));
+  return spec;
+}
+
+export const lineOf = ({ line, severity, key, text }: Finding): string =>
+  `${line} ${severity} ${key}: ${text}`;
+
+export const exportText = (spec: ApplicationSpec): string => stringifySafely(exportApplication(spec));
+
+/** What a plan compares when no secret gets a new value. */
+export function whatRuns({ services, volumes, secrets, ...rest }: ApplicationSpec): unknown {
+  const byName = (a: { name: string }, b: { name: string }) => a.name.localeCompare(b.name);
+  return {
+    ...rest,
+    routes: rest.routes.toSorted((a, b) => JSON.stringify(a).localeCompare(JSON.stringify(b))),
+    services: services.map(({ dialled: _dialled, ...service }) => service).toSorted(byName),
+    volumes: volumes.map(({ fill: _fill, adopt: _adopt, ...volume }) => volume).toSorted(byName),
+    secrets: secrets.map(({ kind, name, external }) => `${kind} ${name} ${external}`).sort(),
+  };
+}
