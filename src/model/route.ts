@@ -11,6 +11,9 @@ export const routeHostSchema = z
   .max(253)
   .regex(/^(\*\.)?([a-z0-9_-]{1,63}\.)*[a-z0-9_-]{1,63}$/, 'is not a host name such as shop.example.com');
 
+/** The host of an HTTP route for all names that have no route of their own. It has no certificate. */
+export const anyHost = '*';
+
 export const routeTargetSchema = z.object({
   guid: processGuidSchema,
   /** Port of the container. */
@@ -36,18 +39,34 @@ export const routeShape = {
   /** `tcp` passes the bytes on as they are: by `listen`, and with a `host` by the server name of TLS. */
   protocol: z.enum(['http', 'tcp']).default('http'),
   /** Only a TCP route may have none. */
-  host: routeHostSchema.optional(),
-  /** Whole segments at the start of the path, such as `/api`. The longest one wins. Empty: all paths. */
+  host: z.literal(anyHost).or(routeHostSchema).optional(),
+  /**
+   * Whole segments at the start of the path, such as `/api`. `/api*` also takes `/apis`, and `/api$` only `/api` itself.
+   * The longest one wins. Empty: all paths.
+   */
   path: z
     .string()
     .max(256)
-    .regex(/^(\/[A-Za-z0-9._~@+-]+)*$/, 'is not a path such as /api')
+    .regex(/^((\/[\w.~@+-]+)+(\*|\/?\$)?|\/\$|)$/, 'is not a path such as /api')
     .default(''),
   /** Port of the edge hosts for a TCP route. HTTP routes use 80 and 443. */
   listen: port.optional(),
   targets: z.array(routeTargetSchema).min(1).max(16),
   /** `redirect` sends visitors from HTTP to HTTPS once there is a certificate. `off` needs none. */
   https: z.enum(['redirect', 'both', 'off']).default('redirect'),
+  /** `true`: the edge hosts answer TLS for the host of a TCP route, and the instances get plain bytes. */
+  endsTls: z.boolean().optional(),
+  /** Visitors are sent to this address, and no instance gets the request. `keepPath` adds their path and query to it. */
+  redirect: z
+    .strictObject({
+      to: z
+        .string()
+        .max(1_024)
+        .regex(/^https?:\/\/[!-~]+$/, 'is not an address such as https://shop.example.com'),
+      keepPath: z.boolean().optional(),
+      permanent: z.boolean().optional(),
+    })
+    .optional(),
   /** `true`: the instance gets the request without `path`. */
   stripPath: z.boolean().optional(),
   /** `true`: a cookie keeps a visitor with one instance. */
@@ -60,10 +79,13 @@ export const routeShape = {
   maxBodyBytes: z.number().int().min(0).optional(),
   /** Most requests a second from one address, on each edge host. */
   rateLimit: z.number().int().min(1).max(1_000_000).optional(),
-  /** Visitors must log in as one of these. `hash` is in the format of crypt(3). */
+  /** Visitors must log in as one of these. `hash` is as htpasswd makes it. */
   users: z
     .array(
-      z.object({ name: z.string().regex(/^[\w.@-]{1,64}$/), hash: z.string().regex(/^[\w$./=]{13,256}$/) }),
+      z.object({
+        name: z.string().regex(/^[\w.@-]{1,64}$/),
+        hash: z.string().regex(/^[\w$./=+{}]{13,256}$/),
+      }),
     )
     .max(256)
     .optional(),
@@ -84,6 +106,22 @@ export const routeName = ({
   listen,
 }: Pick<RouteSpec, 'host' | 'path' | 'listen'>): string =>
   listen === undefined ? `${host}${path}` : `${host}:${listen}`;
+
+/** The path without the sign that says how it matches. */
+export const barePath = (path: string): string => path.replace(/[*$]$/, '');
+
+/** A route takes a request if the request's `pathKey(PATH$)` begins with the route's. No path holds a `?`. */
+export function pathKey(path: string): string {
+  return barePath(path) + (path.endsWith('$') ? '/?' : path.endsWith('*') ? '' : '/');
+}
+
+/** Whether every request for the second path also fits the first. */
+export const coversPath = (outer: string, inner: string): boolean =>
+  pathKey(inner).startsWith(pathKey(outer));
+
+/** Whether the edge hosts need a certificate for the route's host. */
+export const needsCertificate = ({ protocol, https, host, endsTls }: RouteSpec): boolean =>
+  protocol === 'tcp' ? endsTls === true : https !== 'off' && host !== anyHost;
 
 /** The record: `at` and `by` say when it was last changed, and by whom. */
 export const routeSchema = z.object({ v: z.literal(1), ...routeShape, at: z.number(), by: z.string() });

@@ -177,6 +177,71 @@ it('lets in only who has the password or the address, however the path is writte
   expect(await status('--interface 127.0.0.5 office.test')).toBe('200');
 });
 
+it('tells exact paths, open paths and any host apart, and redirects', async () => {
+  const responseHeaders = [{ name: 'set-cookie', value: 'a=gone' }];
+  await take([
+    route('*', 'b', { https: 'off' }),
+    route('shop.test', 'a', { path: '/api*', stripPath: true }),
+    route('shop.test', 'b', { path: '/api/x$' }),
+    route('shop.test', 'a', { path: '/$' }),
+    route('shop.test', 'a', { path: '/admin*', allowFrom: [] }),
+    route('shop.test', 'a', {
+      path: '/out$',
+      redirect: { to: "https://x.test/it's%20%[src]" },
+      responseHeaders,
+    }),
+    route('www.test', 'a', { redirect: { to: 'https://shop.test', keepPath: true, permanent: true } }),
+  ]);
+  expect(await names("'shop.test/{,x,api,apis,api/x,api/x/,api/x?q}' -o /dev/null other.test")).toEqual(
+    'abaababb'.split(''),
+  );
+  expect((await seen('shop.test/api-docs')).url).toBe('/-docs');
+  expect(await status("'shop.test/{admin.php,/admin}'")).toBe('403 403');
+  const sent = (url: string) => curl(`-w '%{http_code} %header{location} %header{set-cookie}' '${url}'`);
+  expect(await sent('shop.test/out')).toBe("307 https://x.test/it's%20%[src] a=gone");
+  expect(await sent('www.test/a?b')).toBe('308 https://shop.test/a?b');
+});
+
+it('takes every hash of htpasswd, and checks a slow one only a few times', async () => {
+  const password = 'a long pass:word, with ü and more than 16 bytes';
+  const users = [
+    { name: 'apr', hash: await sh(`openssl passwd -apr1 '${password}'`) },
+    { name: 'short', hash: await sh('openssl passwd -apr1 -salt a/. x') },
+    { name: 'sha', hash: `{SHA}${await sh(`printf %s '${password}' | openssl sha1 -binary | base64`)}` },
+    {
+      name: 'bcrypt',
+      hash: await sh(`perl -e 'print crypt($ARGV[0], q($2b$06$abcdefghijklmnopqrstuu))' '${password}'`),
+    },
+  ];
+  await take([route('shop.test', 'a', { users })]);
+  for (const name of ['apr', 'sha', 'bcrypt']) {
+    expect(await status(`-u '${name}:${password}' 'shop.test/[1-30]'`)).toMatch(/^(200 ?){30}$/);
+    expect(await status(`-u '${name}:x' shop.test`)).toBe('401');
+  }
+  expect(await status("'http://{short:x,short:,nobody:x}@shop.test' -o /dev/null shop.test")).toBe('200 401 401 401');
+  expect(await status("-u apr:guess 'shop.test/[1-100]'")).toContain('429');
+  expect(await status(`-u 'apr:${password}' shop.test`)).toBe('200');
+  await take([route('shop.test', 'a', { users: [{ name: 'apr', hash: users[1]?.hash }] })]);
+  expect(await status(`-u 'apr:${password}' shop.test`)).toBe('401');
+});
+
+it('ends TLS for a TCP route', async () => {
+  const ends = { protocol: 'tcp', https: 'off', endsTls: true };
+  await take(
+    [
+      route('shop.test', 'a'),
+      route('db.shop.test', 'b', { ...ends, listen: 443 }),
+      route('db.shop.test', 'a', { ...ends, listen: 8443, allowFrom: ['127.0.0.5'] }),
+    ],
+    await certificate('ends'),
+  );
+  await shows('ends');
+  const { name, headers } = await seen('https://db.shop.test/');
+  expect([name, headers['x-forwarded-for']]).toEqual(['b', undefined]);
+  expect(await names('--interface 127.0.0.5 https://db.shop.test:8443/')).toEqual(['a']);
+  expect(await curl('https://db.shop.test:8443/')).toContain('exit');
+});
+
 it('limits bodies, rates and time', async () => {
   await take(
     [

@@ -1,7 +1,8 @@
 /** What a route is after a change, and what speaks against it. */
 import { SkepError } from '../../base/core/errors.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
-import { type RouteSpec, routeName, routeSpecSchema } from '../../model/route.ts';
+import { hashKindOf, isTooSlow } from '../../model/password-hash.ts';
+import { anyHost, type RouteSpec, routeName, routeSpecSchema } from '../../model/route.ts';
 import type { RouteChange } from './edge-routes.ts';
 
 export type RoutePlace = Pick<RouteSpec, 'protocol' | 'host' | 'path' | 'listen'>;
@@ -19,7 +20,7 @@ export function changedRoute(
 ): RouteSpec {
   const inSmall = (name: string): string => name.toLowerCase();
   const fields = {
-    ...(place.protocol === 'tcp' && { https: 'off' }),
+    ...((place.protocol === 'tcp' || place.host === anyHost) && { https: 'off' }),
     ...before,
     ...change,
     ...place,
@@ -87,18 +88,11 @@ function portFor(guid: string, port: number | undefined, { declared, all }: Retu
   );
 }
 
-/** HAProxy computes the hash again for each request, with crypt(3). These take it 3 ms at most. */
-const cheapHashes = [
-  /^\$5\$(rounds=([1-4]\d{3}|5000)\$)?[\w./]{1,16}\$[\w./]{43}$/,
-  /^\$6\$(rounds=([1-4]\d{3}|5000)\$)?[\w./]{1,16}\$[\w./]{86}$/,
-  /^\$2[aby]\$0[45]\$[\w./]{53}$/,
-];
-
 export function refuseHash({ name, hash }: { readonly name: string; readonly hash: string }): void {
-  if (cheapHashes.some((form) => form.test(hash))) return;
-  const why = /^\$(2[aby]\$|[56]\$rounds|y\$)/.test(hash)
-    ? 'is too slow, because HAProxy computes it for each request'
-    : 'is neither SHA-crypt nor bcrypt';
+  if (hashKindOf(hash) !== undefined) return;
+  const why = isTooSlow(hash)
+    ? 'is too slow: other visitors would wait for it'
+    : 'is not one that htpasswd makes';
   throw refusal(
     'users',
     `the password hash of ${name} ${why}`,
@@ -130,6 +124,7 @@ const onlyHttp = {
   sticky: 'cookies',
   maxBodyBytes: 'limit for bodies',
   users: 'passwords',
+  redirect: 'redirects',
   requestHeaders: 'headers',
   responseHeaders: 'headers',
 } as const;
@@ -137,6 +132,14 @@ const onlyHttp = {
 /** A setting without effect would look like protection. */
 function refuseUseless(route: RouteSpec): void {
   const name = routeName(route);
+  if (route.endsTls === true && (route.protocol === 'http' || route.host === undefined))
+    throw refusal('endsTls', `${name} is no TCP route with a host name`, 'leave that out');
+  if (route.host === anyHost && (route.protocol === 'tcp' || route.https !== 'off'))
+    throw refusal(
+      'https',
+      'a route for any host is plain HTTP, because no certificate fits all names',
+      'name a host',
+    );
   if (route.protocol === 'http') {
     if (route.stripPath !== true || route.path !== '') return;
     throw refusal(

@@ -1,6 +1,6 @@
 /** Routes in words, for commands, the terminal UI and the journal. */
 import { withPort } from '../../model/address.ts';
-import type { RouteSpec } from '../../model/route.ts';
+import { barePath, type RouteSpec } from '../../model/route.ts';
 import type { EdgeView, RouteView, Traffic } from './edge-routes.ts';
 
 type Target = RouteSpec['targets'][number] | RouteView['targets'][number];
@@ -41,7 +41,9 @@ export function settingsOf(route: Omit<RouteSpec, 'users'> & Pick<RouteView, 'us
   const https = { redirect: undefined, both: 'HTTP and HTTPS', off: 'HTTP only' }[route.https];
   return [
     route.protocol === 'http' ? https : route.host === undefined ? 'TCP' : 'TCP by TLS server name',
-    route.stripPath && `removes ${route.path}`,
+    route.endsTls && 'TLS ends at the edge',
+    route.redirect && `redirects to ${route.redirect.to}`,
+    route.stripPath && `removes ${barePath(route.path)}`,
     route.sticky && 'sticky',
     route.perInstance && 'counts per instance',
     route.timeoutMs && `timeout ${route.timeoutMs / 1_000}s`,

@@ -1,7 +1,7 @@
 /** Reads the name of a route as people type or paste it. */
 import { domainToASCII } from 'node:url';
 import { SkepError } from '../../base/core/errors.ts';
-import { type Route, routeHostSchema, routeName, routeShape } from '../../model/route.ts';
+import { anyHost, coversPath, pathKey, type Route, routeHostSchema, routeShape } from '../../model/route.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { RoutePlace } from '../core/route-change.ts';
 import { didYouMean } from '../core/words.ts';
@@ -23,7 +23,7 @@ export function parseVisit(text: string): RoutePlace {
   const host = domainToASCII(typed).replace(/\.$/, '');
   const isTcp = port !== undefined && scheme === undefined && path === '';
   // A bare number would become an IP address.
-  if (/^\d+$/.test(typed) || (!routeHostSchema.safeParse(host).success && !(isTcp && typed === '')))
+  if (/^\d+$/.test(typed) || (!routeHostSchema.safeParse(host).success && typed !== (isTcp ? '' : anyHost)))
     throw wrong(text, 'does not begin with a host name');
   if (isTcp) {
     if (!routeShape.listen.safeParse(Number(port)).success) throw wrong(text, 'needs a port from 1 to 65535');
@@ -40,7 +40,7 @@ export function parseVisit(text: string): RoutePlace {
 
 export function parseRouteName(text: string): RoutePlace {
   const place = parseVisit(text);
-  if (routeShape.path.safeParse(place.path).success && !/\/\.\.?(\/|$)/.test(place.path)) return place;
+  if (routeShape.path.safeParse(place.path).success && !/\/\.\.?(\/|\$?$)/.test(place.path)) return place;
   throw wrong(
     text,
     'has a path that no route can have',
@@ -50,14 +50,14 @@ export function parseRouteName(text: string): RoutePlace {
 
 /** As the edge hosts choose: the exact host before a wildcard, then the longest path. */
 export function routeFor({ edge }: ClusterState, { host = '', path, listen }: RoutePlace): Route | undefined {
-  const segments = path.split('/');
-  for (const one of [host, host.replace(/^[^.]+\./, '*.'), '']) {
-    for (let count = segments.length; count > 0; count--) {
-      const found = edge.routes.get(
-        routeName({ host: one, path: segments.slice(0, count).join('/'), listen }),
-      );
-      if (found !== undefined) return found.value;
-    }
+  const asked = /[*$]$/.test(path) ? path : `${path || '/'}$`;
+  const fitting = [...edge.routes.values()]
+    .map(({ value }) => value)
+    .filter((route) => route.listen === listen && coversPath(route.path, asked))
+    .sort((a, b) => pathKey(b.path).length - pathKey(a.path).length);
+  for (const one of [host, host.replace(/^[^.]+\./, '*.'), anyHost, undefined]) {
+    const found = fitting.find((route) => route.host === one);
+    if (found !== undefined) return found;
   }
   return undefined;
 }

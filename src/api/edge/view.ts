@@ -3,7 +3,7 @@
 import { defaultBrainSettings } from '../../model/cell-spec.ts';
 import { wantedInstances } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
-import { type Route, routeName } from '../../model/route.ts';
+import { anyHost, needsCertificate, type Route, routeName } from '../../model/route.ts';
 import { addressAt } from '../../model/service.ts';
 import { canBeEdge, chosenEdgeHosts, edgeHosts } from '../../store/core/edge-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -60,7 +60,9 @@ function hostProblem(
 
 const troublesOf = (state: ClusterState, cellId: CellId) => state.cells.get(cellId)?.value.troubles ?? [];
 
-function portProblem(state: ClusterState, { listen, https }: Route): string | undefined {
+function portProblem(state: ClusterState, { listen, https, host }: Route): string | undefined {
+  if (host === anyHost && state.edge.settings?.value.front !== undefined)
+    return 'the old proxy gets all host names without a route of their own, until: skep route front --off';
   const ports = listen === undefined ? [80, ...(https === 'off' ? [] : [443])] : [listen];
   for (const cellId of edgeHosts(state)) {
     const taken = troublesOf(state, cellId).find(
@@ -117,7 +119,7 @@ export function routeViewer(
     });
     const problem =
       working.length === 0 ? noEdge : (portProblem(state, route) ?? targetProblems(state, route)[0]);
-    const certificate = route.https === 'off' ? undefined : certificates.get(route.host ?? '');
+    const certificate = needsCertificate(route) ? certificates.get(route.host ?? '') : undefined;
     return {
       name,
       ...fields,

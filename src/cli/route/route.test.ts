@@ -20,8 +20,8 @@ const cellsThatKnow = (...knows: string[]) =>
   ids.map((id, at) => buildCell(id, { knows, address: `10.0.0.${at + 1}` }));
 const files = {
   good: `\ufeff# staff\r\nbob:$2y$05$${'a'.repeat(53)}\r\n`,
-  slow: `bob:$2y$12$${'a'.repeat(53)}`,
-  md5: 'bob:$apr1$abcdefgh$0123456789012345678901',
+  slow: `bob:$2y$14$${'a'.repeat(53)}`,
+  plain: 'bob:no-hash-at-all',
   empty: '\n',
 };
 
@@ -106,10 +106,12 @@ test.each([
   ['a.test blue=0', 'every weight is 0'],
   ['a.test blue blue', 'named twice'],
   [':80 blue', 'HTTP routes use it'],
+  ['* blue --https both', 'no certificate fits all names'],
+  ['a.test/a$/b blue', 'no route can have'],
   [':7400 blue', 'Skep itself uses it'],
   [':5432 blue --htpasswd good', 'has no passwords'],
   ['a.test blue --htpasswd slow', 'too slow'],
-  ['a.test blue --htpasswd md5', 'htpasswd -5'],
+  ['a.test blue --htpasswd plain', 'htpasswd -5'],
   ['a.test blue --htpasswd empty', 'has no user'],
   ['a.test blue --user ann --password-stdin', 'must be one line'],
 ])('route add %s is refused', async (line, reason) => {

@@ -1,19 +1,8 @@
 /** The sections of HAProxy's configuration that belong to one route: who gets in, and how a request is passed on. */
-import { type RouteSpec, routeName } from '../../model/route.ts';
+import { barePath, type RouteSpec, routeName } from '../../model/route.ts';
+import { passwordRules, passwordSections } from './haproxy-passwords.ts';
 import { routeId, serviceServer, type Target } from './haproxy-targets.ts';
-
-/** In single quotes, HAProxy gives no character a meaning. */
-export const quoted = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
-
-/** A line, or `false` for none. */
-export type Line = string | false;
-
-export const section = (title: string, lines: readonly Line[]): string =>
-  `${[title, ...lines.filter((line) => line !== false)].join('\n  ')}\n`;
-
-/** The body of an answer from HAProxy itself. */
-export const page = (text: string): string =>
-  `content-type text/plain hdr cache-control no-store string ${quoted(text)}\\n`;
+import { type Line, page, quoted, section } from './haproxy-text.ts';
 
 /** One range a line, because a line has at most 64 words. HAProxy would take `01.2.3.4` for a host name. */
 export const addressAcl = (name: string, ranges: readonly string[]): string[] =>
@@ -30,14 +19,10 @@ export function cookieName({ backend }: Target): string {
 
 /** What all targets of a route share. */
 export function sharedSections(route: RouteSpec): Line[] {
-  const { users, rateLimit, protocol } = route;
+  const { rateLimit, protocol } = route;
   const counter = protocol === 'http' ? 'http_req_rate' : 'conn_rate';
   return [
-    users !== undefined &&
-      section(
-        `userlist ${routeId(route)}:users`,
-        users.map(({ name, hash }) => `user ${quoted(name)} password ${quoted(hash)}`),
-      ),
+    ...passwordSections(route),
     rateLimit !== undefined &&
       section(`backend ${routeId(route)}:rate`, [
         `stick-table type ipv6 size 100k expire 10s store ${counter}(1s)`,
@@ -61,6 +46,7 @@ export function targetSection(target: Target, slots: number, hasHttps: boolean):
       ? tcpRules(route)
       : [
           ...guards(route, hasHttps),
+          redirecting(route),
           ...bodyLimit(route),
           ...passing(route),
           ...errorPages(target),
@@ -87,7 +73,7 @@ function tcpRules(route: RouteSpec): Line[] {
 
 /** The password is last: nobody shall send it without TLS, or guess faster than the limit. */
 function guards(route: RouteSpec, hasHttps: boolean): Line[] {
-  const { allowFrom, rateLimit, users, https } = route;
+  const { allowFrom, rateLimit, https } = route;
   const id = routeId(route);
   return [
     allowFrom !== undefined &&
@@ -98,9 +84,15 @@ function guards(route: RouteSpec, hasHttps: boolean): Line[] {
     rateLimit !== undefined && `http-request track-sc0 src table ${id}:rate`,
     rateLimit !== undefined &&
       `http-request deny status 429 hdr retry-after 1 ${page('You send too many requests.')} if { sc0_http_req_rate gt ${rateLimit} }`,
-    users !== undefined &&
-      `http-request auth realm ${quoted(routeName(route))} unless { http_auth(${id}:users) }`,
+    ...passwordRules(route),
   ];
+}
+
+function redirecting({ redirect }: RouteSpec): Line {
+  if (redirect === undefined) return false;
+  const { to, keepPath, permanent } = redirect;
+  const rule = `http-request redirect ${keepPath ? 'prefix' : 'location'} ${quoted(to.replaceAll('%', '%%'))}`;
+  return `${rule} code ${permanent ? 308 : 307}`;
 }
 
 /** HAProxy cannot count a body while it passes. So a body must say its length. */
@@ -116,12 +108,13 @@ function bodyLimit({ maxBodyBytes: most }: RouteSpec): Line[] {
 }
 
 function passing({
-  path,
+  path: pattern,
   stripPath,
   timeoutMs,
   requestHeaders = [],
   responseHeaders = [],
 }: RouteSpec): Line[] {
+  const path = barePath(pattern);
   const strips = stripPath === true && path !== '';
   return [
     // A request whose visitor has given up is not delivered later.

@@ -4,7 +4,7 @@
  */
 import type { EdgeList } from '../../api/core/edge-shapes.ts';
 import { frontPorts } from '../../model/route.ts';
-import { type Line, page, section } from './haproxy-backends.ts';
+import { type Line, page, section } from './haproxy-text.ts';
 
 export const oldProxy = { http: 'old-http', https: 'old-https', tls: 'old-tls' } as const;
 

@@ -1,9 +1,10 @@
 /** The ports of an edge host, and how HAProxy finds the route of a request or a connection. */
 import type { EdgeList } from '../../api/core/edge-shapes.ts';
-import { frontPorts, type RouteSpec } from '../../model/route.ts';
-import { addressAcl, cookieName, type Line, page, quoted, section } from './haproxy-backends.ts';
+import { anyHost, coversPath, frontPorts, pathKey, type RouteSpec } from '../../model/route.ts';
+import { addressAcl, cookieName } from './haproxy-backends.ts';
 import { noteAddress, oldProxy, oldProxySections, restoreAddress } from './haproxy-front.ts';
 import { routeId, type Target } from './haproxy-targets.ts';
+import { type Line, page, quoted, section } from './haproxy-text.ts';
 
 export interface Entrance {
   readonly list: EdgeList;
@@ -24,19 +25,22 @@ export interface Entrance {
 
 export const frontendName = (port: number): string => `port-${port}`;
 export const wildcardOf = (host: string): string => host.replace(/^[^.]+/, '*');
+const tlsName = (port: number | undefined): string => `tls-${port}`;
 const isHttp = ({ protocol }: RouteSpec): boolean => protocol === 'http';
 
-export function portsOf({ protocol, listen, https }: RouteSpec): number[] {
-  if (protocol === 'tcp') return listen === undefined ? [] : [listen];
+export function portsOf({ protocol, listen, https, endsTls }: RouteSpec): number[] {
+  // The authority asks on port 80 before it gives a certificate.
+  if (protocol === 'tcp') return listen === undefined ? [] : endsTls ? [80, listen] : [listen];
   return https === 'off' ? [80] : [80, 443];
 }
 
 export function frontends(entrance: Entrance): string[] {
   const { list, ports, folder, certificates } = entrance;
-  const web = list.routes.filter(isHttp);
+  const isInFront = ports.includes(frontPorts[80]);
+  // A route for any host would take all sites of the old proxy.
+  const web = list.routes.filter((route) => isHttp(route) && !(isInFront && route.host === anyHost));
   const finding = findRoute(web, entrance);
   const weights = web.flatMap((route) => byWeight(route, entrance));
-  const isInFront = ports.includes(frontPorts[80]);
   const serve = (scheme: 'http' | 'https', answers: readonly Line[] = []): Line[] => [
     // A reload must not close a connection on which a request may be on its way.
     'option idle-close-on-response',
@@ -75,11 +79,32 @@ export function frontends(entrance: Entrance): string[] {
     // HTTPS takes this way when it shares its port with TCP routes.
     section('backend to-https', ['mode tcp', `server https ${inner} send-proxy-v2`]),
     section('frontend https', [`bind ${inner} user haproxy mode 600 accept-proxy${tls}`, ...serve('https')]),
+    ...tlsEnds(entrance),
     ...(isInFront ? oldProxySections(list, entrance.source) : []),
     section('backend no-route', [
       `http-request return status 404 ${page('No route has this host name and path.')}`,
     ]),
   ];
+}
+
+/** TCP routes whose TLS ends here take a second way through HAProxy. */
+function tlsEnds(entrance: Entrance): string[] {
+  const { list, folder, certificates } = entrance;
+  const ending = list.routes.filter((route) => !isHttp(route) && route.endsTls === true);
+  return [...Map.groupBy(ending, ({ listen }) => tlsName(listen))].flatMap(([name, routes]) => {
+    const inner = quoted(`unix@${folder}/${name}.sock`);
+    const hosts = new Map(routes.map((route) => [route.host ?? '', lastBackend(route, entrance)]));
+    return [
+      section(`backend to-${name}`, ['mode tcp', `server tls ${inner} send-proxy-v2`]),
+      section(`frontend ${name}`, [
+        'mode tcp',
+        `bind ${inner} user haproxy mode 600 accept-proxy ssl crt-list ${certificates} strict-sni`,
+        ...byHost('ssl_fc_sni,lower', hosts, entrance).map((action) => `tcp-request content ${action}`),
+        ...routes.flatMap((route) => byWeight(route, entrance)),
+        'use_backend %[var(txn.route)]',
+      ]),
+    ];
+  });
 }
 
 /** Without a certificate here, the old proxy is the only one that can answer. */
@@ -140,14 +165,17 @@ function byWeight(route: RouteSpec, entrance: Entrance): Line[] {
   ];
 }
 
-/** Actions that set `txn.route` by a host name. The name itself wins over a wildcard. */
+/** Actions that set `txn.route` by a host name. The name itself wins over a wildcard, and that over any host. */
 function byHost(sample: string, hosts: ReadonlyMap<string, string>, entrance: Entrance): string[] {
   const lines = [...hosts].map(([host, value]) => `${host} ${value}`);
   const wild = lines.filter((line) => line.startsWith('*.')).map((line) => line.slice(2));
-  const exact = `set-var(txn.route) ${sample},map_str(${entrance.file(lines)})`;
-  return wild.length === 0
-    ? [exact]
-    : [`set-var(txn.route) ${sample},field(2,.,0),map_str(${entrance.file(wild)})`, exact];
+  return [
+    ...(hosts.has(anyHost) ? [`set-var(txn.route) str(${hosts.get(anyHost)})`] : []),
+    ...(wild.length === 0
+      ? []
+      : [`set-var(txn.route) ${sample},field(2,.,0),map_str(${entrance.file(wild)})`]),
+    `set-var(txn.route) ${sample},map_str(${entrance.file(lines)})`,
+  ];
 }
 
 /** A host leads to a backend at once, or to a site: a key that begins with `/`, which the path completes. */
@@ -156,15 +184,17 @@ function findRoute(routes: readonly RouteSpec[], entrance: Entrance): Line[] {
   const hosts = new Map<string, string>();
   const paths = new Map<string, string>();
   for (const [host, own] of ofHost) {
-    const isLeft = ({ path }: RouteSpec): boolean =>
-      !own.some((one) => `${path}/`.startsWith(`${one.path}/`));
-    const all = [...own, ...(ofHost.get(wildcardOf(host)) ?? []).filter(isLeft)];
+    const all = [...own];
+    for (const wider of [wildcardOf(host), anyHost]) {
+      const isLeft = ({ path }: RouteSpec): boolean => !all.some((one) => coversPath(one.path, path));
+      all.push(...(ofHost.get(wider) ?? []).filter(isLeft));
+    }
     const isGuarded = all.some(({ users, allowFrom }) => users !== undefined || allowFrom !== undefined);
     const site = `/${isGuarded ? 'guarded' : 'open'}/${host}`;
     hosts.set(host, site);
     for (const route of all) {
       if (all.length === 1 && route.path === '') hosts.set(host, lastBackend(route, entrance));
-      else paths.set(`${site}${route.path}/`, lastBackend(route, entrance));
+      else paths.set(`${site}${pathKey(route.path)}`, lastBackend(route, entrance));
     }
   }
   const lines = [...paths].sort(([a], [b]) => b.length - a.length).map((pair) => pair.join(' '));
@@ -177,7 +207,7 @@ function findRoute(routes: readonly RouteSpec[], entrance: Entrance): Line[] {
 /** `//admin`, `/x/../admin` and `/%61dmin` must not pass by the route for `/admin`. */
 function byPath(map: string): Line[] {
   const steps = ['path-merge-slashes', 'path-strip-dot', 'path-strip-dotdot full'];
-  const routeOf = (path: string): string => `var(req.site),concat(,${path},/),map_beg(${map},no-route)`;
+  const routeOf = (path: string): string => `var(req.site),concat(,${path},/?),map_beg(${map},no-route)`;
   const refuse = `http-request deny status 400 ${page('This path can be read in more than one way.')} if guarded`;
   return [
     'acl site var(txn.route) -m beg /',
@@ -198,8 +228,14 @@ function byPath(map: string): Line[] {
 /** @param web the HTTP routes that share the port */
 function findStream(routes: readonly RouteSpec[], web: readonly RouteSpec[], entrance: Entrance): Line[] {
   const hosts = new Map([
-    ...web.map(({ host = '' }) => [host, 'to-https'] as const),
-    ...routes.map((route) => [route.host ?? '', lastBackend(route, entrance)] as const),
+    ...web.flatMap(({ host = '' }) => (host === anyHost ? [] : [[host, 'to-https'] as const])),
+    ...routes.map(
+      (route) =>
+        [
+          route.host ?? '',
+          route.endsTls ? `to-${tlsName(route.listen)}` : lastBackend(route, entrance),
+        ] as const,
+    ),
   ]);
   const others = hosts.get('');
   hosts.delete('');

@@ -1,10 +1,12 @@
 /** The whole configuration of HAProxy on an edge host, as text. It needs HAProxy 2.6 or later. */
 import type { EdgeList } from '../../api/core/edge-shapes.ts';
 import { frontPorts, type RouteSpec } from '../../model/route.ts';
-import { closedSection, quoted, section, sharedSections, targetSection } from './haproxy-backends.ts';
+import { closedSection, sharedSections, targetSection } from './haproxy-backends.ts';
 import { frontends, wildcardOf } from './haproxy-frontends.ts';
+import { apr1Script, needsApr1 } from './haproxy-passwords.ts';
 import type { Stats } from './haproxy-stats.ts';
 import { routeId, slotCount, type Target } from './haproxy-targets.ts';
+import { quoted, section } from './haproxy-text.ts';
 
 /** A certificate that is on this host. */
 export interface HeldCertificate {
@@ -69,7 +71,7 @@ export function proxyConfig(facts: ProxyFacts): ProxyConfig {
     certificates.flatMap((one) => [`# ${digest(one.serial)}`, [one.file, ...one.hosts].join(' ')]),
   );
   const body = [
-    global(facts),
+    global(facts, list.routes.some(needsApr1) ? file([apr1Script]) : undefined),
     defaults(facts),
     ...frontends({ ...facts, open, secured, file, certificates: listed }),
     ...backends,
@@ -79,7 +81,7 @@ export function proxyConfig(facts: ProxyFacts): ProxyConfig {
   return { text: `${head}\n${body.replace('global\n', `global\n  description ${mark}\n`)}`, files, mark };
 }
 
-function global({ folder, list }: ProxyFacts): string {
+function global({ folder, list }: ProxyFacts, script: string | undefined): string {
   const added = Math.ceil(Math.max(0, ...list.routes.map(headerBytes)) / 1_024) * 1_024;
   return section('global', [
     'default-path config',
@@ -99,6 +101,10 @@ function global({ folder, list }: ProxyFacts): string {
     // For normalize-uri.
     'expose-experimental-directives',
     'ssl-default-bind-options ssl-min-ver TLSv1.2',
+    // A HAProxy without Lua then refuses only the routes that need the script.
+    ...(script === undefined
+      ? []
+      : ['.if feature(LUA)', `lua-load-per-thread ${quoted(`${folder}/${script}`)}`, '.endif']),
   ]);
 }
 

@@ -1,4 +1,5 @@
 /** Which certificate serves which host. */
+import { needsCertificate } from '../../model/route.ts';
 import {
   defaultHttpsSettings,
   type HttpsSettings,
@@ -40,8 +41,8 @@ export function certificateUses(state: ClusterState): ReadonlyMap<string, Certif
 const endOf = ({ certificate }: CertificateUse): number => certificate.held?.notAfter ?? 0;
 
 function httpsHosts(state: ClusterState): string[] {
-  const hosts = [...state.edge.routes.values()].flatMap(({ value: { protocol, https, host } }) =>
-    protocol === 'http' && https !== 'off' ? (host ?? []) : [],
+  const hosts = [...state.edge.routes.values()].flatMap(({ value }) =>
+    needsCertificate(value) ? (value.host ?? []) : [],
   );
   return [...new Set(hosts)].sort();
 }
