@@ -4,11 +4,10 @@ import { type CellId, instanceName, type ProcessGuid } from '../../model/ids.ts'
 import { isSameVolume, type VolumeId, volumeText } from '../../model/volume-use.ts';
 import { volumeKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { volumeOf, volumesOn } from '../../store/core/volumes.ts';
+import { kinOf, volumeOf, volumesOn } from '../../store/core/volumes.ts';
 import { auctionSteps } from './auction.ts';
 import { settledOptions, withoutPreemption } from './plan-cells.ts';
 import type { PlannedVolume } from './plan-text.ts';
-import { kinOf } from './storage.ts';
 
 /** @param cells with the drained ones unusable || @param work the instances of the drained cells */
 export function* volumeMoves(

@@ -4,12 +4,11 @@ import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { LrpWork, TaskWork } from '../../model/auction.ts';
 import { cellOfIndex, type DesiredLrp } from '../../model/desired-lrp.ts';
 import { boundFolder, type HostPath } from '../../model/host-mounts.ts';
-import { type CellId, instanceName, type ProcessGuid, type TaskGuid } from '../../model/ids.ts';
+import { type CellId, instanceName } from '../../model/ids.ts';
 import type { Storage } from '../../model/storage.ts';
 import type { Task } from '../../model/task.ts';
 import type { Volume } from '../../model/volume.ts';
 import {
-  isSameVolume,
   type Mounting,
   type Place,
   type VolumeId,
@@ -21,7 +20,7 @@ import {
 import { lrpOf } from '../../store/core/definitions.ts';
 import { volumeKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { usersOf, volumeOf } from '../../store/core/volumes.ts';
+import { kinOf, volumeOf } from '../../store/core/volumes.ts';
 import { isLost } from './cell-watch.ts';
 import { lrpWork, taskWork } from './work.ts';
 
@@ -81,33 +80,6 @@ const remedyOf = (volume: Homed): string =>
     volume,
     (at) => `from ${new Date(at).toISOString().slice(0, 16).replace('T', ' ')} UTC`,
   ).join('; or ');
-
-/**
- * These volumes, and all that must lie on the same cell because something mounts them together. So two services that
- * start first do not take two volumes apart that a third one needs.
- */
-export function kinOf(state: ClusterState, ids: readonly VolumeId[]): VolumeId[] {
-  const found = new Map(ids.map((id) => [id.name, id]));
-  for (const id of found.values()) {
-    for (const use of usersOf(state, id).flatMap((user) => mountedWith(state, user, id))) {
-      if (!found.has(use.name) && volumeOf(state, use)?.driver === undefined) found.set(use.name, use);
-    }
-  }
-  return distinct([...found.values()]);
-}
-
-function mountedWith(state: ClusterState, user: { kind: string; guid: string }, id: VolumeId): VolumeUse[] {
-  const work = (
-    user.kind === 'lrp' ? state.desired.get(user.guid as ProcessGuid) : state.tasks.get(user.guid as TaskGuid)
-  )?.value;
-  if (work === undefined) return [];
-  const stem = volumesOf(work).find(
-    ({ mount, name }) => mount.each === true && id.name.startsWith(`${name}.`),
-  );
-  const own = stem === undefined ? '0' : id.name.slice(stem.name.length + 1);
-  const uses = volumesOf(work, { index: Number(own), cellId: own });
-  return uses.some((use) => isSameVolume(use, id)) ? uses : [];
-}
 
 function waitOf(state: ClusterState, ids: readonly VolumeId[], records: readonly Volume[]): Storage['wait'] {
   const unread = ids.find((id) => state.corrupt.has(volumeKey(id)));

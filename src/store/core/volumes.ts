@@ -1,6 +1,6 @@
 /** What the API and the brain ask about volumes: where one is, and who mounts it. */
 import { cellOfIndex, type DesiredLrp, isWanted } from '../../model/desired-lrp.ts';
-import type { CellId, InstanceGuid, ProcessGuid } from '../../model/ids.ts';
+import type { CellId, InstanceGuid, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import {
   isSameVolume,
@@ -114,4 +114,31 @@ export function volumesKept(state: ClusterState, guid: ProcessGuid): Volume[] {
     .map(({ value }) => value)
     .filter((volume) => volume.domain === lrp?.domain && isNamed(volume))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/**
+ * These volumes, and all that must lie on the same cell because something mounts them together. So two services that
+ * start first do not take two volumes apart that a third one needs.
+ */
+export function kinOf(state: ClusterState, ids: readonly VolumeId[]): VolumeId[] {
+  const found = new Map(ids.map((id) => [id.name, id]));
+  for (const id of found.values()) {
+    for (const use of usersOf(state, id).flatMap((user) => mountedWith(state, user, id))) {
+      if (!found.has(use.name) && volumeOf(state, use)?.driver === undefined) found.set(use.name, use);
+    }
+  }
+  return [...found.values()].map(({ domain, name }) => ({ domain, name }));
+}
+
+function mountedWith(state: ClusterState, user: VolumeUser, id: VolumeId): VolumeUse[] {
+  const work = (
+    user.kind === 'lrp' ? state.desired.get(user.guid as ProcessGuid) : state.tasks.get(user.guid as TaskGuid)
+  )?.value;
+  if (work === undefined) return [];
+  const stem = volumesOf(work).find(
+    ({ mount, name }) => mount.each === true && id.name.startsWith(`${name}.`),
+  );
+  const own = stem === undefined ? '0' : id.name.slice(stem.name.length + 1);
+  const uses = volumesOf(work, { index: Number(own), cellId: own });
+  return uses.some((use) => isSameVolume(use, id)) ? uses : [];
 }
