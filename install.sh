@@ -59,6 +59,8 @@ Where Skep comes from (default: this file or checkout):
   --purge               with --uninstall: also remove settings, data, logs, and the
                         packages that this script installed, unless something else
                         uses them
+  --delete-volumes      with --purge: also delete the volumes on this host. Without
+                        it they stay, unless you answer yes to a second question
   --no-drain            with --uninstall: do not drain; containers end with the cell
   --yes                 do not ask
   --quiet               print only errors    --verbose   also print commands' output
@@ -100,6 +102,7 @@ from_environment() {
   DEMO=${SKEP_INSTALL_DEMO:-}
   DRY_RUN=${SKEP_INSTALL_DRY_RUN:-}
   PURGE=''
+  DELETE_VOLUMES=''
   NO_DRAIN=${SKEP_INSTALL_NO_DRAIN:-}
   YES=${SKEP_INSTALL_YES:-}
   QUIET=${SKEP_INSTALL_QUIET:-}
@@ -160,6 +163,7 @@ plain_flag() {
     --rollback) MODE=rollback ;;
     --uninstall) MODE=uninstall ;;
     --purge) PURGE=1 ;;
+    --delete-volumes) DELETE_VOLUMES=1 ;;
     --no-drain) NO_DRAIN=1 ;;
     --dry-run) DRY_RUN=1 ;;
     --yes | -y) YES=1 ;;
@@ -175,6 +179,7 @@ check_usage() {
   case $ROLE in '' | both | server | cell | cli) ;; *) misuse "there is no role '$ROLE'" ;; esac
   case $INIT in '' | systemd | openrc | none) ;; *) misuse "--init is systemd, openrc or none, not '$INIT'" ;; esac
   if [ -n "$PURGE" ] && [ "$MODE" != uninstall ]; then misuse "--purge works only with --uninstall"; fi
+  if [ -n "$DELETE_VOLUMES" ] && [ -z "$PURGE" ]; then misuse "--delete-volumes works only with --purge"; fi
   if [ -n "$DEMO" ] && [ "$MODE" = uninstall ]; then misuse "--demo does not work with --uninstall"; fi
   if [ -n "$FROM_FILE" ] && [ -n "$OFFLINE" ]; then misuse "use either --from-file or --offline, not both"; fi
   if [ -n "$QUIET" ] && [ -n "$VERBOSE" ]; then misuse "use either --quiet or --verbose, not both"; fi
@@ -242,7 +247,7 @@ places() {
 
 load() {
   # parts: begin (a built install.sh has them here)
-  for part in say journal check release packages engine choices join program agent service services demo rollback uninstall; do
+  for part in say journal check release packages engine choices join program agent service services demo rollback volumes uninstall; do
     if [ ! -r "$HERE/packaging/install/$part.sh" ]; then
       echo "install.sh: $HERE/packaging/install/$part.sh is missing: run install.sh from a whole checkout" >&2
       exit 1

@@ -101,6 +101,7 @@ system_packages() {
     missing haproxy haproxy
     missing keepalived keepalived
     missing rsync rsync
+    missing mkfs.xfs xfsprogs
     missing restic restic
     static_busybox || printf ' busybox-static'
   )

@@ -155,7 +155,7 @@ step_agent() {
 # The data folder also holds the releases, which are not part of the cluster's state.
 has_state() { [ -n "$(find "$1" -mindepth 1 -maxdepth 1 ! -name releases 2>/dev/null | head -n 1)" ]; }
 
-remove_state() { find "$1" -mindepth 1 -maxdepth 1 ! -name releases -exec rm -rf -- {} + 2>/dev/null || true; }
+remove_state() { find "$1" -mindepth 1 -maxdepth 1 ! -name releases ! -name volumes -exec rm -rf -- {} + 2>/dev/null || true; }
 
 agent_is_current() {
   [ "$(cat "$STATE/started" 2>/dev/null)" = "$wanted_stamp" ] && agent_runs &&

@@ -17,8 +17,10 @@ uninstall_skep() {
   fi
   find_engine || true
   HOST_NAME=$(setting name host)
+  find_volumes
   announce_removal
   confirm 'Remove it?'
+  ask_about_volumes
   drain_cell
   remove_agent
   remove_containers
@@ -62,6 +64,7 @@ announce_removal() {
   if [ -n "$PURGE" ]; then
     echo "  also all data: $(data_folder), $(dirname "$CONFIG"), $(dirname "$LOG")"
   fi
+  announce_volumes
 }
 
 # Of a cluster that has other cells: what runs here is replaced there first.
@@ -158,7 +161,9 @@ remove_program() {
 remove_data() {
   step 'Removing settings, data and logs' 12
   if change "remove $(data_folder), $(dirname "$CONFIG") and $(dirname "$LOG")"; then
-    rm -rf "$(data_folder)" "$DATA"
+    if [ -n "$DELETE_VOLUMES" ]; then delete_volumes; fi
+    remove_but_volumes "$(data_folder)"
+    remove_but_volumes "$DATA"
     rm -rf "$(dirname "$CONFIG")"
     if [ ! -e "$DOCKERD_PID" ]; then rm -rf "$(dirname "$LOG")"; else rm -f "$LOG"; fi
   fi
@@ -224,13 +229,19 @@ farewell() {
     return 0
   fi
   if [ -n "$PURGE" ]; then
-    echo 'Skep was removed with all its data.'
+    if [ -n "$(volume_sets)" ]; then
+      echo 'Skep was removed with all its data, except for the volumes.'
+      volumes_farewell
+    else
+      echo 'Skep was removed with all its data.'
+    fi
     name_farewell
     dockerd_farewell
     return 0
   fi
   echo "Skep was removed. These stay for a new installation: $(dirname "$CONFIG"), $(data_folder), $(dirname "$LOG")."
   echo "To remove them too: ${SUDO}$AGAIN --uninstall --purge"
+  volumes_farewell
   dockerd_farewell
   names=$(our_packages)
   if [ -n "$names" ]; then

@@ -30,8 +30,10 @@ import type { Runtime } from './runtime.ts';
 import type { CellSecrets } from './secrets/cell-secrets.ts';
 import type { SecretFolder } from './secrets/folder.ts';
 import type { ServerRole } from './server-role.ts';
+import type { CellMounts } from './volumes/cell-mounts.ts';
 import type { CellVolumes } from './volumes/cell-volumes.ts';
 import type { VolumeFolders } from './volumes/folders.ts';
+import type { HostPaths } from './volumes/host-paths.ts';
 
 export interface CellConfig extends Allowed {
   /** Undefined until a server has told it. If it is set, the cell refuses servers of other clusters. */
@@ -74,6 +76,8 @@ export interface CellOptions {
   readonly secretFolder?: SecretFolder | undefined;
   /** Absent: this cell refuses containers with volumes. */
   readonly volumeFolders?: VolumeFolders | undefined;
+  /** Absent: this cell refuses containers with mounts. */
+  readonly hostPaths?: HostPaths | undefined;
   readonly meter: Meter;
   /** Looks into a container that never became healthy. */
   readonly witness?: Witness | undefined;
@@ -120,6 +124,7 @@ export interface CellContext {
   readonly network: CellNetwork;
   readonly secrets: CellSecrets;
   readonly volumes: CellVolumes;
+  readonly mounts: CellMounts;
   /** Limits how many containers are created at once. */
   readonly creations: Limit;
   readonly checks: HealthChecks;

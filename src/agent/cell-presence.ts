@@ -1,5 +1,7 @@
 /** What a cell says about itself. */
+
 import { type CellPresence, newFields, serviceAddresses } from '../model/cell.ts';
+import { volumeRecords } from '../model/volume.ts';
 import type { CellContext, CellOptions } from './cell-context.ts';
 import { capacityOf } from './core/capacity.ts';
 import type { HostFacts } from './host.ts';
@@ -10,6 +12,7 @@ export function presenceOf(
   cell: CellContext,
   facts: HostFacts,
   boot: { readonly bootId: string; readonly at: number },
+  ofMounts: Pick<CellPresence, 'hostMounts' | 'volumeDisk'>,
 ): CellPresence {
   const { config, lacks, router, addresses } = options;
   const { capacity, reserveMemoryMb } = config;
@@ -27,7 +30,12 @@ export function presenceOf(
     os: facts.os,
     arch: facts.arch,
     engine: { ok, name, ...(reason === undefined ? {} : { reason }) },
-    knows: [newFields, ...(router?.isOn ? [serviceAddresses] : [])],
+    knows: [
+      newFields,
+      ...(router?.isOn ? [serviceAddresses] : []),
+      ...(options.volumeFolders ? [volumeRecords] : []),
+    ],
+    ...ofMounts,
     ...(serving === undefined ? {} : { serving }),
     ...(options.hostShell === undefined ? {} : { hostShell: true }),
     ...(troubles.length === 0 ? {} : { troubles }),

@@ -2,6 +2,7 @@
  * A cell: runs containers on a host as the servers assign them, checks them, and reports. It never stops a container
  * only because no server answers. It never calls a container dead only because the engine does not answer.
  */
+
 import { SkepError } from '../base/core/errors.ts';
 import { noMetrics } from '../base/core/metrics.ts';
 import { randomName } from '../base/core/rng.ts';
@@ -13,6 +14,7 @@ import { CellDevices } from './cell-devices.ts';
 import { followEdge } from './cell-edge.ts';
 import { CellNetwork, type HeldContainer } from './cell-network.ts';
 import { presenceOf } from './cell-presence.ts';
+import type { Cell, CellStatus } from './cell-status.ts';
 import { startConfirmer } from './confirmer.ts';
 import { Consoles } from './console/consoles.ts';
 import { type ConsoleJournal, consoleJournal } from './console/journal.ts';
@@ -26,9 +28,9 @@ import { healthChecks } from './health-monitor.ts';
 import type { HostFacts } from './host.ts';
 import { hostPorts } from './host-ports.ts';
 import { sharedImages } from './images.ts';
-import { type InstanceStage, Instances } from './instances.ts';
+import { Instances } from './instances.ts';
 import { limit } from './limit.ts';
-import { type LinkStatus, Links } from './links/links.ts';
+import { Links } from './links/links.ts';
 import { type Streams, type StreamTarget, serveStreams } from './links/streams.ts';
 import { keepPresence, type Presence } from './presence.ts';
 import type { Container, RuntimeEvent } from './runtime.ts';
@@ -37,31 +39,15 @@ import { Tasks } from './tasks.ts';
 import { Upgrades } from './upgrades.ts';
 import { Usage } from './usage.ts';
 import { volumeAsks } from './volumes/asks.ts';
+import { CellMounts } from './volumes/cell-mounts.ts';
 import { CellVolumes } from './volumes/cell-volumes.ts';
+import { VolumeKeeper } from './volumes/keeper.ts';
 
 export type { CellConfig, CellOptions } from './cell-context.ts';
+export type { Cell } from './cell-status.ts';
 
 const defaultMaxCreations = 4;
 const defaultPortRange = { from: 20_000, to: 29_999 } as const;
-
-export interface CellStatus {
-  readonly clusterId: string | undefined;
-  readonly engine: EngineStatus;
-  readonly registered: boolean;
-  readonly links: readonly LinkStatus[];
-  readonly instances: number;
-  readonly instanceStates: Readonly<Record<InstanceStage, number>>;
-  readonly tasks: number;
-}
-
-export interface Cell {
-  /** Resolves when the signal has aborted and all work has ended. */
-  readonly done: Promise<void>;
-  status(): CellStatus;
-  readonly request: Links['request'];
-  /** Call this before the agent restarts: the cell stays present for so long. */
-  stayFor(ttlMs: number): Promise<void>;
-}
 
 /**
  * Starts a cell, which runs until the signal aborts. The engine and the servers may be away; the cell waits for them.
@@ -86,6 +72,7 @@ class RunningCell implements Cell {
   readonly #confirmer: Loop;
   readonly #sweep: Loop;
   readonly #presence: Presence;
+  readonly #volumes: VolumeKeeper;
   #assigned: Assigned = nothingKnown;
   #facts: HostFacts | undefined;
   /** The engine has changed, so its containers may be on another disk now. */
@@ -117,6 +104,11 @@ class RunningCell implements Cell {
     this.#streams = this.#startStreams(images);
     this.#confirmer = startConfirmer(this.#cell, this.#instances, this.#tasks);
     this.#sweep = this.#startSweep();
+    this.#volumes = new VolumeKeeper(this.#options, this.#cell, {
+      assigned: () => this.#assigned,
+      running: () => this.#running(),
+      onChange: () => this.#presence.wake(),
+    });
     const current = (): CellPresence | undefined => this.#currentPresence();
     this.#presence = keepPresence({ links: this.#links, clock, rng, log, signal, current });
     options.lacks?.onChange(() => this.#presence.wake());
@@ -152,6 +144,7 @@ class RunningCell implements Cell {
       ...parts.map((part) => part.done),
       this.#options.router?.done,
       this.#usage.done,
+      this.#volumes.done,
       this.#consoles.done,
       events,
       room,
@@ -190,6 +183,7 @@ class RunningCell implements Cell {
         this.#instances.assign(next);
         this.#tasks.assign(next);
         this.#cell.network.look();
+        if (message.full || message.volumes !== undefined) this.#volumes.heard();
         if (message.gone.length > 0) this.#confirmer.wake();
       },
       onServiceList: (address, message) => router?.take(address, message),
@@ -222,6 +216,7 @@ class RunningCell implements Cell {
         units: () => [this.#instances, this.#tasks],
       }),
       volumes,
+      mounts: new CellMounts({ ...this.#options, cell: () => this.#cell, assigned: () => this.#assigned }),
       creations: limit(config.maxCreations ?? defaultMaxCreations),
       checks: healthChecks({ clock, prober, runtime, engine, witness, pauses: volumes.pauses }),
       owner: () => this.#owner(),
@@ -239,6 +234,10 @@ class RunningCell implements Cell {
   #held(): HeldContainer[] | undefined {
     const isKnown = this.#assigned.revision >= 0 && this.#instances.hasListed;
     return isKnown ? [...this.#instances.held(), ...this.#tasks.held()] : undefined;
+  }
+
+  #running(): Container[] {
+    return [...this.#instances.running(), ...this.#tasks.running()];
   }
 
   #owner(): SpecOwner {
@@ -274,7 +273,7 @@ class RunningCell implements Cell {
       ...this.#options,
       cellId: this.#options.config.cellId,
       containersPath: () => this.#engine.status.containersPath,
-      running: () => [...this.#instances.running(), ...this.#tasks.running()],
+      running: () => this.#running(),
       tell: (message) => this.#links.tellFigures(message),
     });
   }
@@ -360,6 +359,7 @@ class RunningCell implements Cell {
       this.#instances.observe(of('lrp'), marks.lrp);
       this.#tasks.observe(of('task'), marks.task);
       this.#cell.network.look();
+      this.#volumes.lookAtContainers();
       await this.#endLeftConsoles(all);
     } catch (error) {
       if (!(await this.#engine.isAwayAfter(error))) throw error;
@@ -376,6 +376,7 @@ class RunningCell implements Cell {
   /** Undefined until the host and the engine have answered. A presence without them would be useless. */
   #currentPresence(): CellPresence | undefined {
     if (this.#facts === undefined || !this.#engine.isKnown) return undefined;
-    return presenceOf(this.#options, this.#cell, this.#facts, { bootId: this.#bootId, at: this.#startedAt });
+    const boot = { bootId: this.#bootId, at: this.#startedAt };
+    return presenceOf(this.#options, this.#cell, this.#facts, boot, this.#volumes.said);
   }
 }

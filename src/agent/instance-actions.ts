@@ -8,7 +8,6 @@ import { type AsksRights, howToAllow, isAllowed, rightsOf, rightText } from '../
 import type { KnownCause } from '../model/crash-cause.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
 import { imageToRun } from '../model/image-name.ts';
-
 import { endingOf } from '../model/one-shot.ts';
 import { startFailure } from '../model/start-failure.ts';
 import type { CellContext } from './cell-context.ts';
@@ -27,6 +26,7 @@ import type { KeptContainers } from './kept-containers.ts';
 import { endCause, readLastLines } from './last-lines.ts';
 import { logEndOf } from './log-end.ts';
 import { SecretAway } from './secrets/cell-secrets.ts';
+import type { Starting } from './volumes/cell-mounts.ts';
 
 /** Throws `InvalidRequest` when the work asks for more than this cell allows. Its settings count, not what a server says. */
 export function requireRights({ config }: Pick<CellContext, 'config'>, work: AsksRights): void {
@@ -69,7 +69,9 @@ export class InstanceActions {
       this.#at(instance, 'devices');
       await cell.devices.reserve(instance.key, desired, unwanted);
       this.#at(instance, 'queued');
-      await cell.creations.run(() => this.#createAndStart(instance, unwanted), unwanted);
+      await cell.mounts.run(startingOf(cell, instance, desired, unwanted), () =>
+        this.#createAndStart(instance, unwanted),
+      );
     } catch (error) {
       if (unwanted.aborted || (await cell.engine.isAwayAfter(error))) return;
       if (error instanceof SecretAway || (instance.container !== undefined && isNoAnswer(error))) throw error;
@@ -294,6 +296,26 @@ export class InstanceActions {
   }
 }
 
+function startingOf(
+  { clock }: CellContext,
+  instance: Instance,
+  work: DesiredLrp,
+  signal: AbortSignal,
+): Starting {
+  const since = clock.monotonic();
+  const { index, instanceGuid } = instance;
+  return {
+    user: { kind: 'lrp', guid: work.guid, index, instanceGuid },
+    instanceGuid,
+    work,
+    isRestart: (instance.crash ?? instance.localRestart) !== undefined,
+    signal,
+    onWait(reason) {
+      instance.deed = { kind: 'mounts', since, reason };
+    },
+  };
+}
+
 function definitionFor({ desired, guid }: Instance): DesiredLrp {
   if (desired === undefined) throw new SkepError('Internal', `no definition of ${guid} to launch from`);
   return desired;
@@ -310,7 +332,7 @@ function specOf(cell: CellContext, { instanceGuid, index }: Instance, desired: D
   const picked = free.map((containerPort, at) => ({ containerPort, hostPort: hosts[at] ?? 0 }));
   const ports = [...picked, ...fixed];
   const spec = lrpSpec(cell.owner(), desired, { instanceGuid, index }, ports);
-  return cell.secrets.addTo(cell.devices.addTo(spec), desired);
+  return cell.secrets.addTo(cell.devices.addTo(cell.mounts.addTo(spec)), desired);
 }
 
 /** The cell restarts the instance by itself. The crash before it is then reported with the new container. */

@@ -14,6 +14,9 @@ import { requireRights } from './instance-actions.ts';
 import { endCause, readLastLines } from './last-lines.ts';
 import { freshUnit, type Unit } from './unit-workers.ts';
 
+/** Then the task goes back to the servers with the reason. So `skep why` shows it, and a hold does not wait for it. */
+const mountPatienceMs = 15_000;
+
 // What a cell remembers about one attempt. core/task-step.ts decides from this data.
 
 type Changeable<T> = { -readonly [K in keyof T]: T[K] };
@@ -72,11 +75,11 @@ export class TaskActions {
     attempt.launch = new AbortController();
     const unwanted = AbortSignal.any([signal, attempt.launch.signal]);
     try {
-      const id = await this.#prepare(attempt, task, unwanted);
-      if (id === undefined || unwanted.aborted) return;
-      attempt.started = true;
-      await runtime.start(id, { signal });
-      sawTaskContainer(attempt, await runtime.inspect(id, { signal }));
+      await this.#prepare(attempt, task, unwanted, async (id) => {
+        attempt.started = true;
+        await runtime.start(id, { signal });
+        sawTaskContainer(attempt, await runtime.inspect(id, { signal }));
+      });
     } catch (error) {
       if (unwanted.aborted || (await engine.isAwayAfter(error))) return;
       if (isNoAnswer(error)) throw error;
@@ -132,29 +135,40 @@ export class TaskActions {
     sawTaskContainer(attempt, undefined);
   }
 
-  /** The id of the new container. Undefined when the task was rejected, or nobody knows yet. */
-  async #prepare(attempt: TaskAttempt, task: Task, unwanted: AbortSignal): Promise<string | undefined> {
-    const { images, creations, engine, log } = this.#cell;
+  /** Creates the container and calls `start`. A failure before that rejects the task, unless nobody knows yet. */
+  async #prepare(
+    attempt: TaskAttempt,
+    task: Task,
+    unwanted: AbortSignal,
+    start: (id: string) => Promise<void>,
+  ): Promise<void> {
+    const { images, mounts, engine, log } = this.#cell;
     try {
       requireRights(this.#cell, task);
       await this.#cell.secrets.ensure(attempt.key, task, unwanted);
       await images.ensure(task.image, { signal: unwanted, pull: task.pull });
       await this.#cell.devices.reserve(attempt.key, task, unwanted);
-      return await creations.run(() => this.#create(attempt, task, unwanted), unwanted);
+      const user = { kind: 'task', guid: task.guid } as const;
+      const starting = { user, instanceGuid: attempt.key, work: task, patienceMs: mountPatienceMs };
+      await mounts.run({ ...starting, signal: unwanted, onWait: () => undefined }, async () => {
+        const id = await this.#create(attempt, task, unwanted);
+        if (!unwanted.aborted) await start(id);
+      });
     } catch (error) {
-      if (unwanted.aborted || (await engine.isAwayAfter(error))) return undefined;
+      if (attempt.started) throw error;
+      if (unwanted.aborted || (await engine.isAwayAfter(error))) return;
       attempt.rejection = startFailure('create', messageOf(error));
       attempt.crashCause = causeOf(error);
       log.warn('task.rejected', { task: task.guid, reason: messageOf(error) });
-      return undefined;
     }
   }
 
   /** Once the engine was asked, only a later list of containers shows whether there is one. */
   async #create(attempt: TaskAttempt, task: Task, unwanted: AbortSignal): Promise<string> {
     unwanted.throwIfAborted();
-    const { network, runtime, secrets, devices } = this.#cell;
-    const spec = secrets.addTo(devices.addTo(taskSpec(this.#cell.owner(), task, attempt.attempt)), task);
+    const { network, runtime, secrets, devices, mounts } = this.#cell;
+    const plain = taskSpec(this.#cell.owner(), task, attempt.attempt);
+    const spec = secrets.addTo(devices.addTo(mounts.addTo(plain)), task);
     return await network.create(spec, task, unwanted, (placed) => {
       attempt.launched = true;
       attempt.looked = false;

@@ -2,6 +2,7 @@
  * What one cell must run by the records, and what it must be told now. If a record cannot be read, the cell keeps the
  * last definition that it was told.
  */
+
 import { definitionOf } from '../model/desired-lrp.ts';
 import type { CellId, TaskGuid } from '../model/ids.ts';
 import { lrpOf } from '../store/core/definitions.ts';
@@ -14,6 +15,8 @@ import {
   diffAssignments,
   type SentAssignments,
 } from './core/assignments.ts';
+import type { ToldVolumes } from './core/volume-protocol.ts';
+import { volumesFor } from './volumes/told.ts';
 
 /** What this server has told one cell so far. */
 export class ToldAssignments {
@@ -22,6 +25,7 @@ export class ToldAssignments {
   #idByKey = new Map<string, string>();
   /** Some record could not be read at the last message. */
   #sawCorrupt = false;
+  #volumes = JSON.stringify({ records: [], discards: [] });
 
   constructor(cellId: CellId) {
     this.#cellId = cellId;
@@ -35,6 +39,14 @@ export class ToldAssignments {
     this.#sawCorrupt = state.corrupt.size > 0;
     this.#idByKey = new Map([...wanted.values()].map(({ key, id }) => [key, id]));
     return difference;
+  }
+
+  /** The volumes of the cell, if they have changed. Call it after the assignments. */
+  tellVolumes(state: ClusterState): ToldVolumes | undefined {
+    const volumes = volumesFor(state, this.#cellId, this.#items.values());
+    const before = this.#volumes;
+    this.#volumes = JSON.stringify(volumes);
+    return this.#volumes === before ? undefined : volumes;
   }
 
   /** Whether these records say more than the cell reported itself. If so, the cell must hear of it at once. */

@@ -99,6 +99,11 @@ export class CellLink {
     else this.#echo ??= this.#context.clock.after(echoMs, () => this.#tell());
   }
 
+  /** The volumes of the cell may have changed. */
+  wakeForVolumes(): void {
+    this.#tell();
+  }
+
   #tell(): void {
     this.#isDirty = true;
     void this.#pump();
@@ -238,13 +243,15 @@ export class CellLink {
       keys === undefined ? told.tellAll(state) : told.tellChanged(state, keys);
     const full = !this.#hasFull;
     this.#hasFull = true;
-    if (changed || full)
+    const volumes = told.tellVolumes(state);
+    if (changed || full || volumes !== undefined)
       await this.send({
         type: 'assignments',
         revision: state.revision,
         ...restoreOf(state),
         full,
         ...difference,
+        ...(volumes && { volumes }),
       });
   }
 }

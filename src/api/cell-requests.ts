@@ -2,6 +2,7 @@
  * Answers the requests of one cell. It checks each request, runs the handler within a deadline, and turns errors into
  * an answer.
  */
+
 import { withDeadline, within } from '../base/clock.ts';
 import { type ErrorBody, messageOf, SkepError } from '../base/core/errors.ts';
 import { defaults } from '../model/defaults.ts';
@@ -22,6 +23,7 @@ import { cellOfConsole } from './core/console-shapes.ts';
 import { certificateForCell } from './https/sealed.ts';
 import { sourcesForCell } from './registry-sources.ts';
 import { valueForCell } from './secrets/values.ts';
+import { openVolume, reportVolumes } from './volumes/cell-requests.ts';
 
 // A cell reports who began, joined or ended a console. The key of the journal line is made from the report, so a
 // repeated report makes no second line.
@@ -67,6 +69,8 @@ const handlers: Handlers = {
   rejectTask: (context, params) => emptyAfter(reportTaskRejected(context, params)),
   certificate: certificateForCell,
   sources: sourcesForCell,
+  openVolume,
+  reportVolumes,
   confirm: confirmClaims,
   consoleEvent: (context, params) => emptyAfter(recordConsole(context, params)),
 };

@@ -99,6 +99,7 @@ class CellDispatcher implements Dispatcher, Hearing {
     }
     if (!touched.all) {
       for (const [cellId, keys] of touched.assignments) this.#links.get(cellId)?.wakeFor(keys);
+      for (const cellId of touched.volumeCells) this.#links.get(cellId)?.wakeForVolumes();
     }
   }
 

@@ -347,6 +347,8 @@ export class FakeServers {
       consoleEvent: () => ({}),
       certificate: () => ({}),
       sources: () => ({}),
+      openVolume: () => ({}),
+      reportVolumes: () => ({}),
     };
     return (handlers[method] as (params: unknown) => unknown)(params);
   }

@@ -1,4 +1,4 @@
-/** A file system of its own for a test that fills it, freezes it or breaks it: ext4 on a sparse file, gone after `close`. */
+/** A file system of its own for a test that fills it, freezes it or breaks it: on a sparse file, gone after `close`. */
 import { execFileSync } from 'node:child_process';
 import {
   closeSync,
@@ -33,7 +33,8 @@ export interface SmallDisk {
 const run = (command: string, ...args: string[]): void =>
   void execFileSync(command, args, { stdio: ['ignore', 'ignore', 'pipe'] });
 
-export function smallDisk(megabytes: number): SmallDisk {
+/** XFS needs 300 MB at least. */
+export function smallDisk(megabytes: number, type: 'ext4' | 'xfs' = 'ext4'): SmallDisk {
   const folder = mkdtempSync(join(tmpdir(), 'skep-disk-'));
   const image = join(folder, 'image');
   const path = join(folder, 'mounted');
@@ -42,7 +43,7 @@ export function smallDisk(megabytes: number): SmallDisk {
   mkdirSync(path);
   closeSync(openSync(image, 'w'));
   truncateSync(image, megabytes * 2 ** 20);
-  run('mkfs.ext4', '-q', '-m', '0', image);
+  run(`mkfs.${type}`, '-q', ...(type === 'ext4' ? ['-m', '0'] : []), image);
   run('mount', '-o', 'loop', image, path);
   const thaw = (): void => {
     if (isFrozen) run('fsfreeze', '-u', path);

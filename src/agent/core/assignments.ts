@@ -2,7 +2,9 @@
  * What this cell must run, from the messages of all servers. Each server sends everything once and then only changes.
  * The newest revision of the store counts. An older message never replaces a newer one, unless the store was restored.
  */
+
 import type { AssignedLrp, Assignments } from '../../api/core/cell-protocol.ts';
+import type { ToldVolumes } from '../../api/core/volume-protocol.ts';
 import type { Task } from '../../model/task.ts';
 
 interface View {
@@ -14,6 +16,7 @@ interface View {
   readonly lrps: ReadonlyMap<string, AssignedLrp>;
   /** By the name of the task. */
   readonly tasks: ReadonlyMap<string, Task>;
+  readonly volumes: ToldVolumes;
 }
 
 export interface Assigned extends View {
@@ -26,6 +29,7 @@ export const nothingKnown: Assigned = {
   revision: -1,
   lrps: new Map(),
   tasks: new Map(),
+  volumes: { records: [], discards: [] },
   views: new Map(),
 };
 
@@ -54,5 +58,6 @@ function foldView(before: View | undefined, message: Assignments): View {
     if (lrp.actual.instanceGuid !== undefined) lrps.set(lrp.actual.instanceGuid, lrp);
   }
   for (const task of message.tasks) tasks.set(task.guid, task);
-  return { restoredAt: message.epoch ?? 0, revision: message.revision, lrps, tasks };
+  const volumes = message.volumes ?? (before ?? nothingKnown).volumes;
+  return { restoredAt: message.epoch ?? 0, revision: message.revision, lrps, tasks, volumes };
 }

@@ -59,6 +59,26 @@ export interface ContainerPlace {
   readonly hosts?: readonly { readonly name: string; readonly address: string }[] | undefined;
 }
 
+export type ContainerMount = { readonly target: string; readonly isReadOnly: boolean } & (
+  | {
+      readonly kind: 'folder';
+      /** A path of the host without links. It must exist. */
+      readonly source: string;
+      /** It is empty, and first gets the files that the image has at `target`. */
+      readonly isFilled?: boolean;
+      /** Other file systems below it stay out, because the engine would not make them read-only. */
+      readonly isAlone?: boolean;
+    }
+  | {
+      readonly kind: 'driver';
+      /** The same on every cell. */
+      readonly name: string;
+      readonly driver: string;
+      readonly options: Readonly<Record<string, string>>;
+      readonly isFilled: boolean;
+    }
+);
+
 export interface ContainerSpec {
   readonly identity: ContainerIdentity;
   readonly image: string;
@@ -67,6 +87,8 @@ export interface ContainerSpec {
   readonly env: readonly EnvVar[];
   /** Files of the host that the container may read. */
   readonly files?: readonly { readonly source: string; readonly target: string }[] | undefined;
+  /** Volumes and folders of the host. */
+  readonly mounts?: readonly ContainerMount[] | undefined;
   /** Labels of the workload, beside those of Skep. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly dir: string | undefined;

@@ -1,7 +1,9 @@
 /** What the doctor says about a host, from the facts that host/host-probe.ts finds. */
+
 import { asked, atLeast, atMost, type Check, check, type Found } from '../../api/core/doctor-shapes.ts';
 import { troubleText } from '../../api/core/status-text.ts';
 import type { HostTrouble } from '../../model/host-trouble.ts';
+import { type VolumeFolderFacts, volumeFolderCheck } from './volume-doctor.ts';
 
 export interface EngineFacts {
   /** Such as `docker 20.10.24`. */
@@ -37,6 +39,8 @@ export interface HostProbe {
   readonly clockSynchronised: Found<boolean>;
   /** Which of `volumePrograms` are not installed. Absent: this host runs no containers. */
   readonly lackingPrograms?: readonly string[] | undefined;
+  /** Absent: this host runs no containers. */
+  readonly volumeFolder?: Found<VolumeFolderFacts> | undefined;
 }
 
 /** One check for each question, in a useful order. || @param troubles what the agent itself reports */
@@ -52,6 +56,7 @@ export function hostChecks(probe: HostProbe, troubles: readonly HostTrouble[] = 
     clockCheck(probe.clockSynchronised),
     unitCheck(probe.unit),
     ...(probe.lackingPrograms === undefined ? [] : [programsCheck(probe.lackingPrograms)]),
+    ...(probe.volumeFolder === undefined ? [] : [volumeFolderCheck(probe.volumeFolder)]),
   ];
 }
 

@@ -12,8 +12,10 @@ import { type PullProgress, pullText } from './pull-progress.ts';
 
 /** What the worker of an instance is doing, and since when. */
 export interface Deed {
-  readonly kind: 'image' | 'devices' | 'queued' | 'creating' | 'starting' | 'stopping';
+  readonly kind: 'image' | 'devices' | 'mounts' | 'queued' | 'creating' | 'starting' | 'stopping';
   readonly since: number;
+  /** Why it cannot have its mounts yet. */
+  readonly reason?: string;
 }
 
 /** Steps of one worker that failed one after the other. */
@@ -120,7 +122,11 @@ function stopping(seen: DoingView, reason: string | undefined): Phase {
   return { phase: 'stopping', ...said, since: deed.since, nextAt: deed.since + graceOf(seen) };
 }
 
-function launching({ desired, crash }: DoingView, { kind, since }: Deed, { pull }: DoingSurroundings): Phase {
+function launching(
+  { desired, crash }: DoingView,
+  { kind, since, reason }: Deed,
+  { pull }: DoingSurroundings,
+): Phase {
   // The crash before this launch. It is forgotten when the new container exists.
   const after = crash === undefined ? {} : { reason: crash.reason };
   switch (kind) {
@@ -134,6 +140,8 @@ function launching({ desired, crash }: DoingView, { kind, since }: Deed, { pull 
     }
     case 'devices':
       return { phase: 'waiting', since, reason: 'another container still uses the devices that it needs' };
+    case 'mounts':
+      return { phase: 'waiting', since, reason };
     case 'queued':
     case 'creating':
     case 'starting':

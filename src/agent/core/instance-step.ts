@@ -139,6 +139,8 @@ function nextWanted(seen: InstanceView, actual: ActualLrp): InstanceStep {
     case 'created':
       // Only a container that runs holds its devices, so another one may have them by now.
       if (container.deviceIds !== undefined) return remove(container, false);
+      // Its mounts were checked for a start at that moment.
+      if ((seen.desired?.mounts ?? []).length > 0) return remove(container, false);
       return { kind: 'start', containerId: container.id };
     case 'exited':
       return { kind: 'crash', container, reason: health?.verdict ?? exitReason(container) };

@@ -4,11 +4,13 @@
  * An init runs only on request. Images with their own init insist on being process 1, and a missing command would no
  * longer be an error of the start. The image's own HEALTHCHECK is off, because the cell does the checks.
  */
+
 import type Docker from 'dockerode';
 import { deviceEnvironment } from '../core/devices.ts';
 import type { ContainerSpec, PortMapping } from '../runtime.ts';
 import { deviceOptions, hostOptions, networkOptions, processOptions } from './container-options.ts';
 import { containerName, devicesLabel, exposedLabel, labelsOf, withoutOurs } from './container-view.ts';
+import { mountOptions } from './mounts.ts';
 
 /** What the engine can do, as far as it matters here. */
 export interface EngineAbility {
@@ -66,6 +68,7 @@ function hostConfig(spec: ContainerSpec, ability: EngineAbility): Docker.HostCon
     PortBindings: portBindings(spec),
     ...networkOptions(spec),
     ...binds(spec),
+    ...mountOptions(spec.mounts),
     // The cell restarts containers. If the engine did so too, they would disturb each other.
     RestartPolicy: { Name: 'no' },
   };

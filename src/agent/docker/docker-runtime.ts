@@ -2,6 +2,7 @@
  * The container engine: Docker from version 20.10, or Podman through its Docker API. Several agents can use one engine,
  * because labels tell their containers apart.
  */
+
 import type Docker from 'dockerode';
 import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
@@ -28,6 +29,7 @@ import {
 } from './image-store.ts';
 import { ensureImage } from './images.ts';
 import { KnownContainers } from './known-containers.ts';
+import { fillFolders } from './mounts.ts';
 import { testSource } from './registry-sources.ts';
 
 /** On a busy disk, the engine needs long to create a container. */
@@ -72,17 +74,9 @@ export function dockerRuntime(options: DockerRuntimeOptions): Runtime {
       const what = `create a container of ${spec.identity.guid}/${spec.identity.index}`;
       const { name, ...settings } = createOptions(spec, await info(signal));
       return engine.call({ what, signal, deadlineMs: createDeadlineMs }, async (docker, abortSignal) => {
-        // Sent separately. Otherwise docker-modem also puts everything into the URL, which may be too long and appears
-        // in logs.
-        const apart = { _query: { name }, _body: settings, abortSignal };
-        const made = await docker.createContainer(apart).catch((error: unknown) => {
-          const asCopy = { ...apart, _body: { ...settings, Image: copyName(spec.image) } };
-          if (engineStatus(error) !== 404 || asCopy._body.Image === undefined) throw error;
-          return docker.createContainer(asCopy).catch((other: unknown) => {
-            throw engineStatus(other) === 404 ? error : other;
-          });
-        });
-        return made.id;
+        // A copy that has begun must end before a container starts on it, so nothing cancels it.
+        await fillFolders(docker, spec.mounts ?? [], (...helper) => createOf(docker, spec.image, ...helper));
+        return (await createOf(docker, spec.image, name, settings, abortSignal)).id;
       });
     },
     start: (id, { signal }) =>
@@ -114,6 +108,28 @@ export function dockerRuntime(options: DockerRuntimeOptions): Runtime {
     attach: (id, attachOptions) => attachTo(engine, id, attachOptions),
     readFile: (id, path, readOptions) => readContainerFile(engine, id, path, readOptions),
   };
+}
+
+/** An image that came from another cell has another name. */
+function createOf(
+  docker: Docker,
+  image: string,
+  name: string | undefined,
+  settings: Docker.ContainerCreateOptions,
+  abortSignal?: AbortSignal,
+): Promise<Docker.Container> {
+  // Sent separately. Otherwise docker-modem also puts everything into the URL, which may be too long and appears in logs.
+  const create = (Image: string) => {
+    const apart = { _query: { name }, _body: { ...settings, Image }, ...(abortSignal && { abortSignal }) };
+    return docker.createContainer(apart as Docker.ContainerCreateOptions);
+  };
+  return create(image).catch((error: unknown) => {
+    const copy = copyName(image);
+    if (engineStatus(error) !== 404 || copy === undefined) throw error;
+    return create(copy).catch((other: unknown) => {
+      throw engineStatus(other) === 404 ? error : other;
+    });
+  });
 }
 
 /** Asked once, because it changes only with the settings of the engine, and many containers may start at once. */

@@ -2,17 +2,21 @@
  * Finds the facts for the doctor: from /proc and /sys, with a few small writes, and from the engine and systemd. It
  * changes nothing. Each question has a deadline, and if one fails, the others still work.
  */
+
 import { execFile } from 'node:child_process';
-import { existsSync } from 'node:fs';
-import { mkdtemp, open, readFile, rm, statfs } from 'node:fs/promises';
+import { constants, existsSync } from 'node:fs';
+import { access, mkdtemp, open, readFile, rm, statfs } from 'node:fs/promises';
 import { request } from 'node:http';
 import { release } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import type { Found } from '../../api/core/doctor-shapes.ts';
 import type { Clock } from '../../base/clock.ts';
 import { withDeadline } from '../../base/clock.ts';
+import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type EngineFacts, type HostProbe, volumePrograms } from '../core/host-doctor.ts';
+import type { VolumeFolderFacts } from '../core/volume-doctor.ts';
+import { volumeFolders } from './volume-folders.ts';
 
 export interface HostProbeOptions {
   readonly dataDir: string;
@@ -21,6 +25,7 @@ export interface HostProbeOptions {
   /** The process whose limit of open files counts. Undefined: this process. */
   readonly agentPid: number | undefined;
   readonly runsContainers?: boolean | undefined;
+  readonly volumeDir?: string | undefined;
   readonly clock: Clock;
   readonly signal: AbortSignal;
 }
@@ -48,7 +53,21 @@ export async function probeHost(options: HostProbeOptions): Promise<HostProbe> {
     ...host,
     engine: engineFacts,
     lackingPrograms: options.runsContainers ? lackingPrograms() : undefined,
+    volumeFolder: options.runsContainers
+      ? await find('the folder of the volumes', () => askVolumeFolder(options))
+      : undefined,
   };
+}
+
+async function askVolumeFolder(options: HostProbeOptions): Promise<VolumeFolderFacts> {
+  const folders = volumeFolders(options);
+  let existing = folders.root;
+  while (!existsSync(existing)) existing = dirname(existing);
+  const isReadOnly = await access(existing, constants.W_OK).then(
+    () => false,
+    (error: unknown) => errnoOf(error) === 'EROFS',
+  );
+  return { path: folders.root, isReadOnly, ...(await folders.disk()) };
 }
 
 function lackingPrograms(): string[] {

@@ -23,6 +23,7 @@ import { upgradeActionSchema } from './server-shapes.ts';
 import { servicesMessageSchema } from './service-list.ts';
 import { usageRowsMax } from './usage-shapes.ts';
 import { volumeAskSchema } from './volume-asks.ts';
+import { toldVolumesSchema, volumeRequests } from './volume-protocol.ts';
 
 export const cellProtocolVersion = 1;
 
@@ -163,6 +164,7 @@ export const cellRequests = {
   },
   certificate: certificateRequest,
   sources: sourcesRequest,
+  ...volumeRequests,
   /** A console began, was joined again or ended. The journal gets one line, however often this is sent. */
   consoleEvent: {
     params: z.object({
@@ -345,6 +347,8 @@ export const serverMessageSchema = z.discriminatedUnion('type', [
     lrps: z.array(assignedLrpSchema),
     tasks: z.array(taskSchema),
     gone: z.array(z.string()),
+    /** Absent: as before, or none with `full`. */
+    volumes: toldVolumesSchema.optional(),
   }),
   /**
    * Asks the cell to measure these containers, or its host, every 2 s for some time, because somebody looks at them.

@@ -10,6 +10,7 @@ import { imageEngine } from '../../agent/docker/image-engine.ts';
 import type { CreateEmulator } from '../../agent/emulator.ts';
 import { hostDevices } from '../../agent/host/host-devices.ts';
 import { hostFacts } from '../../agent/host/host-facts.ts';
+import { hostPaths } from '../../agent/host/host-paths.ts';
 import { imageMemory } from '../../agent/host/image-memory.ts';
 import { layerSpool } from '../../agent/host/layer-spool.ts';
 import { procMeter, procWitness } from '../../agent/host/proc-meter.ts';
@@ -73,7 +74,7 @@ export async function runCell(
     dial: cellDial(certificates),
     prober: networkProber(),
     secretFolder: secretFolder(config),
-    volumeFolders: volumeFolders({ dataDir: config.dataDir, volumeDir: config.cell.volumeDir, clock }),
+    ...mountParts(context),
     meter: procMeter({ clock }),
     witness: procWitness(),
     installer: installerOf(config.dataDir, clock),
@@ -124,6 +125,14 @@ function cellConfig({ config, version }: AgentContext): CellConfig {
     allowOptions: config.cell.allowOptions,
     maxCreations: creationsOf(availableParallelism()),
   };
+}
+
+function mountParts({ config, clock }: AgentContext) {
+  const { dataDir, cell } = config;
+  const folders = volumeFolders({ dataDir, volumeDir: cell.volumeDir, clock });
+  const dockerHost = config.dockerHost ?? process.env['DOCKER_HOST'];
+  const own = [dataDir, folders.root, config.socket];
+  return { volumeFolders: folders, hostPaths: hostPaths({ ...cell, dockerHost, own }) };
 }
 
 function imageParts(dataDir: string, options: Parameters<typeof imageEngine>[0]) {

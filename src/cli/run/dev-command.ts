@@ -6,7 +6,8 @@ import type { Host } from '../io.ts';
 const manual = `
 Starts agents on 127.0.0.1, 127.0.0.2, … of this machine, all with the same ports. Their
 data are in a temporary folder. Ctrl-C stops the agents and removes their containers and
-the folder. Needs root (or the right to use Docker) and etcd: apt-get install etcd-server
+the folder, unless it holds volumes. Needs root (or the right to use Docker) and etcd:
+apt-get install etcd-server
 
 Example:
   $ skep dev --cells 3

@@ -1,14 +1,17 @@
 /** The cluster of `skep dev`: starts agents as child processes, waits until they answer, and cleans up at the end. */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { dockerRuntime } from '../../agent/docker/docker-runtime.ts';
+import { volumeFolders } from '../../agent/host/volume-folders.ts';
 import { createClient } from '../../api/client.ts';
 import type { Status } from '../../api/core/status-shapes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { silentLog } from '../../base/log.ts';
 import { systemClock } from '../../base/node/system-clock.ts';
 import { wsDial } from '../../base/node/ws-socket.ts';
+import { volumeText } from '../../model/volume-use.ts';
 import { type LocalAgent, type LocalCluster, localCluster } from './local-cluster.ts';
 
 export interface DevOptions {
@@ -158,7 +161,19 @@ async function cleanUp(cluster: LocalCluster, folder: string, clusterId: string 
   say('Stopping.');
   await cluster.stop(stopGraceMs);
   if (clusterId !== undefined) await removeContainers(cluster, clusterId);
-  rmSync(folder, { recursive: true, force: true });
+  const volumes = await volumesIn(cluster);
+  if (volumes.length === 0) return rmSync(folder, { recursive: true, force: true });
+  say(`The folder stays, because it holds volumes:\n${volumes.join('\n')}\nTo delete them: rm -r ${folder}`);
+}
+
+async function volumesIn({ agents }: LocalCluster): Promise<string[]> {
+  const lines: string[] = [];
+  for (const agent of agents) {
+    const folders = volumeFolders({ dataDir: join(agent.folder, 'data'), clock: systemClock });
+    for (const set of await folders.list())
+      if (set.hasCounted === true) lines.push(`  ${volumeText(set)}: ${folders.pathOf(set.id)}`);
+  }
+  return lines;
 }
 
 async function removeContainers(cluster: LocalCluster, clusterId: string): Promise<void> {

@@ -169,7 +169,15 @@ export function probeThisHost(
   const address = findEngine(dockerHost);
   const engine =
     address.kind === 'socket' ? { socketPath: address.path } : { host: address.host, port: address.port };
-  return probeHost({ dataDir, engine, agentPid, runsContainers: cell.enabled, clock: systemClock, signal });
+  return probeHost({
+    dataDir,
+    engine,
+    agentPid,
+    runsContainers: cell.enabled,
+    volumeDir: cell.volumeDir,
+    clock: systemClock,
+    signal,
+  });
 }
 
 /** The figures of the etcd on this host. Throws `Unavailable` when it does not answer. */

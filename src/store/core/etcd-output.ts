@@ -34,7 +34,7 @@ interface Known {
 }
 
 const joinAgain =
-  'stop this agent, remove the member with its server name from the cluster, empty the data folder, and join again';
+  'stop this agent, remove the member with its server name from the cluster, empty the data folder except for volumes/, and join again';
 
 const known: readonly Known[] = [
   {

@@ -1,0 +1,23 @@
+/** A cell as the rest of its agent sees it. */
+import type { EngineStatus } from './engine.ts';
+import type { InstanceStage } from './instances.ts';
+import type { LinkStatus, Links } from './links/links.ts';
+
+export interface CellStatus {
+  readonly clusterId: string | undefined;
+  readonly engine: EngineStatus;
+  readonly registered: boolean;
+  readonly links: readonly LinkStatus[];
+  readonly instances: number;
+  readonly instanceStates: Readonly<Record<InstanceStage, number>>;
+  readonly tasks: number;
+}
+
+export interface Cell {
+  /** Resolves when the signal has aborted and all work has ended. */
+  readonly done: Promise<void>;
+  status(): CellStatus;
+  readonly request: Links['request'];
+  /** Call this before the agent restarts: the cell stays present for so long. */
+  stayFor(ttlMs: number): Promise<void>;
+}

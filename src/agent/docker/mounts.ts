@@ -1,0 +1,58 @@
+/**
+ * Turns mounts into settings of the engine. A set of data is bound as a plain folder. So no volume of the engine holds
+ * it, nothing that the engine removes or prunes can delete it, and the engine refuses to start a container without it.
+ */
+import { createHash } from 'node:crypto';
+import type Docker from 'dockerode';
+import type { ContainerMount } from '../core/container.ts';
+import { engineStatus } from './docker-errors.ts';
+
+export function mountOptions(mounts: readonly ContainerMount[] = []): Docker.HostConfig {
+  return mounts.length === 0 ? {} : { Mounts: mounts.map(mountSettings) };
+}
+
+function mountSettings(mount: ContainerMount): Docker.MountSettings {
+  const place = { Target: mount.target, ReadOnly: mount.isReadOnly };
+  if (mount.kind === 'driver') {
+    const VolumeOptions = volumeOptions(mount.driver, mount.options, !mount.isFilled);
+    return { Type: 'volume', Source: mount.name, ...place, VolumeOptions };
+  }
+  const BindOptions = { Propagation: 'rprivate', NonRecursive: true } as const;
+  return { Type: 'bind', Source: mount.source, ...place, ...(mount.isAlone === true && { BindOptions }) };
+}
+
+const volumeOptions = (Name: string, Options: Readonly<Record<string, string>>, NoCopy: boolean) => ({
+  NoCopy,
+  Labels: {},
+  DriverConfig: { Name, Options: { ...Options } },
+});
+
+/**
+ * Gives empty folders the files and the owner that the image has at their place. The engine does that for its own volumes
+ * when it creates a container. So each folder is such a volume for a moment, in a container that never starts.
+ *
+ * @param create makes a container of the image
+ */
+export async function fillFolders(
+  docker: Docker,
+  mounts: readonly ContainerMount[],
+  create: (name: string, settings: Docker.ContainerCreateOptions) => Promise<Docker.Container>,
+): Promise<void> {
+  for (const mount of mounts) {
+    if (mount.kind !== 'folder' || mount.isFilled !== true) continue;
+    const name = `skep-fill-${createHash('sha256').update(mount.source).digest('hex').slice(0, 16)}`;
+    const remove = () => docker.getContainer(name).remove({ v: true }).catch(unlessMissing);
+    const VolumeOptions = volumeOptions('local', { type: 'none', o: 'bind', device: mount.source }, false);
+    const Mounts = [{ Type: 'volume', Source: '', Target: mount.target, VolumeOptions } as const];
+    // An agent that died may have left one.
+    await remove();
+    const made = await create(name, { Entrypoint: ['none'], HostConfig: { NetworkMode: 'none', Mounts } });
+    // Podman copies only when something looks into the container.
+    await made.infoArchive({ path: mount.target }).catch(() => undefined);
+    await remove();
+  }
+}
+
+function unlessMissing(error: unknown): void {
+  if (engineStatus(error) !== 404) throw error;
+}

@@ -1,0 +1,72 @@
+/** Resolves the paths that containers mount, on the file systems of this host. */
+import { chmod, mkdir, opendir, realpath, stat } from 'node:fs/promises';
+import { basename, dirname, join, resolve as tidy } from 'node:path';
+import { errnoOf } from '../../base/core/errno.ts';
+import { engineSockets, isWithin, timeFiles } from '../../model/host-mounts.ts';
+import type { HostPaths, ResolvedPath } from '../volumes/host-paths.ts';
+
+interface Settings {
+  readonly allowFolders: readonly string[];
+  readonly allowReadOnlyFolders: readonly string[];
+  readonly allowDockerSocket: boolean;
+  /** The address of the engine, such as `unix:///run/docker.sock`. */
+  readonly dockerHost: string | undefined;
+  /** Where Skep keeps its own files. */
+  readonly own: readonly string[];
+}
+
+export function hostPaths(settings: Settings): HostPaths {
+  const socket = /^unix:\/\/(\/.+)$/.exec(settings.dockerHost ?? '')?.[1];
+  const sockets = [...engineSockets, ...(socket === undefined ? [] : [socket])];
+  const writable = settings.allowFolders.map((path) => tidy(path));
+  const readOnly = [...timeFiles, ...settings.allowReadOnlyFolders.map((path) => tidy(path))];
+  return {
+    async allowed() {
+      // A container could replace a path below a writable folder by a link, and so allow whatever it likes.
+      const roots = await withoutLinks(writable.filter((path) => !isBelow(path, writable)));
+      const safe = (paths: readonly string[]) => withoutLinks(paths.filter((path) => !isBelow(path, roots)));
+      return {
+        writable: await safe(writable),
+        readOnly: await safe(readOnly),
+        sockets: await withoutLinks(sockets),
+        own: await withoutLinks(settings.own.map((path) => tidy(path))),
+        allowDockerSocket: settings.allowDockerSocket,
+      };
+    },
+    resolve,
+    makeFolder,
+    async isEmptyFolder(path) {
+      const folder = await opendir(path);
+      const first = await folder.read();
+      await folder.close();
+      return first === null;
+    },
+  };
+}
+
+const isBelow = (path: string, folders: readonly string[]): boolean =>
+  folders.some((folder) => folder !== path && isWithin(path, folder));
+
+async function withoutLinks(paths: readonly string[]): Promise<string[]> {
+  const all = new Set(paths);
+  for (const path of paths) all.add((await resolve(path).catch(() => ({ path }))).path);
+  return [...all];
+}
+
+async function resolve(path: string): Promise<ResolvedPath> {
+  try {
+    const real = await realpath(path);
+    const { dev, ino } = await stat(real, { bigint: true });
+    return { path: real, inode: `${dev}:${ino}` };
+  } catch (error) {
+    if (errnoOf(error) !== 'ENOENT' || path === dirname(path)) throw error;
+    return { path: join((await resolve(dirname(path))).path, basename(path)), inode: undefined };
+  }
+}
+
+/** With Docker's mode, whatever the umask of the agent is. A link that leads nowhere is not followed. */
+async function makeFolder(path: string): Promise<void> {
+  if ((await resolve(dirname(path))).inode === undefined) await makeFolder(dirname(path));
+  await mkdir(path);
+  await chmod(path, 0o755);
+}

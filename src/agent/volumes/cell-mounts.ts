@@ -1,0 +1,278 @@
+/** Gives new containers their volumes and host folders. A container waits until it can have all of them. */
+import type { ToldVolume, ToldVolumes, VolumeOpener } from '../../api/core/volume-protocol.ts';
+import { pause } from '../../base/clock.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { boundFolder, type HostPath, hostMountRefusal, isWithin } from '../../model/host-mounts.ts';
+import type { Mount } from '../../model/mount.ts';
+import {
+  isSameVolume,
+  type Mounting,
+  type VolumeUse,
+  volumesOf,
+  volumeText,
+} from '../../model/volume-use.ts';
+import type { CellContext } from '../cell-context.ts';
+import type { Assigned } from '../core/assignments.ts';
+import type { ContainerIdentity, ContainerMount, ContainerSpec, MountedSet } from '../core/container.ts';
+import { driverOf, inTheWay } from '../core/mounts.ts';
+import type { HostPaths, ResolvedPath } from './host-paths.ts';
+import { MountWait, onDisk, openVolume } from './open.ts';
+
+const firstLookMs = 100;
+const lastLookMs = 3_000;
+
+export interface Starting {
+  readonly user: VolumeOpener;
+  /** Or the attempt of a task. */
+  readonly instanceGuid: string;
+  readonly work: Mounting;
+  /** The cell replaces a container that crashed, because no server does. */
+  readonly isRestart?: boolean;
+  /** After this time the last reason to wait is thrown. Absent: it waits for as long as it is wanted. */
+  readonly patienceMs?: number;
+  readonly signal: AbortSignal;
+  onWait(reason: string): void;
+}
+
+interface Prepared {
+  readonly mounts: ContainerMount[];
+  readonly sets: MountedSet[];
+  /** Paths at which a container could have put a link. */
+  readonly watched: ResolvedPath[];
+}
+
+type Use = VolumeUse & { readonly record: ToldVolume };
+
+interface Options {
+  readonly hostPaths?: HostPaths | undefined;
+  cell(): CellContext;
+  assigned(): Assigned;
+}
+
+export class CellMounts {
+  readonly #options: Options;
+  /** By instance guid, while the container is created. */
+  readonly #prepared = new Map<string, Prepared>();
+  /** By the id of the volume: the epoch to which a majority of the servers has agreed, as far as this agent knows. */
+  readonly #agreed = new Map<string, number>();
+
+  constructor(options: Options) {
+    this.#options = options;
+  }
+
+  /** Calls `start` once the mounts are ready and the cell may create one more container. Nothing pauses or switches its volumes meanwhile. */
+  async run(starting: Starting, start: () => Promise<void>): Promise<void> {
+    const { clock, creations, log } = this.#options.cell();
+    const { work, signal, patienceMs = Infinity } = starting;
+    if ((work.mounts ?? []).length === 0) return await creations.run(start, signal);
+    const giveUpAt = clock.monotonic() + patienceMs;
+    let said: string | undefined;
+    for (let waitMs = firstLookMs; ; waitMs = Math.min(lastLookMs, 1.5 * waitMs)) {
+      try {
+        return await this.#try(starting, start, said === undefined);
+      } catch (error) {
+        if (!(error instanceof MountWait) || signal.aborted || clock.monotonic() >= giveUpAt) throw error;
+        if (error.message !== said)
+          log.info('mount.waits', { of: starting.user.guid, reason: error.message });
+        said = error.message;
+        starting.onWait(said);
+      }
+      if (!(await pause(clock, waitMs, signal))) throw signal.reason;
+    }
+  }
+
+  addTo(spec: ContainerSpec): ContainerSpec {
+    const prepared = this.#prepared.get(spec.identity.instanceGuid);
+    if (prepared === undefined) return spec;
+    const { mounts, sets } = prepared;
+    return { ...spec, mounts, identity: { ...spec.identity, ...(sets.length > 0 && { volumes: sets }) } };
+  }
+
+  /** A container that runs was started with the consent of the servers, even if an earlier agent asked them. */
+  sawRunning({ volumes = [] }: ContainerIdentity): void {
+    for (const { volumeId, epoch } of volumes)
+      this.#agreed.set(volumeId, Math.max(epoch, this.#agreed.get(volumeId) ?? 0));
+  }
+
+  get #told(): ToldVolumes {
+    return this.#options.assigned().volumes;
+  }
+
+  get #paths(): HostPaths {
+    if (this.#options.hostPaths !== undefined) return this.#options.hostPaths;
+    throw new SkepError('InvalidConfig', 'this cell cannot mount anything');
+  }
+
+  async #try(starting: Starting, start: () => Promise<void>, isFirst: boolean): Promise<void> {
+    const { volumes, creations, config } = this.#options.cell();
+    const { user, instanceGuid, work, signal } = starting;
+    const place = user.kind === 'lrp' ? { index: user.index, cellId: config.cellId } : {};
+    const uses = volumesOf(work, place).map((use) => ({ ...use, record: this.#recordOf(use) }));
+    const inTurns = async (): Promise<void> => {
+      const prepared = await this.#prepare(starting, uses);
+      this.#prepared.set(instanceGuid, prepared);
+      await creations
+        .run(() => this.#startWatched(instanceGuid, prepared, start), signal)
+        .finally(() => this.#prepared.delete(instanceGuid));
+    };
+    if (isFirst && uses.length > 0)
+      starting.onWait('its volumes are being opened, or a copy is reading one of them');
+    // Always in the same order, so two containers never wait for each other.
+    const ids = [...new Set(uses.map(({ record }) => record.volumeId))].sort();
+    await ids.reduce((inner, id) => () => volumes.inTurn(id, signal, inner), inTurns)();
+  }
+
+  #recordOf(use: VolumeUse): ToldVolume {
+    const record = this.#told.records.find((one) => isSameVolume(one, use));
+    if (record === undefined)
+      throw new MountWait(`no server has told this cell about volume ${volumeText(use)}`);
+    if (record.hold !== undefined) throw new MountWait(`volume ${volumeText(use)} is held: ${record.hold}`);
+    return record;
+  }
+
+  async #prepare(starting: Starting, uses: readonly Use[]): Promise<Prepared> {
+    const prepared: Prepared = { mounts: [], sets: [], watched: [] };
+    // What the cell refuses comes first, before any volume is touched.
+    for (const mount of starting.work.mounts ?? [])
+      if (mount.kind === 'host') await this.#addHostPath(prepared, mount, mount);
+    for (const { record, mount } of uses) {
+      const { volumeId, data: setId, epoch } = record;
+      const now = this.#recordOf({ ...record, mount });
+      if (now.volumeId !== volumeId || now.epoch !== epoch)
+        throw new MountWait(`volume ${volumeText(record)} has just changed`);
+      const set = { volumeId, setId, epoch, isReadOnly: mount.readOnly === true };
+      await this.#requireFree(starting, record, set);
+      prepared.sets.push(set);
+    }
+    const homed = uses.filter(({ record }) => record.driver === undefined);
+    for (const use of uses) if (!homed.includes(use)) await this.#addDriver(prepared, use);
+    for (const record of new Set(homed.map((use) => use.record))) {
+      const isAgreed = starting.isRestart === true && this.#agreed.get(record.volumeId) === record.epoch;
+      await openVolume({ ...starting, cell: this.#options.cell(), record, told: this.#told, isAgreed });
+      this.#agreed.set(record.volumeId, record.epoch);
+    }
+    for (const use of homed) await this.#addSet(prepared, use);
+    return prepared;
+  }
+
+  async #requireFree(
+    { user, instanceGuid, signal }: Starting,
+    record: ToldVolume,
+    set: MountedSet,
+  ): Promise<void> {
+    const running = await this.#options.cell().volumes.mounting(set.volumeId, signal);
+    const { lrps, tasks } = this.#options.assigned();
+    const why = inTheWay({ index: 0, ...user, instanceGuid }, set, running, (other) =>
+      other.kind === 'lrp'
+        ? lrps.has(other.instanceGuid)
+        : tasks.get(other.guid)?.attempt === other.instanceGuid,
+    );
+    if (why !== undefined) throw new MountWait(`volume ${volumeText(record)} is in use: ${why}`);
+  }
+
+  async #addSet(prepared: Prepared, { record, mount }: Use): Promise<void> {
+    const { folders } = this.#options.cell().volumes;
+    const place = { kind: 'folder', target: mount.path, isReadOnly: mount.readOnly === true } as const;
+    const { path: root } = await onDisk(() => this.#paths.resolve(folders.pathOf(record.data)));
+    if (mount.subpath === undefined) {
+      const isTaken = prepared.mounts.some((one) => one.kind === 'folder' && one.source === root);
+      const isFilled =
+        !isTaken && mount.noCopy !== true && (await onDisk(() => this.#paths.isEmptyFolder(root)));
+      prepared.mounts.push({ ...place, source: root, isFilled });
+      return;
+    }
+    const source = await this.#resolve(prepared, `${root}/${mount.subpath}`, true, (path) => {
+      if (isWithin(path, root)) return;
+      throw new SkepError('InvalidRequest', `${mount.subpath} leads out of volume ${volumeText(record)}`);
+    });
+    prepared.mounts.push({ ...place, source });
+  }
+
+  async #addDriver(prepared: Prepared, { record, mount }: Use): Promise<void> {
+    const bound = boundFolder(record);
+    if (bound !== undefined) {
+      const source = mount.subpath === undefined ? bound.source : `${bound.source}/${mount.subpath}`;
+      const readOnly = bound.readOnly === true || mount.readOnly === true;
+      return await this.#addHostPath(prepared, { source, readOnly }, mount);
+    }
+    if (mount.subpath !== undefined)
+      throw new SkepError(
+        'InvalidRequest',
+        `volume ${volumeText(record)} has a driver, so it is mounted only whole`,
+      );
+    const driver = driverOf(record, this.#options.cell().config.allowPrivileged);
+    const place = { target: mount.path, isReadOnly: mount.readOnly === true };
+    prepared.mounts.push({ kind: 'driver', ...driver, ...place, isFilled: mount.noCopy !== true });
+  }
+
+  async #addHostPath(
+    prepared: Prepared,
+    { source, readOnly = false }: HostPath,
+    mount: Mount,
+  ): Promise<void> {
+    const { cellId } = this.#options.cell().config;
+    if (!source.startsWith('/'))
+      throw new SkepError(
+        'InvalidRequest',
+        `the host folder ${JSON.stringify(source)} is not an absolute path`,
+      );
+    const allowed = await this.#paths.allowed();
+    const isMade = mount.kind === 'host' && mount.create === true;
+    const path = await this.#resolve(prepared, source, isMade, (real, isMissing) => {
+      // To make a folder is to write.
+      const refusal = hostMountRefusal(
+        { source: real, readOnly: readOnly && !(isMade && isMissing) },
+        allowed,
+      );
+      if (refusal === undefined) return;
+      const link = real === source ? '' : `${source} leads to ${real}, and `;
+      throw new SkepError('InvalidRequest', `${link}cell ${cellId} ${refusal.text}; ${refusal.hint}`);
+    });
+    const isAlone = !allowed.writable.some((folder) => isWithin(path, folder));
+    prepared.mounts.push({ kind: 'folder', source: path, target: mount.path, isReadOnly: readOnly, isAlone });
+  }
+
+  /** The engine gets the path without links, so a link that changes later changes nothing. || @param check throws a refusal */
+  async #resolve(
+    prepared: Prepared,
+    path: string,
+    isMade: boolean,
+    check: (real: string, isMissing: boolean) => void,
+  ): Promise<string> {
+    const found = await onDisk(() => this.#paths.resolve(path));
+    check(found.path, found.inode === undefined);
+    if (found.inode !== undefined) {
+      prepared.watched.push(found);
+      return found.path;
+    }
+    if (!isMade) throw new MountWait(`${path} does not exist on the host. Create it, or mount its disk`);
+    await onDisk(() => this.#paths.makeFolder(found.path));
+    return await this.#resolve(prepared, path, false, check);
+  }
+
+  /** The engine follows the path once more when it starts the container. A part of it may have become a link by then. */
+  async #startWatched(
+    instanceGuid: string,
+    { watched }: Prepared,
+    start: () => Promise<void>,
+  ): Promise<void> {
+    const cell = this.#options.cell();
+    const swapped = async (): Promise<string | undefined> => {
+      for (const { path, inode } of watched) {
+        const now = await this.#paths.resolve(path).catch(() => undefined);
+        if (now?.path !== path || now.inode !== inode)
+          return `${path} was replaced while the container started`;
+      }
+      return undefined;
+    };
+    const before = await swapped();
+    if (before !== undefined) throw new MountWait(before);
+    await start();
+    const after = await swapped();
+    if (after === undefined) return;
+    const { signal } = cell;
+    for (const { id, identity } of await cell.runtime.list({ ...cell.owner(), signal }))
+      if (identity.instanceGuid === instanceGuid) await cell.runtime.kill(id, 'SIGKILL', { signal });
+    throw new SkepError('InvalidRequest', after);
+  }
+}

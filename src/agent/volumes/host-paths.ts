@@ -1,0 +1,18 @@
+/** The interface to the paths of a host that containers mount. */
+import type { HostMounts } from '../../model/host-mounts.ts';
+
+export interface ResolvedPath {
+  /** Without links. Of a path that is missing, the part that exists is resolved. */
+  readonly path: string;
+  /** Tells one file from every other. Undefined: it is missing. */
+  readonly inode: string | undefined;
+}
+
+export interface HostPaths {
+  /** What the settings allow, each path as it is written and without links. */
+  allowed(): Promise<HostMounts>;
+  resolve(path: string): Promise<ResolvedPath>;
+  /** Makes the folder and those above it. */
+  makeFolder(path: string): Promise<void>;
+  isEmptyFolder(path: string): Promise<boolean>;
+}

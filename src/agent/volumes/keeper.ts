@@ -1,0 +1,196 @@
+/**
+ * Keeps the disk of a cell in line with the records of its volumes. It stamps sets, stops containers whose data no longer
+ * counts, deletes what an operator has removed, and says what it finds.
+ */
+
+import { hasDrifted, type ToldVolume, type ToldVolumes } from '../../api/core/volume-protocol.ts';
+import { messageOf } from '../../base/core/errors.ts';
+import { type KeyedQueue, keyedQueue } from '../../base/keyed-queue.ts';
+import { type Loop, startLoop } from '../../base/loop.ts';
+import type { CellPresence } from '../../model/cell.ts';
+import { defaults } from '../../model/defaults.ts';
+import type { VolumeDisk } from '../../model/volume-disk.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import type { CellContext, CellOptions } from '../cell-context.ts';
+import type { Assigned } from '../core/assignments.ts';
+import type { Container } from '../core/container.ts';
+import type { SetLabel } from '../core/set-label.ts';
+import { isAbandoned, isCutOff, notesOn, stampFor } from '../core/set-state.ts';
+import type { VolumeFolders } from './folders.ts';
+
+const abandonedMs = 3_600_000;
+/** A new volume fills fast, so it is measured often at first. */
+const measure = { firstMs: 20_000, maxMs: 600_000 } as const;
+/** Walking through one volume takes at most this share of the time. */
+const measureShare = 1 / 500;
+const mb = 2 ** 20;
+
+type Ports = Pick<CellOptions, 'hostPaths' | 'volumeFolders'>;
+
+interface Options {
+  assigned(): Assigned;
+  running(): readonly Container[];
+  /** The presence has changed. */
+  onChange(): void;
+}
+
+type Said = Pick<CellPresence, 'hostMounts' | 'volumeDisk'>;
+
+export class VolumeKeeper {
+  readonly #ports: Ports;
+  readonly #options: Options;
+  readonly #cell: CellContext;
+  readonly #loop: Loop;
+  /** Work that may take long or wait for a volume's turn. It holds up nothing else. */
+  readonly #chores: KeyedQueue<string>;
+  readonly #walks: KeyedQueue<string>;
+  /** By set, by the monotonic clock. */
+  #abandonedSince = new Map<string, number>();
+  #measured = new Map<string, { readonly dueAt: number; readonly gapMs: number }>();
+  #said: Said = {};
+
+  constructor(ports: Ports, cell: CellContext, options: Options) {
+    this.#ports = ports;
+    this.#options = options;
+    this.#cell = cell;
+    const failed = (of: string, error: unknown): void => {
+      if (!cell.signal.aborted) cell.log.warn('volume.step_failed', { of, reason: messageOf(error) });
+    };
+    this.#chores = keyedQueue(64, failed);
+    this.#walks = keyedQueue(1, failed);
+    const pace = { everyMs: defaults.cellSweepMs, debounceMs: 20, maxDelayMs: 200 };
+    this.#loop = startLoop({ ...cell, ...pace, name: 'volumes', pass: () => this.#pass() });
+  }
+
+  get done(): Promise<void> {
+    return this.#loop.done;
+  }
+
+  get said(): Said {
+    return this.#said;
+  }
+
+  /** The records have changed. */
+  heard(): void {
+    this.lookAtContainers();
+    this.#loop.wake();
+  }
+
+  /** It needs no disk, so a disk that hangs cannot delay it. */
+  lookAtContainers(): void {
+    const told = this.#told;
+    const { runtime, log, signal, mounts } = this.#cell;
+    for (const { id, identity } of this.#options.running()) {
+      mounts.sawRunning(identity);
+      if (told === undefined || identity.volumes?.some((set) => isCutOff(set, told)) !== true) continue;
+      this.#chores.push(id, async () => {
+        log.warn('volume.cut_off', { of: identity.guid, container: id });
+        await runtime.stop(id, { graceMs: identity.stopGraceMs ?? defaults.stopGraceMs, signal });
+      });
+    }
+  }
+
+  /** Undefined until a server has told the assignments. */
+  get #told(): ToldVolumes | undefined {
+    const { revision, volumes } = this.#options.assigned();
+    return revision < 0 ? undefined : volumes;
+  }
+
+  async #pass(): Promise<void> {
+    const { hostPaths, volumeFolders } = this.#ports;
+    const hostMounts = await hostPaths?.allowed();
+    const volumeDisk = volumeFolders && (await this.#lookAtDisk(volumeFolders));
+    const said = { ...(hostMounts && { hostMounts }), ...(volumeDisk && { volumeDisk }) };
+    if (JSON.stringify(said) === JSON.stringify(this.#said)) return;
+    this.#said = said;
+    this.#options.onChange();
+  }
+
+  async #lookAtDisk(folders: VolumeFolders): Promise<VolumeDisk> {
+    const folder = folders.root;
+    try {
+      const told = this.#told;
+      const { freeBytes, totalBytes, canSnapshot } = await folders.disk();
+      const known = this.#said.volumeDisk?.freeMb;
+      const free = Math.floor(freeBytes / mb);
+      const freeMb = hasDrifted(known, free) ? free : known;
+      const disk = { folder, freeMb, totalMb: Math.floor(totalBytes / mb), canSnapshot };
+      if (told === undefined) return disk;
+      const labels = await folders.list();
+      this.#tend(labels, told);
+      const { missing, found } = notesOn(labels, told, this.#cell.clock.now());
+      return { ...disk, ...(missing.length > 0 && { missing }), ...(found.length > 0 && { found }) };
+    } catch (error) {
+      return { folder, canSnapshot: false, problem: messageOf(error).slice(0, 1_000) };
+    }
+  }
+
+  #tend(labels: readonly SetLabel[], told: ToldVolumes): void {
+    const { clock, config, volumes, signal } = this.#cell;
+    const now = clock.monotonic();
+    const records = new Map(told.records.map((record) => [record.volumeId, record]));
+    const [abandonedSince, measured] = [this.#abandonedSince, this.#measured];
+    [this.#abandonedSince, this.#measured] = [new Map<string, number>(), new Map(measured)];
+    for (const id of measured.keys()) if (!labels.some((label) => label.id === id)) this.#measured.delete(id);
+    for (const label of labels) {
+      const { id } = label;
+      const record = records.get(label.volumeId);
+      if (record !== undefined && stampFor(label, record, config.cellId) !== undefined)
+        this.#chores.push(id, () => volumes.inTurn(label.volumeId, signal, () => this.#stamp(id)));
+      if (record !== undefined && label.isComplete) this.#measureIfDue(id, record, now);
+      if (!isAbandoned(label, told) || volumes.isUsed(id)) continue;
+      // A job that goes on with the set writes its label anew.
+      const key = `${id} ${label.at}`;
+      const since = abandonedSince.get(key) ?? now;
+      this.#abandonedSince.set(key, since);
+      if (now - since >= abandonedMs) this.#chores.push(id, () => volumes.folders.remove(id, { signal }));
+    }
+    for (const { id, volumeId } of told.discards)
+      if (records.get(volumeId)?.data !== id) this.#chores.push(id, () => this.#discard(id, volumeId));
+  }
+
+  async #stamp(id: string): Promise<void> {
+    const { volumes, config } = this.#cell;
+    const label = await volumes.folders.read(id);
+    const record = this.#told?.records.find(({ volumeId }) => volumeId === label?.volumeId);
+    const stamp = label && record && stampFor(label, record, config.cellId);
+    if (stamp !== undefined) await volumes.folders.stamp(id, stamp);
+  }
+
+  /** A set that is in use waits for the next pass. */
+  async #discard(id: string, volumeId: string): Promise<void> {
+    const { volumes, links, log, signal } = this.#cell;
+    const running = await volumes.mounting(volumeId, signal);
+    const isMounted = running.some(({ identity }) => identity.volumes?.some(({ setId }) => setId === id));
+    if (isMounted || volumes.isUsed(id)) return;
+    await volumes.folders.remove(id, { signal });
+    log.info('volume.set_deleted', { set: id });
+    await links.request('reportVolumes', { sizes: [], deleted: [id] }, { signal });
+  }
+
+  /** Only the set that counts changes. The others are measured once. */
+  #measureIfDue(id: string, record: ToldVolume, now: number): void {
+    const { volumes, clock, links, log, signal } = this.#cell;
+    const set = record.sets.find((one) => one.id === id);
+    if (set === undefined || (id !== record.data && set.bytes !== undefined)) return;
+    const { dueAt = now, gapMs = measure.firstMs } = this.#measured.get(id) ?? {};
+    if (now < dueAt) return;
+    this.#measured.set(id, { dueAt: Infinity, gapMs });
+    this.#walks.push(id, async () => {
+      const startedAt = clock.monotonic();
+      const bytes = await volumes.folders.size(id, { signal }).finally(() => {
+        const endedAt = clock.monotonic();
+        const waitMs = Math.max(gapMs, (endedAt - startedAt) / measureShare);
+        this.#measured.set(id, { dueAt: endedAt + waitMs, gapMs: Math.min(measure.maxMs, 2 * gapMs) });
+      });
+      log.debug('volume.measured', { volume: volumeText(record), bytes });
+      if (!hasDrifted(set.bytes, bytes)) return;
+      const { domain, name, volumeId } = record;
+      await links.request(
+        'reportVolumes',
+        { sizes: [{ domain, name, volumeId, id, bytes }], deleted: [] },
+        { signal },
+      );
+    });
+  }
+}

@@ -1,0 +1,140 @@
+/** Gets a volume ready for a container that is about to start. The caller holds the volume's turn. */
+import type { CellRequestParams } from '../../api/core/cell-protocol.ts';
+import type { ToldVolume, ToldVolumes, VolumeOpener } from '../../api/core/volume-protocol.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { randomName } from '../../base/core/rng.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import type { CellContext } from '../cell-context.ts';
+import { disagreement, stampFor } from '../core/set-state.ts';
+import { isDefinite } from '../links/links.ts';
+
+/** The container cannot have its mounts now. That is not its fault, so it waits. */
+export class MountWait extends SkepError {
+  constructor(reason: string) {
+    super('Unavailable', reason);
+  }
+}
+
+/** Other users of the volume are paused for a snapshot, at most for so long. */
+const snapshotPauseMs = 30_000;
+const reportTries = 30;
+
+type Asked = CellRequestParams<'openVolume'>;
+
+export interface Opening {
+  readonly cell: CellContext;
+  readonly record: ToldVolume;
+  readonly told: ToldVolumes;
+  readonly user: VolumeOpener;
+  /** A majority of the servers has agreed to this epoch before, and the container only replaces one that crashed. */
+  readonly isAgreed: boolean;
+  readonly signal: AbortSignal;
+  /** For `skep why`. */
+  onWait(reason: string): void;
+}
+
+/** Throws `MountWait` until record and disk agree. Any other error fails the start. */
+export async function openVolume(opening: Opening): Promise<void> {
+  const { cell, record, told } = opening;
+  const { folders } = cell.volumes;
+  const { cellId } = cell.config;
+  if (record.home !== cellId)
+    throw new MountWait(`the home of volume ${volumeText(record)} is not this cell`);
+  await onDisk(async () => {
+    await folders.disk();
+    const own = await folders.read(record.data);
+    const others = (await folders.list()).filter(({ id }) => id !== record.data);
+    const why = disagreement(record, told, [...others, ...(own ? [own] : [])], folders.pathOf(record.data));
+    if (why !== undefined) throw new MountWait(why);
+  });
+  if (!opening.isAgreed) await askServers(opening);
+  await onDisk(async () => {
+    const label = await folders.read(record.data);
+    if (label?.isComplete !== true) throw new MountWait(`${folders.pathOf(record.data)} is missing`);
+    const stamp = stampFor(label, { ...record, isNew: false }, cellId);
+    if (stamp !== undefined) await folders.stamp(label.id, stamp);
+  });
+}
+
+/** Only the answer of a majority lets the cell begin an empty folder, because its own list may be old. */
+async function askServers(opening: Opening): Promise<void> {
+  const { cell, record, user, signal } = opening;
+  const { domain, name, volumeId, epoch, data } = record;
+  let asked: Asked = { domain, name, volumeId, epoch, data, user };
+  let answer = await ask(opening, asked);
+  if (answer.first === 'make') {
+    await onDisk(async () => {
+      const { folders } = cell.volumes;
+      if ((await folders.read(data))?.isComplete === true) return;
+      await folders.begin({ id: data, volumeId, domain, name, epoch });
+      await folders.complete(data, { signal });
+    });
+    asked = { ...asked, isMade: true };
+    answer = await ask(opening, asked);
+  }
+  if (answer.first === 'snapshot') {
+    const snapshot = await takeSnapshot(opening, answer.isUpdate === true);
+    answer = await ask(opening, { ...asked, snapshot }, reportTries);
+  }
+  if (answer.first !== undefined) throw new MountWait(`volume ${volumeText(record)} has just changed`);
+}
+
+/** @param tries a snapshot that no record names would stay on the disk, so its report is repeated */
+async function ask(opening: Opening, asked: Asked, tries = 1) {
+  const { cell, signal, record } = opening;
+  for (let tried = 1; ; tried++) {
+    try {
+      return await cell.links.request('openVolume', asked, { signal: tries > 1 ? cell.signal : signal });
+    } catch (error) {
+      const isEarly = error instanceof SkepError && error.code === 'ResourceConflict';
+      if (isEarly || isDefinite(error)) {
+        // The servers have refused the snapshot, so no record will ever name it.
+        if (typeof asked.snapshot === 'object' && tried === 1)
+          await cell.volumes.folders.remove(asked.snapshot.id, { signal: cell.signal });
+        throw isEarly ? new MountWait(messageOf(error)) : error;
+      }
+      const reason = `no majority of the servers confirms that this cell has the data of volume ${volumeText(record)}: ${messageOf(error)}`;
+      if (tried >= tries) throw new MountWait(reason);
+      opening.onWait(reason);
+      await cell.clock.sleep(1_000, cell.signal);
+    }
+  }
+}
+
+async function takeSnapshot(opening: Opening, isUpdate: boolean): Promise<Asked['snapshot']> {
+  const { cell, record, signal } = opening;
+  const { volumes } = cell;
+  const { folders } = volumes;
+  if (!(await onDisk(() => folders.disk())).canSnapshot) return 'none';
+  const id = randomName(cell.rng);
+  const text = volumeText(record);
+  opening.onWait(`the cell makes a snapshot of volume ${text} first`);
+  try {
+    return await volumes.using(id, async () => {
+      await folders.begin({ ...record, id });
+      const { at } = await volumes.pauses.during(
+        () => volumes.mounting(record.volumeId, signal),
+        { limitMs: snapshotPauseMs, signal },
+        (within) => folders.copy(record.data, id, { isSnapshot: true, signal: within }),
+      );
+      await folders.complete(id, { signal });
+      return { id, at };
+    });
+  } catch (error) {
+    await folders.remove(id, { signal: cell.signal }).catch(() => undefined);
+    signal.throwIfAborted();
+    cell.log.warn('volume.snapshot_failed', { volume: text, reason: messageOf(error) });
+    if (!isUpdate) return 'none';
+    const message = `the snapshot of volume ${text} failed, so the update did not touch its data: ${messageOf(error)}`;
+    throw new SkepError('InvalidStateTransition', message);
+  }
+}
+
+/** A disk that is full, broken or away may come back. */
+export async function onDisk<T>(work: () => Promise<T>): Promise<T> {
+  try {
+    return await work();
+  } catch (error) {
+    throw error instanceof MountWait ? error : new MountWait(messageOf(error));
+  }
+}

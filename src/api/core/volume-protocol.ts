@@ -1,0 +1,83 @@
+/** What servers tell a cell about its volumes, and what the cell asks and reports. */
+import { z } from 'zod';
+import { cellIdSchema, domainNameSchema, processGuidSchema, taskGuidSchema } from '../../model/ids.ts';
+import { drawnIdSchema, volumeDriverSchema, volumeNameSchema } from '../../model/volume.ts';
+
+export const volumeReportMax = 256;
+
+const names = { domain: domainNameSchema, name: volumeNameSchema, volumeId: drawnIdSchema };
+
+/** The part of a record that a cell needs. */
+const toldVolumeSchema = z.object({
+  ...names,
+  driver: volumeDriverSchema.optional(),
+  home: cellIdSchema.optional(),
+  epoch: z.number(),
+  data: drawnIdSchema,
+  isNew: z.boolean().optional(),
+  /** Why nothing that mounts it may run. */
+  hold: z.string().optional(),
+  /** The complete sets that the record places on this cell, with the one that counts. */
+  sets: z.array(z.object({ id: drawnIdSchema, bytes: z.number().optional() })),
+  /** Sets of this cell that later copies will overwrite. */
+  spares: z.array(drawnIdSchema),
+  hasJob: z.boolean(),
+});
+export type ToldVolume = Readonly<z.infer<typeof toldVolumeSchema>>;
+
+/** Always the whole list. It travels with the assignments, so both are of one revision. */
+export const toldVolumesSchema = z.object({
+  records: z.array(toldVolumeSchema),
+  /** The sets that an operator has removed. */
+  discards: z.array(z.object({ id: drawnIdSchema, volumeId: drawnIdSchema })),
+});
+export type ToldVolumes = Readonly<z.infer<typeof toldVolumesSchema>>;
+
+const volumeUserSchema = z.discriminatedUnion('kind', [
+  z.object({
+    kind: z.literal('lrp'),
+    guid: processGuidSchema,
+    index: z.number().int().min(0),
+    instanceGuid: z.string(),
+  }),
+  z.object({ kind: z.literal('task'), guid: taskGuidSchema }),
+]);
+export type VolumeOpener = z.infer<typeof volumeUserSchema>;
+
+export const volumeRequests = {
+  /**
+   * Asks a majority of the servers whether this instance or task may start on the volume in this epoch. `first` says
+   * what the cell must do before it asks again. `ResourceConflict`: not now.
+   */
+  openVolume: {
+    params: z.object({
+      ...names,
+      epoch: z.number(),
+      data: drawnIdSchema,
+      user: volumeUserSchema,
+      /** The cell has made the folder of the new volume. */
+      isMade: z.boolean().optional(),
+      /** The snapshot that the cell has made. `none`: it cannot make one. */
+      snapshot: z.object({ id: drawnIdSchema, at: z.number() }).or(z.literal('none')).optional(),
+    }),
+    result: z.object({
+      first: z.enum(['make', 'snapshot']).optional(),
+      /** An update goes on, which fails if the snapshot does. */
+      isUpdate: z.boolean().optional(),
+    }),
+  },
+  /** Sizes that have changed, and discarded sets that the cell has deleted. */
+  reportVolumes: {
+    params: z.object({
+      sizes: z
+        .array(z.object({ ...names, id: drawnIdSchema, bytes: z.number().min(0) }))
+        .max(volumeReportMax),
+      deleted: z.array(drawnIdSchema).max(volumeReportMax),
+    }),
+    result: z.object({}),
+  },
+} as const;
+
+/** Whether a figure has changed enough to be worth a write to the store. */
+export const hasDrifted = (known: number | undefined, now: number): boolean =>
+  known === undefined || Math.abs(now - known) > known / 10;

@@ -1,0 +1,29 @@
+/** Sets that cells have on their disks, and that the records do not explain. Mostly the store was restored. */
+import type { CellId } from '../../model/ids.ts';
+import type { Volume } from '../../model/volume.ts';
+import { type FoundSet, latestEpoch } from '../../model/volume-disk.ts';
+import { isSameVolume, type VolumeId } from '../../model/volume-use.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+
+export type Found = FoundSet & { readonly cellId: CellId };
+
+/** Of the cells that are present, without what an operator has removed. || @param id absent: of all volumes */
+export function foundSets({ cells, volumes }: ClusterState, id?: VolumeId): Found[] {
+  const all: Found[] = [];
+  for (const [cellId, { value }] of cells) {
+    for (const set of value.volumeDisk?.found ?? []) {
+      const isRemoved = volumes.discards.get(cellId)?.has(set.id) === true;
+      if (!isRemoved && (id === undefined || isSameVolume(set, id))) all.push({ ...set, cellId });
+    }
+  }
+  return all;
+}
+
+/** A set which shows that the record is not the latest state of this volume. */
+export function laterSet(found: readonly Found[], volume: Volume): Found | undefined {
+  return found.find((set) =>
+    set.volumeId === volume.id
+      ? latestEpoch(set) > volume.epoch
+      : volume.isNew === true && set.hasCounted === true,
+  );
+}

@@ -1,0 +1,77 @@
+/** Volumes and host folders from the command to the container, with real etcd, Docker and XFS. */
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type E2eCluster, e2eCluster, eventually, testImage } from '../kit/e2e-cluster.ts';
+import { type SmallDisk, smallDisk } from '../kit/small-disk.ts';
+
+let cluster: E2eCluster;
+let disk: SmallDisk;
+const on = (...parts: string[]) => join(disk.path, ...parts);
+
+beforeAll(async () => {
+  disk = smallDisk(320, 'xfs');
+  mkdirSync(on('shared'));
+  const cell = { volumeDir: on('volumes'), allowFolders: [on('shared')], services: false };
+  cluster = await e2eCluster({ cells: 1, servers: 1, settings: { cell } });
+}, 180_000);
+afterAll(async () => {
+  await cluster?.stop();
+  await disk?.close();
+}, 120_000);
+
+async function skep(words: string, script = '', code = 0): Promise<string> {
+  const result = await cluster.skep([
+    ...words.split(' '),
+    ...(script === '' ? [] : ['--', '/bin/sh', '-c', script]),
+  ]);
+  expect(result, result.stdout + result.stderr).toMatchObject({ code });
+  return result.stdout + result.stderr;
+}
+
+const volume = (name: string) =>
+  cluster
+    .client()
+    .call('getVolume', { params: { domain: 'default', name } }, { signal: AbortSignal.timeout(60_000) });
+const fileOf = async (name: string, file: string) => on('volumes', (await volume(name)).data, 'data', file);
+const soon = (what: string, attempt: () => Promise<unknown>) => eventually(what, 120_000, attempt);
+const logs = 'echo "v$V" >>/data/log; exec sleep 3600';
+
+test('a volume begins with the files of the image, and an instance waits while its data is away', async () => {
+  await skep(`run db ${testImage} --stop-grace 0s -e V=1 -v data:/data -v tools:/bin`, logs);
+  expect(existsSync(await fileOf('tools', 'sh'))).toBe(true);
+  const [first] = await cluster.containers();
+  const mounts = execFileSync('docker', [
+    'inspect',
+    '-f',
+    '{{range .Mounts}}{{.Type}} {{end}}',
+    first?.id ?? '',
+  ]);
+  expect(mounts.toString().trim()).toBe('bind bind');
+
+  renameSync(on('volumes'), on('unmounted'));
+  mkdirSync(on('volumes'));
+  execFileSync('docker', ['kill', first?.id ?? '']);
+  await soon('why says it', async () => expect(await skep('why db/0')).toContain('Mount its disk'));
+  expect(await cluster.containers()).toEqual([]);
+  renameSync(on('unmounted'), on('volumes'));
+  await soon('it runs on its data', async () =>
+    expect(readFileSync(await fileOf('data', 'log'), 'utf8')).toBe('v1\nv1\n'),
+  );
+}, 600_000);
+
+test('a task gets an allowed host folder, but not what a link in it leads to', async () => {
+  writeFileSync(on('shared', 'note'), 'from the host');
+  mkdirSync(on('private'));
+  symlinkSync(on('private'), on('shared', 'link'));
+  expect(
+    await skep(
+      `task run reads ${testImage} -v ${on('shared')}:/in:ro`,
+      'cat /in/note; touch /in/x || true',
+    ),
+  ).toMatch(/from the host[^]*Read-only|Read-only[^]*from the host/);
+  expect(
+    await skep(`task run escapes ${testImage} -v ${on('shared', 'link')}:/in`, 'true', 1),
+  ).toContain(`leads to ${on('private')}, and cell cell-1 does not allow`);
+}, 600_000);
