@@ -31,6 +31,7 @@ const held = (records: ClusterRecords, ...lrps: DesiredLrp[]) =>
     auctionCells(buildState(records)),
     lrps.flatMap((lrp) => [...wantedIndexes(lrp)].map((index) => lrpWork(lrp, index))),
   );
+const where = (...constraints: string[]) => ({ placement: { ...buildDesired().placement, constraints } });
 const forward = { sysctls: [{ name: 'net.ipv4.ip_forward', value: '1' }] };
 
 test.each([
@@ -45,6 +46,11 @@ test.each([
     allows({ allowUlimits: ['memlock'] }),
     'cell.allowUlimits',
   ],
+  [{ networkMode: 'host' }, allows({ allowOptions: ['network=host'] }), 'network=host (cell.allowOptions)'],
+  [{ logging: { driver: 'syslog' } }, allows({ allowOptions: ['log-driver=*'] }), 'log-driver=syslog'],
+  [where('node.role==manager'), { serving: { can: true, is: true } }, 'with node.role==manager'],
+  [where('node.labels.Disk == ssd', 'node.labels.x != 1'), { labels: { Disk: 'SSD' } }, 'Disk == ssd and'],
+  [where('node.platform.arch == aarch64', 'node.hostname != a'), { arch: 'arm64' }, 'aarch64'],
   [{ service: { egress: [] } }, { knows: [serviceAddresses] }, 'service addresses'],
 ])('%j waits with a reason until a cell offers it', async (asked, offered, said) => {
   const cells = ['a', 'b'].map((id) =>
@@ -57,6 +63,15 @@ test.each([
   await b.put({ cells: cells.slice(1).map((cell) => ({ ...cell, ...offered })), domains: [] });
   await b.clock.advance(soonMs);
   expect(ordinary(b.state)).toMatchObject({ state: 'CLAIMED', cellId: 'b' });
+});
+
+test('without a limit, the reservation counts against the memory of a cell', async () => {
+  const memoryReservationMb = Math.ceil(buildCell('a').capacity.memoryMb * 0.6);
+  const desired = [buildDesired({ instances: 2, memoryMb: 0, memoryReservationMb })];
+  const b = await brainBench(onTestFinished, { desired, cells: ['a'] });
+  await b.lead();
+  await b.clock.advance(soonMs);
+  expect(auctionCells(b.state)[0]?.used).toMatchObject({ memoryMb: memoryReservationMb, containers: 1 });
 });
 
 test('an LRP is placed as soon as it loses its egress rules', async () => {

@@ -3,6 +3,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts';
 import {
   buildActual,
+  buildCell,
   buildDesired,
   buildDrained,
   type ClusterRecords,
@@ -10,7 +11,10 @@ import {
 } from '../../../test/kit/builders.ts';
 import { refusal } from '../../../test/kit/refusal.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
+import { newFields } from '../../model/cell.ts';
+import { desiredLrpSpecSchema } from "../../model/desired-lrp.ts";
 import type { CellId } from '../../model/ids.ts';
+import { encode } from '../../store/core/codec.ts';
 
 const a = 'a' as CellId;
 let server: ApiServer;
@@ -225,5 +229,43 @@ describe('settings', () => {
       code: 'InvalidRequest',
       field: 'maxStarting',
     });
+  });
+});
+
+describe('labels', () => {
+  const label = (body: { set?: Record<string, string>; remove?: string[] }) =>
+    server.client.call('labelCell', { params, body }, limits);
+
+  test('are set and removed one by one, and outlive a cordon', async () => {
+    await seed({
+      cells: [
+        buildCell('a', { knows: [newFields], labels: { rack: 'r1' } }),
+        buildCell('b', { knows: [newFields] }),
+      ],
+    });
+    await label({ set: { disk: 'ssd', old: '' } });
+    await server.client.call('cordonCell', { params, body: {} }, limits);
+    await server.client.call('uncordonCell', { params }, limits);
+    expect((await label({ remove: ['old'] })).labels).toEqual({ disk: 'ssd' });
+    await expect(label({ remove: ['rack'] })).rejects.toThrow('comes from the settings');
+    await expect(label({ remove: ['constructor'] })).rejects.toThrow('has no label');
+    await label({ remove: ['disk'] });
+    expect(specOf()).toBeUndefined();
+  });
+
+  test('wait for older hosts, as constraints, health checks and shared networks do', async () => {
+    await seed({ cells: [buildCell('b', { knows: undefined })] });
+    await expect(label({ set: { disk: 'ssd' } })).rejects.toThrow('older release');
+    for (const more of [
+      { placement: { constraints: ['node.role==worker'] } },
+      { healthcheck: {} },
+      { networks: [{ name: 'n' }] },
+    ]) {
+      const body = { guid: 'web', image: 'nginx', ...more };
+      await expect(server.client.call('desireLrp', { body }, limits)).rejects.toThrow('older release');
+      expect(JSON.parse(encode({ ...buildDesired(), ...desiredLrpSpecSchema.parse(body) }))).toMatchObject({ v: 2 });
+    }
+    expect(JSON.parse(encode({ v: 1, cellId: a, labels: { disk: 'ssd' } }))).toMatchObject({ v: 2 });
+    expect(JSON.parse(encode(buildCell('a')))).toMatchObject({ v: 1 });
   });
 });

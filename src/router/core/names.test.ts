@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type ListedService, listedServiceSchema } from '../../api/core/service-list.ts';
-import { hasOtherNames, hostsFiles, nameServers, resolvConf } from './names.ts';
+import { hasOtherNames, hostsFiles, nameServers, resolvConf, shortNames } from './names.ts';
 
 const range = '198.19.0.0/16';
 
@@ -167,4 +167,43 @@ describe('the resolv.conf of containers', () => {
 it('gives the name servers the first two addresses of the range', () => {
   expect(nameServers('10.99.0.0/16')).toEqual(['10.99.0.1', '10.99.0.2']);
   expect(nameServers('10.99.64.128/25')).toEqual(['10.99.64.129', '10.99.64.130']);
+});
+
+describe('a shared network', () => {
+  const on = (application: string, since: number, names: string[], aliases?: string[]) => ({
+    application,
+    since,
+    names,
+    networks: [{ name: 'Proxy', aliases }],
+  });
+  const old = service('shop_web', 1, on('shop', 1, ['web'], ['blog_web', 'store']));
+  const young = service('blog_web', 2, on('blog', 2, ['web', 'news']));
+  const services = [young, old, service('shop_db', 3, { names: ['db'] })];
+
+  it('has only its members. Each has the name of its LRP, and the oldest gets any other', () => {
+    expect(short(services).sort()).toEqual([
+      '_proxy: blog_web 2, news 2, shop_web 1, store 1, web 1',
+      'blog: news 2, web 2',
+      'shop: db 3, web 1',
+    ]);
+  });
+
+  it('is searched after the own application', () => {
+    const resolver = { networks: [{ name: 'Proxy' }], dnsOptions: ['ndots:2'] };
+    expect(resolvConf('blog', range, 'search lan', resolver)).toContain(
+      'search blog.skep.internal _proxy.skep.internal lan\noptions ndots:2 timeout:1',
+    );
+    const names = shortNames(services, 'blog', resolver);
+    expect(names).toContainEqual({ name: 'web', address: '198.19.1.2' });
+    expect(names.map(({ name }) => name).sort()).toEqual(['blog_web', 'news', 'shop_web', 'store', 'web']);
+  });
+});
+
+it('gives tasks and dnsrr the ready instances only', () => {
+  const waiting = { ...instance(1, '198.19.1.11'), ready: false };
+  const before = service('db', 1, { dnsrr: true, instances: [waiting] });
+  const after = { ...before, instances: [instance(0, '198.19.1.10'), waiting, instance(2, '198.19.1.12')] };
+  expect(short([before])).toEqual(['shop: 1.db 11, db 1']);
+  expect(short([after])).toEqual(['shop: 0.db 10, 1.db 11, 2.db 12, db 10, db 12, tasks.db 10, tasks.db 12']);
+  expect(hasOtherNames(before, { ...before, instances: [{ ...waiting, ready: true }] })).toBe(true);
 });

@@ -1,0 +1,58 @@
+import { expect, test } from 'vitest';
+import type { Healthcheck } from '../../model/check.ts';
+import { checkStartDeadline, dueProbes, probeEnded, startHealth } from './health.ts';
+import { type ImageHealthcheck, withHealthcheck } from './healthcheck.ts';
+
+const lrp = { checks: [], readinessChecks: [], startTimeoutMs: 1_000, secrets: [{ name: 'pw', ref: 'PW' }] };
+const planOf = (healthcheck: Healthcheck | undefined, image: ImageHealthcheck = {}) =>
+  withHealthcheck({ ...lrp, healthcheck }, image);
+const image = { test: ['CMD-SHELL', 'ask ${PW}'], retries: 7, intervalMs: 9_000, shell: ['bash', '-c'] };
+
+test.each<[Healthcheck | undefined, ImageHealthcheck, object[]]>([
+  [undefined, image, []],
+  [{}, {}, []],
+  [{}, { test: ['NONE'] }, []],
+  [{ intervalMs: 5 }, image, [{ args: ['bash', '-c', 'ask $${PW}'], intervalMs: 5, failures: 7 }]],
+  [{ test: ['CMD', 'ask', '${PW}'] }, image, [{ args: ['ask', '${PW}'], intervalMs: 9_000 }]],
+  [
+    { test: ['CMD-SHELL', 'a | b'] },
+    {},
+    [{ args: ['/bin/sh', '-c', 'a | b'], timeoutMs: 30_000, failures: 3 }],
+  ],
+])('%j with the image %j', (own, ofImage, checks) => {
+  expect(planOf(own, ofImage).checks).toMatchObject(checks);
+});
+
+/** The seconds at which it is asked, and at which it has failed. */
+function life(passes: (second: number) => boolean) {
+  const pace = {
+    intervalMs: 10_000,
+    timeoutMs: 1_000,
+    retries: 2,
+    startPeriodMs: 7_000,
+    startIntervalMs: 3_000,
+  };
+  let health = startHealth(planOf({ test: ['CMD', 'x'], ...pace }), { startedAt: 0 }, 0);
+  const asked: number[] = [];
+  for (let second = 0; second < 100; second++) {
+    const now = second * 1_000;
+    for (const index of dueProbes(health, now)) {
+      asked.push(second);
+      health = probeEnded(
+        health,
+        index,
+        passes(second) ? { kind: 'passed' } : { kind: 'failed', output: 'no' },
+        now,
+      );
+    }
+    health = checkStartDeadline(health, now);
+    if (health.phase === 'failed') return { asked, failed: second };
+  }
+  return { asked };
+}
+
+test("it is asked at Docker's pace, and fails no sooner than there", () => {
+  expect(life(() => false)).toEqual({ asked: [3, 6, 9, 19, 29], failed: 33 });
+  expect(life((second) => second === 3)).toEqual({ asked: [3, 13, 23], failed: 23 });
+  expect(life((second) => second % 20 === 3).failed).toBeUndefined();
+});

@@ -1,0 +1,60 @@
+import { randomBytes } from 'node:crypto';
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { gzipSync } from 'node:zlib';
+import { type Headers, pack } from 'tar-stream';
+import { expect, onTestFinished, test } from 'vitest';
+import { packFolder, unpackFolder } from './folder-archive.ts';
+
+function folder(): string {
+  const path = mkdtempSync(join(tmpdir(), 'skep-folder-'));
+  onTestFinished(() => rmSync(path, { recursive: true }));
+  return path;
+}
+
+test('names, modes, empty folders and links arrive, and times make no difference', async () => {
+  const top = folder();
+  const name = `grüße ${'x'.repeat(150)}`;
+  mkdirSync(join(top, 'empty'), { mode: 0o700 });
+  writeFileSync(join(top, name), 'echo');
+  chmodSync(join(top, name), 0o4755);
+  symlinkSync('../elsewhere', join(top, 'link'));
+  const packed = await packFolder(top);
+  expect(
+    (await unpackFolder(packed)).map(({ path, kind, mode, content }) => [path, kind, mode, `${content}`]),
+  ).toEqual([
+    ['empty', 'directory', 0o700, ''],
+    [name, 'file', 0o755, 'echo'],
+    ['link', 'symlink', 0o777, '../elsewhere'],
+  ]);
+  utimesSync(join(top, name), 5, 5);
+  expect(await packFolder(top)).toEqual(packed);
+});
+
+test.each([
+  ['8 MiB', Buffer.alloc(9 * 2 ** 20)],
+  ['500 KiB', randomBytes(600_000)],
+])('a folder of more than %s is refused', async (limit, content) => {
+  const top = folder();
+  writeFileSync(join(top, 'big'), content);
+  await expect(packFolder(top)).rejects.toThrow(limit);
+});
+
+test.each<[string, Headers[]]>([
+  ['is outside', [{ name: 'a/../../b' }]],
+  ['lies below a link', [{ name: 'a/b' }, { name: 'a', type: 'symlink', linkname: '..' }]],
+  ['is there twice', [{ name: 'a', type: 'symlink', linkname: '../b' }, { name: './a' }]],
+  ['is no file', [{ name: 'a', type: 'fifo' }]],
+])('an archive is refused when an entry %s', async (why, headers) => {
+  const tar = pack();
+  for (const header of headers) tar.entry(header, '');
+  tar.finalize();
+  await expect(unpackFolder(gzipSync(await buffer(tar)))).rejects.toThrow(why);
+});
+
+test('so is what is no archive', async () => {
+  await expect(unpackFolder(Buffer.from('text'))).rejects.toThrow('header');
+  await expect(unpackFolder(gzipSync('text'))).rejects.toThrow('end of data');
+});
