@@ -68,7 +68,7 @@ test('a file sets the other options, a label chooses the cell, and an entrypoint
   // The log of a task stays only when it has failed.
   const script = `hostname; cat /proc/sys/kernel/domainname; echo $WHERE; id -G; grep '^Seccomp:' /proc/self/status
     grep -h -e mail -e 192.0.2.53 -e corp -e ndots /etc/hosts /etc/resolv.conf | sort
-    echo app:x:70:70::/:/bin/sh >> /etc/passwd; mkdir /data && chown 70:70 /data && chmod 700 /data
+    mkdir /data && chown app /data && chmod 700 /data
     su app -c 'touch /data/x && stat -c %u /data/x'; exit 1`;
   const guid = taskGuidSchema.parse('more');
   expect((await skep('cell label cell-2 disk=SSD')).stdout).toBe('disk=SSD\n');
@@ -92,18 +92,24 @@ test('a file sets the other options, a label chooses the cell, and an entrypoint
     logging: { driver: 'local', options: { 'max-size': '1m' } },
   };
   await cluster.client().call('desireTask', { body }, { signal: AbortSignal.timeout(60_000) });
-  await shows('task logs more', '\n70\n');
-  expect((await skep('task logs more')).stdout.trim().split('\n')).toEqual([
+  await shows('task logs more', '| 1000\n');
+  expect(
+    (await skep('task logs more')).stdout
+      .replaceAll(/^.*?\| /gm, '')
+      .replaceAll(/[ \t]+/g, ' ')
+      .trim()
+      .split('\n'),
+  ).toEqual([
     'db-1',
     'example.test',
     'more@cell-2{{.Other}}',
-    expect.stringContaining('4242'),
-    'Seccomp:\t0',
-    '192.0.2.25\tmail',
+    '0 4242',
+    'Seccomp: 0',
+    '192.0.2.25 mail',
     'nameserver 192.0.2.53',
     'options ndots:2',
     'search corp.test',
-    '70',
+    '1000',
   ]);
   await skep('run picky --constraint node.labels.disk==ssd --constraint node.role==manager -d', 'true');
   await shows('why picky', 'skep cell label cell-1 disk=ssd');

@@ -316,7 +316,7 @@ hostTest('applications on a shared network reach each other there, and nothing e
       service: { name: 'app', nameInstances: true, dnsrr: true },
       // It asks for itself before it is ready.
       extraHosts: [{ name: 'app', address: 'self' }],
-      healthcheck: { test: ['CMD-SHELL', 'nc -z app 80'], intervalMs: 500, retries: 60 },
+      healthcheck: { test: ['CMD-SHELL', 'wget -q -O /dev/null http://app/'], intervalMs: 500, retries: 60 },
     },
     {
       guid: 'blog_db',

@@ -12,7 +12,7 @@ import {
 import { refusal } from '../../../test/kit/refusal.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { newFields } from '../../model/cell.ts';
-import { desiredLrpSpecSchema } from "../../model/desired-lrp.ts";
+import { desiredLrpSpecSchema } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 
@@ -263,7 +263,9 @@ describe('labels', () => {
     ]) {
       const body = { guid: 'web', image: 'nginx', ...more };
       await expect(server.client.call('desireLrp', { body }, limits)).rejects.toThrow('older release');
-      expect(JSON.parse(encode({ ...buildDesired(), ...desiredLrpSpecSchema.parse(body) }))).toMatchObject({ v: 2 });
+      expect(JSON.parse(encode({ ...buildDesired(), ...desiredLrpSpecSchema.parse(body) }))).toMatchObject({
+        v: 2,
+      });
     }
     expect(JSON.parse(encode({ v: 1, cellId: a, labels: { disk: 'ssd' } }))).toMatchObject({ v: 2 });
     expect(JSON.parse(encode(buildCell('a')))).toMatchObject({ v: 1 });
