@@ -1,11 +1,13 @@
 /** The options of containers, from the command line to the record. */
+
 import { expect, test } from 'vitest';
 import { buildCell, buildDesired, buildTask } from '../../test/kit/builders.ts';
 import { cliScene } from '../../test/kit/cli-scene.ts';
 import { hasOptionsOrDevices } from '../model/container-options.ts';
-import type { DesiredLrp } from '../model/desired-lrp.ts';
+import type { DesiredLrp, DesiredLrpInput } from '../model/desired-lrp.ts';
 import type { ProcessGuid } from '../model/ids.ts';
 import { encode } from '../store/core/codec.ts';
+import { knownNetworks } from '../store/core/networks.ts';
 
 const scene = cliScene();
 const skep = (line: string) => scene.skep(line.split(/\s+/));
@@ -13,7 +15,8 @@ const web = () => scene.api.replica.state.desired.get('web' as ProcessGuid)?.val
 
 test('each option is stored, shown as a difference, and removed by --no-…', async () => {
   const flags = `--cap-add cap_net_admin --cap-drop all --read-only --init --tty --stop-signal rtmin+3 --ulimit core=5:-1
-    --sysctl net.core.somaxconn=9 --shm-size 268435456 --hostname a.b --tmpfs /tmp/:size=1m,exec --gpu 2 --device tun`;
+    --sysctl net.core.somaxconn=9 --shm-size 268435456 --hostname a.b --tmpfs /tmp/:size=1m,exec --gpu 2 --device tun
+    --add-host mail:host-gateway --network proxy`;
   expect(await skep(`run web app -d -n 0 ${flags}`)).toMatchObject({ code: 0 });
   expect(web()).toMatchObject({
     capAdd: ['NET_ADMIN'],
@@ -21,6 +24,8 @@ test('each option is stored, shown as a difference, and removed by --no-…', as
     ulimits: [{ name: 'core', soft: 5, hard: -1 }],
     shmMb: 256,
     tmpfs: [{ path: '/tmp', options: 'size=1m,exec' }],
+    extraHosts: [{ name: 'mail', address: 'host-gateway' }],
+    networks: [{ name: 'proxy' }],
     gpus: 2,
     devices: ['tun'],
   });
@@ -42,6 +47,12 @@ test.each([
   ['--hostname a/b', 'not a host name'],
   ['--tmpfs /a/..', 'not a folder'],
   ['--tmpfs /a:bind', 'not a list of options'],
+  ['--add-host mail', 'NAME=ADDRESS'],
+  ['--add-host mail=there', 'not an IP address'],
+  ['--network host', 'networkMode'],
+  ['--network a/b', 'may only hold'],
+  ['--constraint node.role==boss', 'manager or worker'],
+  ['--constraint node.labels.disk=ssd', '== or !='],
   ['--gpu all', 'from 1 to 64'],
   ['--device /dev/ttyUSB0', 'cell.devices'],
 ])('%s is refused', async (flag, said) => {
@@ -49,6 +60,25 @@ test.each([
   expect(code).toBe(2);
   expect(err).toContain(flag.split(' ')[0]);
   expect(err).toContain(said);
+});
+
+test('an operator declares networks', async () => {
+  expect((await skep('brain settings networks=proxy,mail')).out).toMatch(/networks +proxy,mail/);
+  expect(knownNetworks(scene.api.replica.state)).toEqual(['mail', 'proxy']);
+  await skep('run web app -d -n 0 --network own');
+  expect((await skep('brain settings networks=')).out).toMatch(/networks +none/);
+  expect(knownNetworks(scene.api.replica.state)).toEqual(['own']);
+});
+
+test.each<[Partial<DesiredLrpInput>, string]>([
+  [{ networkMode: 'none', ports: [80] }, 'has no ports'],
+  [{ networkMode: 'host', service: { egress: [] } }, 'cannot limit'],
+  [{ networkMode: 'host', fixedPorts: [{ containerPort: 80, hostPort: 81 }] }, 'cannot become port 81'],
+  [{ service: { dnsrr: true } }, 'an address for each instance'],
+])('%j contradicts itself', async (fields, said) => {
+  const { client, signal } = scene.api;
+  const body = { guid: 'web', image: 'app', ...fields };
+  await expect(client.call('desireLrp', { body }, { signal })).rejects.toThrow(said);
 });
 
 test('a task is refused before its result is lost in a tmpfs', async () => {

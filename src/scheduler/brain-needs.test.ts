@@ -46,7 +46,11 @@ test.each([
     allows({ allowUlimits: ['memlock'] }),
     'cell.allowUlimits',
   ],
-  [{ networkMode: 'host' }, allows({ allowOptions: ['network=host'] }), 'network=host (cell.allowOptions)'],
+  [
+    { networkMode: 'host' as const },
+    allows({ allowOptions: ['network=host'] }),
+    'network=host (cell.allowOptions)',
+  ],
   [{ logging: { driver: 'syslog' } }, allows({ allowOptions: ['log-driver=*'] }), 'log-driver=syslog'],
   [where('node.role==manager'), { serving: { can: true, is: true } }, 'with node.role==manager'],
   [where('node.labels.Disk == ssd', 'node.labels.x != 1'), { labels: { Disk: 'SSD' } }, 'Disk == ssd and'],

@@ -3,7 +3,7 @@ import { buildActual, buildDesired, buildState, type ClusterRecords } from '../.
 import { defaultBrainSettings } from '../../model/cell-spec.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
-import { hasPorts, type Service, servicePlaces } from '../../model/service.ts';
+import { needsAddress, type Service, servicePlaces } from '../../model/service.ts';
 import { encode } from '../../store/core/codec.ts';
 import type { MutableState } from '../../store/core/fold.ts';
 import { desiredKey, serviceKey } from '../../store/core/keys.ts';
@@ -58,10 +58,12 @@ describe('an LRP has an address', () => {
       { service: { publish: [{ hostPort: 80, containerPort: 80, protocol: 'tcp' }] } },
       true,
     ],
-    ['only with ports', { service: { name: 'db' } }, false],
+    ['with a chosen name', { service: { name: 'db' } }, true],
+    ['on a shared network', { networks: [{ name: 'proxy' }] }, true],
+    ['not otherwise', { service: { mayReach: ['bank'] } }, false],
   ])('%s', (_name, fields, isReached) => {
     const lrp = buildDesired(fields);
-    expect(hasPorts(lrp)).toBe(isReached);
+    expect(needsAddress(lrp)).toBe(isReached);
     expect(Object.keys(settle(buildState({ desired: [lrp] })))).toEqual(isReached ? ['web'] : []);
   });
 
