@@ -100,6 +100,13 @@ groups:
         annotations:
           summary: The API at {{ $labels.instance }} answers with errors
           description: The metric skep_server_requests_total shows which routes fail. The agent's log has the reasons.
+      - alert: SkepVolumeBackupFailed
+        expr: max by (cluster, volume) (skep_volume_backup_failed) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The last backup of volume {{ $labels.volume }} has failed
+          description: To see why, type skep volume show NAME. With a schedule, Skep tries again within an hour.
       - alert: SkepEngineDown
         expr: skep_cell_engine_up == 0
         for: 1m

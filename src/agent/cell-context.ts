@@ -11,6 +11,7 @@ import type { CellId } from '../model/ids.ts';
 import type { Addresses } from '../router/addresses.ts';
 import type { Edge } from '../router/edge.ts';
 import type { Router } from '../router/ports.ts';
+import type { BackupTools } from './backups/ports.ts';
 import type { CellDevices } from './cell-devices.ts';
 import type { CellNetwork } from './cell-network.ts';
 import type { ImageEngine, LayerSpool } from './copies/ports.ts';
@@ -78,6 +79,8 @@ export interface CellOptions {
   readonly volumeFolders?: VolumeFolders | undefined;
   /** Absent: this cell refuses containers with mounts. */
   readonly hostPaths?: HostPaths | undefined;
+  /** Absent: this cell makes no backups, exports and imports. */
+  readonly backupTools?: BackupTools | undefined;
   readonly meter: Meter;
   /** Looks into a container that never became healthy. */
   readonly witness?: Witness | undefined;

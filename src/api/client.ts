@@ -3,6 +3,7 @@
  * over TLS with a certificate, or over plain TCP on this machine. Every error is a `SkepError`: the server's own, or
  * one that says why the server cannot be reached.
  */
+
 import { withDeadline } from '../base/clock.ts';
 import { SkepError } from '../base/core/errors.ts';
 import type { Socket } from '../base/socket.ts';
@@ -15,6 +16,7 @@ import { Ticket } from './client/options.ts';
 import { type Endpoint, requestJson } from './client/request.ts';
 import { openWithArguments, queryString, requestLine } from './client/urls.ts';
 import { openViewFeed, type ViewFeed } from './client/view-feed.ts';
+import type { ExportQuery, ImportQuery } from './core/backup-routes.ts';
 import type { PushQuery } from './core/image-copies.ts';
 import { type backupPath, type metricsPath, paths, socketPaths, ticketHeader } from './core/paths.ts';
 import type {
@@ -64,6 +66,10 @@ export interface Client {
   openStream(query: StreamOptions, options: { readonly signal: AbortSignal }): Promise<Socket>;
   /** Sends an image to cells, with the messages of base/image-wire.ts. */
   openPush(query: PushQuery, options: { readonly signal: AbortSignal }): Promise<Socket>;
+  /** The data of a volume as a tar, in the frames of core/backup-asks.ts. */
+  openExport(query: ExportQuery, options: { readonly signal: AbortSignal }): Promise<Socket>;
+  /** Sends a tar in such frames. The answer names the job that makes it the data of the volume. */
+  openImport(query: ImportQuery, options: { readonly signal: AbortSignal }): Promise<Socket>;
   /**
    * A part of a sorted list that stays current. Throws `Busy` when the server has no room for another view, and
    * `Unavailable` when it cannot be reached. The signal ends it too.
@@ -134,6 +140,8 @@ export function createClient(options: ClientOptions): Client {
     openStream: (query, { signal }) =>
       openWithArguments(query, (asked) => open(socketPaths.streams, asked, signal)),
     openPush: (query, { signal }) => open(socketPaths.push, query, signal),
+    openExport: (query, { signal }) => open(socketPaths.volumeExport, query, signal),
+    openImport: (query, { signal }) => open(socketPaths.volumeImport, query, signal),
     view: (query, { signal }) => openViewFeed(() => open(socketPaths.view, {}, signal), query, signal),
     async *download(path, { signal }) {
       const endpoint = await endpoints.reachable(signal);

@@ -65,6 +65,13 @@ import { cancelTask, deleteTask, desireTask, getTask, listTasks } from './handle
 import { startUpdate } from './handlers/updates.ts';
 import { getUsage } from './handlers/usage.ts';
 import { view } from './handlers/view.ts';
+import {
+  listVolumeBackups,
+  removeVolumeBackup,
+  restoreVolume,
+  setVolumeBackup,
+  startVolumeBackup,
+} from './handlers/volume-backups.ts';
 import { createVolume, getVolume, listVolumes, removeVolume } from './handlers/volumes.ts';
 
 export const operations: { readonly [N in RouteName]: Handler<N> } = {
@@ -86,6 +93,11 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   plan,
   rebalance,
   stopRebalance,
+  setVolumeBackup,
+  removeVolumeBackup,
+  startVolumeBackup,
+  listVolumeBackups,
+  restoreVolume,
   listTasks,
   desireTask,
   getTask,

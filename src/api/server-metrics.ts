@@ -2,11 +2,14 @@
 
 import type { Clock } from '../base/clock.ts';
 import type { Metrics } from '../base/core/metrics.ts';
+import type { Volume } from '../model/volume.ts';
+import type { VolumeBackup } from '../model/volume-backup.ts';
 import { volumeText } from '../model/volume-use.ts';
 import type { ClusterState } from '../store/core/state.ts';
 import type { MemberStatus } from '../store/members.ts';
 import type { Replica } from '../store/replica.ts';
 import type { Dispatcher } from './context.ts';
+import { hasFailedBackup } from './core/backup-text.ts';
 
 export interface ServerMetricsOptions {
   readonly replica: Replica;
@@ -47,6 +50,18 @@ export function readServer(metrics: Metrics, options: ServerMetricsOptions): voi
       const freeMb = replica.state.cells.get(cell)?.value.volumeDisk?.freeMb;
       return freeMb === undefined ? [] : [{ labels: { cell }, value: freeMb * 2 ** 20 }];
     }),
+  );
+  const ofBackups = (figure: (backup: VolumeBackup, volume: Volume) => number) => () =>
+    [...replica.state.volumes.all.values()].flatMap(({ value: volume }) =>
+      volume.backup ? [{ labels: { volume: volumeText(volume) }, value: figure(volume.backup, volume) }] : [],
+    );
+  metrics.read(
+    'skep_volume_backup_failed',
+    ofBackups((_, volume) => Number(hasFailedBackup(volume))),
+  );
+  metrics.read(
+    'skep_volume_backup_age_seconds',
+    ofBackups(({ last, since }) => (options.clock.now() - (last?.at ?? since)) / 1_000),
   );
   metrics.read('skep_store_up', () => (health() === '' ? 1 : 0));
   metrics.read('skep_store_db_bytes', async () => await databaseSizes(options));

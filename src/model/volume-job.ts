@@ -2,8 +2,10 @@
  * Work on a volume that takes time. A volume has one job at most, and volumes with the same job id share one job. The
  * leader does the work. Its progress is in the record, so the next leader goes on with it.
  */
+
 import { z } from 'zod';
 import { cellIdSchema } from './ids.ts';
+import { backupSchema } from './volume-backup.ts';
 
 const jobShape = {
   id: z.string(),
@@ -29,6 +31,19 @@ export const volumeJobSchema = z.discriminatedUnion('kind', [
     /** Set when the new home counts: since when the service is away, and how many instances ran until then. */
     switched: z.object({ awaySince: z.number(), instances: z.number().int() }).optional(),
   }),
+  z.object({ kind: z.literal('backup'), ...jobShape }),
+  z.object({
+    kind: z.literal('restore'),
+    ...jobShape,
+    to: cellIdSchema,
+    backup: backupSchema,
+    /** It comes from another repository than that of the volume. */
+    isForeign: z.boolean(),
+    /** The set that holds all of the backup. Absent: it is not fetched yet. */
+    set: z.string().optional(),
+  }),
+  /** It begins when the set holds all of the archive. With `ifNew` it replaces no data. */
+  z.object({ kind: z.literal('import'), ...jobShape, to: cellIdSchema, set: z.string(), ifNew: z.boolean() }),
 ]);
 export type VolumeJob = Readonly<z.infer<typeof volumeJobSchema>>;
 export type JobOf<K extends VolumeJob['kind']> = Extract<VolumeJob, { readonly kind: K }>;
@@ -37,6 +52,9 @@ export type JobOf<K extends VolumeJob['kind']> = Extract<VolumeJob, { readonly k
 export const jobNouns: Readonly<Record<VolumeJob['kind'], string>> = {
   copy: 'standby copy',
   move: 'move',
+  backup: 'backup',
+  restore: 'restore',
+  import: 'data import',
 };
 
 export const jobEndSchema = z.object({

@@ -2,8 +2,10 @@
  * A volume holds data that outlives its containers. Its data lies on one cell, its home. Other sets of its data may lie
  * on any cell: a standby copy, a snapshot, data that was set aside. Only the set that the record names counts.
  */
+
 import { z } from 'zod';
 import { cellIdSchema, domainNameSchema } from './ids.ts';
+import { restoredDataSchema, volumeBackupSchema } from './volume-backup.ts';
 import { jobEndSchema, volumeJobSchema } from './volume-job.ts';
 import { baselineSchema, spareSchema, standbySchema } from './volume-standby.ts';
 
@@ -95,6 +97,8 @@ export const volumeSchema = z.object({
       }),
     )
     .optional(),
+  backup: volumeBackupSchema.optional(),
+  restored: restoredDataSchema.optional(),
   createdAt: z.number(),
 });
 export type Volume = Readonly<z.infer<typeof volumeSchema>>;

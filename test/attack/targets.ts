@@ -2,8 +2,10 @@
  * Everything that a network can ask a server for, from the tables that the server itself is made of: a new route is
  * attacked from the day it exists. Used by the fuzzer.
  */
+
 import { z } from 'zod';
 import { routeRights } from '../../src/api/core/access.ts';
+import { exportQuerySchema, importQuerySchema } from '../../src/api/core/backup-routes.ts';
 import { cellLinkPath, cellLinkQuerySchema, cellStreamPath } from '../../src/api/core/cell-protocol.ts';
 import { cellImagePath, copyQuerySchema, pushQuerySchema } from '../../src/api/core/image-copies.ts';
 import { backupPath, metricsPath, socketPaths } from '../../src/api/core/paths.ts';
@@ -32,6 +34,13 @@ const socketQueries: Readonly<Record<keyof typeof socketPaths, z.ZodType>> = {
   streams: streamQuerySchema,
   view: z.strictObject({}),
   push: pushQuerySchema,
+  volumeExport: exportQuerySchema,
+  volumeImport: importQuerySchema,
+};
+const socketRights: Readonly<Record<string, Right>> = {
+  push: 'change',
+  volumeExport: 'console',
+  volumeImport: 'change',
 };
 
 const socket = (name: string, path: string, right: Right, query: z.ZodType, params?: z.ZodType): Target => ({
@@ -59,7 +68,7 @@ export function allTargets(): readonly Target[] {
     return { name, method, path, right: routeRights[name], isSocket: false, params, query, body };
   });
   const sockets = (Object.keys(socketPaths) as (keyof typeof socketPaths)[]).map((name) =>
-    socket(`socket:${name}`, socketPaths[name], name === 'push' ? 'change' : 'read', socketQueries[name]),
+    socket(`socket:${name}`, socketPaths[name], socketRights[name] ?? 'read', socketQueries[name]),
   );
   return [
     ...listed,

@@ -73,6 +73,8 @@ export function fakeClient(server: FakeServer): FakeClient {
         throw new SkepError('ResourceNotFound', `${route} is not answered here`);
       });
     },
+    openExport: () => Promise.reject(new SkepError('Unavailable', 'this client has no volumes')),
+    openImport: () => Promise.reject(new SkepError('Unavailable', 'this client has no volumes')),
     openPush: () => Promise.reject(new SkepError('Unavailable', 'this client pushes nothing')),
     download() {
       throw new SkepError('Unavailable', 'this client downloads nothing');

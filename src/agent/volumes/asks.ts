@@ -1,16 +1,21 @@
 /** Serves what servers ask about volumes. */
+
 import type { VolumeAsk } from '../../api/core/volume-asks.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Socket } from '../../base/socket.ts';
+import { BackupService } from '../backups/service.ts';
 import type { CellContext, CellOptions } from '../cell-context.ts';
 import { sendData } from '../links/send.ts';
 import type { StreamService } from '../links/streams.ts';
 
-/** @param _options has the ports of the host that an ask may need */
-export function volumeAsks(cell: CellContext, _options: CellOptions): StreamService<VolumeAsk> {
+/** @param options has the ports of the host that an ask may need */
+export function volumeAsks(cell: CellContext, options: CellOptions): StreamService<VolumeAsk> {
+  const backups = new BackupService(cell, options.backupTools);
   return {
     async serve(socket, ask, signal) {
       switch (ask.action) {
+        case 'backup':
+          return await backups.serve(socket, ask.backup, signal);
         case 'ready':
           return await serveReady(cell, socket, ask, signal);
       }

@@ -34,6 +34,13 @@ export function withoutValues(answer: unknown): unknown {
     const shown = Object.entries(options).map(([name, value]) => [name, name === 'type' ? value : hidden]);
     return { ...parts, driver: { ...(parts['driver'] as object), options: Object.fromEntries(shown) } };
   }
+  // The commands around a backup may name a password.
+  if ('pauseLimitMs' in parts && 'target' in parts)
+    return {
+      ...parts,
+      ...(parts['before'] ? { before: hidden } : {}),
+      ...(parts['after'] ? { after: hidden } : {}),
+    };
   let copy: object | undefined;
   for (const name of Object.keys(parts)) {
     const part = withoutValues(parts[name]);

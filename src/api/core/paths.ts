@@ -19,6 +19,11 @@ export const paths = {
   plan: { method: 'POST', path: '/v1/plan' },
   rebalance: { method: 'POST', path: '/v1/rebalance' },
   stopRebalance: { method: 'DELETE', path: '/v1/rebalance' },
+  setVolumeBackup: { method: 'PATCH', path: '/v1/volumes/:domain/:name/backup' },
+  removeVolumeBackup: { method: 'DELETE', path: '/v1/volumes/:domain/:name/backup' },
+  startVolumeBackup: { method: 'POST', path: '/v1/volumes/:domain/:name/backups' },
+  listVolumeBackups: { method: 'POST', path: '/v1/volumes/:domain/:name/backups/list' },
+  restoreVolume: { method: 'POST', path: '/v1/volumes/:domain/:name/restore' },
   listTasks: { method: 'GET', path: '/v1/tasks' },
   desireTask: { method: 'POST', path: '/v1/tasks' },
   getTask: { method: 'GET', path: '/v1/tasks/:guid' },
@@ -112,6 +117,7 @@ export const paths = {
  *
  * `watch`: all rows of one kind, then changes. `events`: journal events as they happen. `view`: a part of a sorted
  * list. `streams`: logs, exec, consoles and more, of one instance or task. `push`: sends an image to cells.
+ * `volumeExport`, `volumeImport`: the data of a volume as a tar.
  */
 export const socketPaths = {
   watch: '/v1/watch',
@@ -119,6 +125,8 @@ export const socketPaths = {
   streams: '/v1/streams',
   view: '/v1/view',
   push: '/v1/push',
+  volumeExport: '/v1/volume-export',
+  volumeImport: '/v1/volume-import',
 } as const;
 
 /** Header of an answer that may be old. Its value says why, percent-encoded. */

@@ -14,6 +14,7 @@ import { passphraseLockSchema } from '../../model/keyring.ts';
 import { taskSchema, taskSpecSchema } from '../../model/task.ts';
 import { addressRoutes } from './address-routes.ts';
 import { authRoutes } from './auth-routes.ts';
+import { backupRoutes } from './backup-routes.ts';
 import {
   cellReasonSchema,
   drainRequestSchema,
@@ -306,6 +307,7 @@ export const routes = {
   ...addressRoutes,
   ...rolloutRoutes,
   ...edgeRoutes,
+  ...backupRoutes,
   ...secretRoutes,
   ...volumeRoutes,
   ...serverRoutes,

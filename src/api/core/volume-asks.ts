@@ -1,8 +1,11 @@
 /** What a server asks of a cell about volumes. Each ask has a stream of its own. agent/volumes/asks.ts serves them. */
+
 import { z } from 'zod';
 import { drawnIdSchema } from '../../model/volume.ts';
+import { backupAskSchema } from './backup-asks.ts';
 
 export const volumeAskSchema = z.discriminatedUnion('action', [
+  z.object({ action: z.literal('backup'), backup: backupAskSchema }),
   /** Answers one frame, `{}`, if no container uses the volume and the set is complete on the disk. */
   z.object({ action: z.literal('ready'), volumeId: drawnIdSchema, setId: drawnIdSchema }),
 ]);

@@ -3,6 +3,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { Millis } from '../../model/ids.ts';
 import type { DataSet, Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { backupCell, backupLine } from './backup-text.ts';
 import type { VolumeView } from './volume-routes.ts';
 import { roughSpan, sizeOf, spanOf } from './words.ts';
 
@@ -50,6 +51,7 @@ export const volumeFacts: readonly VolumeFact[] = [
   { title: 'SIZE', label: 'Size', align: 'right', cell: ({ bytes }) => sizeText(bytes) },
   { title: 'FREE', label: 'Free', align: 'right', cell: ({ freeBytes }) => sizeText(freeBytes) },
   { title: 'COPY', label: 'Copy', align: 'right', cell: copyAge },
+  { title: 'BACKUP', label: 'Backup', align: 'right', cell: backupCell, long: backupLine },
   { title: 'USED BY', label: 'Used by', cell: usersText, long: mountsText },
 ];
 

@@ -25,6 +25,7 @@ import { noSuchLrp } from '../lookup.ts';
 import { rolloutView } from '../running-changes.ts';
 import { mountsLeftOut, taskBefore, taskName, unfinishedTask } from '../update-task.ts';
 import { wishedOf } from '../update-wish.ts';
+import { withRestores } from '../volumes/backups/why.ts';
 import { mountNotes } from '../volumes/notes.ts';
 import { homesText, withAges } from '../volumes/why.ts';
 import { refuseRemoved } from './lrps.ts';
@@ -53,7 +54,7 @@ export const why: Handler<'why'> = async (context, { params, query }, call) => {
       : context.explainer?.standing(state, params.guid as ProcessGuid, index, now);
   const shortfall = await context.explainer?.shortfall(state, question, context.clock, call.signal);
   return {
-    ...withAges(state, answer, now),
+    ...withAges(state, { ...answer, instances: withRestores(state, answer.instances, now) }, now),
     ...(standing === undefined ? {} : { standing }),
     ...(shortfall === undefined ? {} : { shortfall }),
   };

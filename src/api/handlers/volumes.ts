@@ -4,7 +4,7 @@ import { randomName } from '../../base/core/rng.ts';
 import type { CellId } from '../../model/ids.ts';
 import { isFull } from '../../model/volume-disk.ts';
 import { volumeText } from '../../model/volume-use.ts';
-import { discardKey, volumeKey } from '../../store/core/keys.ts';
+import { backupKeysKey, discardKey, volumeKey } from '../../store/core/keys.ts';
 import { refuseHostsWithoutVolumes } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { currentState, type Handler } from '../context.ts';
@@ -90,7 +90,10 @@ export const removeVolume: Handler<'removeVolume'> = async (context, { params, q
         ...sets.map((set) => put(discardKey(set.cellId, set.id), { v: 1, ...set, at })),
         journal(context, call, { type: 'volume.removed', subject, message }),
       ],
-      deletes: next === undefined && volume !== undefined ? [key] : [],
+      deletes:
+        next === undefined && volume !== undefined
+          ? [key, backupKeysKey('backup', params), backupKeysKey('restore', params)]
+          : [],
       result: undefined,
     };
   });

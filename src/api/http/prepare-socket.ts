@@ -2,6 +2,7 @@
  * Checks a request for a WebSocket and prepares it. Everything that can be refused is refused here, before the
  * WebSocket is open.
  */
+
 import type { IncomingMessage } from 'node:http';
 import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
@@ -37,6 +38,7 @@ import { noteSeen } from '../handlers/tasks.ts';
 import { streamTarget } from '../stream-target.ts';
 import type { ViewHub } from '../views/hub.ts';
 import { serveView } from '../views/serve.ts';
+import { prepareExport, prepareImport } from '../volumes/backups/archives.ts';
 import { eventStreamQuerySchema, serveEvents, serveWatch } from '../watch.ts';
 import { journal, write } from '../write.ts';
 import { refuseBrowsers } from './identify.ts';
@@ -114,6 +116,10 @@ export async function prepareSocket(
         maxMessageBytes: wireMaxBytes,
       };
     }
+    case socketPaths.volumeExport:
+      return listening(await prepareExport(options, query, caller, signal));
+    case socketPaths.volumeImport:
+      return { serve: await prepareImport(options, query, caller, signal), maxMessageBytes: reportMaxBytes };
     case cellImagePath: {
       const checked = validate(copyQuerySchema, query, 'query');
       authorizeCell(caller, checked.cell);

@@ -5,6 +5,7 @@ import { type FoundSet, isFull } from '../../model/volume-disk.ts';
 import { isSameVolume, type VolumeId, volumeText, waysWithoutHome } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf } from '../../store/core/volumes.ts';
+import { backupProblems } from '../core/backup-text.ts';
 import type { VolumeProblem } from '../core/volume-routes.ts';
 import { setName } from '../core/volume-text.ts';
 import { sizeOf, spanOf } from '../core/words.ts';
@@ -45,7 +46,8 @@ function homeProblems(state: ClusterState, volume: Volume, now: Millis): VolumeP
 
 /** The worst first. */
 export function volumeProblems(state: ClusterState, volume: Volume, now: Millis): VolumeProblem[] {
-  return homeProblems(state, volume, now);
+  const address = volume.home && state.cells.get(volume.home)?.value.address;
+  return [...homeProblems(state, volume, now), ...backupProblems(volume, address)];
 }
 
 type Found = FoundSet & { readonly cellId: CellId; readonly folder: string };

@@ -133,6 +133,18 @@ export const metricCatalogue = {
     help: 'Lost cells whose instances the storm guard does not replace yet. Only the leader has this metric.',
   },
 
+  skep_volume_backup_failed: {
+    part: 'server',
+    type: 'gauge',
+    labels: ['volume'],
+    help: '1 when the last backup of the volume, or its verification, has failed. Only volumes with a target have it.',
+  },
+  skep_volume_backup_age_seconds: {
+    part: 'server',
+    type: 'gauge',
+    labels: ['volume'],
+    help: 'Age of the newest backup of the volume. Before the first one: the time since its backups were set up.',
+  },
   skep_server_records: {
     part: 'server',
     type: 'gauge',

@@ -16,7 +16,9 @@ import { layerSpool } from '../../agent/host/layer-spool.ts';
 import { procMeter, procWitness } from '../../agent/host/proc-meter.ts';
 import { ptyShell } from '../../agent/host/pty-shell.ts';
 import { releaseInstaller } from '../../agent/host/release-installer.ts';
+import { resticRepositories } from '../../agent/host/restic.ts';
 import { secretFolder } from '../../agent/host/secret-folder.ts';
+import { volumeFiles } from '../../agent/host/volume-files.ts';
 import { volumeFolders } from '../../agent/host/volume-folders.ts';
 import type { Installer } from '../../agent/host.ts';
 import { networkProber } from '../../agent/prober.ts';
@@ -75,6 +77,7 @@ export async function runCell(
     prober: networkProber(),
     secretFolder: secretFolder(config),
     ...mountParts(context),
+    backupTools: backupTools(context),
     meter: procMeter({ clock }),
     witness: procWitness(),
     installer: installerOf(config.dataDir, clock),
@@ -133,6 +136,17 @@ function mountParts({ config, clock }: AgentContext) {
   const dockerHost = config.dockerHost ?? process.env['DOCKER_HOST'];
   const own = [dataDir, folders.root, config.socket];
   return { volumeFolders: folders, hostPaths: hostPaths({ ...cell, dockerHost, own }) };
+}
+
+function backupTools({ config, clock, rng }: AgentContext) {
+  const cacheFolder = join(config.dataDir, 'restic-cache');
+  // Another data folder gives another place in memory, which the secrets of containers do not share.
+  const keyFolder = secretFolder({ socket: config.socket, dataDir: cacheFolder });
+  const { backupFolders } = config.cell;
+  return {
+    repositories: resticRepositories({ backupFolders, cacheFolder, keyFolder, clock, rng }),
+    files: volumeFiles(clock),
+  };
 }
 
 function imageParts(dataDir: string, options: Parameters<typeof imageEngine>[0]) {

@@ -6,6 +6,7 @@ import { spanOf } from '../../api/core/words.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { type Cli, runCli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
 import { plural } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -75,6 +76,11 @@ function whole(volume: VolumeView, isLost: boolean, now: number): Doomed {
     driver && 'Its files stay where the driver keeps them.',
     copy && `It also deletes the copy on ${copy.cellId} from ${spanOf(now - copy.at)} ago.`,
     copy && isLost && `To go on with that copy instead: skep volume takeover ${text}`,
+    volume.backup &&
+      `Its backups stay in ${escapeText(volume.backup.target)}, but Skep forgets their password.`,
+    volume.backup?.last &&
+      isLost &&
+      `To go on with a backup instead: skep volume restore ${text} --cell CELL`,
     older > 0 && `It also deletes ${plural(older, 'set')} of older data.`,
     isLost &&
       users.length > 0 &&

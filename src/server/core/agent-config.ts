@@ -134,6 +134,8 @@ const cellSchema = z.strictObject({
   allowDockerSocket: z.boolean().default(false),
   /** Folder for the data of volumes. On XFS and btrfs, updates keep snapshots. Default: `volumes` in the data folder. */
   volumeDir: absolutePath.optional(),
+  /** Backups of volumes may go to folders below these. Use them for nothing else. */
+  backupFolders: z.array(absolutePath).max(64).default(['/var/backups/skep']),
   /** `true`: users with the roles `admin` and `console` may open a root shell on this host. */
   hostShell: z.boolean().default(false),
 });

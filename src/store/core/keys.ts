@@ -108,8 +108,13 @@ export const keyringKey = `${root}auth/keyring`;
 /** Values that the vault has encrypted. `parseKey` does not know these keys, so no replica holds them. */
 export const sealedPrefix = `${root}sealed/`;
 /** @param name may have several parts, such as `NAME/VERSION` */
-export const sealedKey = (kind: 'secret' | 'login' | 'certificate' | 'authority', name: string): string =>
-  `${sealedPrefix}${kind}/${name}`;
+export const sealedKey = (
+  kind: 'secret' | 'login' | 'certificate' | 'authority' | 'backup' | 'restore',
+  name: string,
+): string => `${sealedPrefix}${kind}/${name}`;
+/** The target, password and keys of a volume's backups, or of another repository during a restore from it. */
+export const backupKeysKey = (kind: 'backup' | 'restore', { domain, name }: VolumeId): string =>
+  sealedKey(kind, `${domain}:${name}`);
 
 /** Has no content. copy-check.ts writes it so that a change arrives. `parseKey` does not know it. */
 export const markKey = `${root}mark`;

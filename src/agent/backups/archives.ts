@@ -1,0 +1,66 @@
+/** Exports a volume as a tar, and fills a new set from one. */
+import { type AskOf, dataOf } from '../../api/core/backup-asks.ts';
+import { packFrame } from '../../api/core/stream-frames.ts';
+import { within } from '../../base/clock.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { incoming } from '../../base/incoming.ts';
+import type { Socket } from '../../base/socket.ts';
+import { fillSet, inPasses, type Work, withScratch, withSnapshot } from './work.ts';
+
+/** The other end may be a slow pipe. */
+const clientDeadlineMs = 10 * 60_000;
+
+/** The tar is made of a copy, so a slow client never lengthens the pause. */
+export async function exportVolume(work: Work, socket: Socket, { volume, pauseLimitMs }: AskOf<'export'>) {
+  const { cell, files, signal } = work;
+  const { folders } = cell.volumes;
+  const from = await cell.volumes.dataPath(volume);
+  const late = () => new SkepError('Timeout', 'the client has read nothing for 10 minutes');
+  const write = (chunk: Uint8Array) =>
+    within(cell.clock, clientDeadlineMs, late, socket.send(packFrame('stdout', chunk)));
+  const pack = async (folder: string): Promise<true> => {
+    work.tell('sends the archive');
+    await files.pack(folder, write, signal);
+    return true;
+  };
+  await cell.volumes.using(volume.data, async () => {
+    if (await withSnapshot(work, volume, pauseLimitMs, pack)) return;
+    await requireRoom(work, await folders.size(volume.data, { signal }));
+    await withScratch(work, volume, async (id) => {
+      const to = folders.pathOf(id);
+      let since: number | undefined;
+      await inPasses(work, volume, pauseLimitMs, {
+        async live() {
+          work.tell('copies the volume on its disk');
+          const syncedAt = await files.flush(from, signal);
+          await files.mirror(from, to, since, signal);
+          since = syncedAt;
+        },
+        prepare: () => Promise.resolve(),
+        paused: (inner) => files.mirror(from, to, since, inner),
+      });
+      await pack(to);
+    });
+  });
+}
+
+/** A full disk would stop the services that write to it. */
+export async function requireRoom({ cell }: Work, bytes: number): Promise<void> {
+  const { freeBytes } = await cell.volumes.folders.disk();
+  const mb = (count: number): number => Math.ceil(count / 2 ** 20);
+  if (bytes * 1.1 < freeBytes) return;
+  const message = `a copy of the data needs ${mb(bytes * 1.1)} MiB on the cell, but ${mb(freeBytes)} MiB are free`;
+  throw new SkepError('InsufficientResources', message, {
+    hint: '`skep volume show` lists old sets that you can remove',
+  });
+}
+
+export function importVolume(work: Work, socket: Socket, { set }: AskOf<'import'>): Promise<void> {
+  const { cell, files, signal } = work;
+  const archive = dataOf(incoming(socket, 'the client', cell.clock, clientDeadlineMs));
+  return fillSet(work, set, async (folder) => {
+    work.tell('unpacks the archive');
+    await files.unpack(folder, archive, signal);
+    await files.flush(folder, signal);
+  });
+}

@@ -1,0 +1,39 @@
+import { expect, test } from 'vitest';
+import { isOnNetworkDisk, resticFailure, resticVariables } from './restic-text.ts';
+
+test.each([
+  ['subprocess ssh: Host key verification failed.\nFatal: unable to open repository', 'another host key'],
+  ['subprocess ssh: bak@nas: Permission denied (publickey).\nFatal: EOF', 'refuses the SSH key'],
+  [
+    'Fatal: unable to open config file: Stat: Access Denied.\nIs there a repository',
+    'refuses the access key',
+  ],
+  ['Fatal: unable to open config file: Lstat: file does not exist\nIs there', 'holds no repository'],
+  ['Fatal: unable to open config file: Stat: The specified bucket does not exist.', 'holds no repository'],
+  [
+    'subprocess ssh: ssh: connect to host nas port 22: Connection refused\nFatal: EOF',
+    'Connection refused; EOF',
+  ],
+])('restic says %j', (said, meaning) => {
+  expect(resticFailure('T', said).message).toContain(meaning);
+});
+
+test('a target on S3 never runs on the keys of the host', () => {
+  expect(() => resticVariables({ kind: 's3', host: 'h', url: 'https://h/b' }, { password: 'p' })).toThrow(
+    'access key',
+  );
+});
+
+test.each([
+  ['/mnt/my nas/db', true],
+  ['/mnt/my nas2/db', false],
+  ['/mnt/my nas/usb/db', false],
+  ['/var/backups', false],
+])('%s is on a network disk: %s', (path, expected) => {
+  const mounts = [
+    '1 0 8:1 / / rw - ext4 /dev/sda1 rw',
+    '2 1 0:50 / /mnt/my\\040nas rw shared:1 - nfs4 nas:/x rw',
+    '3 2 8:17 / /mnt/my\\040nas/usb rw - ext4 /dev/sdb1 rw',
+  ];
+  expect(isOnNetworkDisk(mounts.join('\n'), path)).toBe(expected);
+});

@@ -1,0 +1,250 @@
+/** Runs restic on one repository. */
+import { lookup } from 'node:dns/promises';
+import { readFile } from 'node:fs/promises';
+import { networkInterfaces } from 'node:os';
+import { basename, dirname } from 'node:path';
+import type { Clock } from '../../base/clock.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { type Rng, randomName } from '../../base/core/rng.ts';
+import { inLines, type ProgramOptions, runProgram } from '../../base/run-program.ts';
+import { isLoopback } from '../../model/address.ts';
+import { type BackupTarget, parseTarget } from '../../model/backup-target.ts';
+import type { BackupKeys, Repository, Retention } from '../../model/volume-backup.ts';
+import type { OpenRepository, Pass, PassOptions, Repositories } from '../backups/ports.ts';
+import {
+  backupTag,
+  bytesTag,
+  isOnNetworkDisk,
+  keepFlags,
+  passLine,
+  resticFailure,
+  resticVariables,
+  snapshotsIn,
+  sshAlias,
+  sshConfig,
+  tagsOf,
+  unfinishedTag,
+  volumeTag,
+} from '../core/restic-text.ts';
+import type { SecretFolder } from '../secrets/folder.ts';
+
+export interface ResticOptions {
+  /** Targets that are folders must lie below one of these. */
+  readonly backupFolders: readonly string[];
+  readonly cacheFolder: string;
+  /** In memory, and for nothing else. ssh reads its key only from a file. */
+  readonly keyFolder: SecretFolder;
+  readonly clock: Clock;
+  readonly rng: Rng;
+  /** For tests. */
+  readonly program?: string | undefined;
+  readonly silenceMs?: number | undefined;
+}
+
+const defaultSilenceMs = 5 * 60_000;
+/** restic ends with this when it could not read some files. */
+const incomplete = 3;
+
+export function resticRepositories(options: ResticOptions): Repositories {
+  const { keyFolder, rng } = options;
+  // An agent that was killed has left these.
+  for (const owner of keyFolder.owners()) keyFolder.remove(owner);
+  return {
+    async open(repository, signal, use) {
+      const typed = parseTarget(repository.target);
+      if (typed === undefined) throw new SkepError('InvalidRequest', `${repository.target} is no target`);
+      const target = typed.kind === 'folder' ? await allowedFolder(options, typed.path, signal) : typed;
+      const owner = randomName(rng);
+      try {
+        const flags = target.kind === 'sftp' ? sshFlags(keyFolder, owner, target, repository.keys) : [];
+        return await use(new Restic(options, repository, target, flags, signal));
+      } finally {
+        keyFolder.remove(owner);
+      }
+    },
+  };
+}
+
+/** A program looks at the folder, because a network disk that hangs would take a thread of the agent for ever. */
+async function ask({ clock }: ResticOptions, [program = '', ...args]: string[], signal: AbortSignal) {
+  let output = '';
+  const onOutput = (chunk: Buffer): void => {
+    output += chunk.toString();
+  };
+  const silence = { ms: 60_000, error: new SkepError('Timeout', 'the disk of the backups does not answer') };
+  await runProgram(program, args, { clock, signal, onOutput, silence });
+  return output;
+}
+
+async function allowedFolder(
+  options: ResticOptions,
+  typed: string,
+  signal: AbortSignal,
+): Promise<BackupTarget> {
+  const { backupFolders } = options;
+  const resolved = await ask(options, ['realpath', '-mz', '--', typed, ...backupFolders], signal);
+  const [path = '', ...allowed] = resolved.split('\0').slice(0, -1);
+  if (allowed.some((folder) => path.startsWith(`${folder.replace(/\/$/, '')}/`)))
+    return { kind: 'folder', path };
+  const where =
+    backupFolders.length === 0 ? 'to no folder' : `only to folders below ${backupFolders.join(', ')}`;
+  throw new SkepError('InvalidRequest', `the cell writes backups ${where}, and not to ${path || typed}`, {
+    field: 'target',
+    hint: 'an admin adds a folder to cell.backupFolders in /etc/skep/agent.yaml, and restarts the agent',
+  });
+}
+
+function sshFlags(
+  folder: SecretFolder,
+  owner: string,
+  target: Extract<BackupTarget, { kind: 'sftp' }>,
+  { ssh }: BackupKeys,
+): string[] {
+  if (ssh === undefined)
+    throw new SkepError('InvalidRequest', 'a target on SFTP needs an SSH key and a host key');
+  const write = (name: string, text: string): string => {
+    folder.write(owner, name, Buffer.from(text));
+    return folder.pathOf(owner, name);
+  };
+  const key = write('key', `${ssh.key.trimEnd()}\n`);
+  const knownHosts = write('known_hosts', ssh.hostKeys.map((one) => `${sshAlias} ${one}\n`).join(''));
+  const config = write('config', sshConfig(target, { key, knownHosts }));
+  return [`--option=sftp.command=ssh -F '${config}' ${sshAlias} -s sftp`];
+}
+
+type Running = Partial<Pick<ProgramOptions, 'cwd' | 'onOutput' | 'signal'>> & { readonly alsoGood?: number };
+
+class Restic implements OpenRepository {
+  readonly #options: ResticOptions;
+  readonly #repository: Repository;
+  readonly #target: BackupTarget;
+  readonly #flags: readonly string[];
+  readonly #signal: AbortSignal;
+
+  constructor(
+    options: ResticOptions,
+    repository: Repository,
+    target: BackupTarget,
+    flags: string[],
+    signal: AbortSignal,
+  ) {
+    this.#options = options;
+    this.#repository = repository;
+    this.#target = target;
+    this.#flags = [...flags, `--cache-dir=${options.cacheFolder}`, '--cleanup-cache'];
+    this.#signal = signal;
+  }
+
+  async isLocal(): Promise<boolean> {
+    const target = this.#target;
+    if (target.kind === 'folder')
+      return !isOnNetworkDisk(await readFile('/proc/self/mountinfo', 'utf8'), target.path);
+    const own = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
+    const found = await lookup(target.host, { all: true }).catch(() => []);
+    return found.some(({ address }) => isLoopback(address) || own.includes(address));
+  }
+
+  async snapshots() {
+    const chunks: Buffer[] = [];
+    await this.#run(['snapshots', '--json', '--no-lock'], { onOutput: (chunk) => void chunks.push(chunk) });
+    // A note about the cache may come first.
+    return snapshotsIn(/^(\[|null).*/m.exec(Buffer.concat(chunks).toString())?.[0] ?? '');
+  }
+
+  async create(): Promise<void> {
+    if (this.#target.kind === 'folder') {
+      const find = ['find', this.#target.path, '-mindepth', '1', '-type', 'f', '-print', '-quit'];
+      if ((await ask(this.#options, find, this.#signal)) !== '')
+        throw new SkepError(
+          'InvalidRequest',
+          `${this.#repository.target} holds other files: choose a new folder`,
+        );
+    }
+    await this.#run(['init']);
+  }
+
+  async pass(folder: string, { notes, parent, of, onProgress, signal }: PassOptions): Promise<Pass> {
+    const time = (at: number): string => new Date(at).toISOString().slice(0, 23).replace('T', ' ');
+    const args = [
+      'backup',
+      '--json',
+      '--host=skep',
+      '--one-file-system',
+      parent === undefined ? '--force' : `--parent=${parent}`,
+      ...(typeof of === 'string' ? [] : ['--ignore-inode', '--ignore-ctime', `--time=${time(of.copy)}`]),
+      ...tagsOf(notes).map((tag) => `--tag=${tag}`),
+      // A relative path is the same in every set and on every cell.
+      basename(folder),
+    ];
+    let pass: Pass | undefined;
+    const onOutput = inLines((text) => {
+      const line = passLine(text);
+      if (line?.percent_done !== undefined) onProgress(Math.floor(line.percent_done * 100));
+      if (line?.snapshot_id === undefined) return;
+      pass = { id: line.snapshot_id, bytes: line.total_bytes_processed, addedBytes: line.data_added };
+    });
+    await this.#run(args, {
+      cwd: dirname(folder),
+      onOutput,
+      signal,
+      ...(of === 'live' && { alsoGood: incomplete }),
+    });
+    if (pass === undefined)
+      throw new SkepError('Unavailable', 'restic did not name the snapshot that it wrote');
+    return pass;
+  }
+
+  finish({ id, bytes }: Pass): Promise<void> {
+    return this.#run(['tag', `--add=${backupTag},${bytesTag(bytes)}`, `--remove=${unfinishedTag}`, id]);
+  }
+
+  async thin(volume: string, keep: Retention, unfinished: readonly string[]): Promise<void> {
+    if (unfinished.length > 0) await this.#run(['forget', ...unfinished]);
+    await this.#run(['forget', '--group-by=', `--tag=${backupTag},${volumeTag(volume)}`, ...keepFlags(keep)]);
+  }
+
+  async verify(percent: number): Promise<void> {
+    await this.#run(['prune']);
+    await this.#run(['check', `--read-data-subset=${percent}%`]);
+  }
+
+  /** It takes no lock, so neither the lock of a dead host nor a target that is read-only holds it up. */
+  restore(id: string, folder: string): Promise<void> {
+    return this.#run([
+      'restore',
+      '--no-lock',
+      '--verify',
+      `--target=${dirname(folder)}`,
+      `--include=/${basename(folder)}`,
+      id,
+    ]);
+  }
+
+  /** `unlock` removes only the locks of processes that are gone, or that were not renewed for 30 minutes. */
+  async #run(args: readonly string[], running: Running = {}): Promise<void> {
+    try {
+      await this.#once(args, running);
+    } catch (error) {
+      if (!(error instanceof SkepError) || error.code !== 'Busy') throw error;
+      await this.#once(['unlock'], running);
+      await this.#once(args, running);
+    }
+  }
+
+  async #once(
+    args: readonly string[],
+    { alsoGood, signal = this.#signal, ...running }: Running,
+  ): Promise<void> {
+    const { clock, program = 'restic', silenceMs = defaultSilenceMs } = this.#options;
+    const { target, keys } = this.#repository;
+    const error = new SkepError('Timeout', `${target} has taken and sent nothing for ${silenceMs / 1_000} s`);
+    const { status, said } = await runProgram(program, [...this.#flags, ...args], {
+      ...running,
+      clock,
+      signal,
+      env: { ...resticVariables(this.#target, keys), RESTIC_PROGRESS_FPS: '0.5' },
+      silence: { ms: silenceMs, error },
+    });
+    if (status !== 0 && status !== alsoGood) throw resticFailure(target, said);
+  }
+}

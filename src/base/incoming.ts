@@ -1,0 +1,19 @@
+/** Reads a socket message by message, with a deadline for each. */
+import { type Clock, within } from './clock.ts';
+import { SkepError } from './core/errors.ts';
+import type { Socket } from './socket.ts';
+
+/** @param peer the other end, for messages */
+export function incoming(socket: Socket, peer: string, clock: Clock, ms: number) {
+  const messages = socket.messages[Symbol.asyncIterator]();
+  const late = () => new SkepError('Timeout', `${peer} has sent nothing for ${ms / 1_000} s`);
+  return {
+    peer,
+    /** Undefined at the end. */
+    async next(): Promise<string | Uint8Array | undefined> {
+      const next = await within(clock, ms, late, messages.next());
+      return next.done === true ? undefined : next.value;
+    },
+    text: (bytes: Uint8Array): string => new TextDecoder().decode(bytes),
+  };
+}

@@ -1,0 +1,112 @@
+/** Runs a program that moves much data. It ends the program when the signal aborts, and settles only after its end. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
+import { pipeline } from 'node:stream/promises';
+import { type Clock, pause } from './clock.ts';
+import { errnoOf } from './core/errno.ts';
+import { SkepError } from './core/errors.ts';
+
+export interface ProgramOptions {
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+  readonly cwd?: string | undefined;
+  /** Besides these, it gets only `PATH`. */
+  readonly env?: Readonly<Record<string, string>> | undefined;
+  readonly input?: AsyncIterable<Uint8Array> | undefined;
+  /** The program waits while this does. */
+  readonly onOutput?: ((chunk: Buffer) => Promise<void> | void) | undefined;
+  /** Throws `error` when the program has read next to nothing for so long. */
+  readonly silence?: { readonly ms: number; readonly error: Error } | undefined;
+}
+
+export interface ProgramEnd {
+  /** -1: a signal has ended it. */
+  readonly status: number;
+  /** The end of its standard error. */
+  readonly said: string;
+}
+
+const saidMaxChars = 4_096;
+/** After SIGINT restic removes its lock. */
+const graceMs = 5_000;
+/** A program that only waits still reads a few bytes now and then. */
+const progressBytes = 32 * 1_024;
+
+/** Throws `InvalidConfig` when the program is not installed. */
+export async function runProgram(
+  program: string,
+  args: readonly string[],
+  { clock, signal, cwd, env, input, onOutput, silence }: ProgramOptions,
+): Promise<ProgramEnd> {
+  signal.throwIfAborted();
+  const variables = { PATH: process.env['PATH'], LC_ALL: 'C', TZ: 'UTC', ...env };
+  const child = spawn(program, args, { cwd, env: variables });
+  await once(child, 'spawn').catch((cause: unknown) => {
+    if (errnoOf(cause) !== 'ENOENT') throw cause;
+    throw new SkepError('InvalidConfig', `${program} is not installed: apt-get install ${program}`);
+  });
+  const [failed, over] = [new AbortController(), new AbortController()];
+  const ending = AbortSignal.any([signal, failed.signal]);
+  const fail = (error: unknown): void => failed.abort(error);
+  const stop = async (): Promise<void> => {
+    child.kill('SIGINT');
+    if (!(await pause(clock, graceMs, over.signal))) return;
+    child.kill('SIGKILL');
+    // A child of the program may hold the pipes.
+    for (const pipe of [child.stdout, child.stderr]) pipe.destroy();
+  };
+  if (ending.aborted) void stop();
+  ending.addEventListener('abort', () => void stop(), { signal: over.signal });
+  let said = '';
+  child.stderr.on('data', (chunk: Buffer) => {
+    said = `${said}${chunk.toString()}`.slice(-saidMaxChars);
+  });
+  // A program that ends early closes its input. Its status then says why.
+  pipeline(reporting(input, fail), child.stdin).catch(() => undefined);
+  const reading = (async () => {
+    for await (const chunk of child.stdout) if (!ending.aborted) await onOutput?.(chunk as Buffer);
+  })().catch(fail);
+  if (silence)
+    void untilSilent(child.pid, silence.ms, clock, over.signal).then((is) => is && fail(silence.error));
+  const [status] = (await once(child, 'close')) as [number | null];
+  over.abort();
+  await reading;
+  ending.throwIfAborted();
+  return { status: status ?? -1, said };
+}
+
+async function* reporting(input: ProgramOptions['input'], fail: (error: unknown) => void) {
+  try {
+    yield* input ?? [];
+  } catch (error) {
+    fail(error);
+  }
+}
+
+async function untilSilent(
+  pid: number | undefined,
+  ms: number,
+  clock: Clock,
+  signal: AbortSignal,
+): Promise<boolean> {
+  for (let before = 0; await pause(clock, ms, signal); ) {
+    const counts = await readFile(`/proc/${pid}/io`, 'utf8').catch(() => '');
+    // On a kernel without these counts it is NaN, and the program never counts as silent.
+    const read = Number(/^rchar: (\d+)/.exec(counts)?.[1]);
+    if (read - before < progressBytes) return true;
+    before = read;
+  }
+  return false;
+}
+
+/** Calls `onLine` for each whole line of the chunks that the result gets. */
+export function inLines(onLine: (line: string) => void, end = '\n'): (chunk: Buffer) => void {
+  let rest = '';
+  return (chunk) => {
+    // Names of files need not be UTF-8, and latin1 keeps every byte.
+    const lines = `${rest}${chunk.toString('latin1')}`.split(end);
+    rest = lines.pop() ?? '';
+    for (const line of lines) onLine(line);
+  };
+}

@@ -1,0 +1,123 @@
+/** The backups of a volume: what the operator has set, and how the last ones went. Passwords and keys are not here. */
+import { z } from 'zod';
+import { backupTargetSchema } from './backup-target.ts';
+import { cellIdSchema, processGuidSchema } from './ids.ts';
+
+const count = z.number().int().min(0).max(10_000).optional();
+
+/** How many backups stay: the newest ones, and the last one of so many hours, days, weeks, months and years. */
+export const retentionSchema = z
+  .strictObject({ last: count, hourly: count, daily: count, weekly: count, monthly: count, yearly: count })
+  .refine((keep) => Object.values(keep).some((one) => (one ?? 0) > 0), 'must keep at least one backup');
+export type Retention = Readonly<z.infer<typeof retentionSchema>>;
+
+export const backupDefaults = {
+  schedule: 'daily',
+  timeZone: 'UTC',
+  keep: { last: 3, daily: 7, weekly: 4, monthly: 6 },
+  pauseLimitMs: 15_000,
+} as const;
+
+const commandSchema = z
+  .string()
+  .max(4_096)
+  .regex(/^[^\0]*$/, 'must not hold a zero byte');
+
+export const backupSettingsSchema = z.object({
+  /** The repository: a folder, `sftp:USER@HOST:/PATH` or `s3:HOST/BUCKET/PATH`. */
+  target: backupTargetSchema,
+  /** `hourly`, `daily`, `weekly`, `daily 02:30`, `sunday 04:00`, `every 6h`, five fields of cron, or `never`. */
+  schedule: z.string().max(128),
+  /** Of the schedule, such as `Europe/Berlin`. */
+  timeZone: z.string().max(64),
+  keep: retentionSchema,
+  /** The backup fails rather than pause the containers for longer. */
+  pauseLimitMs: z.number().int().min(1_000).max(3_600_000),
+  /** `sh` runs it in the instance before each backup. If it fails, the backup fails. Empty: nothing. */
+  before: commandSchema.optional(),
+  /** `sh` runs it in the instance after each backup, also after one that failed. Empty: nothing. */
+  after: commandSchema.optional(),
+  /** The LRP in which the commands run, if several mount the volume. */
+  runIn: processGuidSchema.optional(),
+});
+export type BackupSettings = Readonly<z.infer<typeof backupSettingsSchema>>;
+
+/** An LRP that mounted the volume when a backup was made. */
+export const writerSchema = z.object({
+  guid: z.string().max(256),
+  definition: z.number().int(),
+  image: z.string().max(1_024),
+});
+export type Writer = Readonly<z.infer<typeof writerSchema>>;
+
+export const backupIdSchema = z
+  .string()
+  .regex(/^[0-9a-f]{8,64}$/, 'must be the id of a backup, such as 4f2a91c0');
+
+export const backupSchema = z.object({
+  id: backupIdSchema,
+  /** It holds every write before this time, in ms since 1970. */
+  at: z.number(),
+  /** The volume that it was made of, as `APPLICATION/NAME`. */
+  volume: z.string().max(600),
+  bytes: z.number(),
+  writers: z.array(writerSchema),
+});
+export type Backup = Readonly<z.infer<typeof backupSchema>>;
+
+export const volumeBackupSchema = backupSettingsSchema.extend({
+  /** When the settings were changed. */
+  since: z.number(),
+  /** `true`: the first backup creates the repository. Later a missing one is an error, because its disk may be away. */
+  isNew: z.boolean().optional(),
+  last: backupSchema.extend({ addedBytes: z.number(), pauseMs: z.number() }).optional(),
+  /** When a verification last passed. Absent: the next one reads all data. */
+  verifiedAt: z.number().optional(),
+  /** The cell that found the target on its own host. It may no longer be the home. */
+  localTo: cellIdSchema.optional(),
+});
+export type VolumeBackup = Readonly<z.infer<typeof volumeBackupSchema>>;
+
+/** The last restore or import. It explains crashes that follow. */
+export const restoredDataSchema = z.object({
+  at: z.number(),
+  /** The epoch that began with it. */
+  epoch: z.number().int(),
+  /** Absent: an import. */
+  backup: backupSchema.optional(),
+  /** The set with the data from before. */
+  aside: z.string().optional(),
+});
+
+const line = (max: number) =>
+  z
+    .string()
+    .min(1, 'must not be empty')
+    .max(max)
+    .regex(/^\P{Cc}*$/u, 'must be one line');
+
+/** What opens a repository. The vault keeps it. */
+export const backupKeysSchema = z.strictObject({
+  password: line(1_024),
+  s3: z.strictObject({ keyId: line(256), secret: line(1_024), region: line(64).optional() }).optional(),
+  ssh: z
+    .strictObject({
+      /** A private key without a passphrase. */
+      key: z
+        .string()
+        .max(16_384)
+        .regex(/^-----BEGIN [A-Z ]*PRIVATE KEY-----/, 'must be a private key'),
+      /** The public keys of the server, such as `ssh-ed25519 AAAA…`. Any other server is refused. */
+      hostKeys: z
+        .array(
+          z.string().regex(/^(ssh|ecdsa)-[\w-]{1,40} [\w+/=]{16,4096}$/, 'must be like "ssh-ed25519 AAAA…"'),
+        )
+        .min(1)
+        .max(8),
+    })
+    .optional(),
+});
+export type BackupKeys = Readonly<z.infer<typeof backupKeysSchema>>;
+
+export const repositorySchema = z.object({ target: backupTargetSchema, keys: backupKeysSchema });
+export type Repository = Readonly<z.infer<typeof repositorySchema>>;
