@@ -1,10 +1,8 @@
 /** Compose files in memory as applications, with a disk in memory. */
-import { exportApplication } from '../../src/app/core/export/export.ts';
 import type { Finding } from '../../src/app/core/read/finding.ts';
 import type { ReadRequest } from '../../src/app/core/read/reading.ts';
 import type { Disk, DiskItem } from '../../src/app/core/translate/disk.ts';
 import { type Translation, translate, withoutStored } from '../../src/app/core/translate/translate.ts';
-import { stringifySafely } from '../../src/cli/yaml.ts';
 import type { ApplicationSpec } from '../../src/model/application.ts';
 import { readingOf, readTexts, type Texts } from './compose-files.ts';
 
@@ -41,8 +39,6 @@ export function specOf({ spec, findings }: Translation): ApplicationSpec {
 
 export const lineOf = ({ line, severity, key, text }: Finding): string =>
   `${line} ${severity} ${key}: ${text}`;
-
-export const exportText = (spec: ApplicationSpec): string => stringifySafely(exportApplication(spec));
 
 /** What a plan compares when no secret gets a new value. */
 export function whatRuns({ services, volumes, secrets, ...rest }: ApplicationSpec): unknown {

@@ -130,7 +130,7 @@ const onlyHttp = {
 } as const;
 
 /** A setting without effect would look like protection. */
-function refuseUseless(route: RouteSpec): void {
+export function refuseUseless(route: RouteSpec): void {
   const name = routeName(route);
   if (route.endsTls === true && (route.protocol === 'http' || route.host === undefined))
     throw refusal('endsTls', `${name} is no TCP route with a host name`, 'leave that out');

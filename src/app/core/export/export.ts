@@ -2,10 +2,19 @@
  * Writes an application as a Compose file. It reads its own result back, and puts whatever differs under `x-skep`. So
  * `skep up` of the file changes nothing, also after somebody changed an LRP by hand.
  */
+import { Document, Scalar, visit } from 'yaml';
+import { validate } from '../../../api/core/validation.ts';
 import { SkepError } from '../../../base/core/errors.ts';
-import type { ApplicationService, ApplicationSpec } from '../../../model/application.ts';
+import {
+  type ApplicationService,
+  type ApplicationSpec,
+  applicationSpecSchema,
+} from '../../../model/application.ts';
+import { lrpNameOf } from '../../../model/application-names.ts';
+import { type DesiredLrp, desiredLrpSpecSchema } from '../../../model/desired-lrp.ts';
 import { routeName } from '../../../model/route.ts';
 import { usesOf } from '../../../model/secret-use.ts';
+import { serviceNames } from '../../../model/service.ts';
 import { volumeMounts } from '../../../model/volume-use.ts';
 import { readProject } from '../read/read-project.ts';
 import { holdsPassword } from '../translate/passwords.ts';
@@ -15,18 +24,60 @@ import { composeService, Interpolated, isMountedAsFile, variablesOf } from './se
 
 type Data = Record<string, unknown>;
 
-/** The data of the file. It holds the names of secrets and files, and never their content. */
-export function exportApplication(spec: ApplicationSpec): unknown {
+/** The file holds the names of secrets and files, and never their content. */
+export function exportApplication(spec: ApplicationSpec): string {
   let problem = '';
   // Compose has no valid keys for some LRPs that were changed by hand. Then `x-skep` says all but the image.
   for (const keysOf of [composeService, bareService]) {
-    const first = readBack(fileOf(spec, keysOf));
-    const file = first.spec && fileOf(spec, keysOf, first.spec);
-    const second = file === undefined ? first : readBack(file);
-    if (second.spec && spec.services.every((one) => isSame(extraOf(one, second.spec), {}))) return file;
-    problem = second.findings.find(({ severity }) => severity === 'refused')?.text ?? 'It would differ.';
+    let text = yamlOf(fileOf(spec, keysOf));
+    let read = readBack(text);
+    if (read.spec && !isComplete(spec, read.spec)) {
+      text = yamlOf(fileOf(spec, keysOf, read.spec));
+      read = readBack(text);
+    }
+    if (read.spec && isComplete(spec, read.spec)) return text;
+    const refusal = read.findings.find(({ severity }) => severity === 'refused');
+    problem = refusal ? `${refusal.key}: ${refusal.text}` : 'It would differ from what runs.';
   }
   throw new SkepError('Internal', `Skep cannot write ${spec.name} as a Compose file. ${problem}`);
+}
+
+/** LRPs that no file made, as the services that `skep up` would make in their place. */
+export function exportLrps(name: string, lrps: readonly DesiredLrp[]): string {
+  const services = lrps.map((desired) => {
+    const asked = Object.entries(desired).filter(([field]) =>
+      Object.hasOwn(desiredLrpSpecSchema.shape, field),
+    );
+    const own = desired.guid.startsWith(`${name}_`) ? desired.guid.slice(name.length + 1) : desired.guid;
+    const newest = (uses: DesiredLrp['secrets']) => uses?.map(({ version: _version, ...use }) => use);
+    const lrp = {
+      ...Object.fromEntries(asked),
+      guid: lrpNameOf(name, own),
+      service: { name: serviceNames(desired)[0], ...desired.service },
+      secrets: newest(desired.secrets),
+      files: newest(desired.files),
+    };
+    return { name: own, lrp, update: { stopFirst: true } };
+  });
+  const secrets = distinct(
+    lrps.flatMap(usesOf).map((use) => ({ kind: use.kind, name: use.name, external: true })),
+  );
+  return exportApplication(validate(applicationSpecSchema, { name, services, secrets }, 'application'));
+}
+
+const isComplete = ({ services }: ApplicationSpec, read: ApplicationSpec): boolean =>
+  services.every((service) => isSame(extraOf(service, read), {}));
+
+/** Other programs read YAML 1.1, where `no` is false. Text beyond ASCII may look like a mistake without quotes. */
+function yamlOf(data: unknown): string {
+  const document = new Document(data, { compat: 'yaml-1.1' });
+  visit(document, {
+    Scalar(_key, scalar) {
+      if (typeof scalar.value === 'string' && /[^ -~\n]/.test(scalar.value))
+        scalar.type = Scalar.QUOTE_DOUBLE;
+    },
+  });
+  return document.toString({ lineWidth: 0, nullStr: '' });
 }
 
 function bareService(service: ApplicationService): Data {
@@ -34,8 +85,8 @@ function bareService(service: ApplicationService): Data {
   return { image, depends_on, secrets, configs };
 }
 
-function readBack(file: unknown): Pick<ReturnType<typeof translate>, 'spec' | 'findings'> {
-  const read = (path: string) => (path === 'export' ? JSON.stringify(file) : undefined);
+function readBack(text: string): Pick<ReturnType<typeof translate>, 'spec' | 'findings'> {
+  const read = (path: string) => (path === 'export' ? text : undefined);
   const { reading, findings } = readProject({ files: ['export'], read, shell: {}, folderName: '' });
   return reading === undefined ? { findings } : translate(reading, new Map());
 }

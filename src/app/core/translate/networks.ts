@@ -1,5 +1,6 @@
 /** The names of services, their networks, and who may reach whom. */
 import { serviceNameSchema } from '../../../model/service.ts';
+import { withoutTemplates } from '../../../model/templates.ts';
 import type { Service } from '../read/project.ts';
 import type { Fields, Job, Member } from './job.ts';
 import { cut, distinct, type Spot, some } from './spot.ts';
@@ -39,9 +40,16 @@ export function ownersOf({ members }: Job): Map<string, Member> {
     }
     claim(guid, member, undefined);
   }
-  // A host name is often that of the public site, which the other services must still find in the DNS.
-  for (const member of members)
-    if (!member.service.hostname?.includes('.')) claim(member.service.hostname, member, undefined);
+  for (const member of members) {
+    const { hostname = '' } = member.service;
+    if (withoutTemplates(hostname) === hostname) claim(hostname, member, undefined);
+    else
+      member.spot
+        .at('hostname')
+        .note(
+          `Other services find its instances as 0.${member.name}, 1.${member.name} and so on, and not by this name.`,
+        );
+  }
   return owners;
 }
 

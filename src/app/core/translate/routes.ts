@@ -1,9 +1,11 @@
 /** The routes under `x-skep` of the services. */
-import { type RouteSpec, routeName, routeSpecSchema } from '../../../model/route.ts';
+import { refuseHash, refuseUseless } from '../../../api/core/route-change.ts';
+import { SkepError } from '../../../base/core/errors.ts';
+import { anyHost, type RouteSpec, routeName, routeSpecSchema } from '../../../model/route.ts';
 import { refuseIssue } from './extension.ts';
 import type { Member } from './job.ts';
 import type { Ports } from './ports.ts';
-import { distinct } from './spot.ts';
+import { distinct, type Spot } from './spot.ts';
 
 const nameForm = /^(?:https?:\/\/)?([^:/]*)(?::(\d+)|(\/.*))?$/;
 
@@ -36,6 +38,7 @@ export function routesOf(
       }
       const { data: route, error } = routeSpecSchema.safeParse({
         ...(listen !== undefined && { protocol: 'tcp', listen: Number(listen), https: 'off' }),
+        ...(host === anyHost && { https: 'off' }),
         ...settings,
         ...(host !== '' && { host: host.toLowerCase() }),
         path: path.replace(/\/+$/, ''),
@@ -43,6 +46,7 @@ export function routesOf(
       });
       for (const issue of error?.issues ?? []) refuseIssue(spot, issue);
       if (route === undefined) continue;
+      refuseAsServer(route, spot);
       ports.expose.push({ port, protocol: 'tcp' });
       const { targets: others, ...before } = routes.get(routeName(route)) ?? route;
       const { targets, ...now } = route;
@@ -58,4 +62,14 @@ export function routesOf(
     }
   }
   return [...routes.values()];
+}
+
+function refuseAsServer(route: RouteSpec, spot: Spot): void {
+  try {
+    refuseUseless(route);
+    route.users?.forEach(refuseHash);
+  } catch (error) {
+    if (!(error instanceof SkepError)) throw error;
+    spot.refuse(`${error.message}.`);
+  }
 }

@@ -195,7 +195,7 @@ function reachFields(
 }
 
 /** Applies `x-skep.lrp`. Null removes a field. */
-function overridden({ contents }: Job, { extension }: Member, fields: Fields): Record<string, unknown> {
+function overridden(job: Job, { extension }: Member, fields: Fields): Record<string, unknown> {
   const lrp: Record<string, unknown> = { ...fields };
   const withoutNull = (object: object) =>
     Object.fromEntries(Object.entries(object).filter(([, one]) => one !== null));
@@ -204,10 +204,12 @@ function overridden({ contents }: Job, { extension }: Member, fields: Fields): R
     const isMerged = (name === 'placement' || name === 'service') && isObject(before) && isObject(value);
     lrp[name] = isMerged ? withoutNull({ ...before, ...value }) : value;
   }
+  const stored = job.extension.stored.map((name) => `${job.project.name}_${name}`);
   for (const kind of ['secret', 'file'] as const) {
     const uses = extension.lrp[`${kind}s`];
     for (const use of Array.isArray(uses) ? uses : [])
-      if (isObject(use) && typeof use['name'] === 'string') contents.keep(kind, use['name'], true);
+      if (isObject(use) && typeof use['name'] === 'string')
+        job.contents.keep(kind, use['name'], stored.includes(use['name']));
   }
   return withoutNull(lrp);
 }

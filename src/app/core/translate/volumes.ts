@@ -90,7 +90,7 @@ export class Volumes {
   /** Its name depends only on the service and the path, so that the next `skep up` finds it again. */
   unnamed({ name }: Member, target: string, spot: Spot): string {
     const own = `${slugOf(name)}-${slugOf(target)}`;
-    if (this.#all.has(own))
+    if ((this.#all.get(own)?.spot ?? spot).place.key !== spot.place.key)
       spot.refuse(`Skep would name this volume ${own}, but another one has that name. Give it a name.`);
     return this.#add({ name: own }, spot);
   }

@@ -1,0 +1,87 @@
+import { expect, test } from 'vitest';
+import { specOf, translated, whatRuns } from '../../../../test/kit/compose-apps.ts';
+import { applicationSpecSchema } from '../../../model/application.ts';
+import { type DesiredLrpInput, desiredLrpSpecSchema, desireLrp } from '../../../model/desired-lrp.ts';
+import { exportApplication, exportLrps } from './export.ts';
+
+const file = `
+services:
+  web:
+    image: web:1
+    restart: always
+    environment: {PRICE: $$5, DB_PASSWORD: hunter-2, ANSWER: "no"}
+    volumes: [data:/data]
+    x-skep: {routes: [{name: shop.example.com, port: 80}], canary: 1}
+volumes: {data: }`;
+const spec = specOf(translated(file));
+
+test('the file has the keys of Compose, and the names of the secrets', () => {
+  expect(exportApplication(spec)).toBe(`name: shop
+x-skep:
+  stored:
+    - web_DB_PASSWORD
+services:
+  web:
+    image: web:1
+    restart: unless-stopped
+    environment:
+      PRICE: $$5
+      DB_PASSWORD: \${web_DB_PASSWORD}
+      ANSWER: "no"
+    expose:
+      - "80"
+    volumes:
+      - data:/data
+    x-skep:
+      routes:
+        - name: shop.example.com
+          port: 80
+      canary: 1
+volumes:
+  data:
+`);
+});
+
+test.each<Partial<DesiredLrpInput>>([
+  { instances: 4, image: 'web:2', memoryMb: 128, diskMb: 512, cpuWeight: 33 },
+  { checks: [{ kind: 'http', port: 80 }], startTimeoutMs: 60_000, healthcheck: undefined },
+  {
+    env: [
+      { name: 'API_KEY', value: 'in-the-clear' },
+      { name: '2', value: '${X} {{.Node.ID}}' },
+    ],
+  },
+  { secrets: [{ name: 'shop_other', env: 'X' }], files: [{ name: 'conf', signal: 'SIGHUP' }] },
+  { everyCell: true, placement: { tags: ['edge'], sticky: true } },
+  {
+    service: { publish: [{ hostPort: 1, containerPort: 2, allowFrom: ['10.0.0.0/8'] }], mayReach: ['mail'] },
+  },
+  { labels: { 'traefik.enable': 'true' }, annotation: '$x', routes: { a: [] }, entrypoint: [] },
+  // No Compose file may mount two things at one path.
+  { tmpfs: [{ path: '/data' }] },
+])('what somebody changed by hand stays: %j', (change) => {
+  const services = spec.services.map((service) => ({ ...service, lrp: { ...service.lrp, ...change } }));
+  const secrets =
+    change.secrets === undefined
+      ? spec.secrets
+      : [
+          { kind: 'secret', name: 'shop_other', external: true },
+          { kind: 'file', name: 'conf', external: true },
+        ];
+  const running = applicationSpecSchema.parse({ ...spec, services, secrets });
+  const back = specOf(translated(exportApplication(running)));
+  expect(whatRuns(back)).toEqual(whatRuns(running));
+  expect(back.secrets.filter(({ base64 }) => base64 !== undefined)).toEqual([]);
+});
+
+test('an LRP that no file made becomes a service with its name, limits and secrets', () => {
+  const asked = { guid: 'Cache', domain: 'shop', image: 'redis', secrets: [{ name: 'pw', version: 3 }] };
+  const text = exportLrps('shop', [desireLrp(desiredLrpSpecSchema.parse(asked), 0, 'epoch')]);
+  const back = specOf(translated(text));
+  expect(back.services[0]?.lrp).toMatchObject({
+    guid: 'shop_Cache',
+    memoryMb: 128,
+    service: { name: 'cache' },
+  });
+  expect(back.secrets).toEqual([{ kind: 'secret', name: 'pw', external: true }]);
+});

@@ -1,0 +1,120 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { lineOf, specOf, translated, whatRuns } from '../../../../test/kit/compose-apps.ts';
+import type { ApplicationSpec } from '../../../model/application.ts';
+import { fillReferences } from '../../../model/references.ts';
+import { exportApplication } from '../export/export.ts';
+import { holdsPassword } from './passwords.ts';
+
+const valuesOf = ({ secrets }: ApplicationSpec) =>
+  Object.fromEntries(
+    secrets.map(({ name, base64 }) => [name, base64 && Buffer.from(base64, 'base64').toString()]),
+  );
+const envOf = ({ services }: ApplicationSpec, at = 0) =>
+  Object.fromEntries(services[at]?.lrp.env.map(({ name, value }) => [name, value]) ?? []);
+
+test('definitions hold names, and the secrets hold the values', () => {
+  const result = translated(
+    {
+      'compose.yml': `
+services:
+  db:
+    image: db:\${TAG}
+    ports: ["\${PORT}:80"]
+    command: serve --requirepass \${REDIS_PASSWORD} --other \${OTHER_TOKEN:-fallback}
+    env_file: db.env
+    environment:
+      VERSION: \${TAG} \${PORT} \${LEVEL:-info}
+      FROM_SHELL:
+      ROOT_PASSWORD: hunter-2
+      URL: postgres://me:in-url@db/x
+      DB_PASSWORD_FILE: /run/x
+    healthcheck: {test: ping -phunter-2}`,
+      '.env': 'TAG=17\nPORT=81\nREDIS_PASSWORD=from-env',
+      'db.env': 'USER=from-file\nEMPTY=',
+    },
+    { shell: { FROM_SHELL: 'from-shell' } },
+  );
+  const spec = specOf(result);
+  expect(valuesOf(spec)).toEqual({
+    shop_REDIS_PASSWORD: 'from-env',
+    shop_OTHER_TOKEN: 'fallback',
+    shop_FROM_SHELL: 'from-shell',
+    shop_db_env_USER: 'from-file',
+    shop_db_ROOT_PASSWORD: 'hunter-2',
+    shop_db_URL: 'in-url',
+  });
+  expect(envOf(spec)).toMatchObject({
+    VERSION: '17 81 info',
+    URL: 'postgres://me:${db_URL}@db/x',
+    DB_PASSWORD_FILE: '/run/x',
+    EMPTY: '',
+  });
+  expect(spec.services[0]?.lrp).toMatchObject({
+    action: { args: ['serve', '--requirepass', '${REDIS_PASSWORD}', '--other', '${OTHER_TOKEN}'] },
+    healthcheck: { test: ['CMD-SHELL', 'ping -p${db_ROOT_PASSWORD}'] },
+  });
+  expect(JSON.stringify([result.findings, spec.services, exportApplication(spec)])).not.toMatch(
+    /from-|hunter|in-url|fallback/,
+  );
+});
+
+test.each([
+  'PGPASSWORD',
+  'db.password',
+  'apiKey',
+  'JWT_SECRET',
+  'SECRET_KEY_BASE',
+  'SERVICE_PASSWORD_DB',
+  'MYSQL_PWD',
+  'SMTP_PASS',
+])('%s is named like a password', (name) => expect(holdsPassword(name, 'x')).toBe(true));
+test.each(['KEYCLOAK_ADMIN', 'PWD', 'TOKEN_TTL', 'SSH_KEY_PATH', 'BYPASS', 'MONKEY'])('%s is not', (name) =>
+  expect(holdsPassword(name, 'x')).toBe(false),
+);
+
+test('a password where no cell fills it in is refused, and no message shows it', () => {
+  const file = 'services: {a: {image: a, labels: {x: "${API_TOKEN}"}, volumes: ["./${API_TOKEN}.txt:/x"]}}';
+  const shell = { API_TOKEN: 'tok-123' };
+  const said = translated(file, { shell }).findings.map(lineOf).join('\n');
+  expect(said).toContain('refused services.a.labels.x: ${API_TOKEN} looks like a password');
+  expect(said).not.toContain('tok-123');
+  expect(
+    specOf(translated(`${file}\nx-skep: {plain: [API_TOKEN]}`, { shell })).services[0]?.lrp.labels,
+  ).toEqual({ x: 'tok-123' });
+});
+
+test('a config with a secret in it is a secret', () => {
+  const file =
+    'services: {a: {image: a, configs: [c, d]}}\nconfigs: {c: {content: "x=${X}"}, d: {content: "é"}}';
+  const spec = specOf(translated(file, { shell: { X: 'y' } }));
+  expect(spec.secrets.map(({ kind }) => kind)).toEqual(['secret', 'file']);
+  expect(valuesOf(spec)).toEqual({ shop_c: 'x=y', shop_d: 'é' });
+});
+
+test('in an edited export, a new value does not overwrite a secret that another service keeps', () => {
+  const file = `x-skep: {stored: [a_PASSWORD]}
+services:
+  a: {image: a, environment: {PASSWORD: new}}
+  b: {image: b, environment: {P: "\${a_PASSWORD}"}}`;
+  const result = translated(file);
+  expect(result.findings).toEqual([]);
+  expect(valuesOf(specOf(result))).toEqual({ shop_a_PASSWORD: undefined, shop_a_PASSWORD_2: 'new' });
+});
+
+test('the container gets what Compose would give it, and the export keeps that', () => {
+  const text = fc.string({
+    unit: fc.constantFrom('$', '{', '}', 'A', '${A}', ' ', '"', '\n', 'é', '😀', '“', '\t', '#'),
+    maxLength: 6,
+  });
+  fc.assert(
+    fc.property(text, text, text, (before, value, after) => {
+      const written = `${before.replaceAll('$', '$$$$')}\${A}${after.replaceAll('$', '$$$$')}`;
+      const file = JSON.stringify({ services: { a: { image: 'a', environment: { X: written } } } });
+      const spec = specOf(translated(file, { shell: { A: value } }));
+      const values = new Map(Object.entries(valuesOf(spec)).map(([name, one]) => [name.slice(5), one ?? '']));
+      expect(fillReferences(envOf(spec)['X'] ?? '', values)).toBe(before + value + after);
+      expect(whatRuns(specOf(translated(exportApplication(spec))))).toEqual(whatRuns(spec));
+    }),
+  );
+});

@@ -1,0 +1,86 @@
+import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { TestInput } from '../../../test/kit/cli-run.ts';
+import { lineOf, specOf } from '../../../test/kit/compose-apps.ts';
+import { unpackFolder } from '../../base/folder-archive.ts';
+import { type FileOptions, loadApplication } from './load.ts';
+
+/** Makes the folder `shop` with these files, and works in it. */
+function inFolder(files: Readonly<Record<string, string>>, below = '.'): string {
+  const [before, top] = [process.cwd(), mkdtempSync(join(tmpdir(), 'skep-compose-'))];
+  const folder = join(top, 'shop');
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, path)), { recursive: true });
+    writeFileSync(join(folder, path), text);
+  }
+  process.chdir(join(folder, below));
+  onTestFinished(() => {
+    process.chdir(before);
+    rmSync(top, { recursive: true });
+  });
+  return folder;
+}
+
+function load(options: FileOptions = {}, typed = '') {
+  const stdin = new TestInput(false);
+  stdin.type(typed);
+  stdin.type(undefined);
+  return loadApplication({ io: { env: {}, stdin }, signal: new AbortController().signal }, options);
+}
+
+test('it finds the file above this folder, its override, .env, and what they mount', async () => {
+  const folder = inFolder(
+    {
+      'docker-compose.yml':
+        'services: {web: {image: "web:${TAG}", volumes: ["./conf:/c:ro", "./data:/d"]}, db: {image: db}}',
+      'docker-compose.override.yml': 'services: {web: {scale: 2}}',
+      '.env': 'TAG=7',
+      'conf/site.conf': 'upstream db:99',
+      'data/row': '1',
+    },
+    'conf',
+  );
+  const loaded = await load();
+  const { name, services, secrets } = specOf(loaded);
+  expect([name, services[0]?.lrp.image, services[0]?.lrp.instances]).toEqual(['shop', 'web:7', 2]);
+  expect(services[1]?.dialled).toEqual([{ port: 99, by: 'web' }]);
+  expect(await unpackFolder(Buffer.from(secrets[0]?.base64 ?? '', 'base64'))).toMatchObject([
+    { path: 'site.conf' },
+  ]);
+  expect(loaded.fills).toEqual([{ volume: 'data.folder', path: join(folder, 'data') }]);
+});
+
+test('the digest of a folder follows its content, and not its times', async () => {
+  inFolder({ 'compose.yaml': 'services: {a: {image: a, volumes: ["./data:/d"]}}', 'data/row': '1' });
+  const digest = async () => specOf(await load()).volumes[0]?.fill?.digest;
+  const first = await digest();
+  utimesSync('data/row', 1, 1);
+  expect(await digest()).toBe(first);
+  writeFileSync('data/row', '2');
+  expect(await digest()).not.toBe(first);
+});
+
+test('it takes the input, an env file, a profile and a name', async () => {
+  inFolder({ other: 'TAG=8' });
+  const text = 'services: {a: {image: "a:${TAG}", profiles: [x]}}';
+  const { services } = specOf(
+    await load({ file: ['-'], envFile: ['other'], profile: ['x'], name: 'mail' }, text),
+  );
+  expect(services[0]?.lrp).toMatchObject({ guid: 'mail_a', image: 'a:8' });
+});
+
+test('it refuses what is missing, too large, or no file', async () => {
+  inFolder({
+    'a.yml': 'services: {a: {image: a, volumes: ["./big:/b"]}}',
+    big: 'x'.repeat(2 ** 20 + 1),
+    'dir/x': '',
+  });
+  const said = async (file: string) => (await load({ file: [file] })).findings.map(lineOf).join('\n');
+  await expect(load()).rejects.toThrow('there is no compose.yaml');
+  await expect(load({ file: ['-'] }, 'x'.repeat(2 ** 20 + 1))).rejects.toThrow('larger than 1 MiB');
+  expect(await said('a.yml')).toContain('1 refused services.a.volumes[0]: big is larger than 500 KiB');
+  expect(await said('big')).toContain('larger than 1 MiB');
+  expect(await said('dir')).toContain('it is a folder');
+});
