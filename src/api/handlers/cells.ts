@@ -230,8 +230,11 @@ async function mustFit(
   const rest = unplaced.length > namedMax ? `; and ${unplaced.length - namedMax} more` : '';
   const count = unplaced.length === 1 ? '1 instance' : `${unplaced.length} instances`;
   const message = `${count} of ${asked.join(', ')} would find no place elsewhere: ${named.join('; ')}${rest}`;
+  const helped = new Set(plan.volumes?.flatMap(({ to, instances }) => (to === undefined ? [] : instances)));
+  const isOnlyVolumes = unplaced.every(({ guid, index }) => helped.has(instanceName(guid, index)));
+  const remedy = isOnlyVolumes ? '--move-volumes moves their volumes first' : 'make room or add a cell';
   throw new SkepError('InsufficientResources', message, {
-    hint: 'make room or add a cell; --anyway moves the others and lets these run until the deadline, --force stops everything',
+    hint: `${remedy}; --anyway moves the others and lets these run until the deadline, --force stops everything`,
   });
 }
 

@@ -138,6 +138,19 @@ test('no update deletes data, or begins while nobody knows whether it would', as
   expect(await user()).toMatchObject({ state: 'behind', why: 'an update deletes its data in /var/lib/db' });
 });
 
+test('a volume at the VOLUME of the image lets the update begin', async () => {
+  const mounts = [{ kind: 'volume', volume: 'data', path: '/var/lib/db' } as const];
+  await scene.api.client.call(
+    'desireLrp',
+    { body: { guid, image: 'app', secrets: [{ name: 'db' }], mounts } },
+    scene.api,
+  );
+  await scene.seed({ actual: [buildActual({ state: 'RUNNING', cellId: 'c-1' })] });
+  await set('two');
+  await pass(['/var/lib/db']);
+  expect(versions()).toEqual([2]);
+});
+
 test('a version without an update comes along with the next one', async () => {
   await set('one', { name: 'key' });
   await run([{ name: 'db' }, { name: 'key' }]);

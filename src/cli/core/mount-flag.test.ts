@@ -1,0 +1,45 @@
+import { expect, test } from 'vitest';
+import { mountSchema } from '../../model/mount.ts';
+import { mergeMounts, parseMount } from './mount-flag.ts';
+
+test.each([
+  ['data:/data', { kind: 'volume', volume: 'data', path: '/data' }],
+  ['data:/var//lib/db/:rw,cached', { kind: 'volume', volume: 'data', path: '/var/lib/db' }],
+  ['data:/data:ro,nocopy', { kind: 'volume', volume: 'data', path: '/data', readOnly: true, noCopy: true }],
+  ['/srv/www/:/www:create', { kind: 'host', source: '/srv/www', path: '/www', create: true }],
+  ['/:/host:ro', { kind: 'host', source: '/', path: '/host', readOnly: true }],
+])('-v %s', (text, mount) => {
+  expect(mountSchema.parse(parseMount('--volume', text))).toEqual(mount);
+});
+
+test.each([
+  ['/data', 'needs a name'],
+  ['/data:ro', 'needs a name'],
+  ['data', 'write NAME:/PATH'],
+  [':/data', 'write NAME:/PATH'],
+  ['data:relative', 'write NAME:/PATH'],
+  ['data:/a:ro:more', 'write NAME:/PATH'],
+  ['./data:/data', 'do not have your folders'],
+  ['~/data:/data', 'do not have your folders'],
+  ['shop/data:/data', 'belongs to one application'],
+  ['data:/data:Z', 'no SELinux labels'],
+  ['data:/data:create', 'no option "create"'],
+  ['data:/data:ro,rw', 'either ro or rw'],
+])('-v %s is refused', (text, said) => {
+  expect(() => parseMount('--volume', text)).toThrow(said);
+});
+
+test('--volume-each takes only volumes', () => {
+  expect(parseMount('--volume-each', 'data:/data')).toMatchObject({ each: true });
+  expect(() => parseMount('--volume-each', '/srv:/data')).toThrow('the name of a volume');
+});
+
+test('a mount replaces the one at its path', () => {
+  const [a, b, c, d] = ['a:/1', 'b:/2', 'c:/1', 'd:/3'].map((text) => parseMount('--volume', text));
+  expect(
+    mergeMounts(
+      [a, b].flatMap((one) => one ?? []),
+      [d, c].flatMap((one) => one ?? []),
+    ),
+  ).toEqual([c, b, d]);
+});
