@@ -1,4 +1,5 @@
 /** Cells that are away: which they are, why, and how far their records can be trusted. */
+
 import type { ActualLrp } from '../model/actual-lrp.ts';
 import type { CellId, Millis, ProcessGuid } from '../model/ids.ts';
 import { hasTimeToReturn, isAwaited, lostCellsOf } from '../model/roster.ts';
@@ -9,6 +10,7 @@ import type { AwayCell } from './core/cell-shapes.ts';
 import { notesOf } from './core/problems.ts';
 import type { Status } from './core/status-shapes.ts';
 import { memberOf, zoneOf } from './views/instances.ts';
+import { asideNotes } from './volumes/problems.ts';
 
 // The part of `skep status` that asks nobody to act: cells that are off on purpose, and what a restore left behind.
 
@@ -32,6 +34,7 @@ export function statusNotes(
       .filter(({ cellId }) => state.cells.has(cellId))
       .map(({ guid, index }) => ({ guid, index, isWanted: state.desired.has(guid as ProcessGuid) })),
   });
+  notes.push(...asideNotes(state));
   return { notes, ...(strays.length === 0 ? {} : { strays: strays.slice(0, straysMax) }) };
 }
 

@@ -184,6 +184,11 @@ describe('a hold', () => {
     expect(taskOf(play.state)?.cellId).toBe('b');
   });
 
+  test('waits for an instance that must run only once', async () => {
+    const play = await running(buildVolume('data', 'a', { hold }), { ...db, completes: 'must' });
+    expect(play.places()).toEqual(['0 RUNNING a']);
+  });
+
   test('takes back a task that has not started', async () => {
     const play = await volumePlay({ tasks: [buildTask({ mounts: [mountOf('data')] })] });
     expect(taskOf(play.state)?.cellId).toBe('a');

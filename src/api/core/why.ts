@@ -15,6 +15,7 @@ import { keepsCrashing } from '../../model/restart-policy.ts';
 import type { Roster } from '../../model/roster.ts';
 import { isShortOfAddresses, noAddressLeft, type Service } from '../../model/service.ts';
 import type { Task } from '../../model/task.ts';
+import { mountText } from '../../model/volume-use.ts';
 import { isAsleep } from './autoscale-text.ts';
 import { lastCrashText } from './crash-text.ts';
 import type { Told } from './instance-doing.ts';
@@ -193,10 +194,11 @@ function countedText(
   if (isAsleep(desired)) return all('it sleeps');
   if (wanted === 0) {
     const isNowhere = desired.everyCell === true;
-    const needs = needsOf(desired);
+    const folders = (desired.mounts ?? []).filter(({ kind }) => kind === 'host').map(mountText);
+    const needs = [needsOf(desired)?.text ?? [], folders].flat().join('; ');
     return all(
       isNowhere
-        ? `no cell fits it now; it starts on each one that does${needs ? `. It asks for: ${needs.text}` : ''}`
+        ? `no cell fits it now; it starts on each one that does${needs ? `. It asks for: ${needs}` : ''}`
         : 'it is scaled to 0, so nothing runs',
     );
   }

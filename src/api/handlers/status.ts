@@ -20,7 +20,7 @@ import { certificateProblems } from '../https/views.ts';
 import { rolloutNeeds } from '../rollout-needs.ts';
 import { runningChanges } from '../running-changes.ts';
 import { verdict } from '../verdict.ts';
-import { volumeStatus } from '../volumes/problems.ts';
+import { volumeTroubles } from '../volumes/problems.ts';
 import { quorumView } from './servers.ts';
 
 /** A member that is cut off from the others needs a second to notice it. */
@@ -96,28 +96,10 @@ export const status: Handler<'status'> = async (context, _input, call) => {
       survives,
     }),
     changes: runningChanges(state),
-    ...withVolumes(
-      state,
-      now,
-      [...problems, ...certificateProblems(state, now)],
-      statusNotes(state, away, now),
-    ),
+    problems: [...problems, ...certificateProblems(state, now), ...volumeTroubles(state, now)],
+    ...statusNotes(state, away, now),
   };
 };
-
-function withVolumes(
-  state: ClusterState,
-  now: Millis,
-  problems: readonly string[],
-  calm: Pick<Status, 'notes' | 'strays'>,
-) {
-  const volumes = volumeStatus(state, now);
-  return {
-    problems: [...problems, ...volumes.problems],
-    ...calm,
-    notes: [...(calm.notes ?? []), ...volumes.notes],
-  };
-}
 
 const enginesDown = (state: ClusterState): { cellId: CellId; reason: string }[] =>
   [...state.cells.values()].flatMap(({ value: { cellId, engine } }) =>

@@ -3,7 +3,7 @@ import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { engineSockets } from '../../model/host-mounts.ts';
 import { type VolumeMount, volumeMounts, volumesOf, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { volumeOf } from '../../store/core/volumes.ts';
+import { hostFoldersOf, volumeOf } from '../../store/core/volumes.ts';
 
 const mostOf = ({ autoscale, instances }: DesiredLrp): number => autoscale?.max ?? instances;
 
@@ -16,17 +16,16 @@ export function mountNotes(state: ClusterState, before: DesiredLrp | undefined, 
 }
 
 function standingNotes(state: ClusterState, lrp: DesiredLrp): string[] {
-  if (lrp.everyCell === true) return [];
+  if (lrp.everyCell === true) return driverNotes(state, lrp);
   const shared = volumesOf(lrp).filter(
     (use) =>
       use.mount.each !== true && use.mount.readOnly !== true && volumeOf(state, use)?.driver === undefined,
   );
-  const folders = (lrp.placement.sticky ? [] : (lrp.mounts ?? [])).flatMap((mount) =>
-    mount.kind === 'host' && mount.readOnly !== true && !engineSockets.includes(mount.source)
-      ? [mount.source]
-      : [],
-  );
+  const folders = (lrp.placement.sticky ? [] : hostFoldersOf(state, lrp))
+    .filter(({ source, readOnly }) => readOnly !== true && !engineSockets.includes(source))
+    .map(({ source }) => source);
   return [
+    ...driverNotes(state, lrp),
     ...(mostOf(lrp) > 1 ? shared : []).map(
       (use) =>
         `all instances of ${lrp.guid} run on one cell and write to volume ${volumeText(use)}. That breaks most databases: --volume-each gives each instance its own`,
@@ -35,6 +34,16 @@ function standingNotes(state: ClusterState, lrp: DesiredLrp): string[] {
       (source) =>
         `${source} is another folder on each cell, and an instance may start on any cell that allows it. --sticky keeps it on one; a volume can also move and have copies`,
     ),
+  ];
+}
+
+/** In Docker, `--volume-driver` is the driver of new volumes. Here it only chooses cells. */
+function driverNotes(state: ClusterState, lrp: DesiredLrp): string[] {
+  const [driver] = lrp.placement.volumeDrivers;
+  const plain = volumesOf(lrp).find((use) => volumeOf(state, use)?.driver === undefined);
+  if (driver === undefined || plain === undefined) return [];
+  return [
+    `volume ${volumeText(plain)} lies on the disk of a cell: --volume-driver only chooses cells. For a volume of that driver: skep volume create NAME --driver ${driver}`,
   ];
 }
 

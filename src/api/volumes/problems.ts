@@ -72,8 +72,8 @@ export function foundProblem({ cellId, folder, epoch, id, ...volume }: Found): V
 
 const shownMax = 5;
 
-/** For `skep status`. Data that is kept aside needs nobody at once, so it is a note. */
-export function volumeStatus(state: ClusterState, now: Millis): { problems: string[]; notes: string[] } {
+/** For `skep status`. */
+export function volumeTroubles(state: ClusterState, now: Millis): string[] {
   const volumes = [...state.volumes.all.values()].map(({ value }) => value);
   const told = [
     ...volumes.flatMap((volume) =>
@@ -86,14 +86,17 @@ export function volumeStatus(state: ClusterState, now: Millis): { problems: stri
     .map(({ volume, problem }) => `volume ${volumeText(volume)}: ${problem.text}; ${problem.hint}`);
   if (told.length > shownMax)
     problems.push(`${told.length - shownMax} more problems of volumes: skep volumes`);
-  const aside = volumes.flatMap((volume) =>
+  return problems;
+}
+
+/** Data that is kept aside needs nobody at once, so `skep status` has it among its notes. */
+export function asideNotes({ volumes }: ClusterState): string[] {
+  const aside = [...volumes.all.values()].flatMap(({ value: volume }) =>
     volume.sets
       .filter(({ kind }) => kind === 'aside')
       .map((set) => `${setName(volume, set)} on ${set.cellId}`),
   );
-  const named = `${aside.slice(0, shownMax).join(', ')}${aside.length > shownMax ? ` and ${aside.length - shownMax} more` : ''}`;
-  return {
-    problems,
-    notes: aside.length === 0 ? [] : [`older data is kept aside until you remove it: ${named}`],
-  };
+  if (aside.length === 0) return [];
+  const more = aside.length > shownMax ? ` and ${aside.length - shownMax} more` : '';
+  return [`older data is kept aside until you remove it: ${aside.slice(0, shownMax).join(', ')}${more}`];
 }

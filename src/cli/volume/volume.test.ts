@@ -59,6 +59,20 @@ describe('mounts', () => {
     expect((await skep('scale db 2 -d')).err).toContain('run on one cell and write to volume data');
   });
 
+  test.each([
+    ['-v /srv/db:/data', 'another folder on each cell'],
+    ['-v data:/data --volume-driver rbd', '--volume-driver only chooses cells'],
+  ])('%s gets a warning', async (flags, said) => {
+    expect((await skep(`run db img:1 -d ${flags}`)).err).toContain(said);
+  });
+
+  test('a task has no volume for each instance', async () => {
+    const body = { guid: 'job', image: 'img:1', mounts: [mountOf('data', { each: true })] };
+    await expect(scene.api.client.call('desireTask', { body }, scene.api)).rejects.toThrow(
+      'a task has no instances',
+    );
+  });
+
   test('with --every-cell each cell has its own, and the LRP cannot switch', async () => {
     await skep('run db img:1 -d --every-cell -v data:/data');
     expect(mounts()).toMatchObject([{ each: true }]);

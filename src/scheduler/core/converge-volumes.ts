@@ -60,6 +60,8 @@ function verdictOf(
   const uses = volumesOf(lrp, record.value);
   const because = whyNotOn(state, uses, cellId);
   const hasMoved = because?.code === 'volume-moved';
+  // It runs at most once, as a task does. So a hold waits for it, and only an operator repeats it after a loss.
+  if (lrp.completes === 'must' && (!hasMoved || isLost(state, cellId))) return undefined;
   if (isLost(state, cellId)) {
     const isGivenUp = uses.length > 0 && presence !== 'ORDINARY' && isForgotten(state, cellId);
     if (!hasMoved && !isGivenUp) return undefined;

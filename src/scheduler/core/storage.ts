@@ -3,7 +3,6 @@
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { LrpWork, TaskWork } from '../../model/auction.ts';
 import { cellOfIndex, type DesiredLrp } from '../../model/desired-lrp.ts';
-import { boundFolder, type HostPath } from '../../model/host-mounts.ts';
 import { type CellId, instanceName } from '../../model/ids.ts';
 import type { Storage } from '../../model/storage.ts';
 import type { Task } from '../../model/task.ts';
@@ -20,7 +19,7 @@ import {
 import { lrpOf } from '../../store/core/definitions.ts';
 import { volumeKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { kinOf, volumeOf } from '../../store/core/volumes.ts';
+import { hostFoldersOf, kinOf, volumeOf } from '../../store/core/volumes.ts';
 import { isLost } from './cell-watch.ts';
 import { lrpWork, taskWork } from './work.ts';
 
@@ -55,23 +54,13 @@ function storageOf(state: ClusterState, work: Mounting, place: Place): Storage {
     fresh,
     kin: kin.filter((id) => !isHomed(volumeOf(state, id))).map(volumeKey),
     drivers: [...new Set(records.flatMap(({ driver }) => driver?.name ?? []))],
-    folders: foldersOf(state, work),
+    folders: hostFoldersOf(state, work),
     wait: waitOf(state, ids, records),
   };
   const read = ids
     .map(volumeKey)
     .map((key) => ({ key, revision: state.volumes.all.get(key)?.revision ?? 0 }));
   return { ...needs, read, text: JSON.stringify(needs) };
-}
-
-function foldersOf(state: ClusterState, { domain, mounts = [] }: Mounting): HostPath[] {
-  return mounts.flatMap((mount) => {
-    const folder: HostPath | undefined =
-      mount.kind === 'host' ? mount : boundFolder(volumeOf(state, { domain, name: mount.volume }) ?? {});
-    return folder
-      ? [{ source: folder.source, readOnly: folder.readOnly === true || mount.readOnly === true }]
-      : [];
-  });
 }
 
 /** A record keeps this text, so it names the time of a copy and not its age. */

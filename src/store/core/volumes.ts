@@ -1,9 +1,12 @@
 /** What the API and the brain ask about volumes: where one is, and who mounts it. */
+
 import { cellOfIndex, type DesiredLrp, isWanted } from '../../model/desired-lrp.ts';
+import { boundFolder, type HostPath } from '../../model/host-mounts.ts';
 import type { CellId, InstanceGuid, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import {
   isSameVolume,
+  type Mounting,
   type VolumeId,
   type VolumeUse,
   volumeMounts,
@@ -141,4 +144,15 @@ function mountedWith(state: ClusterState, user: VolumeUser, id: VolumeId): Volum
   const own = stem === undefined ? '0' : id.name.slice(stem.name.length + 1);
   const uses = volumesOf(work, { index: Number(own), cellId: own });
   return uses.some((use) => isSameVolume(use, id)) ? uses : [];
+}
+
+/** What it mounts of the host, also through a volume with `o=bind`. */
+export function hostFoldersOf(state: ClusterState, { domain, mounts = [] }: Mounting): HostPath[] {
+  return mounts.flatMap((mount) => {
+    const folder: HostPath | undefined =
+      mount.kind === 'host' ? mount : boundFolder(volumeOf(state, { domain, name: mount.volume }) ?? {});
+    return folder
+      ? [{ source: folder.source, readOnly: folder.readOnly === true || mount.readOnly === true }]
+      : [];
+  });
 }
