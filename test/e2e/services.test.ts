@@ -222,6 +222,80 @@ hostTest('another application on the same host gets in after a restart of Docker
   });
 });
 
+// It comes before the firewall is flushed, because Docker can publish no port after that.
+hostTest('applications on a shared network reach each other there, and nothing else', async () => {
+  const on = (host: string) => ({ placement: { constraints: [`node.hostname == ${host}`] } });
+  const networks = [{ name: 'Proxy_net' }];
+  const web = { ...webServer(80), expose: [{ port: 80 }] };
+  await net.rig.must(
+    'h2',
+    `sed -i 's/"cell":{/&"allowOptions":["network=host"],/' /etc/skep/agent.yaml; kill $(cat /run/agent.pid)`,
+  );
+  await net.startAgent('h2');
+  const bodies: DesiredLrpInput[] = [
+    {
+      guid: 'blog_app',
+      domain: 'blog',
+      instances: 2,
+      ...web,
+      networks: [{ name: 'Proxy_net', aliases: ['news'] }],
+      service: { name: 'app', nameInstances: true, dnsrr: true },
+      // It asks for itself before it is ready.
+      extraHosts: [{ name: 'app', address: 'self' }],
+      healthcheck: { test: ['CMD-SHELL', 'wget -q -O /dev/null http://app/'], intervalMs: 500, retries: 60 },
+    },
+    {
+      guid: 'blog_db',
+      domain: 'blog',
+      ...web,
+      ...on('h1'),
+      service: { name: 'db' },
+      fixedPorts: [{ containerPort: 53, hostPort: 5300, protocol: 'udp' }],
+      dns: ['192.0.2.53'],
+    },
+    {
+      guid: 'gate_in',
+      domain: 'gate',
+      ...idler,
+      ...on('h1'),
+      networks,
+      service: { name: 'app' },
+      dnsOptions: ['ndots:2'],
+    },
+    { guid: 'gate_out', domain: 'gate', ...idler, ...on('h1'), networkMode: 'none' },
+    { guid: 'gate_host', domain: 'gate', ...webServer(8099), expose: [{ port: 8099 }], networkMode: 'host' },
+  ];
+  const notes: string[] = [];
+  for (const body of bodies) {
+    notes.push(...((await net.api().call('desireLrp', { body }, limits)).notes ?? []));
+    await runs(body.guid, body.instances ?? 1);
+  }
+  expect(notes).toEqual([expect.stringContaining('"app" leads to blog_app, which is older')]);
+  const gate = { host: 'h1', in: 'gate_in' };
+  const full = 'blog_app._proxy_net.skep.internal';
+  await eventually('the names answer', 20_000, async () => {
+    expect(await answers(gate, 'blog_app:80', 'news:80', '1.news:80', 'gate_host:8099')).toEqual([
+      index,
+      index,
+      '1',
+      '0',
+    ]);
+  });
+  // Its own `app` has no ports, and `db` is not on the network.
+  expect(await answers(gate, 'app:80', 'db:80', 'db.blog.skep.internal:80')).toEqual(['', '', '']);
+  expect(await answers({ host: 'h1', in: 'stranger' }, 'news:80', `${full}:80`)).toEqual(['', '']);
+  const found = await net.at(gate, `nslookup -type=a tasks.${full}; nslookup -type=a ${full}`);
+  const addresses = found.stdout.match(/198\.19\.[1-9]\S+/g) ?? [];
+  expect([addresses.length, new Set(addresses).size]).toEqual([4, 2]);
+  expect(await net.skep(['why', 'news:80', '--from', 'gate'])).toMatchObject({ code: 0 });
+  expect(await answers({ host: 'h1', in: 'blog_db' }, 'app:80')).toEqual([index]);
+  expect(await net.rig.must('h1', 'docker ps --format {{.Ports}}')).toContain(':5300->53/udp');
+  expect((await net.at({ host: 'h1', in: 'gate_out' }, 'ls /sys/class/net')).stdout).not.toContain('eth0');
+  expect(await answers('h2', 'localhost:8099')).toEqual(['0']);
+  expect(await answers({ host: 'h2', in: 'gate_host' }, 'gate_host:8099')).toEqual(['0']);
+  await net.insist(['rm', '-y', ...bodies.map(({ guid }) => guid)]);
+});
+
 hostTest('nobody else gets in', async () => {
   const { db, fromOutside, fromStranger } = await closedTargets();
   expect(await answers({ host: 'h1', in: 'friend' }, db.address)).toEqual(['0']);
@@ -295,79 +369,6 @@ hostTest('no request fails while instances come, move and go', async () => {
     });
   });
   for (const report of reports) expect(report.failed, told(report)).toEqual([]);
-});
-
-hostTest('applications on a shared network reach each other there, and nothing else', async () => {
-  const on = (host: string) => ({ placement: { constraints: [`node.hostname == ${host}`] } });
-  const networks = [{ name: 'Proxy_net' }];
-  const web = { ...webServer(80), expose: [{ port: 80 }] };
-  await net.rig.must(
-    'h2',
-    `sed -i 's/"cell":{/&"allowOptions":["network=host"],/' /etc/skep/agent.yaml; kill $(cat /run/agent.pid)`,
-  );
-  await net.startAgent('h2');
-  const bodies: DesiredLrpInput[] = [
-    {
-      guid: 'blog_app',
-      domain: 'blog',
-      instances: 2,
-      ...web,
-      networks: [{ name: 'Proxy_net', aliases: ['news'] }],
-      service: { name: 'app', nameInstances: true, dnsrr: true },
-      // It asks for itself before it is ready.
-      extraHosts: [{ name: 'app', address: 'self' }],
-      healthcheck: { test: ['CMD-SHELL', 'wget -q -O /dev/null http://app/'], intervalMs: 500, retries: 60 },
-    },
-    {
-      guid: 'blog_db',
-      domain: 'blog',
-      ...web,
-      ...on('h1'),
-      service: { name: 'db' },
-      fixedPorts: [{ containerPort: 53, hostPort: 5300, protocol: 'udp' }],
-      dns: ['192.0.2.53'],
-    },
-    {
-      guid: 'gate_in',
-      domain: 'gate',
-      ...idler,
-      ...on('h1'),
-      networks,
-      service: { name: 'app' },
-      dnsOptions: ['ndots:2'],
-    },
-    { guid: 'gate_out', domain: 'gate', ...idler, ...on('h1'), networkMode: 'none' },
-    { guid: 'gate_host', domain: 'gate', ...webServer(8099), expose: [{ port: 8099 }], networkMode: 'host' },
-  ];
-  const notes: string[] = [];
-  for (const body of bodies) {
-    notes.push(...((await net.api().call('desireLrp', { body }, limits)).notes ?? []));
-    await runs(body.guid, body.instances ?? 1);
-  }
-  expect(notes).toEqual([expect.stringContaining('"app" leads to blog_app, which is older')]);
-  const gate = { host: 'h1', in: 'gate_in' };
-  const full = 'blog_app._proxy_net.skep.internal';
-  await eventually('the names answer', 20_000, async () => {
-    expect(await answers(gate, 'blog_app:80', 'news:80', '1.news:80', 'gate_host:8099')).toEqual([
-      index,
-      index,
-      '1',
-      '0',
-    ]);
-  });
-  // Its own `app` has no ports, and `db` is not on the network.
-  expect(await answers(gate, 'app:80', 'db:80', 'db.blog.skep.internal:80')).toEqual(['', '', '']);
-  expect(await answers({ host: 'h1', in: 'stranger' }, 'news:80', `${full}:80`)).toEqual(['', '']);
-  const found = await net.at(gate, `nslookup -type=a tasks.${full}; nslookup -type=a ${full}`);
-  const addresses = found.stdout.match(/198\.19\.[1-9]\S+/g) ?? [];
-  expect([addresses.length, new Set(addresses).size]).toEqual([4, 2]);
-  expect(await net.skep(['why', 'news:80', '--from', 'gate'])).toMatchObject({ code: 0 });
-  expect(await answers({ host: 'h1', in: 'blog_db' }, 'app:80')).toEqual([index]);
-  expect(await net.rig.must('h1', 'docker ps --format {{.Ports}}')).toContain(':5300->53/udp');
-  expect((await net.at({ host: 'h1', in: 'gate_out' }, 'ls /sys/class/net')).stdout).not.toContain('eth0');
-  expect(await answers('h2', 'localhost:8099')).toEqual(['0']);
-  expect(await answers({ host: 'h2', in: 'gate_host' }, 'gate_host:8099')).toEqual(['0']);
-  await net.insist(['rm', '-y', ...bodies.map(({ guid }) => guid)]);
 });
 
 hostTest('a host that loses its power takes no new connection with it', async () => {
