@@ -125,7 +125,7 @@ function clip(text: string): string {
 const units: Readonly<Record<string, string>> = { string: ' characters', array: ' entries' };
 
 /** The rule that was broken, as it follows the name of the field. Messages of the schema itself come first. */
-function phrase(issue: z.core.$ZodRawIssue): string | undefined {
+export function phrase(issue: z.core.$ZodRawIssue): string | undefined {
   switch (issue.code) {
     case 'invalid_type':
       if (issue.input === undefined) return 'is required';

@@ -1,5 +1,6 @@
 /** Finds the ports that services dial without anybody declaring them. Compose opens all ports, and Skep only named ones. */
 import type { Service } from '../read/project.ts';
+import { distinct } from './spot.ts';
 
 const schemePorts = new Map(
   Object.entries({
@@ -33,7 +34,7 @@ const forms = [
   `/dev/tcp/${host}/${port}`,
 ].map((form) => new RegExp(form, 'gi'));
 
-export interface Dial {
+interface Dial {
   /** In small letters. */
   readonly host: string;
   readonly port: number;
@@ -45,29 +46,34 @@ export function textsOf({ environment = {}, command = [], entrypoint = [], healt
   return [...Object.values(environment).map((value) => value ?? ''), ...lines];
 }
 
-export function dialsOf({ environment = {} }: Service, texts: readonly string[]): Dial[] {
-  const inTexts = texts.flatMap((text) =>
-    forms.flatMap((form) =>
-      [...text.matchAll(form)].map(({ groups = {} }) => ({
-        host: groups['host'] ?? '',
-        port: Number(groups['port'] ?? schemePorts.get(groups['scheme']?.toLowerCase() ?? '')),
-      })),
-    ),
+const valid = (dials: readonly Dial[]): Dial[] =>
+  distinct(
+    dials
+      .filter((one) => one.port >= 1 && one.port <= 65_535)
+      .map((one) => ({ ...one, host: one.host.toLowerCase() })),
   );
-  // `DB_HOST=db` beside `DB_PORT=5432`.
+
+/** What a text dials, and its words with a dot, such as `tasks.db`. */
+export function scan(text: string): { readonly dials: Dial[]; readonly dotted: ReadonlySet<string> } {
+  const dials = forms.flatMap((form) =>
+    [...text.matchAll(form)].map(({ groups = {} }) => ({
+      host: groups['host'] ?? '',
+      port: Number(groups['port'] ?? schemePorts.get(groups['scheme']?.toLowerCase() ?? '')),
+    })),
+  );
+  const words = text.toLowerCase().split(/[^\w.-]+/);
+  return { dials: valid(dials), dotted: new Set(words.filter((word) => word.includes('.'))) };
+}
+
+/** `DB_HOST=db` beside `DB_PORT=5432`. */
+export function dialsInPairs({ environment = {} }: Service): Dial[] {
   const byName = new Map(
     Object.entries(environment).map(([name, value]) => [name.toUpperCase(), value ?? '']),
   );
-  const inPairs = [...byName].flatMap(([name, value]) => {
-    const stem = name.replace(/HOST_?NAME|HOSTS?|SERVER|ADDR(ESS)?/g, (word, _more, at: number) =>
-      /HOST|SERVER|ADDR/.test(name.slice(at + word.length)) ? word : 'PORT',
-    );
-    const number = [stem, `${stem}_NUMBER`, `${name}_PORT`]
-      .map((one) => byName.get(one) ?? '')
-      .find((one) => /^\d+$/.test(one));
-    return number === undefined ? [] : [{ host: value, port: Number(number) }];
+  const dials = [...byName].map(([name, host]) => {
+    const twin = name.replace(/(HOST_?NAME|HOSTS?|SERVER|ADDRESS|ADDR)(?!.*(HOST|SERVER|ADDR))/, 'PORT');
+    const values = [twin, `${twin}_NUMBER`, `${name}_PORT`].map((one) => byName.get(one) ?? '');
+    return { host, port: Number(values.find((value) => /^\d+$/.test(value))) };
   });
-  return [...inTexts, ...inPairs]
-    .filter((dial) => dial.port >= 1 && dial.port <= 65_535)
-    .map((dial) => ({ ...dial, host: dial.host.toLowerCase() }));
+  return valid(dials);
 }

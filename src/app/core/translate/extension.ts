@@ -1,10 +1,12 @@
 /** `x-skep`: what Compose cannot say. Its fields have the names and units of the API. */
 import { z } from 'zod';
+import { phrase } from '../../../api/core/validation.ts';
 import { applicationShape } from '../../../model/application.ts';
 import { autoscaleSchema } from '../../../model/autoscale.ts';
 import { desiredLrpSpecSchema } from '../../../model/desired-lrp.ts';
 import { prioritySchema } from '../../../model/placement.ts';
 import { routeShape, routeTargetSchema } from '../../../model/route.ts';
+import { backupSettingsSchema } from '../../../model/volume-backup.ts';
 import type { Path } from '../read/finding.ts';
 import { isObject, type Spot } from './spot.ts';
 
@@ -59,9 +61,13 @@ export const serviceExtensionSchema = z.strictObject({
 });
 export type ServiceExtension = z.infer<typeof serviceExtensionSchema>;
 
+const backupSchema = z.strictObject(backupSettingsSchema.shape).partial().required({ target: true });
+export type BackupWish = z.infer<typeof backupSchema>;
+
 export const volumeExtensionSchema = z.strictObject({
   /** `true`: each instance has a volume of its own. `false`: all share one. */
   each: z.boolean().optional(),
+  backup: backupSchema.optional(),
 });
 
 export const contentExtensionSchema = z.strictObject({
@@ -78,13 +84,13 @@ export function extensionOf<T extends z.ZodType>(
   ownerSpot: Spot,
 ): z.infer<T> {
   const spot = ownerSpot.at('x-skep');
-  const { data, error } = schema.safeParse(typed(owner['x-skep'] ?? {}, spot));
+  const { data, error } = schema.safeParse(typed(owner['x-skep'] ?? {}, spot), { error: phrase });
   for (const issue of error?.issues ?? []) refuseIssue(spot.at(...(issue.path as Path)), issue);
   return data ?? schema.parse({});
 }
 
 export function refuseIssue(spot: Spot, issue: z.core.$ZodIssue): void {
-  if (issue.code !== 'unrecognized_keys') return spot.refuse(`This value is wrong: ${issue.message}.`);
+  if (issue.code !== 'unrecognized_keys') return spot.refuse(`It ${issue.message}.`);
   for (const key of issue.keys)
     spot.at(key).refuse('Skep does not know this key here. docs/compose.md lists the keys of x-skep.');
 }

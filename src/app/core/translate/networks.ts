@@ -2,6 +2,7 @@
 import { serviceNameSchema } from '../../../model/service.ts';
 import { withoutTemplates } from '../../../model/templates.ts';
 import type { Service } from '../read/project.ts';
+import { textsOf } from './dialled.ts';
 import type { Fields, Job, Member } from './job.ts';
 import { cut, distinct, type Spot, some } from './spot.ts';
 
@@ -127,7 +128,8 @@ export function networkFields(job: Job, member: Member, dialsDotted: boolean): F
     domainname: service.domainname || undefined,
     extraHosts: some([...distinct(hosts), ...(knowsItself ? [{ name, address: 'self' }] : [])]),
     dns: some(service.dns),
-    dnsSearch: some(service.dns_search),
+    // A dot means no domain.
+    dnsSearch: some(service.dns_search)?.filter((domain) => domain !== '.'),
     dnsOptions: some([...options, ...(needsDots ? ['ndots:2'] : [])]),
   };
 }
@@ -136,8 +138,8 @@ const gossips =
   /(^|\/)(consul|nomad|serf|cassandra|scylla|hazelcast|cockroach|redis-cluster|mariadb-galera)(:|@|$)/;
 
 /** The address of a container is valid only on its host. */
-export function warnOfOwnAddress({ service, spot }: Member, texts: readonly string[]): void {
-  const asksForIt = texts.some((text) =>
+export function warnOfOwnAddress({ service, spot }: Member): void {
+  const asksForIt = textsOf(service).some((text) =>
     /hostname -[iI]\b|\bGet(Private|Interface)IP\b|--cluster-enabled[ =]yes/.test(text),
   );
   const key = gossips.test(service.image ?? '') ? ['image'] : asksForIt ? [] : undefined;

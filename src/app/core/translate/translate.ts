@@ -1,18 +1,16 @@
 /** Turns a Compose project into an application, and says what happens to everything that it cannot honour. */
-import type { z } from 'zod';
-import { type ApplicationSpec, applicationSpecSchema, specProblem } from '../../../model/application.ts';
+import type { ApplicationSpec } from '../../../model/application.ts';
 import { applicationLimits, lrpNameOf } from '../../../model/application-names.ts';
-import { howToAllow, rightsOf } from '../../../model/container-rights.ts';
-import { usesOf } from '../../../model/secret-use.ts';
-import { type Finding, isRefused, type Path } from '../read/finding.ts';
+import { type Finding, isRefused } from '../read/finding.ts';
 import type { Reading } from '../read/reading.ts';
 import { type Build, buildOf } from './builds.ts';
+import { checked } from './check-result.ts';
 import { limitFields, optionFields, textFields } from './container.ts';
 import { Contents } from './contents.ts';
 import { dependenciesOf, deployFields, updateOf } from './deploy.ts';
-import { dialsOf, textsOf } from './dialled.ts';
+import { dialsInPairs, scan, textsOf } from './dialled.ts';
 import type { Disk } from './disk.ts';
-import { extensionOf, projectExtensionSchema, refuseIssue, serviceExtensionSchema } from './extension.ts';
+import { extensionOf, projectExtensionSchema, serviceExtensionSchema } from './extension.ts';
 import { type Carried, namedFilesOf } from './files.ts';
 import type { Fields, Job, Member } from './job.ts';
 import { reportKeys } from './keys.ts';
@@ -36,6 +34,8 @@ export interface Translation {
   readonly spec?: ApplicationSpec;
   readonly findings: readonly Finding[];
   readonly builds: readonly Build[];
+  /** The client sets them after the apply, because only it can show the password of a new repository. */
+  readonly backups?: Volumes['backups'];
 }
 
 /** A service, as far as it does not depend on the others. */
@@ -91,7 +91,12 @@ export function translate({ project, sources }: Reading, disk: Disk): Translatio
   });
   const shown = distinct(findings.map((one) => ({ ...one, text: passwords.hide(one.text) })));
   const builds = drafts.flatMap(({ build }) => build ?? []);
-  return { findings: shown, builds, ...(spec !== undefined && !isRefused(shown) && { spec }) };
+  return {
+    findings: shown,
+    builds,
+    backups: volumes.backups,
+    ...(spec !== undefined && !isRefused(shown) && { spec }),
+  };
 }
 
 /** The reader warns of each variable that is not set, but those of `x-skep.stored` need no value. */
@@ -104,26 +109,30 @@ export function withoutStored(findings: readonly Finding[], { project }: Reading
 
 function servicesOf(job: Job, drafts: readonly Draft[]) {
   const owners = ownersOf(job);
-  const dials = drafts.flatMap(({ member, texts }) =>
-    dialsOf(member.service, texts).flatMap(({ host, port }) => {
-      const to = owners.get(host) ?? owners.get(host.replace(/^(tasks|\d+)\./, ''));
-      return to === undefined ? [] : [{ to, port, by: member.name }];
-    }),
+  // Many services may mount one large file.
+  const scans = new Map([...new Set(drafts.flatMap(({ texts }) => texts))].map((text) => [text, scan(text)]));
+  const found = drafts.map(({ texts }) => texts.flatMap((text) => scans.get(text) ?? []));
+  const dials = drafts.flatMap(({ member }, at) =>
+    [...(found[at] ?? []).flatMap((one) => one.dials), ...dialsInPairs(member.service)].flatMap(
+      ({ host, port }) => {
+        const to = owners.get(host) ?? owners.get(host.replace(/^(tasks|\d+)\./, ''));
+        return to === undefined ? [] : [{ to, port, by: member.name }];
+      },
+    ),
   );
   const dotted = [...owners.keys()].flatMap((name) => [
     `tasks.${name}`,
     ...(name.includes('.') ? [name] : []),
   ]);
-  const mentions = drafts.map(({ texts }) =>
-    dotted.filter((name) => texts.some((text) => text.includes(name))),
-  );
+  const mentions = found.map((all) => dotted.filter((name) => all.some((one) => one.dotted.has(name))));
+  const mentioned = new Set(mentions.flat());
   return drafts.map((draft, at) => {
-    const { member, ports, texts } = draft;
+    const { member, ports } = draft;
     const names = [...owners].filter(([, owner]) => owner === member).map(([name]) => name);
     const dialled = distinct(dials.filter(({ to }) => to === member).map(({ port, by }) => ({ port, by })));
     ports.expose.push(...dialled.map(({ port }) => ({ port, protocol: 'tcp' as const })));
-    const isAskedForTasks = names.some((name) => mentions.flat().includes(`tasks.${name}`));
-    warnOfOwnAddress(member, texts);
+    const isAskedForTasks = names.some((name) => mentioned.has(`tasks.${name}`));
+    warnOfOwnAddress(member);
     const fields = {
       ...lrpOf(job, draft),
       ...reachFields(job, draft, names, isAskedForTasks),
@@ -212,77 +221,4 @@ function overridden(job: Job, { extension }: Member, fields: Fields): Record<str
         job.contents.keep(kind, use['name'], stored.includes(use['name']));
   }
   return withoutNull(lrp);
-}
-
-/** Checks the result as the server will, and leads each complaint back to its line. */
-function checked(job: Job, volumes: Volumes, input: unknown): ApplicationSpec | undefined {
-  const { data, error } = applicationSpecSchema.safeParse(input);
-  for (const issue of error?.issues ?? []) {
-    const [section, at] = issue.path;
-    const member = section === 'services' && typeof at === 'number' ? job.members[at] : undefined;
-    const volume = section === 'volumes' && typeof at === 'number' ? volumes.list()[at] : undefined;
-    if (member !== undefined) refuseField(member, issue);
-    else refuseIssue(volume?.spot ?? job.top.at(`${String(section)}`), issue);
-  }
-  if (data === undefined) return undefined;
-  // Absent and undefined fields must compare as equal.
-  const spec: ApplicationSpec = JSON.parse(JSON.stringify(data));
-  const used = new Set(
-    spec.services.flatMap(({ lrp }) => usesOf(lrp).map(({ kind, name }) => `${kind} ${name}`)),
-  );
-  spec.secrets = spec.secrets.filter(({ kind, name }) => used.has(`${kind} ${name}`));
-  const problem = specProblem(spec);
-  if (problem !== undefined)
-    return job.top.at('services').refuse(`The parts do not fit together: ${problem}.`);
-  const bytes = spec.secrets.reduce((sum, { base64 = '' }) => sum + (base64.length * 3) / 4, 0);
-  if (bytes > applicationLimits.contentBytes)
-    job.top
-      .at('services')
-      .refuse(
-        `Its files and secrets have more than ${applicationLimits.contentBytes / 2 ** 20} MiB together. Put large files into the images.`,
-      );
-  for (const [at, { lrp }] of spec.services.entries()) {
-    const rights = rightsOf(lrp);
-    if (rights.length > 0)
-      job.members[at]?.spot.note(`It runs only on cells whose settings allow it: ${howToAllow(rights)}.`);
-  }
-  return spec;
-}
-
-/** The keys that a field of an LRP comes from, where the name in snake case does not say it. */
-const origins: Readonly<Record<string, readonly string[]>> = {
-  action: ['working_dir', 'command'],
-  env: ['environment'],
-  instances: ['deploy', 'scale'],
-  placement: ['deploy', 'platform'],
-  mounts: ['volumes'],
-  files: ['configs', 'volumes'],
-  fixedPorts: ['ports'],
-  service: ['ports', 'networks'],
-  stopGraceMs: ['stop_grace_period'],
-  shmMb: ['shm_size'],
-  memoryMb: ['mem_limit', 'deploy'],
-  memoryReservationMb: ['mem_reservation', 'deploy'],
-  cpuMilli: ['cpus', 'deploy'],
-  maxPids: ['pids_limit', 'deploy'],
-  dnsOptions: ['dns_opt'],
-  update: ['deploy'],
-};
-
-function refuseField({ service, spot, extension }: Member, issue: z.core.$ZodIssue): void {
-  const [part = '', ...rest] = issue.path.slice(2) as Path;
-  const [field, ...inner] = part === 'lrp' ? rest : [part, ...rest];
-  const name = `${field}`;
-  if (name in extension.lrp) return refuseIssue(spot.at('x-skep', 'lrp', name, ...inner), issue);
-  const keys = origins[name] ?? [name.replace(/[A-Z]/g, (capital) => `_${capital.toLowerCase()}`)];
-  const key = keys.find((one) => one in service);
-  const list: unknown = key === undefined ? undefined : Reflect.get(service, key);
-  const [index] = inner;
-  const step =
-    typeof index === 'number' && !(name in origins) && isObject(list) ? Object.keys(list)[index] : undefined;
-  spot
-    .at(...(key === undefined ? [] : [key]), ...(step === undefined ? [] : [step]))
-    .refuse(
-      `Skep cannot use this: ${[name, ...inner].join('.')} ${issue.message.replace(/^(?=[A-Z])/, 'is wrong: ')}.`,
-    );
 }

@@ -3,7 +3,7 @@ import type { ApplicationVolume } from '../../../model/application.ts';
 import { fillTemplates } from '../../../model/templates.ts';
 import type { Volume } from '../read/project.ts';
 import { localPathOf } from './disk.ts';
-import { extensionOf, volumeExtensionSchema } from './extension.ts';
+import { type BackupWish, extensionOf, volumeExtensionSchema } from './extension.ts';
 import type { Job, Member } from './job.ts';
 import { type Spot, slugOf } from './spot.ts';
 
@@ -21,6 +21,7 @@ export class Volumes {
   readonly #declared = new Map<string, Declared>();
   /** The folders that become volumes. None lies inside another. */
   readonly #roots: readonly string[];
+  readonly backups: { readonly volume: string; readonly settings: BackupWish }[] = [];
 
   constructor(job: Job) {
     this.#job = job;
@@ -35,7 +36,7 @@ export class Volumes {
   }
 
   #declare(volume: Volume, spot: Spot): Declared {
-    const { each, ...settings } = extensionOf(volumeExtensionSchema, volume, spot);
+    const { each, backup, ...settings } = extensionOf(volumeExtensionSchema, volume, spot);
     const { driver = 'local', driver_opts: options = {}, external } = volume;
     const { type = '', o = '', device = '' } = options;
     if (driver === 'local' && type === 'tmpfs') return { tmpfs: o };
@@ -53,6 +54,9 @@ export class Volumes {
       { name, adopt, external, driver: isLocal ? undefined : { name: driver, options }, ...settings },
       spot,
     );
+    if (backup !== undefined && !isLocal)
+      spot.at('x-skep', 'backup').refuse('Skep backs up no volume that has a driver.');
+    else if (backup !== undefined) this.backups.push({ volume: name, settings: backup });
     return { name, each: each ?? (isNumbered || undefined), isLocal };
   }
 
