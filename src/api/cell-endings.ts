@@ -1,7 +1,7 @@
 /** The report of a cell that a one-shot instance has ended. */
-import { type ActualLrp, complete, crash } from '../model/actual-lrp.ts';
+import { type ActualLrp, crash } from '../model/actual-lrp.ts';
 import { instanceName } from '../model/ids.ts';
-import { endingOf } from '../model/one-shot.ts';
+import { complete, endingOf } from '../model/one-shot.ts';
 import { lrpOf } from '../store/core/definitions.ts';
 import { actualKey } from '../store/core/keys.ts';
 import type { Versioned } from '../store/core/state.ts';

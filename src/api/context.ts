@@ -11,7 +11,7 @@ import type { DesiredLrp } from '../model/desired-lrp.ts';
 import type { CellId, Millis, ProcessGuid } from '../model/ids.ts';
 import type { Task } from '../model/task.ts';
 import type { Backups } from '../store/backup-keeper.ts';
-import type { Bbs } from '../store/bbs.ts';
+import type { Bbs, Comparison } from '../store/bbs.ts';
 import type { ClusterState } from '../store/core/state.ts';
 import type { AskingStatuses, EtcdFigures, MemberStatus, Members } from '../store/members.ts';
 import type { Replica } from '../store/replica.ts';
@@ -110,6 +110,17 @@ export type Question =
       readonly canary?: number | undefined;
       /** The task that runs before any instance is replaced. */
       readonly before?: Task | undefined;
+    }
+  /** Several LRPs at once. With `update`, the instances are replaced. `isFirst`: it is removed before the others begin. */
+  | {
+      readonly kind: 'application';
+      readonly lrps: readonly {
+        readonly next: DesiredLrp;
+        readonly update?:
+          | { readonly atOnce: number; readonly stopFirst: boolean; readonly canary?: number | undefined }
+          | undefined;
+      }[];
+      readonly gone: readonly { readonly lrp: DesiredLrp; readonly isFirst: boolean }[];
     };
 
 interface Planner {
@@ -186,6 +197,8 @@ export interface Call {
   readonly actor: string;
   /** What is proved about the caller. Absent for calls of the server itself. */
   readonly caller?: Caller | undefined;
+  /** `write` changes nothing when one of these records has changed. */
+  readonly guards?: readonly Comparison[];
   readonly signal: AbortSignal;
 }
 

@@ -4,6 +4,14 @@ import type { Handler } from './context.ts';
 import type { RouteName } from './core/routes.ts';
 import { traceRoute } from './edge/trace.ts';
 import { addAddress, listAddresses, removeAddress } from './handlers/addresses.ts';
+import {
+  applyApplication,
+  getApplication,
+  getApplicationSpec,
+  listApplications,
+  planApplication,
+  removeApplication,
+} from './handlers/applications.ts';
 import { challenge, enter, whoAmI } from './handlers/auth/enter.ts';
 import { join, renewCertificate } from './handlers/auth/joining.ts';
 import { listCertificates, revokeCertificates } from './handlers/auth/revoke.ts';
@@ -98,6 +106,12 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   startVolumeBackup,
   listVolumeBackups,
   restoreVolume,
+  applyApplication,
+  getApplication,
+  getApplicationSpec,
+  listApplications,
+  planApplication,
+  removeApplication,
   listTasks,
   desireTask,
   getTask,

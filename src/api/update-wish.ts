@@ -29,6 +29,8 @@ import { admitMounts, refuseSwitch } from './volumes/admit.ts';
 export interface PinnedWish extends UpdateWish {
   /** Of the image in `change`, as `pinWished` found it. */
   readonly imageDigest: string | undefined;
+  /** Routes that may lose their port, because the caller moves them afterwards. */
+  readonly ownRoutes?: readonly string[];
 }
 
 export interface Wished {
@@ -65,7 +67,7 @@ export function wishedOf(
   refuseSwitch(desired, next);
   if (next.service !== desired.service || fields.some((field) => portFields.has(field)))
     refuseReached(state, next);
-  refuseLostPort(state, desired, next);
+  refuseLostPort(state, desired, next, wish.ownRoutes);
   refuseCanary(next, wish);
   const isDone = isSame && allRun(state, desired);
   if (running !== undefined && !wish.takeOver && !isDone) throw goesOn(state, running);

@@ -60,7 +60,7 @@ export async function write<T>(
     storeDeadlineMs,
     call.signal,
     () => noQuorum(storeDeadlineMs),
-    (signal) => tryWrite(context, keys, decide, signal),
+    (signal) => tryWrite(context, keys, decide, { ...call, signal }),
   );
   await showWrite(context, written.revision, call.signal);
   return written;
@@ -70,7 +70,7 @@ async function tryWrite<T>(
   context: ApiContext,
   wanted: readonly (string | Unique)[],
   decide: (records: readonly (StoredRecord | undefined)[]) => Decision<T>,
-  signal: AbortSignal,
+  { signal, guards = [] }: Call,
 ): Promise<Written<T>> {
   const own = wanted.filter((key) => typeof key === 'string');
   const turns = [...new Set(wanted.flatMap((key) => (typeof key === 'string' ? [] : turnKey(key.unique))))];
@@ -83,7 +83,7 @@ async function tryWrite<T>(
     if (puts.length === 0 && deletes.length === 0) return { revision, result };
     const compare = keys.map((key, i) => ({ key, revision: records[i]?.revision ?? 0 }));
     const mutation: Mutation = {
-      compare,
+      compare: [...compare, ...guards],
       puts: [...puts, ...turns.map((key) => ({ key, value: '{}' }))],
       deletes,
     };

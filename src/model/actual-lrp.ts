@@ -310,22 +310,6 @@ export function crash(
   return moved(told, { state, crashCount, crashes, since: now }, now);
 }
 
-/** It has ended well, now or before an update that failed. Its crashes do not count any more. */
-export function complete(
-  lrp: ActualLrp,
-  completed: NonNullable<ActualLrp['completed']>,
-  now: Millis,
-): ActualLrp {
-  const fresh = withDefinition(awaitingHome(lrp, now), completed.definition);
-  return {
-    ...fresh,
-    state: 'COMPLETED',
-    since: completed.at,
-    completed,
-    ...(lrp.rollout && { rollout: lrp.rollout }),
-  };
-}
-
 /** CLAIMED, RUNNING or CRASHED → UNCLAIMED: it needs a place again. */
 export function unclaim(lrp: ActualLrp, now: Millis): ActualMove {
   if (lrp.state === 'UNCLAIMED') return refused('ActualLRPCannotBeUnclaimed');

@@ -56,6 +56,8 @@ export const applySchema = z.object({
   by: z.string(),
   /** Services come in the order of their dependencies. */
   steps: z.array(stepSchema),
+  /** `true`: at the end of `down`, its history and its secrets are deleted. */
+  forget: z.boolean().optional(),
   /** Absent: it goes on. */
   endedAt: z.number().optional(),
 });

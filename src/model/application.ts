@@ -7,6 +7,7 @@ import { rolloutAtOnceMax } from './rollout.ts';
 import { routeName, routeSpecSchema } from './route.ts';
 import { secretKindSchema, secretNameSchema } from './secret.ts';
 import { volumeDriverSchema, volumeNameSchema } from './volume.ts';
+import { standbySettingSchema } from './volume-standby.ts';
 
 /** As the name of a Compose project. It is a part of host names. */
 export const applicationNameSchema = z
@@ -59,6 +60,8 @@ const volumeSchema = z.strictObject({
   /** As the mounts name it. With `each` in a mount, the settings count for `NAME.0`, `NAME.1` and so on. */
   name: volumeNameSchema,
   driver: volumeDriverSchema.optional(),
+  /** `false`: no standby copy. Absent: it stays as an operator has set it. */
+  standby: standbySettingSchema.or(z.literal(false)).optional(),
   /** `true`: it must exist already. */
   external: z.boolean().optional(),
   /** The name of a Docker volume. If a cell has one and this volume is new, it is adopted where it lies. */

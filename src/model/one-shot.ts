@@ -1,6 +1,8 @@
 /** Instances that may end for good: those of an LRP with `completes`. */
+import { type ActualLrp, awaitingHome, withDefinition } from './actual-lrp.ts';
 import { type CrashCause, hasStarted } from './crash-cause.ts';
 import type { Defined } from './definition.ts';
+import type { Millis } from './ids.ts';
 
 /**
  * `completed`: it has done its work. `failed`: it may have done a part of it, so only an operator repeats it. Undefined:
@@ -17,4 +19,20 @@ export function endingOf(completes: Defined['completes'], cause: Cause | undefin
   if (completes === 'may') return isClean && cause.isUnseen !== true ? 'completed' : undefined;
   if (isClean) return 'completed';
   return hasStarted(cause.code) ? 'failed' : undefined;
+}
+
+/** It has ended well, now or before an update that failed. Its crashes do not count any more. */
+export function complete(
+  lrp: ActualLrp,
+  completed: NonNullable<ActualLrp['completed']>,
+  now: Millis,
+): ActualLrp {
+  const fresh = withDefinition(awaitingHome(lrp, now), completed.definition);
+  return {
+    ...fresh,
+    state: 'COMPLETED',
+    since: completed.at,
+    completed,
+    ...(lrp.rollout && { rollout: lrp.rollout }),
+  };
 }

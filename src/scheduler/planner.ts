@@ -8,7 +8,7 @@ import { SkepError } from '../base/core/errors.ts';
 import { inSlices } from '../base/slices.ts';
 import type { Millis, ProcessGuid } from '../model/ids.ts';
 import type { ClusterState } from '../store/core/state.ts';
-import { planSteps, type WhatIf } from './core/plan.ts';
+import { type CellsOf, planSteps, type WhatIf } from './core/plan.ts';
 import type { PlanOutcome } from './core/plan-text.ts';
 import { type Shortfall, shortfallSteps } from './core/shortfall.ts';
 import { type InstanceStanding, standingOf } from './core/standing.ts';
@@ -40,14 +40,15 @@ interface WhatIfPlanner {
   plan(state: ClusterState, request: WhatIf, clock: Clock, signal: AbortSignal): Promise<PlanOutcome>;
 }
 
-export function createPlanner(): WhatIfPlanner {
+/** @param cellsOf keeps the cells up to date, so that the plan of an application need not count all instances */
+export function createPlanner(cellsOf?: CellsOf): WhatIfPlanner {
   let isPlaying = false;
   return {
     async plan(state, request, clock, signal) {
       if (isPlaying) throw busy();
       isPlaying = true;
       try {
-        return await inSlices(planSteps(state, request, clock.now()), clock, signal);
+        return await inSlices(planSteps(state, request, clock.now(), cellsOf), clock, signal);
       } finally {
         isPlaying = false;
       }

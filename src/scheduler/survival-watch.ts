@@ -11,6 +11,7 @@ import { defaults } from '../model/defaults.ts';
 import type { ClusterState, Touched } from '../store/core/state.ts';
 import type { Replica } from '../store/replica.ts';
 import { LateUsage } from './core/kept-usage.ts';
+import type { CellsOf } from './core/plan.ts';
 import { type Survival, survivalSteps } from './core/survive.ts';
 
 export interface SurvivalWatchOptions {
@@ -24,6 +25,8 @@ export interface SurvivalWatchOptions {
 export interface SurvivalWatch {
   /** The last answer. Its `revision` says which state it is about. */
   current(): Survival | undefined;
+  /** It keeps count of the cells anyway, so plans can have them. */
+  readonly cellsOf: CellsOf;
   readonly done: Promise<void>;
 }
 
@@ -36,7 +39,7 @@ const stepsMax = 256;
 
 export function createSurvivalWatch(options: SurvivalWatchOptions): SurvivalWatch {
   const watch = new Watch(options);
-  return { current: () => watch.answer, done: watch.done };
+  return { current: () => watch.answer, cellsOf: (state) => watch.cells(state), done: watch.done };
 }
 
 class Watch {
@@ -89,7 +92,7 @@ class Watch {
 
   async #work(state: ClusterState): Promise<Survival> {
     const { clock } = this.#options;
-    const steps = survivalSteps({ state, cells: () => this.#cells(state) });
+    const steps = survivalSteps({ state, cells: () => this.cells(state) });
     let step = steps.next();
     while (step.done !== true) {
       const until = clock.monotonic() + defaults.survivalSliceMs;
@@ -110,7 +113,7 @@ class Watch {
   }
 
   /** The cells, once all changes have been read. */
-  *#cells(state: ClusterState): Generator<void, readonly AuctionCell[]> {
+  *cells(state: ClusterState): Generator<void, readonly AuctionCell[]> {
     while (!this.#usage.read(state, cellsPerStep)) yield;
     return this.#usage.cells(state);
   }

@@ -32,6 +32,14 @@ export const routeRights: { readonly [N in RouteName]: Right } = {
   startVolumeBackup: 'change',
   listVolumeBackups: 'change',
   restoreVolume: 'change',
+  listApplications: 'read',
+  getApplication: 'read',
+  // It holds the values of variables and the hashes of passwords.
+  getApplicationSpec: 'change',
+  // A plan tells whether a guessed value of a secret is right.
+  planApplication: 'change',
+  applyApplication: 'change',
+  removeApplication: 'change',
   listTasks: 'read',
   desireTask: 'change',
   getTask: 'read',

@@ -113,12 +113,12 @@ export const applicationPlanSchema = z.object({
   ),
   /**
    * Only volumes that something happens to. `fill`: the client must fill it from `folder` before it applies the plan.
-   * `outdated`: the folder has changed since. `leave`: no service mounts it any more, and it stays.
+   * `outdated`: the folder has changed since. `refill`: the client replaces its data. `leave`: no service mounts it any more, and it stays.
    */
   volumes: z.array(
     z.object({
       name: z.string(),
-      action: z.enum(['create', 'update', 'fill', 'outdated', 'leave']),
+      action: z.enum(['create', 'update', 'fill', 'outdated', 'refill', 'leave']),
       folder: z.string().optional(),
       differences: z.array(differenceSchema),
     }),

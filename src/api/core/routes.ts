@@ -13,6 +13,7 @@ import { cellIdSchema, domainNameSchema, processGuidSchema, taskGuidSchema } fro
 import { passphraseLockSchema } from '../../model/keyring.ts';
 import { taskSchema, taskSpecSchema } from '../../model/task.ts';
 import { addressRoutes } from './address-routes.ts';
+import { applicationRoutes } from './application-routes.ts';
 import { authRoutes } from './auth-routes.ts';
 import { backupRoutes } from './backup-routes.ts';
 import {
@@ -309,6 +310,7 @@ export const routes = {
   ...edgeRoutes,
   ...backupRoutes,
   ...secretRoutes,
+  ...applicationRoutes,
   ...volumeRoutes,
   ...serverRoutes,
   ...authRoutes,

@@ -42,5 +42,5 @@ export const updateShape = {
    */
   before: z.array(z.string().max(131_072)).min(1).max(1_024).optional(),
 };
-const updateWishSchema = z.strictObject(updateShape);
+export const updateWishSchema = z.strictObject(updateShape);
 export type UpdateWish = z.output<typeof updateWishSchema>;

@@ -125,8 +125,14 @@ export function refuseRoutedPorts(
 }
 
 /** Throws when a change takes away the port that a route leads to. */
-export function refuseLostPort({ edge }: ClusterState, before: DesiredLrp, next: DesiredLrp): void {
+export function refuseLostPort(
+  { edge }: ClusterState,
+  before: DesiredLrp,
+  next: DesiredLrp,
+  except: readonly string[] = [],
+): void {
   for (const name of edge.routesTo.get(next.guid) ?? []) {
+    if (except.includes(name)) continue;
     const route = edge.routes.get(name)?.value;
     const port = route?.targets.find(({ guid }) => guid === next.guid)?.port ?? 0;
     if (route === undefined || !tcpPortsOf(before).includes(port) || tcpPortsOf(next).includes(port))

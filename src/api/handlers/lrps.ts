@@ -5,6 +5,7 @@ import { randomName } from '../../base/core/rng.ts';
 import {
   updateLrp as applyUpdate,
   type DesiredLrp,
+  type DesiredLrpSpec,
   type DesiredLrpUpdate,
   desireLrp as freshLrp,
   removeLrp as markRemoved,
@@ -25,7 +26,7 @@ import { autoscaleNotes, withNotes } from '../autoscale/explain.ts';
 import { asKnown } from '../away-cells.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
 import { autoscaleChanges } from '../core/autoscale-text.ts';
-import type { LrpView } from '../core/routes.ts';
+import type { LrpView, RouteOutput } from '../core/routes.ts';
 import { refuseLostPort } from '../edge/ports.ts';
 import { usageField } from '../figures.ts';
 import { pinImage } from '../images.ts';
@@ -62,7 +63,21 @@ function knownView({ figures }: ApiContext, state: ClusterState, desired: Desire
 }
 
 /** Throws `ResourceExists` when the name is in use, also while the instances of a removed LRP still stop. */
-export const desireLrp: Handler<'desireLrp'> = async (context, { body }, call) => {
+export const desireLrp: Handler<'desireLrp'> = (context, { body }, call) =>
+  createLrp(
+    context,
+    body,
+    () => pinImage(context, context.replica.state, undefined, body, call.signal),
+    call,
+  );
+
+/** @param pin finds the exact image */
+export async function createLrp(
+  context: ApiContext,
+  body: DesiredLrpSpec,
+  pin: () => Promise<string | undefined>,
+  call: Call,
+): Promise<RouteOutput<'desireLrp'>> {
   const later = laterOptionOf(body);
   if (later !== undefined) refuseOlderHosts(context.replica.state, later);
   if (body.entrypoint !== undefined) refuseOlderHosts(context.replica.state, 'an entrypoint');
@@ -72,9 +87,7 @@ export const desireLrp: Handler<'desireLrp'> = async (context, { body }, call) =
   const key = desiredKey(body.guid);
   const { state } = context.replica;
   if (body.pull !== undefined) refuseOlderHosts(state, 'a pull policy');
-  const imageDigest = state.desired.has(body.guid)
-    ? undefined
-    : await pinImage(context, state, undefined, body, call.signal);
+  const imageDigest = state.desired.has(body.guid) ? undefined : await pin();
   const written = await write(context, call, [key, ...uniquesOf(body)], ([record]) => {
     refuseExisting(body.guid, record);
     refuseReached(context.replica.state, body);
@@ -96,7 +109,7 @@ export const desireLrp: Handler<'desireLrp'> = async (context, { body }, call) =
     ...mountNotes(state, undefined, written.result),
   ]);
   return { revision: written.revision, desired: written.result, ...told };
-};
+}
 
 async function allowEveryCell(
   context: ApiContext,

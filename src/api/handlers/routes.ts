@@ -9,7 +9,7 @@ import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import type { RouteChange } from '../core/edge-routes.ts';
-import { changedRoute, type RoutePlace } from '../core/route-change.ts';
+import { changedRoute, type PortsOf, type RoutePlace } from '../core/route-change.ts';
 import { settingsOf, targetsText } from '../core/route-text.ts';
 import { sortedRoutes } from '../edge/list.ts';
 import { noSuchRoute, parseRouteName } from '../edge/name.ts';
@@ -39,7 +39,7 @@ export const listRoutes: Handler<'listRoutes'> = async (context, { query }, call
 export const checkRoute: Handler<'checkRoute'> = async (context, { query }, call) => {
   const place = parseRouteName(query.name);
   const name = routeName(place);
-  await admit(context, place, call.signal);
+  await admitRoute(context, place, call.signal);
   const before = context.replica.state.edge.routes.get(name)?.value;
   if (before === undefined) refuseSameServerName(context.replica.state, { ...place, https: 'redirect' });
   else refuseOwned(before, [query]);
@@ -48,7 +48,7 @@ export const checkRoute: Handler<'checkRoute'> = async (context, { query }, call
 
 export const addRoute: Handler<'addRoute'> = async (context, { body }, call) => {
   const place = parseRouteName(body.name);
-  const notes = await admit(context, place, call.signal);
+  const notes = await admitRoute(context, place, call.signal);
   const saved = await save(context, call, place, (before) => {
     if (before === undefined) return body;
     refuseOwned(before, body.targets);
@@ -74,7 +74,11 @@ function newPorts(state: ClusterState, place: RoutePlace): number[] {
   return hostPortsOf(place).filter((port) => !routed.has(port));
 }
 
-async function admit(context: ApiContext, place: RoutePlace, signal: AbortSignal): Promise<string[]> {
+export async function admitRoute(
+  context: ApiContext,
+  place: RoutePlace,
+  signal: AbortSignal,
+): Promise<string[]> {
   const state = await currentState(context, signal);
   refuseOlderHosts(state, 'routes');
   const { listen = 0, host } = place;
@@ -102,7 +106,10 @@ function refuseOwned(route: Route, named: readonly { readonly guid: string }[]):
 }
 
 /** On port 443, the edge hosts either answer TLS for a name or pass it on. */
-function refuseSameServerName(state: ClusterState, route: RoutePlace & Pick<RouteSpec, 'https'>): void {
+export function refuseSameServerName(
+  state: ClusterState,
+  route: RoutePlace & Pick<RouteSpec, 'https'>,
+): void {
   const hasTls = ({ listen, https }: typeof route): boolean =>
     listen === undefined ? https !== 'off' : listen === 443;
   for (const [name, { value: other }] of hasTls(route) ? state.edge.routes : []) {
@@ -122,11 +129,21 @@ function refuseTooMany(state: ClusterState, route: Route): void {
   });
 }
 
-async function save(
+const save = (
   context: ApiContext,
   call: Call,
   place: RoutePlace,
   changeOf: (before: Route | undefined) => RouteChange,
+) =>
+  saveRoute(context, call, place, (before, portsOf) =>
+    changedRoute(place, before, changeOf(before), portsOf),
+  );
+
+export async function saveRoute(
+  context: ApiContext,
+  call: Call,
+  place: RoutePlace,
+  specOf: (before: Route | undefined, portsOf: PortsOf) => RouteSpec,
 ) {
   const name = routeName(place);
   const { state } = context.replica;
@@ -136,7 +153,7 @@ async function save(
   );
   const { revision, result } = await write(context, call, [routeKey(name), ...uniques], ([record]) => {
     const before = nounOf('route', record);
-    const spec = changedRoute(place, before, changeOf(before), (guid) =>
+    const spec = specOf(before, (guid) =>
       containerPortsOf(state, refuseRemoved(state, guid, state.desired.get(guid)?.value)),
     );
     const route: Route = { v: 1, ...spec, at: context.clock.now(), by: call.actor };

@@ -7,6 +7,7 @@ import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { firstVersion, type Need, needsOf, secretOf } from '../../store/core/secrets.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
+import type { RouteOutput } from '../core/routes.ts';
 import { inUse } from '../core/secret-text.ts';
 import { noSuchSecret } from '../secrets/pin.ts';
 import { putValue, readValue } from '../secrets/values.ts';
@@ -46,13 +47,38 @@ export const readFile: Handler<'readFile'> = async (context, { params, query }, 
 
 export const setSecret: Handler<'setSecret'> = async (context, { params, query, body }, call) => {
   const id = { ...query, ...params };
+  refuseOlderHosts(await currentState(context, call.signal), 'secrets and files');
+  const skips: Storing['skips'] = (needs, number) =>
+    needs.flatMap(({ guid, lrp }) =>
+      lrp ? [{ guid, why: `version ${number} was set without an update` }] : [],
+    );
+  const how = { from: body.from, skips: body.update ? undefined : skips };
+  return await storeSecret(context, call, id, () => givenValue(context, id, body, call), how);
+};
+
+interface Storing {
+  /** The earlier version that has this value. */
+  readonly from: number | undefined;
+  /** The LRPs that do not get the new version by themselves. */
+  readonly skips:
+    | ((needs: readonly Need[], number: number) => NonNullable<SecretVersion['skips']>)
+    | undefined;
+}
+
+/** Stores a new version, unless the newest has this value. */
+export async function storeSecret(
+  context: ApiContext,
+  call: Call,
+  id: SecretId,
+  valueOf: () => Promise<Buffer>,
+  { from, skips }: Storing,
+): Promise<RouteOutput<'setSecret'>> {
   const key = secretKey(id);
-  const state = await currentState(context, call.signal);
-  refuseOlderHosts(state, 'secrets and files');
+  const { state } = context.replica;
   // This writes nothing. It reads as a write does, so it says soon when there is no majority.
   const read = await write(context, call, [key], ([record]) => ({ result: nounOf('secret', record) }));
   const newest = read.result?.versions[0].number;
-  const value = await givenValue(context, id, body, call);
+  const value = await valueOf();
   // A value whose key is lost cannot be compared. To set it again is the remedy.
   const old = newest && (await readValue(context, id, newest, call.signal).catch(() => undefined));
   if (old && old.equals(value)) return { revision: read.revision, version: newest, isNew: false };
@@ -62,20 +88,19 @@ export const setSecret: Handler<'setSecret'> = async (context, { params, query, 
     const before: readonly SecretVersion[] = nounOf('secret', record)?.versions ?? [];
     if (before[0]?.number !== newest) throw setMeanwhile(id);
     const needs = needsOfOne(state, id);
-    const why = `version ${number} was set without an update`;
     const version: SecretVersion = {
       number,
       at: context.clock.now(),
       by: call.actor,
       ...(id.kind === 'file' && { bytes: value.length }),
-      ...(body.from !== undefined && { from: body.from }),
-      ...(!body.update && { skips: needs.flatMap(({ guid, lrp }) => (lrp ? [{ guid, why }] : [])) }),
+      ...(from !== undefined && { from }),
+      ...(skips && { skips: skips(needs, number) }),
     };
     const surplus = before
       .slice(secretVersionsKept - 1)
       .filter((one) => !needs.some(({ versions }) => versions.includes(one.number)));
     const kept = before.filter((one) => !surplus.includes(one));
-    const origin = body.from === undefined ? '' : `, with the value of version ${body.from}`;
+    const origin = from === undefined ? '' : `, with the value of version ${from}`;
     return {
       puts: [
         put(key, { v: 1, ...id, versions: [version, ...kept] }),
@@ -91,7 +116,7 @@ export const setSecret: Handler<'setSecret'> = async (context, { params, query, 
     };
   });
   return { revision, version: number, isNew: true };
-};
+}
 
 const setMeanwhile = (id: SecretId): SkepError =>
   new SkepError(

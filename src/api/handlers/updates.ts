@@ -9,13 +9,14 @@ import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { admitService } from '../admit-service.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { autoscaleChanges } from '../core/autoscale-text.ts';
+import type { RouteOutput } from '../core/routes.ts';
 import { serviceDifferences } from '../core/service-diff.ts';
 import type { UpdateWish } from '../core/update-shapes.ts';
 import { cellsWithout, pinWished } from '../images.ts';
 import { noSuchLrp } from '../lookup.ts';
 import { uniquesOf } from '../service-refusals.ts';
 import { taskBefore, taskName, unfinishedTask } from '../update-task.ts';
-import { goingOn, type Wished, wishedOf } from '../update-wish.ts';
+import { goingOn, type PinnedWish, type Wished, wishedOf } from '../update-wish.ts';
 import { journal, nounOf, put, write } from '../write.ts';
 import { firstDefinition, newDefinition } from './definitions.ts';
 import { livingLrp } from './lrps.ts';
@@ -33,6 +34,19 @@ export const startUpdate: Handler<'startUpdate'> = async (context, { params: { g
   const shown = state.desired.get(guid)?.value;
   if (shown === undefined) throw noSuchLrp(state, guid);
   const imageDigest = await pinWished(context, state, shown, body, call.signal);
+  return await beginUpdate(context, shown, { ...body, imageDigest }, call);
+};
+
+/** The same when the exact image is known. */
+export async function beginUpdate(
+  context: ApiContext,
+  shown: DesiredLrp,
+  body: PinnedWish,
+  call: Call,
+): Promise<RouteOutput<'startUpdate'>> {
+  const { state } = context.replica;
+  const { guid } = shown;
+  const { imageDigest } = body;
   const withoutImage = await cellsWithout(context, state, shown, body, imageDigest, call.signal);
   const service = body.service ?? undefined;
   const notes = service && (await admitService(context, { ...shown, service }, shown, call.signal));
@@ -45,7 +59,7 @@ export const startUpdate: Handler<'startUpdate'> = async (context, { params: { g
     const desired = livingLrp(state, guid, record);
     const running = goingOn(nounOf('rollout', rolloutRecord));
     const at = context.clock.now();
-    const wished = wishedOf(state, desired, running, { ...body, imageDigest }, at);
+    const wished = wishedOf(state, desired, running, body, at);
     const { next, isKnown, fields, isDone, from } = wished;
     const message = describe(desired, wished, body);
     const line = journal(context, call, { type: 'lrp.changed', subject: guid, message });
@@ -74,7 +88,7 @@ export const startUpdate: Handler<'startUpdate'> = async (context, { params: { g
     };
   });
   return { revision, ...result, ...notes };
-};
+}
 
 const changedMeanwhile = (guid: string): SkepError =>
   new SkepError('ResourceConflict', `somebody else has just changed ${guid}: nothing was changed`, {

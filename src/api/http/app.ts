@@ -34,6 +34,9 @@ export interface Api {
 }
 
 const bodyMaxBytes = 1024 * 1024;
+/** An application comes with its files. */
+const largeBodies: readonly RouteName[] = ['planApplication', 'applyApplication'];
+const largeBodyMaxBytes = 8 * bodyMaxBytes;
 /** Long enough that the rule of the name itself refuses it, which gives a reason. */
 const paramMaxChars = 4_096;
 
@@ -93,6 +96,7 @@ function addRoute(app: FastifyInstance, options: ApiOptions, name: RouteName): v
     method: routes[name].method,
     url: routes[name].path,
     config: { right: routeRights[name] },
+    bodyLimit: largeBodies.includes(name) ? largeBodyMaxBytes : bodyMaxBytes,
     handler: async (request, reply) => {
       if (!alwaysAnswered.includes(name)) {
         const notReady = options.ready();

@@ -9,6 +9,7 @@ export const exitCodes = {
   timedOut: 6,
   partial: 9,
   cancelled: 10,
+  changes: 11,
   /** For exec and attach: the connection failed, so there is no status of the remote command. */
   transport: 255,
 } as const;
@@ -26,6 +27,7 @@ export const exitMeanings: readonly (readonly [string, string])[] = [
   ['8', 'not authorised'],
   ['9', 'only partly done; standard error says what failed'],
   ['10', 'cancelled at a prompt'],
+  ['11', '--plan of an application: something would change'],
   ['128+N', 'ended by signal N'],
   ['exec', 'the exit status of the remote command; 255 when the connection failed'],
 ];

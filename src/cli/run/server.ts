@@ -5,6 +5,7 @@
  */
 
 import { nodeAcme } from '../../api/acme/node-acme.ts';
+import { applyApplications } from '../../api/applications/applier.ts';
 import { autoscale } from '../../api/autoscale/loop.ts';
 import type { ApiContext } from '../../api/context.ts';
 import { createDispatcher } from '../../api/dispatcher.ts';
@@ -58,6 +59,9 @@ import type { LeaderTerm } from '../../store/election.ts';
 import { createReplica } from '../../store/follow-replica.ts';
 import type { Replica } from '../../store/replica.ts';
 import { ownEtcdFigures, serverDoctor } from './server-doctor.ts';
+
+/** Each acts only while this server leads. */
+const leaderLoops = [updateForSecrets, applyApplications, autoscale];
 
 interface ServerContext extends AgentContext {
   /** Receives the decisions of the brain. */
@@ -253,8 +257,7 @@ class Server implements RunningServer {
       accept: meteredAccept(wsAccept, metrics),
     };
     const api = createApi(options);
-    void this.#guard(updateForSecrets(options, this.#campaign.signal));
-    void this.#guard(autoscale(options, this.#campaign.signal));
+    for (const loop of leaderLoops) void this.#guard(loop(options, this.#campaign.signal));
     this.#keepCertificates(options);
     driveVolumeJobs(options, jobKinds, this.#campaign.signal);
     serveMetrics(api, { metrics, log });
@@ -278,7 +281,11 @@ class Server implements RunningServer {
   #planning(replica: Replica) {
     const { clock, rng, log } = this.#context;
     const survival = createSurvivalWatch({ replica, clock, rng, log, signal: this.#replica.signal });
-    return { planner: createPlanner(), explainer: createExplainer(), survives: () => survival.current() };
+    return {
+      planner: createPlanner(survival.cellsOf),
+      explainer: createExplainer(),
+      survives: () => survival.current(),
+    };
   }
 
   /** Makes this server a candidate for leader. */

@@ -202,12 +202,13 @@ function wanted(context: ConvergeContext, slots: ActualSlots, desired: DesiredLr
   }
 }
 
-/** An update has failed, and the LRP returns to a definition that has completed. That one must not run again. */
+/** An update has failed or was taken back, and the LRP returns to a definition that has completed. That one must not run again. */
 function completedBefore(state: ClusterState, record: Actual): LrpDecision | undefined {
   const { completed, guid, state: phase } = record.value;
   if (completed === undefined || (phase !== 'UNCLAIMED' && phase !== 'CRASHED')) return undefined;
   const change = activeRollout(state, guid)?.change;
-  if (change?.back === undefined || change.from !== completed.definition) return undefined;
+  if (change?.from !== completed.definition || (change.back === undefined && change.to !== change.from))
+    return undefined;
   return { kind: 'complete', record, completed, because: { code: 'returned', definition: change.from } };
 }
 

@@ -10,7 +10,6 @@ import {
   bind,
   type ClaimTerms,
   claim,
-  complete,
   failPlacement,
   markOverdue,
   newActualLrp,
@@ -26,6 +25,7 @@ import { defaults } from '../../model/defaults.ts';
 import { assignCells } from '../../model/desired-lrp.ts';
 import type { CellId, InstanceGuid, Millis } from '../../model/ids.ts';
 import { moveText } from '../../model/move-cause.ts';
+import { complete } from '../../model/one-shot.ts';
 import {
   assignTask,
   failTask,

@@ -85,13 +85,17 @@ interface Play {
 const groupsMax = 50;
 const retriesMax = 200;
 
-/** @param heed adds the cells on which an LRP keeps crashing */
+/**
+ * @param heed adds the cells on which an LRP keeps crashing
+ * @param present the cells before the update. Absent: as they are now
+ */
 export function* playUpdate(
   state: ClusterState,
   question: UpdateQuestion,
   heed: (work: LrpWork) => LrpWork,
+  present?: readonly AuctionCell[],
 ): Generator<void, PlayedUpdate> {
-  const cells = cellsById((yield* auctionCellsSteps(state)).map(withoutPreemption));
+  const cells = cellsById((present ?? (yield* auctionCellsSteps(state))).map(withoutPreemption));
   const play: Play = {
     state,
     question,

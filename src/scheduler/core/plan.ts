@@ -17,6 +17,7 @@ import { auctionSteps } from './auction.ts';
 import { workKey } from './batch.ts';
 import { withItsCells } from './every-cell.ts';
 import { lastResorts } from './last-resort.ts';
+import { type ApplicationQuestion, planApplication } from './plan-application.ts';
 import { cellsById, settledOptions, withLeaving, withoutInstance } from './plan-cells.ts';
 import {
   drainSummary,
@@ -45,7 +46,11 @@ export type WhatIf =
   | { readonly kind: 'rebalance'; readonly maxMoves: number }
   /** The LRP gets another number of instances, or one on every cell, but no other definition. */
   | { readonly kind: 'reshape'; readonly next: DesiredLrp }
-  | UpdateQuestion;
+  | UpdateQuestion
+  | ApplicationQuestion;
+
+/** Gives the cells with what they hold now. */
+export type CellsOf = (state: ClusterState) => Generator<void, readonly AuctionCell[]>;
 
 /** Indexes in one step. */
 const workPerStep = 2_000;
@@ -62,7 +67,12 @@ export function plan(state: ClusterState, what: WhatIf, now: Millis): PlanOutcom
 }
 
 /** The same in short steps. Each record is read as it is at that moment. */
-export function* planSteps(state: ClusterState, what: WhatIf, now: Millis): Generator<void, PlanOutcome> {
+export function* planSteps(
+  state: ClusterState,
+  what: WhatIf,
+  now: Millis,
+  cellsOf: CellsOf = auctionCellsSteps,
+): Generator<void, PlanOutcome> {
   const world: World = { state, heed: lastResorts(state, now) };
   switch (what.kind) {
     case 'scale':
@@ -83,6 +93,8 @@ export function* planSteps(state: ClusterState, what: WhatIf, now: Millis): Gene
     }
     case 'update':
       return yield* planUpdate(state, { ...what, next: withItsCells(state, what.next) }, world.heed);
+    case 'application':
+      return yield* planApplication(state, what, yield* cellsOf(state), world.heed);
     default:
       return unreachable(what);
   }

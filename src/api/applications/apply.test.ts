@@ -1,0 +1,197 @@
+/** An apply from the request to the last instance, with the real brain on a virtual clock. */
+import { expect, test } from 'vitest';
+import {
+  ApplicationWorld,
+  buildSecret,
+  buildService,
+  buildShop,
+  stepsOf,
+} from '../../../test/kit/application-world.ts';
+import type { ApplicationInput } from '../../model/application.ts';
+import { root } from '../../store/core/keys.ts';
+
+const params = { name: 'shop' };
+const secrets = [{ name: 'shop_password', env: 'PASSWORD' }];
+const expose = [{ port: 80 }];
+const route = (service: string) => ({
+  host: 'shop.example.com',
+  targets: [{ guid: `shop_${service}`, port: 80 }],
+});
+
+interface Parts {
+  readonly password?: string;
+  readonly db?: string;
+  readonly web?: string;
+  readonly migrate?: string;
+}
+
+const shop = ({
+  password = 'first-value',
+  db = 'serve',
+  web = 'serve',
+  migrate = 'exit 0',
+}: Parts = {}): ApplicationInput =>
+  buildShop(
+    [
+      buildService(
+        'web',
+        { run: web, instances: 2, secrets, expose },
+        { migrate: 'completed', db: 'started' },
+      ),
+      buildService('migrate', { run: migrate, completes: 'must' }, { db: 'healthy' }),
+      buildService('db', { run: db, secrets }),
+    ],
+    { secrets: [buildSecret('shop_password', password)], routes: [route('web')] },
+  );
+
+async function running(spec = shop()): Promise<ApplicationWorld> {
+  const world = await ApplicationWorld.begin();
+  expect((await world.up(spec)).state).toBe('up');
+  world.started.length = 0;
+  return world;
+}
+
+test('services start in their order, also when the leader changes, and a second apply changes nothing', async () => {
+  const world = await ApplicationWorld.begin();
+  await world.apply(shop());
+  await world.until(() => world.started.length > 0);
+  await world.elect();
+  const view = await world.ended();
+  expect(world.started.map((one) => one.split('/')[0])).toEqual(['db', 'migrate', 'web', 'web']);
+  expect(stepsOf(view)).toEqual([
+    'db create done',
+    'migrate create done',
+    'web create done',
+    'shop.example.com create done',
+  ]);
+  expect(view).toMatchObject({
+    state: 'up',
+    wanted: 4,
+    ready: 3,
+    completed: 1,
+    addresses: ['shop.example.com'],
+  });
+  const { revision } = world.state;
+  expect((await world.plan(shop())).hasChanges).toBe(false);
+  expect(await world.apply(shop())).toBeUndefined();
+  expect(world.state.revision).toBe(revision);
+  const { spec } = await world.call('getApplicationSpec', { params });
+  expect((await world.plan(spec)).hasChanges).toBe(false);
+});
+
+test('a changed password makes one update of each service in their order, and shows nowhere', async () => {
+  const world = await running();
+  const next = shop({ password: 'second-value' });
+  const plan = await world.plan(next);
+  expect(plan.secrets).toEqual([{ kind: 'secret', name: 'shop_password', action: 'update' }]);
+  const view = await world.up(next);
+  await world.pass(40_000);
+  expect(world.started).toEqual(['db/0 2', 'web/0 2', 'web/1 2']);
+  const { records } = await world.server.bbs.list(root, { signal: world.server.life.signal });
+  const all = JSON.stringify([plan, view, records.filter(({ key }) => !key.includes('/sealed/'))]);
+  for (const value of ['first-value', 'second-value']) {
+    expect(all).not.toContain(value);
+    expect(all).not.toContain(buildSecret('', value).base64);
+  }
+});
+
+test('a service that fails returns with its old password, and the old file then replaces nothing', async () => {
+  const world = await running();
+  const view = await world.up(shop({ password: 'second-value', db: 'exit 3' }));
+  await world.pass(40_000);
+  expect(stepsOf(view)).toEqual(['db update failed', 'migrate keep skipped', 'web update skipped']);
+  expect(view.history[0]).toMatchObject({
+    outcome: 'failed',
+    text: expect.stringMatching(/^db: .*status 3.*old version again$/),
+  });
+  for (const service of ['db', 'web'])
+    expect(world.lrp(service)).toMatchObject({ generation: 1, secrets: [{ version: 1 }] });
+  world.started.length = 0;
+  expect(stepsOf(await world.up(shop()))).toEqual(['db keep done', 'migrate keep done', 'web keep done']);
+  await world.pass(40_000);
+  expect(world.started).toEqual([]);
+});
+
+test('a rollback brings back definitions, passwords and routes', async () => {
+  const world = await running();
+  await world.up({ ...shop({ password: 'second-value', web: 'serve more' }), routes: [] });
+  expect(world.state.edge.routes.size).toBe(0);
+  const view = await world.up({ to: 1 });
+  expect(view.history.map(({ number, from, outcome }) => [number, from, outcome])).toEqual([
+    [3, 1, 'done'],
+    [2, undefined, 'done'],
+    [1, undefined, 'done'],
+  ]);
+  expect((await world.plan(shop())).hasChanges).toBe(false);
+});
+
+test('the old file takes over from an update that hangs, and keeps the instances that still serve', async () => {
+  const world = await running();
+  await world.apply(shop({ web: 'hang' }));
+  await world.pass(5_000);
+  const view = await world.up(shop());
+  expect(view.history.map(({ outcome }) => outcome)).toEqual(['done', 'overtaken', 'done']);
+  expect(world.started).toEqual(['web/0 2']);
+  expect(world.lrp('web')?.generation).toBe(1);
+});
+
+test('a new service that keeps crashing fails, and gets no route', async () => {
+  const world = await ApplicationWorld.begin();
+  const view = await world.up(shop({ web: 'exit 3' }));
+  expect(stepsOf(view).slice(2)).toEqual(['web create failed', 'shop.example.com create skipped']);
+  expect(view).toMatchObject({ state: 'failed', health: 'bad', why: expect.stringContaining('exit 3') });
+  expect((await world.up(shop())).state).toBe('up');
+});
+
+test('a service that left the file goes last, unless another one gets its port', async () => {
+  const service = (name: string, hostPort: number) =>
+    buildService(name, { service: { name, publish: [{ hostPort, containerPort: 80 }] } });
+  const world = await running(buildShop([service('old', 8080), service('other', 8081)]));
+  const next = buildShop([service('new', 8080)]);
+  await world.apply(next);
+  await world.until(() => world.started.length > 0);
+  expect(world.stopped).toEqual(['old/0 1']);
+  expect((await world.ended()).services.map(({ name }) => name)).toEqual(['new']);
+  expect(world.stopped).toEqual(['old/0 1', 'other/0 1']);
+});
+
+test('down stops services in reverse order and keeps the secrets, until it is told to forget', async () => {
+  const world = await running();
+  await world.call('removeApplication', { params });
+  expect((await world.ended()).state).toBe('down');
+  expect(world.stopped.at(-1)).toBe('db/0 1');
+  expect([world.state.desired.size, world.state.edge.routes.size, world.state.secrets.size]).toEqual([
+    0, 0, 1,
+  ]);
+  expect((await world.up({ ...shop(), secrets: [{ kind: 'secret', name: 'shop_password' }] })).state).toBe(
+    'up',
+  );
+  await world.call('removeApplication', { params, query: { forget: 'true' } });
+  await world.until(() => world.state.applications.size === 0);
+  const { records } = await world.server.bbs.list(root, { signal: world.server.life.signal });
+  expect(records.map(({ key }) => key).filter((key) => key.includes('shop'))).toEqual([]);
+});
+
+test('the history is bounded, and keeps the last revision that worked', async () => {
+  const only = (run: string) => buildShop([buildService('web', { run })]);
+  const world = await running(only('serve'));
+  for (let round = 0; round < 12; round++) await world.apply(only(`hang ${round}`));
+  const { history } = await world.call('getApplication', { params });
+  expect(history.map(({ number }) => number)).toEqual([13, 12, 11, 10, 9, 8, 7, 6, 5, 4, 1]);
+  const { records } = await world.server.bbs.list(`${root}revision/`, { signal: world.server.life.signal });
+  expect(records).toHaveLength(history.length);
+});
+
+test('volumes that a later service mounts together get one home', async () => {
+  const mounts = (...names: string[]) =>
+    names.map((volume) => ({ kind: 'volume', volume, path: `/${volume}` }) as const);
+  const world = await running(
+    buildShop([
+      buildService('one', { mounts: mounts('x') }),
+      buildService('two', { mounts: mounts('y') }),
+      buildService('both', { mounts: mounts('x', 'y') }, { one: 'healthy', two: 'healthy' }),
+    ]),
+  );
+  const { volumes } = await world.call('getApplication', { params });
+  expect(volumes.map(({ home }) => home)).toEqual(Array(2).fill(world.instance('both')?.cellId));
+});

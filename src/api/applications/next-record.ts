@@ -1,0 +1,152 @@
+/** The record of an application after somebody has applied a plan or taken it down, and after its last step. */
+import { applicationLimits } from '../../model/application-names.ts';
+import type { Application, Apply, RevisionFacts, Step } from '../../model/application-record.ts';
+import { routeName } from '../../model/route.ts';
+import { secretText } from '../../model/secret-use.ts';
+import type { Prepared } from './prepare.ts';
+
+type Author = Pick<Apply, 'id' | 'at' | 'by'>;
+
+const changesMax = 12;
+const fieldsMax = 4;
+
+const some = (texts: readonly string[], max: number): string[] =>
+  texts.length > max ? [...texts.slice(0, max - 1), `${texts.length - max + 1} more`] : [...texts];
+
+const words = {
+  create: 'added',
+  remove: 'removed',
+  repeat: 'run again',
+  update: 'changed',
+  keep: 'changed',
+} as const;
+
+/** Viewers read it, so it names no values. */
+function changesOf({ services, routes, secrets }: Prepared): string[] {
+  const ofServices = services.flatMap(({ name, action, differences }) => {
+    if (action !== 'update' && action !== 'keep') return `${name} ${words[action]}`;
+    return differences.length === 0
+      ? []
+      : `${name}: ${some(
+          differences.map(({ field }) => field),
+          fieldsMax,
+        ).join(', ')}`;
+  });
+  return some(
+    [
+      ...ofServices,
+      ...routes.map(({ name, action }) => `route ${name} ${words[action]}`),
+      ...secrets.flatMap((one) => (one.change?.isFirst === false ? `${secretText(one)} changed` : [])),
+    ],
+    changesMax,
+  );
+}
+
+/** The newest revisions. The newest that worked stays too, because a rollback needs it. */
+function kept(history: readonly RevisionFacts[]): RevisionFacts[] {
+  const worked = history.find(({ outcome }) => outcome === 'done');
+  return history
+    .filter((one, place) => place < applicationLimits.revisions - 1 || one === worked)
+    .map((one) => ({ outcome: 'overtaken', ...one }));
+}
+
+export function afterApply(
+  prepared: Prepared,
+  author: Author,
+  { message, from }: Pick<RevisionFacts, 'message' | 'from'>,
+): Application {
+  const { application, target, services, routes, secrets } = prepared;
+  const { at, by } = author;
+  const step =
+    (kind: Step['kind']) =>
+    ({ name, action, isFirst }: Pick<Step, 'name' | 'action' | 'isFirst'>): Step => ({
+      kind,
+      name,
+      action,
+      state: 'waiting',
+      ...(isFirst && { isFirst }),
+    });
+  const gone = new Set(services.flatMap(({ guid, action }) => (action === 'remove' ? [guid] : [])));
+  const owned = new Map(application?.secrets.map((one) => [secretText(one), one]));
+  for (const { kind, name, isGiven } of secrets) {
+    const text = secretText({ kind, name });
+    if (isGiven || owned.has(text)) owned.set(text, { kind, name, revision: target.number });
+  }
+  const digests = target.volumes.flatMap(({ name, fill }) =>
+    fill === undefined ? [] : [[name, fill.digest] as const],
+  );
+  return {
+    v: 1,
+    name: target.name,
+    history: [
+      { number: target.number, at, by, message, from, changes: changesOf(prepared) },
+      ...kept(application?.history ?? []),
+    ],
+    services: [
+      ...target.services.map(({ name, lrp, dependsOn }) => ({
+        name,
+        guid: lrp.guid,
+        needs: dependsOn.map(({ service }) => service),
+      })),
+      ...(application?.services ?? []).filter(({ guid }) => gone.has(guid)),
+    ],
+    routes: [
+      ...target.routes.map(routeName),
+      ...routes.flatMap(({ name, action }) => (action === 'remove' ? [name] : [])),
+    ],
+    secrets: [...owned.values()],
+    filled: { ...application?.filled, ...Object.fromEntries(digests) },
+    middlewares: Object.keys(target.middlewares),
+    apply: {
+      ...author,
+      kind: from === undefined ? 'up' : 'rollback',
+      steps: [...services.map(step('service')), ...routes.map(step('route'))],
+    },
+  };
+}
+
+export function afterDown(application: Application, author: Author, forget: boolean): Application {
+  const [newest, ...older] = application.history;
+  const removal = { action: 'remove', state: 'waiting' } as const;
+  const steps: Step[] = [
+    ...application.routes.map((name): Step => ({ kind: 'route', name, ...removal, isFirst: true })),
+    ...application.services.toReversed().map(({ name }): Step => ({ kind: 'service', name, ...removal })),
+  ];
+  return {
+    ...application,
+    history: [{ outcome: 'overtaken', ...newest }, ...older],
+    apply: { ...author, kind: 'down', steps, ...(forget && { forget }) },
+  };
+}
+
+export const isOver = ({ state }: Step): boolean => state !== 'waiting' && state !== 'going';
+
+/** Why it failed. Undefined: no step has failed. */
+export function failureOf(steps: readonly Step[]): string | undefined {
+  const failed = steps.find(({ state }) => state === 'failed');
+  return failed && `${failed.kind === 'route' ? 'route ' : ''}${failed.name}: ${failed.text}`;
+}
+
+/** What has been removed is no longer the application's. The last step ends the apply. */
+export function afterSteps(application: Application, steps: readonly Step[], now: number): Application {
+  const isRemoved = (kind: Step['kind'], name: string): boolean =>
+    steps.some(
+      (one) => one.kind === kind && one.name === name && one.action === 'remove' && one.state === 'done',
+    );
+  const next: Application = {
+    ...application,
+    services: application.services.filter(({ name }) => !isRemoved('service', name)),
+    routes: application.routes.filter((name) => !isRemoved('route', name)),
+    apply: { ...application.apply, steps: [...steps] },
+  };
+  if (!steps.every(isOver)) return next;
+  const apply = { ...next.apply, endedAt: now };
+  if (apply.kind === 'down') return { ...next, apply };
+  const [newest, ...older] = application.history;
+  const text = failureOf(steps);
+  return {
+    ...next,
+    apply,
+    history: [{ ...newest, outcome: text === undefined ? 'done' : 'failed', text }, ...older],
+  };
+}

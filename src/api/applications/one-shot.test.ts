@@ -1,0 +1,98 @@
+/** Services that are meant to end, and those that may. */
+import { expect, test } from 'vitest';
+import { ApplicationWorld, buildService, buildShop, stepsOf } from '../../../test/kit/application-world.ts';
+import { endingOf } from '../../model/one-shot.ts';
+
+const job = (run: string, completes: 'must' | 'may' = 'must') =>
+  buildShop([buildService('job', { run, completes })]);
+const guid = 'shop_job';
+
+test.each([
+  ['must', { code: 'exited', status: 0 }, 'completed'],
+  ['must', { code: 'exited', status: 255, isUnseen: true }, 'failed'],
+  ['must', { code: 'vanished' }, 'failed'],
+  ['must', { code: 'image-unreachable' }, undefined],
+  ['may', { code: 'exited', status: 0 }, 'completed'],
+  ['may', { code: 'exited', status: 0, isUnseen: true }, undefined],
+  ['may', { code: 'exited', status: 1 }, undefined],
+  [undefined, { code: 'exited', status: 0 }, undefined],
+] as const)('%s with %o ends as %s', (completes, cause, ending) => {
+  expect(endingOf(completes, cause)).toBe(ending);
+});
+
+test('it is complete and no problem, and runs again only with another definition or a restart', async () => {
+  const world = await ApplicationWorld.begin();
+  await world.up(job('exit 0'));
+  await world.pass(60_000);
+  expect(world.started).toEqual(['job/0 1']);
+  expect((await world.call('why', { params: { guid } })).summary).toBe('it has completed');
+  expect((await world.call('getLrp', { params: { guid } })).counts).toMatchObject({
+    completed: 1,
+    crashed: 0,
+  });
+  expect((await world.call('status', {})).lrps).toMatchObject({
+    instancesDesired: 0,
+    completed: 1,
+    crashed: 0,
+  });
+  expect(stepsOf(await world.up(job('exit 0 again')))).toEqual(['job update done']);
+  await world.call('restart', { body: { lrps: [{ guid }] } });
+  await world.pass(10_000);
+  expect(world.started).toEqual(['job/0 1', 'job/0 2', 'job/0 2']);
+  expect(world.instance('job')?.state).toBe('COMPLETED');
+});
+
+test('when its update fails, the old definition does not run again', async () => {
+  const world = await ApplicationWorld.begin();
+  await world.up(job('exit 0'));
+  expect(stepsOf(await world.up(job('exit 4')))).toEqual(['job update failed']);
+  await world.pass(60_000);
+  expect(world.started).toEqual(['job/0 1', 'job/0 2']);
+  expect(world.instance('job')).toMatchObject({ state: 'COMPLETED', completed: { definition: 1 } });
+});
+
+test('after a failure only the next apply repeats it', async () => {
+  const world = await ApplicationWorld.begin();
+  expect(stepsOf(await world.up(job('exit 4')))).toEqual(['job create failed']);
+  await world.pass(60_000);
+  expect(world.started).toHaveLength(1);
+  expect(stepsOf(await world.up(job('exit 4')))).toEqual(['job repeat failed']);
+  expect(world.started).toHaveLength(2);
+});
+
+test('when its cell is lost, it waits until somebody agrees to the plan', async () => {
+  const world = await ApplicationWorld.begin();
+  await world.apply(job('work'));
+  await world.until(() => world.instance('job')?.state === 'RUNNING');
+  const lost = world.instance('job')?.cellId ?? '';
+  await world.setCell(lost, false);
+  expect((await world.ended()).why).toBe(`job: ${lost} is lost; not repeated without asking`);
+  await world.pass(60_000);
+  expect(world.started).toHaveLength(1);
+  expect((await world.plan(job('work'))).services[0]?.differences).toEqual([
+    { field: 'shop_job/0', before: `lost with ${lost}`, after: 'runs again' },
+  ]);
+  await world.apply(job('work'));
+  await world.until(() => world.started.length === 2);
+});
+
+test('a drain waits for it', async () => {
+  const world = await ApplicationWorld.begin();
+  await world.apply(job('work'));
+  await world.until(() => world.instance('job')?.state === 'RUNNING');
+  await world.call('drainCell', { params: { id: world.instance('job')?.cellId ?? '' }, body: {} });
+  await world.pass(20_000);
+  expect([world.started, world.stopped]).toEqual([['job/0 1'], []]);
+});
+
+test('a server without a restart policy is replaced as usual, and not by a version that ends at once', async () => {
+  const world = await ApplicationWorld.begin();
+  await world.up(job('serve', 'may'));
+  await world.setCell(world.instance('job')?.cellId ?? '', false);
+  await world.until(() => world.started.length === 2 && world.instance('job')?.state === 'RUNNING');
+  expect(stepsOf(await world.up(job('exit 0', 'may')))).toEqual(['job update failed']);
+  expect([world.instance('job')?.state, world.stopped.filter((one) => one.endsWith(' 1'))]).toEqual([
+    'RUNNING',
+    [],
+  ]);
+});

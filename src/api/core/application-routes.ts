@@ -1,0 +1,71 @@
+/** Routes for applications. */
+import { z } from 'zod';
+import { applicationNameSchema, applicationSpecSchema } from '../../model/application.ts';
+import { applicationLimits } from '../../model/application-names.ts';
+import { revisionNumberSchema } from '../../model/application-record.ts';
+import { volumeNameSchema } from '../../model/volume.ts';
+import { applicationPlanSchema, applicationRowSchema, applicationViewSchema } from './application-shapes.ts';
+import { paths } from './paths.ts';
+
+const params = z.object({ name: applicationNameSchema });
+
+const wishShape = {
+  /** What is to run. */
+  spec: applicationSpecSchema.optional(),
+  /** The number of an earlier revision, instead of `spec`. */
+  to: revisionNumberSchema.optional(),
+  /** `true`: ask the registries what each image's name means now. Otherwise a service keeps its exact image. */
+  pull: z.boolean().default(false),
+  /** Volumes whose data the client replaces by their folders. */
+  refill: z.array(volumeNameSchema).max(applicationLimits.volumes).default([]),
+};
+
+/** `id` names the apply in `getApplication`. Absent: there was nothing to do. */
+const begun = z.object({ revision: z.number(), id: z.string().optional() });
+
+export const applicationRoutes = {
+  /** Applications by name, with health, versions, addresses and requests. */
+  listApplications: {
+    ...paths.listApplications,
+    response: z.object({ revision: z.number(), rows: z.array(applicationRowSchema) }),
+  },
+  /** One application, with services, volumes, connections, history and the progress of the last apply. */
+  getApplication: { ...paths.getApplication, params, response: applicationViewSchema },
+  /** An application as a client would send it, without the values of secrets. Without `revision`: as it runs now. */
+  getApplicationSpec: {
+    ...paths.getApplicationSpec,
+    params,
+    query: z.strictObject({ revision: z.coerce.number().int().min(1).optional() }),
+    response: z.object({ revision: revisionNumberSchema, spec: applicationSpecSchema }),
+  },
+  /** What `applyApplication` would change. What that would refuse is refused here too. */
+  planApplication: {
+    ...paths.planApplication,
+    params,
+    body: z.strictObject(wishShape),
+    response: applicationPlanSchema,
+  },
+  /**
+   * Stores a new revision. The cluster then changes the services in the order of their dependencies. It takes over from
+   * an apply that goes on. `ResourceConflict` when the application has changed since the plan.
+   */
+  applyApplication: {
+    ...paths.applyApplication,
+    params,
+    body: z.strictObject({
+      ...wishShape,
+      /** From the plan. */
+      basis: z.string().max(64),
+      /** A note for the history. */
+      message: z.string().max(1_024).default(''),
+    }),
+    response: begun,
+  },
+  /** Removes the routes, then the services in reverse order. Volumes stay. `forget` also deletes history and secrets. */
+  removeApplication: {
+    ...paths.removeApplication,
+    params,
+    query: z.strictObject({ forget: z.stringbool().default(false) }),
+    response: begun,
+  },
+} as const;
