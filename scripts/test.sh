@@ -103,6 +103,7 @@ system_packages() {
     missing rsync rsync
     missing mkfs.xfs xfsprogs
     missing restic restic
+    missing python3 python3
     static_busybox || printf ' busybox-static'
   )
   if [ -z "$wanted" ] && command -v docker >/dev/null; then return 0; fi

@@ -33,6 +33,7 @@ import type { SecretFolder } from './secrets/folder.ts';
 import type { ServerRole } from './server-role.ts';
 import type { CellMounts } from './volumes/cell-mounts.ts';
 import type { CellVolumes } from './volumes/cell-volumes.ts';
+import type { Copier } from './volumes/copier.ts';
 import type { VolumeFolders } from './volumes/folders.ts';
 import type { HostPaths } from './volumes/host-paths.ts';
 
@@ -77,6 +78,8 @@ export interface CellOptions {
   readonly secretFolder?: SecretFolder | undefined;
   /** Absent: this cell refuses containers with volumes. */
   readonly volumeFolders?: VolumeFolders | undefined;
+  /** Absent: its volumes cannot move, and have no standby copies. */
+  readonly copier?: Copier | undefined;
   /** Absent: this cell refuses containers with mounts. */
   readonly hostPaths?: HostPaths | undefined;
   /** Absent: this cell makes no backups, exports and imports. */

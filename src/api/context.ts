@@ -10,6 +10,7 @@ import type { Socket } from '../base/socket.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
 import type { CellId, Millis, ProcessGuid } from '../model/ids.ts';
 import type { Task } from '../model/task.ts';
+import type { VolumeId } from '../model/volume-use.ts';
 import type { Backups } from '../store/backup-keeper.ts';
 import type { Bbs, Comparison } from '../store/bbs.ts';
 import type { ClusterState } from '../store/core/state.ts';
@@ -85,6 +86,8 @@ export interface Hearing {
 // where it is, and what would happen if.
 
 interface Explainer {
+  /** Why the cell could not run the instances that mount these volumes. Undefined: it could. */
+  obstacleOn(state: ClusterState, volumes: readonly VolumeId[], cellId: CellId): string | undefined;
   /** Undefined when the instance is on no cell that is present, or is not wanted any more. */
   standing(state: ClusterState, guid: ProcessGuid, index: number, now: Millis): Standing | undefined;
   /** Undefined unless something of that name was refused a place. */

@@ -80,6 +80,14 @@ import {
   setVolumeBackup,
   startVolumeBackup,
 } from './handlers/volume-backups.ts';
+import {
+  cancelVolumeJob,
+  moveVolume,
+  removeStandby,
+  setLrpStandby,
+  setStandby,
+} from './handlers/volume-copies.ts';
+import { getTakeover, takeOverVolume } from './handlers/volume-takeover.ts';
 import { createVolume, getVolume, listVolumes, removeVolume } from './handlers/volumes.ts';
 
 export const operations: { readonly [N in RouteName]: Handler<N> } = {
@@ -126,6 +134,13 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   getVolume,
   createVolume,
   removeVolume,
+  moveVolume,
+  cancelVolumeJob,
+  setStandby,
+  removeStandby,
+  getTakeover,
+  takeOverVolume,
+  setLrpStandby,
   listCells,
   getCell,
   forgetCell,

@@ -139,7 +139,7 @@ export const clusterVerbs: readonly Verb[] = [
     name: 'volume',
     summary: 'keep data that outlives containers',
     group: lrps,
-    commands: ['ls', 'show', 'create', 'rm'],
+    commands: ['ls', 'show', 'create', 'rm', 'move', 'standby', 'takeover', 'cancel'],
     reads: ['ls', 'show'],
     load: async () => (await import('./commands/volume.ts')).volumeCommand,
   },

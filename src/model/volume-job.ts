@@ -22,7 +22,7 @@ const jobShape = {
 
 export const volumeJobSchema = z.discriminatedUnion('kind', [
   /** Refreshes the standby copy. */
-  z.object({ kind: z.literal('copy'), ...jobShape, to: cellIdSchema }),
+  z.object({ kind: z.literal('copy'), ...jobShape }),
   z.object({
     kind: z.literal('move'),
     ...jobShape,

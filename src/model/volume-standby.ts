@@ -28,10 +28,10 @@ export const standbySchema = z.object({
   since: z.number(),
   /** `true`: volumes of further instances of its LRP get the same setting. */
   isForEach: z.boolean().optional(),
-  /** How long the last complete refresh paused the containers, or the last one that ran out of time. */
-  pauseMs: z.number().optional(),
-  /** Refreshes that failed since the last complete one, and the cell that the last of them went to. */
-  failed: z.object({ count: z.number().int(), cellId: cellIdSchema }).optional(),
+  /** The last pause of the containers. */
+  pause: z.object({ at: z.number(), ms: z.number(), ranOut: z.boolean().optional() }).optional(),
+  /** Refreshes that failed since the last complete one. `cellId`: the last of them failed on this receiver. */
+  failed: z.object({ count: z.number().int(), cellId: cellIdSchema.optional() }).optional(),
   /** The loss of the home, by its time, for which the journal has offered the takeover. */
   offeredFor: z.number().optional(),
 });

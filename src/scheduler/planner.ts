@@ -3,6 +3,7 @@
  * instances a plan takes seconds of the thread that also receives heartbeats. So it runs in short steps, and one plan
  * at a time.
  */
+
 import type { Clock } from '../base/clock.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { inSlices } from '../base/slices.ts';
@@ -12,8 +13,10 @@ import { type CellsOf, planSteps, type WhatIf } from './core/plan.ts';
 import type { PlanOutcome } from './core/plan-text.ts';
 import { type Shortfall, shortfallSteps } from './core/shortfall.ts';
 import { type InstanceStanding, standingOf } from './core/standing.ts';
+import { obstacleOn } from './core/volume-target.ts';
 
 interface PlaceExplainer {
+  readonly obstacleOn: typeof obstacleOn;
   standing(state: ClusterState, guid: ProcessGuid, index: number, now: Millis): InstanceStanding | undefined;
   /** Rejects with the reason of the signal. */
   shortfall(
@@ -26,6 +29,7 @@ interface PlaceExplainer {
 
 export function createExplainer(): PlaceExplainer {
   return {
+    obstacleOn,
     standing: standingOf,
     shortfall: (state, { guid, index }, clock, signal) =>
       inSlices(shortfallSteps(state, guid, index), clock, signal),

@@ -7,15 +7,20 @@ import { BackupService } from '../backups/service.ts';
 import type { CellContext, CellOptions } from '../cell-context.ts';
 import { sendData } from '../links/send.ts';
 import type { StreamService } from '../links/streams.ts';
+import { CellCopies } from './cell-copies.ts';
 
 /** @param options has the ports of the host that an ask may need */
 export function volumeAsks(cell: CellContext, options: CellOptions): StreamService<VolumeAsk> {
   const backups = new BackupService(cell, options.backupTools);
+  const copies = new CellCopies(cell, options.copier);
   return {
     async serve(socket, ask, signal) {
       switch (ask.action) {
         case 'backup':
           return await backups.serve(socket, ask.backup, signal);
+        case 'send':
+        case 'receive':
+          return await copies.serve(socket, ask, signal);
         case 'ready':
           return await serveReady(cell, socket, ask, signal);
       }

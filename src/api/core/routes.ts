@@ -41,6 +41,7 @@ import { serviceTraceSchema, serviceViewSchema } from './service-shapes.ts';
 import { statusSchema } from './status-shapes.ts';
 import { usageQuerySchema, usageSchema } from './usage-shapes.ts';
 import { viewRowsSchema } from './view-shapes.ts';
+import { volumeCopyRoutes } from './volume-copy-routes.ts';
 import { volumeRoutes } from './volume-routes.ts';
 import { whySchema } from './why-shapes.ts';
 
@@ -312,6 +313,7 @@ export const routes = {
   ...secretRoutes,
   ...applicationRoutes,
   ...volumeRoutes,
+  ...volumeCopyRoutes,
   ...serverRoutes,
   ...authRoutes,
 } as const;

@@ -1,6 +1,7 @@
 /** The decisions about standby copies: where one goes, when it is due, and how a refresh changes the record. */
-import type { Volume } from '../../model/volume.ts';
-import type { StandbySetting } from '../../model/volume-standby.ts';
+import type { CellId } from '../../model/ids.ts';
+import type { DataSet, Volume } from '../../model/volume.ts';
+import type { Standby, StandbySetting } from '../../model/volume-standby.ts';
 
 /** The volume with this setting. `false` gives the copy up. The result is the same object when nothing changes. */
 export function withStandby(volume: Volume, setting: StandbySetting | false, now: number): Volume {
@@ -12,8 +13,90 @@ export function withStandby(volume: Volume, setting: StandbySetting | false, now
     return { ...volume, ...idle, standby: false, sets: sets.filter(({ kind }) => kind !== 'standby') };
   }
   const { everyMs, pauseLimitMs, cell } = setting;
-  if (!standby) return { ...volume, standby: { ...setting, since: now } };
+  if (!standby) return { ...volume, standby: { everyMs, pauseLimitMs, cell, since: now } };
   if (standby.everyMs === everyMs && standby.pauseLimitMs === pauseLimitMs && standby.cell === cell)
     return volume;
   return { ...volume, standby: { ...standby, everyMs, pauseLimitMs, cell, failed: undefined } };
+}
+
+export const standbyCopyOf = ({ sets }: Pick<Volume, 'sets'>): DataSet | undefined =>
+  sets.findLast(({ kind }) => kind === 'standby');
+
+/** `0.4 s`, `12 s`. */
+export const secondsText = (ms: number): string =>
+  `${ms < 9_950 ? (ms / 1_000).toFixed(1) : Math.round(ms / 1_000)} s`;
+
+/** So the containers are paused for a thousandth of their time at most. */
+const restFactor = 1_000;
+const retryFirstMs = 10_000;
+
+/**
+ * When the next refresh is due.
+ *
+ * @param isCopyInPlace the volume has a copy of its current data, on a cell that may keep it
+ */
+export function refreshAt(
+  volume: Pick<Volume, 'sets' | 'ended'>,
+  standby: Standby,
+  isCopyInPlace: boolean,
+): number {
+  const { everyMs, pause, failed } = standby;
+  const due = isCopyInPlace ? (standbyCopyOf(volume)?.at ?? 0) + everyMs : 0;
+  // A volume without a copy does not wait for the rest, unless it is the pause that fails.
+  const rested =
+    pause && (isCopyInPlace || (failed !== undefined && pause.ranOut === true))
+      ? pause.at + restFactor * pause.ms
+      : 0;
+  const retry =
+    failed && (volume.ended?.['copy']?.at ?? 0) + Math.min(everyMs, retryFirstMs * 2 ** (failed.count - 1));
+  return Math.max(due, rested, retry ?? 0);
+}
+
+/** The new copy replaces the old one. On the same cell the two take turns: the next refresh begins with the old one. */
+export function refreshed(volume: Volume, copy: Omit<DataSet, 'kind'>, pausedMs: number): Volume {
+  const old = standbyCopyOf(volume);
+  const spares =
+    old?.cellId === copy.cellId ? [{ id: old.id, cellId: old.cellId, baseline: old.baseline }] : [];
+  return {
+    ...volume,
+    sets: [...volume.sets.filter(({ kind }) => kind !== 'standby'), { ...copy, kind: 'standby' }],
+    spares,
+    standby: volume.standby && { ...volume.standby, pause: { at: copy.at, ms: pausedMs }, failed: undefined },
+  };
+}
+
+export interface Candidate {
+  readonly cellId: CellId;
+  readonly zone: string;
+  readonly freeMb: number;
+}
+
+/** The best cell for the copy comes first. A copy stays where it is without a good reason, because moving it costs. */
+export function rankCells(volume: Volume, homeZone: string, cells: readonly Candidate[]): CellId[] {
+  const { cell: wished, failed } = volume.standby || {};
+  const current = standbyCopyOf(volume)?.cellId;
+  const merits = ({ cellId, zone, freeMb }: Candidate): number[] =>
+    [
+      cellId === wished,
+      failed?.cellId !== cellId || failed.count < 2,
+      zone !== homeZone,
+      cellId === current,
+      volume.spares?.some((spare) => spare.cellId === cellId) === true,
+      freeMb,
+    ].map(Number);
+  const better = (a: Candidate, b: Candidate): number => {
+    const [ofA, ofB] = [merits(a), merits(b)];
+    const place = ofA.findIndex((merit, at) => merit !== ofB[at]);
+    return place < 0 ? (a.cellId < b.cellId ? -1 : 1) : (ofB[place] ?? 0) - (ofA[place] ?? 0);
+  };
+  return cells
+    .filter(({ cellId }) => cellId !== volume.home)
+    .sort(better)
+    .map(({ cellId }) => cellId);
+}
+
+/** Why an LRP with so many volumes cannot have standby copies. Undefined: it can. */
+export function whyNoStandby(volumes: number, everyCell: boolean | undefined): string | undefined {
+  if (volumes === 0) return 'mounts no volume that lies on a cell';
+  return everyCell === true ? 'runs on every cell, so no other cell could take over' : undefined;
 }

@@ -3,10 +3,13 @@
 import { z } from 'zod';
 import { drawnIdSchema } from '../../model/volume.ts';
 import { backupAskSchema } from './backup-asks.ts';
+import { receiveAskSchema, sendAskSchema } from './copy-asks.ts';
 
 export const volumeAskSchema = z.discriminatedUnion('action', [
   z.object({ action: z.literal('backup'), backup: backupAskSchema }),
   /** Answers one frame, `{}`, if no container uses the volume and the set is complete on the disk. */
   z.object({ action: z.literal('ready'), volumeId: drawnIdSchema, setId: drawnIdSchema }),
+  sendAskSchema,
+  receiveAskSchema,
 ]);
 export type VolumeAsk = z.infer<typeof volumeAskSchema>;

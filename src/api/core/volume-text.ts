@@ -1,11 +1,13 @@
 /** The facts of a volume in words, for the command line and the terminal UI. */
+
 import { SkepError } from '../../base/core/errors.ts';
 import type { Millis } from '../../model/ids.ts';
 import type { DataSet, Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { backupCell, backupLine } from './backup-text.ts';
+import { copyAge, copyAtLength, jobAtLength, jobText } from './volume-copy-text.ts';
 import type { VolumeView } from './volume-routes.ts';
-import { roughSpan, sizeOf, spanOf } from './words.ts';
+import { sizeOf, spanOf } from './words.ts';
 
 export interface VolumeFact {
   /** The title of its column in a list. */
@@ -30,11 +32,6 @@ function homeText({ home, homeState, driver }: VolumeView): string {
   return homeState === 'present' ? home : `${home} (${homeState})`;
 }
 
-function copyAge({ sets }: VolumeView, now: Millis): string {
-  const copy = sets.findLast(({ kind }) => kind === 'standby');
-  return copy === undefined ? '' : roughSpan(now - copy.at);
-}
-
 const usersText = ({ users }: VolumeView): string => users.map(({ guid }) => guid).join(', ');
 
 const mountsText = ({ users }: VolumeView): string =>
@@ -50,9 +47,10 @@ export const volumeFacts: readonly VolumeFact[] = [
   { title: 'HOME', label: 'Home', cell: homeText },
   { title: 'SIZE', label: 'Size', align: 'right', cell: ({ bytes }) => sizeText(bytes) },
   { title: 'FREE', label: 'Free', align: 'right', cell: ({ freeBytes }) => sizeText(freeBytes) },
-  { title: 'COPY', label: 'Copy', align: 'right', cell: copyAge },
+  { title: 'COPY', label: 'Copy', align: 'right', cell: copyAge, long: copyAtLength },
   { title: 'BACKUP', label: 'Backup', align: 'right', cell: backupCell, long: backupLine },
   { title: 'USED BY', label: 'Used by', cell: usersText, long: mountsText },
+  { title: 'JOB', label: 'Job', cell: jobText, long: jobAtLength },
 ];
 
 /** As `skep volume rm` takes it: `data@2` for what was kept aside in epoch 2, otherwise with the id of the set. */

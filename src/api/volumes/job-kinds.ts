@@ -1,6 +1,15 @@
 /** What the leader does for each kind of job on a volume. */
+
 import { backupJob } from './backups/backup-job.ts';
 import { importJob, restoreJob } from './backups/restore-job.ts';
 import type { JobKinds } from './jobs.ts';
+import { moveKind } from './move.ts';
+import { standbyKind } from './standby.ts';
 
-export const jobKinds: JobKinds = { backup: backupJob, restore: restoreJob, import: importJob };
+export const jobKinds: JobKinds = {
+  copy: standbyKind,
+  move: moveKind,
+  backup: backupJob,
+  restore: restoreJob,
+  import: importJob,
+};

@@ -1,4 +1,5 @@
 /** What is wrong with volumes, and what to do about it. */
+
 import type { CellId, Millis } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { type FoundSet, isFull } from '../../model/volume-disk.ts';
@@ -9,6 +10,7 @@ import { backupProblems } from '../core/backup-text.ts';
 import type { VolumeProblem } from '../core/volume-routes.ts';
 import { setName } from '../core/volume-text.ts';
 import { sizeOf, spanOf } from '../core/words.ts';
+import { standbyProblems } from './standby.ts';
 
 export const waysText = (volume: Volume, now: Millis): string =>
   waysWithoutHome(volume, (at) => `from ${spanOf(now - at)} ago`).join('; or ');
@@ -47,7 +49,11 @@ function homeProblems(state: ClusterState, volume: Volume, now: Millis): VolumeP
 /** The worst first. */
 export function volumeProblems(state: ClusterState, volume: Volume, now: Millis): VolumeProblem[] {
   const address = volume.home && state.cells.get(volume.home)?.value.address;
-  return [...homeProblems(state, volume, now), ...backupProblems(volume, address)];
+  return [
+    ...homeProblems(state, volume, now),
+    ...standbyProblems(state, volume, now),
+    ...backupProblems(volume, address),
+  ];
 }
 
 type Found = FoundSet & { readonly cellId: CellId; readonly folder: string };

@@ -1,9 +1,12 @@
 /** What volumes add to the answer of `skep why`. */
+
 import type { Refusal } from '../../model/actual-lrp.ts';
 import type { Millis, ProcessGuid } from '../../model/ids.ts';
 import { volumeIdOf, volumesOf, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
+import { atText } from '../core/moments.ts';
+import { standbyCopyOf } from '../core/standby.ts';
 import type { Why } from '../core/why-shapes.ts';
 import { waysText } from './problems.ts';
 
@@ -13,8 +16,13 @@ export function homesText(state: ClusterState, guid: string): string {
   const uses = lrp?.mounts === undefined || lrp.removedAt !== undefined ? [] : volumesOf(lrp);
   const shared = uses.filter(({ mount }) => mount.each !== true).flatMap((use) => volumeOf(state, use) ?? []);
   const homed = shared.find(({ home }) => home !== undefined);
-  if (homed !== undefined)
-    return `it runs only on ${homed.home}, because volume ${volumeText(homed)} is there`;
+  if (homed !== undefined) {
+    const copy = standbyCopyOf(homed);
+    const none = homed.standby ? '. It has no standby copy yet' : '';
+    const standby =
+      copy === undefined ? none : `. Its standby copy on ${copy.cellId} was made ${atText(copy.at)}`;
+    return `it runs only on ${homed.home}, because volume ${volumeText(homed)} is there${standby}`;
+  }
   return uses.some(({ mount }) => mount.each === true)
     ? 'each instance runs only where its own volume is'
     : '';

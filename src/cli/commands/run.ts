@@ -24,11 +24,13 @@ import {
   withRouteOption,
 } from '../route/of-lrp.ts';
 import { inFlags } from '../spec-flags.ts';
+import { keepStandby, refuseStandby, standbyFlag } from '../volume/standby.ts';
 
 interface Flags extends AutoscaleFlags, LrpFlags, RouteOption, WaitFlags {
   readonly instances: number;
   readonly everyCell?: boolean;
   readonly app?: string;
+  readonly standby?: boolean;
 }
 
 const manual = `
@@ -81,7 +83,7 @@ export function runCommand(host: Host): Command {
       'the application that it belongs to; its containers reach each other by name (default: default)',
     );
   withAutoscaleFlags(command);
-  withLrpFlags(command);
+  withLrpFlags(command).option(...standbyFlag);
   withRouteOption(command);
   withWaitFlags(command);
   command
@@ -133,10 +135,12 @@ async function run(cli: Cli, input: Input): Promise<number> {
       ? {}
       : { expose: [...(fields.expose ?? []), { port }] }),
   };
+  if (flags.standby === true) refuseStandby(body);
   if (app !== undefined) await ensureApplication(cli, app);
   const { desired, notes = [] } = await inFlags(client.call('desireLrp', { body }, { signal }));
   // The server does not know of the routes that follow.
   for (const note of notes) if (routes.length === 0 || note !== noRouteNote(desired)) cli.warn(note);
+  if (flags.standby === true) await keepStandby(cli, name);
   if (port !== undefined) await addRoutes(cli, name, routes, port);
   const code = await thenAddRoutes(
     cli,

@@ -30,9 +30,11 @@ import { carryOut } from '../update/begin.ts';
 import { type PolicyFlags, policyOf, withPolicyFlags } from '../update/policy-flags.ts';
 import { resetFields, withResetFlags } from '../update/reset-flags.ts';
 import { type SteerFlags, steer, withSteerFlags } from '../update/steer.ts';
+import { keepStandby, refuseStandby, standbyFlag } from '../volume/standby.ts';
 
 interface Flags extends AutoscaleFlags, LrpFlags, RouteOption, PolicyFlags, SteerFlags {
   readonly image?: string;
+  readonly standby?: boolean;
   readonly instances?: number;
   readonly everyCell?: boolean;
   readonly envRm?: readonly string[];
@@ -88,7 +90,7 @@ export function updateCommand(host: Host): Command {
     .option('--every-cell', 'run one instance on every cell that fits, also on cells that join later')
     .option('--no-every-cell', 'run a number of instances again: as many as now, or -n');
   withAutoscaleResets(withAutoscaleFlags(command));
-  withResetFlags(withLrpFlags(command));
+  withResetFlags(withLrpFlags(command).option(...standbyFlag));
   withRouteOption(command)
     .option('--env-rm <name>', 'remove this variable; may be repeated', collect)
     .option('--secret-rm <name>', 'take this secret away; may be repeated', collect)
@@ -113,7 +115,7 @@ export function updateCommand(host: Host): Command {
         const wish = wishOf(cli, desired, args, flags);
         const steered = await steer(cli, desired.guid, flags, {
           name,
-          changes: (wish ?? flags.route) !== undefined,
+          changes: (wish ?? flags.route ?? flags.standby) !== undefined,
         });
         if (steered !== undefined) return steered;
         requireWholeName(name, desired.guid);
@@ -125,16 +127,26 @@ export function updateCommand(host: Host): Command {
 
 async function update(
   cli: Cli,
-  { guid }: DesiredLrp,
+  desired: DesiredLrp,
   wish: ReturnType<typeof wishOf>,
   flags: Flags,
 ): Promise<number> {
+  const { guid } = desired;
+  const standby = flags.standby === true;
+  if (standby)
+    refuseStandby({
+      guid,
+      everyCell: flags.everyCell ?? desired.everyCell,
+      mounts: wish?.change?.mounts ?? desired.mounts,
+    });
   const routes = await checkRoutes(cli, guid, flags);
-  if (wish === undefined && routes.length === 0) throw nothingNamed(guid);
+  if (wish === undefined && routes.length === 0 && !standby) throw nothingNamed(guid);
   for (const route of routes) cli.note(`The route ${route} is to lead to ${guid}.`);
   const work = wish === undefined ? Promise.resolve(0) : carryOut(cli, guid, wish, flags);
+  if (standby && flags.plan === true) cli.note(`The volumes of ${guid} are to get a standby copy.`);
   if (flags.plan === true) return await work;
   const code = await thenAddRoutes(cli, guid, routes, flags.routePort, work);
+  if (standby) await keepStandby(cli, guid);
   if (code === 0) await tellRoutes(cli, routes);
   return code;
 }

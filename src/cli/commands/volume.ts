@@ -3,8 +3,11 @@
 import { Command } from 'commander';
 import type { Host } from '../io.ts';
 import { volumeCreateCommand } from '../volume/create.ts';
+import { volumeCancelCommand } from '../volume/follow-job.ts';
 import { volumeListCommand, volumeShowCommand } from '../volume/list.ts';
+import { volumeMoveCommand } from '../volume/move.ts';
 import { volumeRemoveCommand } from '../volume/remove.ts';
+import { volumeStandbyCommand, volumeTakeoverCommand } from '../volume/standby.ts';
 
 const manual = `
 A volume lies on the disk of one cell, its home. Whatever mounts it runs there. Skep
@@ -33,5 +36,9 @@ export function volumeCommand(host: Host): Command {
     .addCommand(volumeShowCommand(host))
     .addCommand(volumeCreateCommand(host))
     .addCommand(volumeRemoveCommand(host))
+    .addCommand(volumeMoveCommand(host))
+    .addCommand(volumeStandbyCommand(host))
+    .addCommand(volumeTakeoverCommand(host))
+    .addCommand(volumeCancelCommand(host))
     .addHelpText('after', manual);
 }

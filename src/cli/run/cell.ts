@@ -17,6 +17,7 @@ import { procMeter, procWitness } from '../../agent/host/proc-meter.ts';
 import { ptyShell } from '../../agent/host/pty-shell.ts';
 import { releaseInstaller } from '../../agent/host/release-installer.ts';
 import { resticRepositories } from '../../agent/host/restic.ts';
+import { rsyncCopier } from '../../agent/host/rsync-copier.ts';
 import { secretFolder } from '../../agent/host/secret-folder.ts';
 import { volumeFiles } from '../../agent/host/volume-files.ts';
 import { volumeFolders } from '../../agent/host/volume-folders.ts';
@@ -135,7 +136,11 @@ function mountParts({ config, clock }: AgentContext) {
   const folders = volumeFolders({ dataDir, volumeDir: cell.volumeDir, clock });
   const dockerHost = config.dockerHost ?? process.env['DOCKER_HOST'];
   const own = [dataDir, folders.root, config.socket];
-  return { volumeFolders: folders, hostPaths: hostPaths({ ...cell, dockerHost, own }) };
+  return {
+    volumeFolders: folders,
+    copier: rsyncCopier(clock),
+    hostPaths: hostPaths({ ...cell, dockerHost, own }),
+  };
 }
 
 function backupTools({ config, clock, rng }: AgentContext) {

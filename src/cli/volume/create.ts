@@ -1,16 +1,17 @@
 /** `skep volume create`: for a chosen home or a driver. Other volumes are created when they are first used. */
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { collect, inFlags } from '../spec-flags.ts';
-import { parseVolume, volumeArgument } from './find.ts';
+import { findVolume, parseVolume, volumeArgument } from './find.ts';
 
 interface Flags {
   readonly cell?: string;
   readonly driver?: string;
   readonly opt?: readonly string[];
+  readonly standby?: boolean;
 }
 
 const manual = `
@@ -29,6 +30,7 @@ export function volumeCreateCommand(host: Host): Command {
     .option('--cell <name>', 'its home (default: where it is first used)')
     .option('--driver <name>', 'a volume driver of the container engine (default with --opt: local)')
     .option('--opt <name=value>', 'an option of the driver; may be repeated', collect)
+    .addOption(new Option('--standby', 'keep a copy on another cell').conflicts(['driver', 'opt']))
     .addHelpText('after', manual)
     .action((text: string, flags: Flags) => runCli(host, command, (cli) => create(cli, text, flags)));
   return withGlobals(command);
@@ -47,14 +49,15 @@ function parseOption(text: string): [string, string] {
 async function create(
   cli: Cli,
   text: string,
-  { cell, driver: name = 'local', opt = [] }: Flags,
+  { cell, driver: name = 'local', opt = [], standby }: Flags,
 ): Promise<undefined> {
   // As in Docker, the driver `local` without options is an ordinary volume.
   const isPlain = name === 'local' && opt.length === 0;
   const driver = isPlain ? undefined : { name, options: Object.fromEntries(opt.map(parseOption)) };
   const request = { params: parseVolume(text), body: { home: cell, driver } };
   const { volume, isNew } = await inFlags(cli.client.call('createVolume', request, { signal: cli.signal }));
-  if (isData(cli)) await printData(cli, volume);
+  if (standby === true) await cli.client.call('setStandby', { ...request, body: {} }, { signal: cli.signal });
+  if (isData(cli)) await printData(cli, standby === true ? await findVolume(cli, text) : volume);
   else if (cli.format === 'name') cli.print(volume.text);
   const place = volume.home
     ? ` on ${volume.home}`

@@ -2,10 +2,12 @@
 
 import { type Defined } from '../../model/definition.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
-import type { CellId } from '../../model/ids.ts';
+import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { fullImageName, imageToRun } from '../../model/image-name.ts';
+import type { VolumeId } from '../../model/volume-use.ts';
 import { lrpOf } from './definitions.ts';
 import type { ClusterState } from './state.ts';
+import { usersOf, volumesOn } from './volumes.ts';
 
 /** So that an LRP can go back while its registry is away. */
 const definitionsWithImage = 2;
@@ -38,13 +40,22 @@ export function* neededImages(
   return { needed: [...needed], older: [...kept].filter((name) => !needed.has(name)) };
 }
 
-/** The images that the instances and tasks of a cell name. */
+/** The images of the LRPs that mount these volumes. */
+export function imagesForMove(state: ClusterState, volumes: readonly VolumeId[]): string[] {
+  const users = volumes.flatMap((id) => usersOf(state, id).filter(({ kind }) => kind === 'lrp'));
+  const lrps = users.flatMap(({ guid }) => state.desired.get(guid as ProcessGuid)?.value ?? []);
+  return [...new Set(lrps.map(imageToRun))];
+}
+
+/** The images that the instances and tasks of a cell name, and those of instances that come with a volume. */
 export function imagesOfCell(state: ClusterState, cellId: CellId): string[] {
   const lrps = [...(state.claimsByCell.get(cellId)?.values() ?? [])].map(({ record }) =>
     lrpOf(state, record.value),
   );
   const tasks = [...(state.tasksByCell.get(cellId) ?? [])].map((guid) => state.tasks.get(guid)?.value);
-  return [...new Set([...lrps, ...tasks].filter((work) => work !== undefined).map(imageToRun))];
+  const coming = volumesOn(state, cellId).filter(({ job }) => job?.kind === 'move' && job.to === cellId);
+  const named = [...lrps, ...tasks].filter((work) => work !== undefined).map(imageToRun);
+  return [...new Set([...named, ...imagesForMove(state, coming)])];
 }
 
 /** The newest two, the one that should run, and all that instances run. */

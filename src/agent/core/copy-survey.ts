@@ -1,0 +1,141 @@
+/**
+ * Finds what a pass of a copy must send, so that its cost follows what changed. Size and mtime do not prove that a file
+ * is the same: a write through a shared mapping changes neither. So each file with a new ctime is compared by content.
+ */
+
+export interface SurveyOptions {
+  /** The target has every change before this time, in ms since 1970. 0: nothing is known about the target. */
+  readonly since: number;
+  /** The inode of each folder at the last pass. Absent: there was none. */
+  readonly known?: ReadonlyMap<string, string> | undefined;
+  /** Inodes of files that a process has mapped for writing. */
+  readonly mapped?: ReadonlySet<string> | undefined;
+  /** `true`: programs write meanwhile, so files may vanish. */
+  readonly isLive?: boolean | undefined;
+}
+
+/** Paths are relative. Each character stands for one byte, because names need not be UTF-8. */
+export interface Survey {
+  readonly entries: number;
+  /** What the files take on a disk. */
+  readonly bytes: number;
+  /** The same for folders with the same names, kinds, sizes and mtimes. */
+  readonly fingerprint: string;
+  /** Some file has several names. */
+  readonly hasLinks: boolean;
+  readonly folders: ReadonlyMap<string, string>;
+  /** Absent: all. */
+  readonly changedFiles: readonly string[] | undefined;
+  /** Their entries may have come or gone. Absent: all. */
+  readonly changedFolders: readonly string[] | undefined;
+}
+
+/** One run of the copying program. */
+export interface CopyRun {
+  /** Files, and folders without what their subfolders hold. Absent: everything. */
+  readonly paths?: readonly string[] | undefined;
+  /** `false`: a file with the same size and mtime is skipped. */
+  readonly byContent: boolean;
+  /** `true`: changed files are written anew. A write in place would also change the other names of a file. */
+  readonly hasLinks: boolean;
+  readonly isLive: boolean;
+}
+
+/** For `find -printf`: kind, inode, links, size, blocks, mtime, ctime and path. */
+export const entryFormat = '%y %i %n %s %b %T@ %C@ %P\\0';
+const entryPattern = /^(.) (\d+) (\d+) (\d+) (\d+) (\S+) (\S+) (.*)$/s;
+
+/** Longer lists would take too much memory, and save little. */
+const listMax = 100_000;
+/** File systems differ in the times that they can hold. */
+const latestSecond = 2 ** 31 - 1;
+
+export class Surveyor {
+  readonly #options: SurveyOptions;
+  readonly #folders = new Map<string, string>();
+  #files: string[] | undefined;
+  #changedFolders: string[] | undefined;
+  /** The outermost folder around the current entry that is new or was renamed. Its files keep their old ctimes. */
+  #moved: string | undefined;
+  #entries = 0;
+  #bytes = 0;
+  #sum = 0;
+  #hasLinks = false;
+
+  constructor(options: SurveyOptions) {
+    this.#options = options;
+    this.#files = options.since > 0 ? [] : undefined;
+    this.#changedFolders = options.known && [];
+  }
+
+  /** Takes one entry in `entryFormat`. A folder comes right before all that it holds. */
+  add(entry: string): void {
+    const [, kind, inode = '', links, size, blocks, mtime, ctime, path = ''] = entryPattern.exec(entry) ?? [];
+    const { since, known, mapped } = this.#options;
+    const second = Math.min(latestSecond, Math.max(0, Math.floor(Number(mtime))));
+    this.#entries += 1;
+    this.#bytes += Number(blocks) * 512;
+    this.#sum =
+      (this.#sum + hashOf(kind === 'f' ? `${size} ${second} ${path}` : `${kind} ${path}`)) % 2 ** 52;
+    if (this.#moved !== undefined && !path.startsWith(this.#moved)) this.#moved = undefined;
+    if (kind === 'd' && known !== undefined && path !== '' && known.get(path) !== inode)
+      this.#moved ??= `${path}/`;
+    const isChanged = this.#moved !== undefined || Number(ctime) * 1_000 >= since;
+    if (kind === 'd') {
+      this.#folders.set(path, inode);
+      if (isChanged) this.#changedFolders = listed(this.#changedFolders, path === '' ? './' : `${path}/`);
+      return;
+    }
+    this.#hasLinks ||= links !== '1';
+    if (!isChanged && mapped?.has(inode) !== true) return;
+    this.#files = listed(this.#files, path);
+    // Only a run over everything finds its other names.
+    if (links !== '1') this.#changedFolders = undefined;
+  }
+
+  get survey(): Survey {
+    return {
+      entries: this.#entries,
+      bytes: this.#bytes,
+      fingerprint: `${this.#entries}-${this.#sum}`,
+      hasLinks: this.#hasLinks,
+      folders: this.#folders,
+      changedFiles: this.#files,
+      changedFolders: this.#changedFolders,
+    };
+  }
+}
+
+function listed(list: string[] | undefined, path: string): string[] | undefined {
+  return list !== undefined && list.push(path) <= listMax ? list : undefined;
+}
+
+/** FNV-1a. It finds mistakes, and need not resist an attack. */
+function hashOf(text: string): number {
+  let hash = 0x811c9dc5;
+  for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
+  return hash >>> 0;
+}
+
+/** The files go first. The second run then skips them, and deletes what is gone. */
+export function runsFor({ changedFiles, changedFolders }: Survey): Pick<CopyRun, 'paths' | 'byContent'>[] {
+  if (changedFiles === undefined) return [{ byContent: true }];
+  const runs = [
+    { paths: changedFiles, byContent: true },
+    { paths: changedFolders, byContent: false },
+  ];
+  return runs.filter(({ paths }) => paths?.length !== 0);
+}
+
+const livePassesMax = 8;
+const shortPassMs = 500;
+
+/** Whether another pass beside the running programs would make the last one shorter. */
+export function isWorthAnotherPass(tookMs: readonly number[]): boolean {
+  const [last = Infinity, before = Infinity] = tookMs.toReversed();
+  return tookMs.length === 0 || (tookMs.length < livePassesMax && last > shortPassMs && last < before * 0.8);
+}
+
+/** The inodes of files that `/proc/PID/maps` shows as shared and writable. */
+export const mappedInodes = (maps: string): string[] =>
+  [...maps.matchAll(/^\S+ .w.s \S+ \S+ ([1-9]\d*) /gm)].flatMap(([, inode]) => inode ?? []);

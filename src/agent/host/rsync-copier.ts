@@ -1,0 +1,255 @@
+/**
+ * Copies folders with rsync. The sender is a client, and the receiver a daemon that serves this one connection. Both talk
+ * to the agent through pipes, so no port is opened. The daemon locks itself into its folder with chroot.
+ */
+import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
+import * as fs from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Duplex, Readable, Writable } from 'node:stream';
+import type { Clock } from '../../base/clock.ts';
+import { errnoOf } from '../../base/core/errno.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { type CopyRun, entryFormat, mappedInodes, Surveyor } from '../core/copy-survey.ts';
+import type { Copier, Line } from '../volumes/copier.ts';
+
+/** Some file systems keep only whole seconds. */
+const tickMs = 1_000;
+const vanished = 24;
+const complaintMaxChars = 8_192;
+
+/** Without `--modify-window=-1` rsync misses a file that changes twice in one second. */
+const always = [
+  '-lptgoDAXS',
+  '--numeric-ids',
+  '--force',
+  '--no-whole-file',
+  '--modify-window=-1',
+  '--timeout=1800',
+];
+/** In place of ssh: joins rsync to descriptor 3. Like ssh it ends with the receiver, because rsync waits for that. */
+const shell = `--rsh=sh -c 'exec 4<&0 2>&-; cat <&4 >&3 & exec cat <&3' sh`;
+
+/** The path comes from the environment, so it needs no quoting. */
+const daemonConfig = `log file = %SKEP_LOG%
+reverse lookup = no
+[set]
+path = %SKEP_SET%
+use chroot = yes
+munge symlinks = no
+numeric ids = yes
+uid = 0
+gid = 0
+read only = no
+write only = yes
+`;
+
+/** @param searchPath where the programs are */
+export function rsyncCopier(clock: Pick<Clock, 'now'>, searchPath = process.env['PATH']): Copier {
+  const env = { PATH: searchPath, LC_ALL: 'C' };
+  return {
+    async check(signal) {
+      requireSuccess(await start('rsync', ['--version'], { env }, signal).ended);
+    },
+    async flush(path, signal) {
+      const at = clock.now() - tickMs;
+      requireSuccess(await start('sync', ['--file-system', path], { env }, signal).ended);
+      return at;
+    },
+    async survey(path, { pids = [], ...options }, signal) {
+      const surveyor = new Surveyor({ ...options, mapped: await mappedBy(pids) });
+      const args = [`${path}/`, '-printf', entryFormat];
+      const { child, ended } = start('find', args, { env, stdio: ['ignore', 'pipe', 'pipe'] }, signal);
+      let rest = '';
+      child.stdout?.setEncoding('latin1').on('data', (text: string) => {
+        const entries = (rest + text).split('\0');
+        rest = entries.pop() ?? '';
+        for (const entry of entries) surveyor.add(entry);
+      });
+      const end = await ended;
+      const haveVanished =
+        /^(.*: No such file or directory\n)+$/.test(end.complaint) && surveyor.survey.entries > 0;
+      if (!(options.isLive === true && haveVanished)) requireSuccess(end);
+      return surveyor.survey;
+    },
+    send: (path, run, line, signal) =>
+      inScratch(async (scratch) => {
+        const list = join(scratch, 'paths');
+        // rsync would take a name that begins with "#" or ";" for a comment.
+        if (run.paths !== undefined)
+          await fs.writeFile(list, run.paths.map((one) => `./${one}\0`).join(''), 'latin1');
+        const args = [...always, ...flagsOf(run, list), shell, `${path}/`, 'cell::set/'];
+        const { child, ended } = start(
+          'rsync',
+          args,
+          { env, stdio: ['ignore', 'ignore', 'pipe', 'pipe'] },
+          signal,
+        );
+        const pipe = child.stdio[3] as Duplex;
+        const end = await connect(line, { input: pipe, output: pipe, child, ended }, signal);
+        if (!(run.isLive && end.status === vanished)) requireSuccess(end);
+      }),
+    receive: (path, line, signal) =>
+      inScratch(async (scratch) => {
+        const [config, log] = [join(scratch, 'rsyncd.conf'), join(scratch, 'log')];
+        await fs.writeFile(config, daemonConfig);
+        const options = { env: { ...env, SKEP_SET: path, SKEP_LOG: log }, stdio: 'pipe' } as const;
+        const { child, ended } = start(
+          'rsync',
+          ['--server', '--daemon', `--config=${config}`, '.'],
+          options,
+          signal,
+        );
+        // The sender hears every complaint, and judges it. But it may miss the last words about a full disk.
+        const checked = ended.then(async (end) => {
+          const said = end.status === 0 ? '' : await fs.readFile(log, 'utf8').catch(() => '');
+          if (isFull(said)) throw new SkepError('InsufficientResources', 'its disk is full');
+          return end;
+        });
+        await connect(
+          line,
+          { input: child.stdin as Writable, output: child.stdout as Readable, child, ended: checked },
+          signal,
+        );
+      }),
+  };
+}
+
+function flagsOf({ paths, byContent, hasLinks, isLive }: CopyRun, list: string): string[] {
+  const some = [`--files-from=${list}`, '--from0', '--dirs', ...(isLive ? ['--ignore-missing-args'] : [])];
+  return [
+    ...(paths === undefined ? ['--recursive'] : some),
+    ...(paths === undefined || !byContent ? ['--delete'] : []),
+    ...(byContent ? ['--ignore-times'] : []),
+    hasLinks ? '--hard-links' : '--inplace',
+  ];
+}
+
+interface End {
+  readonly program: string;
+  readonly status: number | null;
+  readonly complaint: string;
+}
+
+interface Started {
+  readonly child: ChildProcess;
+  /** Rejects when the program is missing, or the signal has ended it. */
+  readonly ended: Promise<End>;
+}
+
+function start(
+  program: string,
+  args: readonly string[],
+  options: SpawnOptions,
+  signal: AbortSignal,
+): Started {
+  signal.throwIfAborted();
+  const child = spawn(program, args, { stdio: ['ignore', 'ignore', 'pipe'], ...options, detached: true });
+  let complaint = '';
+  child.stderr?.setEncoding('utf8').on('data', (text: string) => {
+    if (complaint.length < complaintMaxChars) complaint += text;
+  });
+  const stop = (): void => killGroup(child);
+  signal.addEventListener('abort', stop, { once: true });
+  // Its helpers would keep the pipes open.
+  child.on('exit', stop);
+  const ended = new Promise<End>((resolve, reject) => {
+    child.on('error', (error) => reject(notStarted(program, error)));
+    child.on('close', (status) =>
+      signal.aborted ? reject(signal.reason as Error) : resolve({ program, status, complaint }),
+    );
+  });
+  return { child, ended: ended.finally(() => signal.removeEventListener('abort', stop)) };
+}
+
+/** With all its children. */
+function killGroup(child: ChildProcess): void {
+  try {
+    if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
+  } catch {
+    // They have all ended.
+  }
+}
+
+function notStarted(program: string, cause: Error): SkepError {
+  if (errnoOf(cause) !== 'ENOENT')
+    return new SkepError('Unavailable', `cannot start ${program}: ${cause.message}`);
+  return new SkepError('InvalidConfig', `${program} is not installed`, {
+    hint: program === 'rsync' ? 'install it there: apt-get install rsync' : undefined,
+  });
+}
+
+const isFull = (text: string): boolean => /No space left|quota exceeded/i.test(text);
+
+function requireSuccess({ program, status, complaint }: End): void {
+  if (status === 0) return;
+  const said = complaint.split('\n').find((line) => line !== '' && !line.includes('vanished'));
+  const message = said?.slice(0, 500) ?? `${program} ended with status ${status ?? 'unknown'}`;
+  throw new SkepError(isFull(complaint) ? 'InsufficientResources' : 'Unavailable', message);
+}
+
+/** Passes bytes both ways until the programs at both ends have ended. A slow reader slows the writer down. */
+async function connect(
+  line: Line,
+  { input, output, child, ended }: Started & { readonly input: Writable; readonly output: Readable },
+  signal: AbortSignal,
+): Promise<End> {
+  // The status of the program says why a pipe broke.
+  for (const pipe of [input, output]) pipe.on('error', () => undefined);
+  const out = async (): Promise<End> => {
+    for await (const chunk of untilBroken(output)) await line.write(chunk);
+    const end = await ended;
+    await line.end();
+    return end;
+  };
+  const into = async (): Promise<void> => {
+    for await (const chunk of line.chunks) await new Promise((taken) => input.write(chunk, taken));
+    input.end();
+  };
+  const { promise: givenUp, reject } = Promise.withResolvers<never>();
+  const giveUp = (): void => reject(signal.reason);
+  signal.addEventListener('abort', giveUp, { once: true });
+  const failed = ended.then(() => givenUp);
+  try {
+    return (await Promise.race([Promise.all([out(), into()]), givenUp, failed]))[0];
+  } catch (error) {
+    if (child.exitCode === null && child.signalCode === null) killGroup(child);
+    for (const pipe of [input, output]) pipe.destroy();
+    await ended.catch(() => undefined);
+    throw error;
+  } finally {
+    signal.removeEventListener('abort', giveUp);
+  }
+}
+
+async function* untilBroken(output: Readable): AsyncGenerator<Uint8Array> {
+  try {
+    yield* output as AsyncIterable<Uint8Array>;
+  } catch {
+    // The program has ended with input unread.
+  }
+}
+
+async function inScratch(work: (folder: string) => Promise<void>): Promise<void> {
+  const folder = await fs.mkdtemp(join(tmpdir(), 'skep-copy-'));
+  try {
+    await work(folder);
+  } finally {
+    await fs.rm(folder, { recursive: true, force: true });
+  }
+}
+
+/** The processes of a container are those that share its mounts. */
+async function mappedBy(pids: readonly number[]): Promise<Set<string>> {
+  const mapped = new Set<string>();
+  const mountsOf = (pid: number | string) => fs.readlink(`/proc/${pid}/ns/mnt`).catch(() => '');
+  const wanted = new Set((await Promise.all(pids.map(mountsOf))).filter((mounts) => mounts !== ''));
+  if (wanted.size === 0) return mapped;
+  const all = (await fs.readdir('/proc')).filter((name) => /^\d+$/.test(name));
+  const mounts = await Promise.all(all.map(mountsOf));
+  for (const pid of all.filter((_, place) => wanted.has(mounts[place] ?? ''))) {
+    for (const inode of mappedInodes(await fs.readFile(`/proc/${pid}/maps`, 'latin1').catch(() => '')))
+      mapped.add(inode);
+  }
+  return mapped;
+}

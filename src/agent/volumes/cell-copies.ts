@@ -1,0 +1,63 @@
+/** The part of a cell that sends its volumes to other cells, and receives theirs. */
+import type { ReceiveAsk, SendAsk } from '../../api/core/copy-asks.ts';
+import { CopyWire } from '../../base/copy-wire.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { Socket } from '../../base/socket.ts';
+import type { Copier } from './copier.ts';
+import { receiveVolumes } from './copy-receiver.ts';
+import { type Copying, inAll, sendVolumes } from './copy-sender.ts';
+
+type Cell = Omit<Copying, 'copier' | 'wire' | 'signal'>;
+
+export class CellCopies {
+  readonly #cell: Cell;
+  readonly #copier: Copier | undefined;
+  /** The copy that arrives for each volume. */
+  readonly #arriving = new Map<
+    string,
+    { readonly stop: AbortController; readonly ended: Promise<unknown> }
+  >();
+
+  constructor(cell: Cell, copier: Copier | undefined) {
+    this.#cell = cell;
+    this.#copier = copier;
+  }
+
+  async serve(socket: Socket, ask: SendAsk | ReceiveAsk, signal: AbortSignal): Promise<void> {
+    const { volumes, images, clock, rng } = this.#cell;
+    const [copier, wire] = [this.#copier, new CopyWire(socket, clock)];
+    await wire.use(async () => {
+      if (copier === undefined) throw new SkepError('InvalidConfig', 'it cannot copy volumes');
+      const copying = { volumes, images, clock, rng, copier, wire, signal };
+      await (ask.action === 'send' ? sendVolumes(copying, ask) : this.#receive(copying, ask));
+    });
+  }
+
+  /** An earlier copy of the same volume is ended first. Its server has given it up, or no longer leads. */
+  async #receive(copying: Copying, ask: ReceiveAsk): Promise<void> {
+    const stop = new AbortController();
+    const signal = AbortSignal.any([copying.signal, stop.signal]);
+    stop.signal.addEventListener('abort', () => copying.wire.close());
+    const earlier = ask.sets.flatMap(({ volumeId }) => this.#arriving.get(volumeId) ?? []);
+    for (const one of earlier)
+      one.stop.abort(new SkepError('Cancelled', 'another copy of the volume has begun'));
+    const ids = ask.sets.flatMap(({ id, spares, seed }) => [
+      id,
+      ...spares,
+      ...(seed === undefined ? [] : [seed]),
+    ]);
+    const ended = Promise.allSettled(earlier.map((one) => one.ended)).then(() =>
+      inAll(
+        ids,
+        (id, work) => copying.volumes.using(id, work),
+        () => receiveVolumes({ ...copying, signal }, ask),
+      ),
+    );
+    for (const { volumeId } of ask.sets) this.#arriving.set(volumeId, { stop, ended });
+    try {
+      await ended;
+    } finally {
+      for (const [id, one] of this.#arriving) if (one.stop === stop) this.#arriving.delete(id);
+    }
+  }
+}

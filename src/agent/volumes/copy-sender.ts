@@ -1,0 +1,221 @@
+/** Sends volumes from their home: passes while their containers run, and a last one while those are paused or stopped. */
+import type { SendAsk } from '../../api/core/copy-asks.ts';
+import type { CopyMessageOf, CopyWire } from '../../base/copy-wire.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { randomName } from '../../base/core/rng.ts';
+import type { CellContext } from '../cell-context.ts';
+import { isWorthAnotherPass, runsFor, type Survey } from '../core/copy-survey.ts';
+import type { Container } from '../runtime.ts';
+import type { Copier } from './copier.ts';
+
+export interface Copying extends Pick<CellContext, 'volumes' | 'clock' | 'rng'> {
+  readonly images: Pick<CellContext['images'], 'ensure'>;
+  readonly copier: Copier;
+  readonly wire: CopyWire;
+  readonly signal: AbortSignal;
+}
+
+/** A snapshot of more files takes longer than to send those that changed. */
+const snapshotEntriesMax = 5_000;
+
+interface Source {
+  readonly volume: SendAsk['volumes'][number];
+  readonly path: string;
+  /** Its place in the lists of the messages. */
+  readonly set: number;
+  /** The receiver has every change before this time. */
+  since: number;
+  known?: Survey['folders'];
+  hasLinks: boolean;
+}
+
+type Surveyed = readonly (readonly [Source, Survey])[];
+type Last = Pick<CopyMessageOf<'sent'>, 'at' | 'pausedMs'> & { readonly result: Surveyed };
+
+/** Runs the work inside all the wrappers. */
+export function inAll<T, R>(
+  all: readonly T[],
+  wrap: (one: T, work: () => Promise<R>) => Promise<R>,
+  work: () => Promise<R>,
+): Promise<R> {
+  return all.reduce((inner, one) => () => wrap(one, inner), work)();
+}
+
+export function sendVolumes(copying: Copying, ask: SendAsk): Promise<void> {
+  return inAll(
+    ask.volumes,
+    ({ data }, work) => copying.volumes.using(data, work),
+    () => new Sender(copying).serve(ask),
+  );
+}
+
+class Sender {
+  readonly #copying: Copying;
+  readonly #sources: Source[] = [];
+
+  constructor(copying: Copying) {
+    this.#copying = copying;
+  }
+
+  async serve(ask: SendAsk): Promise<void> {
+    const { volumes, copier, wire, signal } = this.#copying;
+    await copier.check(signal);
+    const sizes: Survey[] = [];
+    for (const [set, volume] of ask.volumes.entries()) {
+      const path = await volumes.dataPath(volume);
+      this.#sources.push({ volume, path, set, since: 0, hasLinks: false });
+      sizes.push(await copier.survey(path, { since: 0, isLive: true }, signal));
+    }
+    const isSmall = sizes.reduce((sum, { entries }) => sum + entries, 0) <= snapshotEntriesMax;
+    const bySnapshot = ask.maySnapshot && isSmall && (await volumes.folders.disk()).canSnapshot;
+    await wire.send({ kind: 'offer', bytes: sizes.map(({ bytes }) => bytes) });
+    const { sets } = await wire.receive('targets');
+    for (const source of this.#sources) Object.assign(source, sets[source.set]);
+    let order = await wire.receive('live', 'last');
+    for (; order.kind === 'live'; order = await wire.receive('live', 'last')) {
+      if (!bySnapshot) await this.#livePasses();
+      await wire.send({ kind: 'passed', since: this.#sources.map(({ since }) => since) });
+    }
+    await this.#last(order.pauseLimitMs, bySnapshot);
+  }
+
+  async #livePasses(): Promise<void> {
+    const { wire, clock, signal } = this.#copying;
+    for (const tookMs: number[] = []; isWorthAnotherPass(tookMs); ) {
+      const begunAt = clock.monotonic();
+      await wire.send({ kind: 'pass' });
+      const since = await this.#flush();
+      const surveyed = await this.#survey(true, [], signal);
+      await this.#send(surveyed, true, signal);
+      // Otherwise the last pass would wait for the disk of the receiver.
+      await wire.send({ kind: 'flush' });
+      await wire.receive('flushed');
+      for (const [source, { folders }] of surveyed) Object.assign(source, { since, known: folders });
+      tookMs.push(clock.monotonic() - begunAt);
+    }
+  }
+
+  async #last(limitMs: number | undefined, bySnapshot: boolean): Promise<void> {
+    const { wire } = this.#copying;
+    let last: Last;
+    try {
+      if (limitMs === undefined) last = await this.#whileStopped();
+      else if (bySnapshot) last = await this.#bySnapshot(limitMs);
+      else last = await this.#whilePaused(limitMs, (signal, pids) => this.#rest(pids, signal));
+    } catch (error) {
+      if (limitMs === undefined || !(error instanceof SkepError && error.code === 'Timeout')) throw error;
+      return await wire.send({ kind: 'late' });
+    }
+    const sets = last.result.map(([{ since }, { fingerprint, bytes }]) => ({ fingerprint, bytes, since }));
+    await wire.send({ kind: 'sent', at: last.at, pausedMs: last.pausedMs, sets });
+  }
+
+  async #rest(pids: readonly number[], signal: AbortSignal): Promise<Surveyed> {
+    const surveyed = await this.#survey(false, pids, signal);
+    await this.#send(surveyed, false, signal);
+    return surveyed;
+  }
+
+  #whileStopped(): Promise<Last> {
+    const { volumes, clock, signal } = this.#copying;
+    const work = async () => ({ at: clock.now(), pausedMs: 0, result: await this.#rest([], signal) });
+    return inAll(this.#volumeIds, (id, inner) => volumes.whileStopped(id, signal, inner), work);
+  }
+
+  /** One pause for all volumes, because a program may need them as they were at one moment. */
+  #whilePaused(
+    limitMs: number,
+    work: (signal: AbortSignal, pids: number[]) => Promise<Surveyed>,
+  ): Promise<Last> {
+    const { volumes, signal } = this.#copying;
+    const running = async (): Promise<Container[]> => {
+      const all = await Promise.all(this.#volumeIds.map((id) => volumes.mounting(id, signal)));
+      return [...new Map(all.flat().map((container) => [container.id, container])).values()];
+    };
+    const paused = () =>
+      volumes.pauses.during(running, { limitMs, signal }, (inTime, all) =>
+        work(
+          inTime,
+          all.map(({ pid }) => pid),
+        ),
+      );
+    return inAll(this.#volumeIds, (id, inner) => volumes.inTurn(id, signal, inner), paused);
+  }
+
+  /** The snapshots stay incomplete, so the cell removes those that a crash leaves behind. */
+  async #bySnapshot(limitMs: number): Promise<Last> {
+    const { volumes, rng, signal } = this.#copying;
+    const { folders } = volumes;
+    const snapshots = this.#sources.map(({ volume }) => ({ volume, id: randomName(rng, 16) }));
+    const work = async (): Promise<Last> => {
+      for (const { volume, id } of snapshots) {
+        const label = await folders.read(volume.data);
+        if (label !== undefined) await folders.begin({ ...label, id });
+      }
+      const since = await this.#flush();
+      const last = await this.#whilePaused(limitMs, async (inTime, pids) => {
+        for (const { volume, id } of snapshots)
+          await folders.copy(volume.data, id, { isSnapshot: true, signal: inTime });
+        return await this.#survey(false, pids, inTime);
+      });
+      await this.#send(
+        last.result,
+        false,
+        signal,
+        snapshots.map(({ id }) => folders.pathOf(id)),
+      );
+      for (const source of this.#sources) source.since = since;
+      return last;
+    };
+    try {
+      return await inAll(snapshots, ({ id }, inner) => volumes.using(id, inner), work);
+    } finally {
+      const anyway = { signal: new AbortController().signal };
+      await Promise.allSettled(snapshots.map(({ id }) => folders.remove(id, anyway)));
+    }
+  }
+
+  /** In one order for all, so that two copies never wait for each other. */
+  get #volumeIds(): string[] {
+    return this.#sources.map(({ volume }) => volume.id).sort();
+  }
+
+  async #flush(): Promise<number> {
+    const { copier, signal } = this.#copying;
+    return Math.min(...(await Promise.all(this.#sources.map(({ path }) => copier.flush(path, signal)))));
+  }
+
+  async #survey(isLive: boolean, pids: readonly number[], signal: AbortSignal): Promise<Surveyed> {
+    const surveyed: [Source, Survey][] = [];
+    for (const source of this.#sources) {
+      const { path, since, known } = source;
+      surveyed.push([
+        source,
+        await this.#copying.copier.survey(path, { since, known, pids, isLive }, signal),
+      ]);
+    }
+    return surveyed;
+  }
+
+  async #send(
+    surveyed: Surveyed,
+    isLive: boolean,
+    signal: AbortSignal,
+    from: readonly string[] = [],
+  ): Promise<void> {
+    const { copier, wire } = this.#copying;
+    for (const [source, survey] of surveyed) {
+      const { set, path } = source;
+      source.hasLinks ||= survey.hasLinks;
+      for (const run of runsFor(survey)) {
+        await wire.send({ kind: 'run', set });
+        await copier.send(
+          from[set] ?? path,
+          { ...run, isLive, hasLinks: source.hasLinks },
+          wire.line(),
+          signal,
+        );
+      }
+    }
+  }
+}

@@ -1,0 +1,50 @@
+/** What must be true of a cell that is to hold a volume. */
+import { SkepError } from '../../base/core/errors.ts';
+import type { CellId } from '../../model/ids.ts';
+import type { Volume } from '../../model/volume.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { kinOf, usersOf, volumeOf } from '../../store/core/volumes.ts';
+
+/** The volume first, and then those at its home that something mounts together with it. */
+export function togetherWith(state: ClusterState, volume: Volume): [Volume, ...Volume[]] {
+  const kin = kinOf(state, [volume]).flatMap((id) => volumeOf(state, id) ?? []);
+  return [volume, ...kin.filter(({ id, home }) => id !== volume.id && home === volume.home)];
+}
+
+/** Why the cell cannot receive a copy, as in "cell b is away". Undefined: it can. */
+export function whyNoTarget({ cells, cellSpecs }: ClusterState, cellId: CellId): string | undefined {
+  const presence = cells.get(cellId)?.value;
+  if (presence === undefined) return 'is away';
+  if (cellSpecs.get(cellId)?.value.drain !== undefined) return 'is drained';
+  if (presence.volumeDisk === undefined) return 'keeps no volumes';
+  const { problem } = presence.volumeDisk;
+  return problem === undefined ? undefined : `cannot use its disk: ${problem}`;
+}
+
+/** Whether the cell is there, and does not say that the set is missing. */
+export function hasSet({ cells }: ClusterState, { cellId, id }: { cellId: CellId; id: string }): boolean {
+  const disk = cells.get(cellId)?.value.volumeDisk;
+  return disk !== undefined && disk.problem === undefined && disk.missing?.includes(id) !== true;
+}
+
+/** Throws for a volume that could never be used on another cell. */
+export function refuseFixed(state: ClusterState, volume: Volume): void {
+  const text = volumeText(volume);
+  if (volume.driver !== undefined) {
+    throw new SkepError('InvalidRequest', `volume ${text} has a driver, so its data is on no cell`, {
+      hint: 'every cell mounts it by itself; copy it where it is stored',
+    });
+  }
+  const bound = usersOf(state, volume).find(({ guid }) =>
+    (state.everyCellLrps as ReadonlySet<string>).has(guid),
+  );
+  if (bound === undefined) return;
+  throw new SkepError(
+    'InvalidRequest',
+    `volume ${text} belongs to its cell, because ${bound.guid} runs on every cell`,
+    {
+      hint: `to keep its data elsewhere: skep volume backup ${text}`,
+    },
+  );
+}

@@ -1,0 +1,130 @@
+/**
+ * How a volume travels between two cells. Each talks to the server, which passes on the bytes of the copying programs,
+ * and `run`, `end`, `flush` and `flushed`. Lists have one entry for each volume. Each end may send `error` instead.
+ */
+import { z } from 'zod';
+import { type Clock, within } from './clock.ts';
+import { errorBodyOf, errorFromBody, SkepError } from './core/errors.ts';
+import type { Socket } from './socket.ts';
+
+/** rsync reads a large file in silence, and so do sync and find. The socket notices a dead end much sooner. */
+const silenceMs = 3_600_000;
+
+const size = z.number().min(0);
+const each = <T extends z.ZodType>(one: T) => z.array(one).max(1_000);
+
+const messageSchema = z.discriminatedUnion('kind', [
+  /** The sender has the data that counts. */
+  z.object({ kind: z.literal('offer'), bytes: each(size) }),
+  /** The receiver has room. `origin`: the set whose files it begins with. */
+  z.object({
+    kind: z.literal('ready'),
+    sets: each(z.object({ origin: z.string().optional(), hasLinks: z.boolean() })),
+  }),
+  /** To the sender: what the receiver has already. */
+  z.object({ kind: z.literal('targets'), sets: each(z.object({ since: size, hasLinks: z.boolean() })) }),
+  /** To the sender: copy while the containers run, until the passes stop shrinking. */
+  z.object({ kind: z.literal('live') }),
+  z.object({ kind: z.literal('pass') }),
+  /** The disk of the receiver has every change before these times. */
+  z.object({ kind: z.literal('passed'), since: each(size) }),
+  /** To the sender: copy the rest in a pause. Without a limit the containers must have stopped. */
+  z.object({ kind: z.literal('last'), pauseLimitMs: z.number().optional() }),
+  z.object({
+    kind: z.literal('sent'),
+    at: size,
+    pausedMs: size,
+    sets: each(z.object({ fingerprint: z.string().max(100), bytes: size, since: size })),
+  }),
+  /** The sender gave up at the limit of the pause. */
+  z.object({ kind: z.literal('late') }),
+  /** To the receiver: compare, write to the disk, and mark as complete. */
+  z.object({ kind: z.literal('complete'), fingerprints: each(z.string()) }),
+  z.object({ kind: z.literal('done') }),
+  z.object({ kind: z.literal('run'), set: z.number().int().min(0) }),
+  z.object({ kind: z.literal('end') }),
+  z.object({ kind: z.literal('flush') }),
+  z.object({ kind: z.literal('flushed') }),
+  z.object({ kind: z.literal('error'), error: z.unknown() }),
+]);
+export type CopyMessage = z.infer<typeof messageSchema>;
+export type CopyMessageOf<K extends CopyMessage['kind']> = Extract<CopyMessage, { kind: K }>;
+
+export class CopyWire {
+  readonly #socket: Socket;
+  readonly #clock: Clock;
+  readonly #messages: AsyncIterator<string | Uint8Array>;
+
+  constructor(socket: Socket, clock: Clock) {
+    this.#socket = socket;
+    this.#clock = clock;
+    this.#messages = socket.messages[Symbol.asyncIterator]();
+  }
+
+  send(message: CopyMessage | Uint8Array): Promise<void> {
+    return this.#inTime(this.#socket.send(message instanceof Uint8Array ? message : JSON.stringify(message)));
+  }
+
+  /** Throws the error of the other end. */
+  async next(): Promise<CopyMessage | Uint8Array> {
+    const next = await this.#inTime(this.#messages.next());
+    if (next.done === true) throw new SkepError('Unavailable', 'the connection was lost');
+    if (typeof next.value !== 'string') return next.value;
+    const message = parsed(next.value);
+    if (message.kind === 'error') throw errorFromBody(message);
+    return message;
+  }
+
+  async receive<K extends CopyMessage['kind']>(...kinds: K[]): Promise<CopyMessageOf<K>> {
+    return oneOf(await this.next(), kinds);
+  }
+
+  /** The bytes of one run of the copying programs. */
+  line() {
+    return {
+      write: (bytes: Uint8Array) => this.send(bytes),
+      chunks: this.#chunks(),
+      end: () => this.send({ kind: 'end' }),
+    };
+  }
+
+  /** Runs the work. If it throws, the other end learns why. */
+  async use(work: () => Promise<void>): Promise<void> {
+    await work().catch((error: unknown) =>
+      this.send({ kind: 'error', error: errorBodyOf(error) }).catch(() => undefined),
+    );
+  }
+
+  close(): void {
+    this.#socket.close(1000, 'the stream has ended');
+  }
+
+  async *#chunks(): AsyncGenerator<Uint8Array> {
+    let message = await this.next();
+    for (; message instanceof Uint8Array; message = await this.next()) yield message;
+    oneOf(message, ['end']);
+  }
+
+  #inTime<T>(work: Promise<T>): Promise<T> {
+    const late = () => new SkepError('Timeout', `the copy made no progress for ${silenceMs / 60_000} min`);
+    return within(this.#clock, silenceMs, late, work);
+  }
+}
+
+const unexpected = () => new SkepError('Unavailable', 'a message does not belong to this copy');
+
+export function oneOf<K extends CopyMessage['kind']>(
+  message: CopyMessage | Uint8Array,
+  kinds: readonly K[],
+): CopyMessageOf<K> {
+  if (message instanceof Uint8Array || !kinds.includes(message.kind as K)) throw unexpected();
+  return message as CopyMessageOf<K>;
+}
+
+function parsed(text: string): CopyMessage {
+  try {
+    return messageSchema.parse(JSON.parse(text));
+  } catch {
+    throw unexpected();
+  }
+}

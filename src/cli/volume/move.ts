@@ -1,0 +1,69 @@
+/** `skep volume move`. */
+import { Command } from 'commander';
+import { type VolumeId, volumeText } from '../../model/volume-use.ts';
+import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { exitCodes } from '../core/exit-codes.ts';
+import { withGlobals } from '../flags.ts';
+import type { Host } from '../io.ts';
+import { findVolume, parseVolume, volumeArgument } from './find.ts';
+import { followJob } from './follow-job.ts';
+
+const manual = `
+Skep copies the volume while it is in use, stops its instances, copies the rest and starts
+them on the new cell. It waits for tasks that use the volume. Volumes that something mounts
+together move together. If a step fails, the old cell keeps the volume.
+
+The old data stays on the old cell as VOLUME@EPOCH, until you remove it.
+The move goes on after Ctrl-C; 'skep volume cancel' ends it.
+
+Example:
+  $ skep volume move data host-b`;
+
+export function volumeMoveCommand(host: Host): Command {
+  const command: Command = new Command('move')
+    .summary('move a volume and its instances to another cell')
+    .description('Moves a volume to another cell. Its instances are away only for the last changes.')
+    .argument(...volumeArgument)
+    .argument('<cell>', 'its new home')
+    .option('-d, --detach', 'return at once instead of waiting')
+    .addHelpText('after', manual)
+    .action((text: string, cell: string, { detach }: { detach?: boolean }) =>
+      runCli(host, command, (cli) => moveVolume(cli, parseVolume(text), cell, detach)),
+    );
+  return withGlobals(command);
+}
+
+/** Returns the exit status. */
+export async function moveVolume(
+  cli: Cli,
+  params: VolumeId,
+  cell: string,
+  isDetached = false,
+): Promise<number> {
+  const text = volumeText(params);
+  const begun = await cli.client.call('moveVolume', { params, body: { cell } }, { signal: cli.signal });
+  const { job, from, volumes } = begun;
+  const together = volumes.length > 1 ? ' They are mounted together.' : '';
+  cli.note(`Moving ${volumes.join(', ')} from ${from} to ${cell}.${together}`);
+  if (isDetached) {
+    if (isData(cli)) await printData(cli, begun);
+    cli.note(`To see how far it is: skep volume show ${text}`);
+    return exitCodes.done;
+  }
+  const end = await followJob(cli, params, job);
+  const after = await Promise.all(volumes.map((one) => findVolume(cli, one)));
+  const hasMoved = after[0]?.home === cell;
+  if (isData(cli)) await printData(cli, { ...begun, ...end, home: after[0]?.home });
+  else if (end.outcome === 'done') cli.print(`${text}: ${escapeText(end.text)}.`);
+  if (end.outcome !== 'done') {
+    cli.warn(`skep: ${hasMoved ? text : `the move of ${text} was given up`}: ${escapeText(end.text)}`);
+    if (!hasMoved) cli.warn(`The data on ${from} still counts, and no write is lost.`);
+  }
+  if (!hasMoved) return exitCodes.failed;
+  const asides = after.map((one) => `${one.text}@${one.epoch - 1}`);
+  cli.note(
+    `The old data stays on ${from}. When all is well, free its room: skep volume rm ${asides.join(' ')}`,
+  );
+  return end.outcome === 'done' ? exitCodes.done : exitCodes.partial;
+}
