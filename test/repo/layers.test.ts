@@ -57,6 +57,7 @@ const owners: Readonly<Record<string, readonly string[]>> = {
   ws: ['src/base/node/'],
   commander: ['src/cli/'],
   yaml: ['src/cli/', 'src/app/'],
+  'smol-toml': ['src/app/core/traefik/'],
   pino: ['src/base/node/'],
   blessed: ['src/tui/blessed/'],
   'blessed-contrib': ['src/tui/blessed/'],
@@ -74,7 +75,7 @@ const owners: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Packages that compute and do nothing else. */
-const purePackages: readonly string[] = ['zod', 'string-width', 'yaml'];
+const purePackages: readonly string[] = ['zod', 'string-width', 'yaml', 'smol-toml'];
 
 const packageName = (spec: string): string =>
   spec

@@ -84,3 +84,21 @@ test('it refuses what is missing, too large, or no file', async () => {
   expect(await said('big')).toContain('larger than 1 MiB');
   expect(await said('dir')).toContain('it is a folder');
 });
+
+test("labels for Traefik become routes, with a middleware from Traefik's own file", async () => {
+  const labels = ['rule=Host(`shop.test`)', 'middlewares=office@file'].map(
+    (one) => `traefik.http.routers.a.${one}`,
+  );
+  inFolder({
+    'stack.yml': JSON.stringify({
+      services: { proxy: { image: 'traefik:v3' }, web: { image: 'web', expose: [80], labels } },
+    }),
+    'conf/dynamic.toml': '[http.middlewares.office.ipAllowList]\nsourceRange = ["10.0.0.0/8"]',
+  });
+  expect((await load({ file: ['stack.yml'] })).spec).toBeUndefined();
+  expect(specOf(await load({ file: ['conf/dynamic.toml', 'stack.yml'] }))).toMatchObject({
+    name: 'shop',
+    services: [{ name: 'web' }],
+    routes: [{ host: 'shop.test', allowFrom: ['10.0.0.0/8'] }],
+  });
+});

@@ -5,6 +5,8 @@ import type { Command } from 'commander';
 import { type Finding, isRefused } from '../../app/core/read/finding.ts';
 import { readProject } from '../../app/core/read/read-project.ts';
 import { maxFileBytes, type Reading } from '../../app/core/read/reading.ts';
+import { sortFiles } from '../../app/core/traefik/own-files.ts';
+import { routingOf } from '../../app/core/traefik/traefik.ts';
 import { type Translation, translate, withoutStored } from '../../app/core/translate/translate.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -35,7 +37,7 @@ export const withFileOptions = (command: Command): Command =>
   command
     .option(
       '-f, --file <file>',
-      'a Compose file; - is the input; a later one overrides an earlier one',
+      "a Compose file, or one of Traefik's own; - is the input; a later one overrides an earlier one",
       collect,
     )
     .option('--env-file <file>', 'take variables from this file instead of .env; may be repeated', collect)
@@ -45,19 +47,34 @@ export async function loadApplication(cli: Surroundings, options: FileOptions): 
   const { env } = cli.io;
   const files = options.file ?? (env['COMPOSE_FILE'] ? env['COMPOSE_FILE'].split(':') : defaultFiles());
   const input = files.includes('-') ? (options.input ?? (await readInput(cli))) : undefined;
+  // A pipe can be read only once.
+  const texts = new Map<string, string | undefined>([['-', input]]);
+  const textOf = (path: string) => (texts.has(path) ? texts : texts.set(path, textAt(path))).get(path);
+  const sorted = sortFiles(files, textOf);
+  if (isRefused(sorted.findings)) return { findings: sorted.findings, builds: [], fills: [] };
   const read = readProject({
-    files,
-    read: (path) => (path === '-' ? input : textAt(path)),
+    files: sorted.compose,
+    read: textOf,
     shell: env,
     envFiles: options.envFile,
     profiles: options.profile,
     name: options.name,
-    folderName: basename(resolve(dirname(files[0] ?? ''))),
+    folderName: basename(resolve(dirname(sorted.compose[0] ?? ''))),
   });
   const { reading } = read;
   if (reading === undefined) return { findings: read.findings, builds: [], fills: [] };
-  const { spec, builds, findings: more } = translate(reading, await loadDisk(reading, cli.signal));
-  const findings = inOrder([...withoutStored(read.findings, reading), ...more]);
+  const routing = routingOf(reading, { files: sorted.settings, applications: new Map() });
+  const {
+    spec,
+    builds,
+    findings: more,
+  } = translate(routing.reading, await loadDisk(routing.reading, cli.signal));
+  const findings = inOrder([
+    ...withoutStored(read.findings, reading),
+    ...routing.findings,
+    ...more,
+    ...sorted.findings,
+  ]);
   const fills = (spec?.volumes ?? []).flatMap(({ name, fill }) =>
     fill === undefined ? [] : { volume: name, path: resolve(reading.folder, fill.folder) },
   );

@@ -1,0 +1,116 @@
+/** The entry points of a router: whether visitors come with TLS, on which port, and what they pass there. */
+import type { Definitions } from './definitions.ts';
+import type { Router } from './routers.ts';
+import { find, isOn, isTrue, listOf, type Settings, under, valueOf } from './settings.ts';
+
+export interface Entrance {
+  /** Absent: nobody knows. */
+  readonly port: number | undefined;
+  /** `unknown`: the router names no entry point, and Traefik's settings are not here. */
+  readonly scheme: 'http' | 'https' | 'unknown';
+  /** It sends every visitor to HTTPS. */
+  readonly redirects: boolean;
+  readonly middlewares: readonly string[];
+}
+
+const webName = /^(web|http)s?[-_]?(in)?(secured?|ssl|tls)?$/;
+const giveSettings = "Apply Traefik's own stack first, or add its static settings with -f.";
+
+function namesOf({ settings, protocol }: Router, definitions: Definitions) {
+  const named = listOf(settings, 'entrypoints').map((name) => name.toLowerCase());
+  const known = definitions.entryPoints();
+  const of = (name: string): Settings => definitions.get(`${name}@entrypoint`).found ?? [];
+  const defaults = known.filter((name) => isTrue(valueOf(of(name), 'default')));
+  const open = known.filter((name) => !find(of(name), 'closed'));
+  const web = open.filter((name) => /^(80|443)$/.test(valueOf(of(name), 'port') ?? ''));
+  // A router without entry points is on all of them. The closed ones add nothing to the open ones.
+  const names =
+    [named, defaults, protocol === 'http' ? web : [], open, known].find((list) => list.length > 0) ?? [];
+  return { names, open };
+}
+
+export function entrancesOf(router: Router, definitions: Definitions): Entrance[] {
+  const { settings, protocol } = router;
+  const spot = find(settings, 'entrypoints')?.spot ?? router.spot;
+  const hasTls = isOn(settings, 'tls');
+  const { names, open } = namesOf(router, definitions);
+  if (hasTls) checkTlsOptions(valueOf(settings, 'tls.options'), router, definitions);
+  if (names.length === 0)
+    return [{ port: undefined, scheme: hasTls ? 'https' : 'unknown', redirects: false, middlewares: [] }];
+  return names.flatMap((name): Entrance[] => {
+    const { found, conflict } = definitions.get(`${name}@entrypoint`);
+    if (conflict !== undefined)
+      spot.refuse(
+        `The entry point ${name} is defined in different ways by ${conflict}. Add the right settings with -f.`,
+      );
+    if (found === undefined) {
+      const isSecure = /secure|https|ssl|tls/.test(name);
+      if (webName.test(name))
+        return [
+          {
+            port: isSecure ? 443 : 80,
+            scheme: isSecure || hasTls ? 'https' : 'http',
+            redirects: false,
+            middlewares: [],
+          },
+        ];
+      if (protocol === 'tcp')
+        return (
+          spot.warn(
+            `No file has the port of the entry point ${name}, so there is no route. ${giveSettings}`,
+          ) ?? []
+        );
+      return (
+        spot.refuse(
+          `No file defines the entry point ${name}, and it may be closed to the public. ${giveSettings}`,
+        ) ?? []
+      );
+    }
+    const closed = valueOf(found, 'closed');
+    if (closed !== undefined) {
+      if (names.some((other) => open.includes(other))) return [];
+      spot.refuse(
+        `The entry point ${name} ${closed}, but a route is open on every edge host. Name a public entry point, and protect the router with ipallowlist.`,
+      );
+    }
+    if (closed === undefined && find(found, 'unpublished'))
+      spot.warn('Traefik publishes no port here, but this route is open on every edge host.');
+    const port = Number(valueOf(found, 'port'));
+    if (protocol === 'http' && port !== 80 && port !== 443)
+      spot.warn(`The entry point ${name} has port ${port}, but HTTP routes answer on 80 and 443.`);
+    const isSecure = isTrue(valueOf(found, 'tls'));
+    if (isSecure && !hasTls && protocol === 'http')
+      checkTlsOptions(valueOf(found, 'options'), router, definitions);
+    const redirects = isTrue(valueOf(found, 'redirects'));
+    return [
+      {
+        port,
+        scheme: isSecure || hasTls ? 'https' : 'http',
+        redirects,
+        middlewares: listOf(found, 'middlewares'),
+      },
+    ];
+  });
+}
+
+/** Options of TLS may demand a certificate from each visitor. */
+function checkTlsOptions(
+  written: string | undefined,
+  { settings, spot: ruleSpot }: Router,
+  definitions: Definitions,
+): void {
+  if (isTrue(valueOf(settings, 'tls.passthrough'))) return;
+  const name = (written ?? 'default').toLowerCase().replace(/@.*/, '');
+  const spot = find(settings, 'tls.options')?.spot ?? ruleSpot;
+  const { found, conflict } = definitions.get(`${name}@tls`);
+  if (found === undefined && name === 'default') return;
+  if (found === undefined || conflict !== undefined) {
+    spot.refuse(
+      `The TLS options ${name} may demand a certificate from visitors. Add the file that defines them with -f.`,
+    );
+  } else if (under(found, 'clientauth').length > 0) {
+    spot.refuse(
+      `The TLS options ${name} ask visitors for a certificate, which routes cannot do. Pass TLS on to the service with a TCP route.`,
+    );
+  } else spot.note(`Skep leaves the TLS options ${name} out. Routes take TLS 1.2 and later.`);
+}

@@ -1,0 +1,97 @@
+/** Finds Traefik's own files among those of `-f`, and reads them: static and dynamic, in YAML or TOML. */
+import { parse, TomlError } from 'smol-toml';
+import { Files, givenFile } from '../read/files.ts';
+import type { Finding } from '../read/finding.ts';
+import { newlinesIn } from '../read/pasted.ts';
+import type { ReadRequest } from '../read/reading.ts';
+import { GivenUp, Report } from '../read/report.ts';
+import { type Mapping, plain } from '../read/tree.ts';
+import { flatten, type Setting, under } from './settings.ts';
+
+export interface SortedFiles {
+  readonly compose: readonly string[];
+  /** Of all of Traefik's files together. */
+  readonly settings: readonly Setting[];
+  readonly findings: readonly Finding[];
+}
+
+const traefikKey = /^["']?(entrypoints|providers|certificatesresolvers|http|tcp|udp|tls)["']?:/im;
+const composeKey = /^["']?(services|include)["']?:/m;
+
+export function sortFiles(names: readonly string[], read: ReadRequest['read']): SortedFiles {
+  const report = new Report();
+  const files = new Files(read, report);
+  const compose: string[] = [];
+  let settings: Setting[] = [];
+  try {
+    for (const file of names) {
+      // The reader reports what is wrong with a file that may be a Compose file.
+      const isToml = file.endsWith('.toml');
+      const text = (isToml ? files : new Files(read, new Report())).text(givenFile(file)) ?? '';
+      if (isToml || (traefikKey.test(text) && !composeKey.test(text))) {
+        settings = [...settings, ...settingsIn(file, text, () => files.yaml(givenFile(file)), report)];
+      } else compose.push(file);
+    }
+  } catch (error) {
+    if (!(error instanceof GivenUp)) throw error;
+  }
+  if (compose.length === 0 && report.refusals === 0) {
+    report.refuse(
+      { file: names[0] ?? '', line: 0 },
+      [],
+      'This is a file of Traefik. Also name a Compose file with -f.',
+    );
+  }
+  return { compose, settings, findings: report.findings };
+}
+
+function settingsIn(
+  file: string,
+  text: string,
+  yaml: () => readonly Mapping[] | undefined,
+  report: Report,
+): Setting[] {
+  const template = /^[^#\n]*\{\{/m.exec(text);
+  if (template) {
+    const line = 1 + newlinesIn(text.slice(0, template.index));
+    return (
+      report.refuse(
+        { file, line },
+        [],
+        'Skep does not run the templates of Traefik. Name a copy that has the values.',
+      ) ?? []
+    );
+  }
+  const settings = file.endsWith('.toml')
+    ? fromToml(file, text, report)
+    : (yaml() ?? []).flatMap((one) => flatten(plain(one)));
+  for (const key of ['http.routers', 'tcp.routers', 'udp.routers', 'frontends', 'tls.certificates']) {
+    if (!settings.some((one) => one.key.startsWith(`${key}[`)) && under(settings, key).length === 0) continue;
+    const instead = key.startsWith('tls')
+      ? 'Skep gets its own, or takes yours: skep https --help'
+      : 'Add them with: skep route add';
+    report.say(
+      'warning',
+      { file, line: 0 },
+      [key],
+      `Skep takes only middlewares and entry points from this file. ${instead}`,
+    );
+  }
+  return settings;
+}
+
+function fromToml(file: string, text: string, report: Report): Setting[] {
+  try {
+    return flatten(parse(text, { maxDepth: 64 }));
+  } catch (error) {
+    const line = error instanceof TomlError ? error.line : 0;
+    // The parser's message repeats the lines around the mistake, and they may hold a password.
+    return (
+      report.refuse(
+        { file, line },
+        [],
+        'This is not valid TOML. Check the quotes, the brackets and the "=".',
+      ) ?? []
+    );
+  }
+}

@@ -1,0 +1,213 @@
+/** The routers in the labels of a service, in one form for all three versions of Traefik. */
+import type { Service } from '../read/project.ts';
+import { cut, distinct, type Spot } from '../translate/spot.ts';
+import { type Match, parseOldRule, parseRule } from './rule.ts';
+import {
+  byName,
+  find,
+  isFalse,
+  isOn,
+  isTrue,
+  type Setting,
+  type Settings,
+  setting,
+  under,
+  valueOf,
+} from './settings.ts';
+
+/** The labels of a container or those under `deploy`, without `traefik.`. Traefik reads each set by itself. */
+export interface Labels {
+  readonly name: string;
+  readonly service: Service;
+  readonly settings: Settings;
+  readonly spot: Spot;
+  readonly isOfSwarm: boolean;
+}
+
+/** What Traefik calls a service. */
+export interface Backend {
+  readonly name: string;
+  readonly owner: Labels;
+  /** Below `loadbalancer`. */
+  readonly settings: Settings;
+}
+
+export interface Router {
+  readonly protocol: 'http' | 'tcp';
+  readonly owner: Labels;
+  /** With the keys of version 3. */
+  readonly settings: Settings;
+  readonly spot: Spot;
+  readonly parse: (rule: string) => Match[];
+  /** The name of its backend. Absent: it names none, and the labels have several. */
+  readonly backend: string | undefined;
+  /** Version 1 has its middlewares in the router. */
+  readonly inline: readonly Settings[];
+}
+
+export interface Found {
+  readonly routers: readonly Router[];
+  readonly backends: readonly Backend[];
+}
+
+const unneeded = /^((docker|swarm)\.(network|lbswarm)|constraint(-label)?|tags)$/;
+const isOld = ({ key }: Setting): boolean =>
+  !/^(http|tcp|udp)\./.test(key) &&
+  /^([^.]+\.)?(frontend\.|(port|protocol|weight|backend)$)|^backend\./.test(key);
+
+export function routersOf(labels: Labels): Found {
+  const rest = labels.settings.filter(
+    (one) => !isOld(one) && !/^(enable$|(http|tcp)\.(routers|services|middlewares)\.)/.test(one.key),
+  );
+  for (const { key, spot } of rest) {
+    if (unneeded.test(key)) spot?.note('Routes need no such label.');
+    else if (key.startsWith('udp.')) spot?.warn('Routes carry no UDP. Publish the port under "ports".');
+    else spot?.warn('Skep does not know this label of Traefik, and leaves it out.');
+  }
+  const all = [newRouters(labels, 'http'), newRouters(labels, 'tcp'), oldRouters(labels)];
+  return {
+    routers: all.flatMap(({ routers }) => routers),
+    backends: all.flatMap(({ backends }) => backends),
+  };
+}
+
+const spotOf = (settings: Settings, labels: Labels): Spot =>
+  (find(settings, 'rule') ?? settings[0])?.spot ?? labels.spot;
+
+function newRouters(owner: Labels, protocol: Router['protocol']): Found {
+  const defined = [...byName(under(owner.settings, `${protocol}.services`))];
+  // Without labels for a backend, Traefik makes one with the name of the service.
+  const backends = (defined.length > 0 ? defined : [[owner.name.toLowerCase(), []] as const]).map(
+    ([name, own]): Backend => {
+      for (const { key, spot } of own)
+        if (!key.startsWith('loadbalancer.')) spot?.warn('Skep knows only "loadbalancer" here.');
+      return { name: `${protocol} ${name}`, owner, settings: under(own, 'loadbalancer') };
+    },
+  );
+  const routers = [...byName(under(owner.settings, `${protocol}.routers`)).values()].map(
+    (settings): Router => {
+      const named = valueOf(settings, 'service')
+        ?.toLowerCase()
+        .replace(/@(docker|swarm)$/, '');
+      const backend = named ? `${protocol} ${named}` : backends.length === 1 ? backends[0]?.name : undefined;
+      return {
+        protocol,
+        owner,
+        settings,
+        spot: spotOf(settings, owner),
+        parse: parseRule,
+        backend,
+        inline: [],
+      };
+    },
+  );
+  return { routers, backends };
+}
+
+/** A segment, as in `traefik.admin.port`, inherits the labels without one. */
+function oldRouters(owner: Labels): Found {
+  const old = owner.settings.filter(isOld);
+  const isPlain = ({ key }: Setting): boolean =>
+    /^(frontend\.|backend\.(?!port$|frontend\.)|[^.]+$)/.test(key);
+  const plain = old.filter(isPlain);
+  const segments = [...byName(old.filter((one) => !isPlain(one)))];
+  const hasPlain =
+    segments.length === 0
+      ? plain.length > 0
+      : find(plain, 'frontend.rule') && segments.every(([, own]) => find(own, 'frontend.rule'));
+  const all = [...(hasPlain ? [['', []] as const] : []), ...segments].map(([segment, own]) => {
+    const merged = [...new Map([...plain, ...own].map((one) => [one.key, one])).values()];
+    const parts = merged.flatMap(modernised);
+    const name = `old ${valueOf(merged, 'backend') ?? owner.name} ${segment}`;
+    const settings = under(parts, 'router');
+    const inline = [under(parts, 'middleware')];
+    const router: Router = {
+      protocol: 'http',
+      owner,
+      settings,
+      spot: spotOf([...settings, ...merged], owner),
+      parse: parseOldRule,
+      backend: name,
+      inline,
+    };
+    return { router, backend: { name, owner, settings: under(parts, 'backend') } };
+  });
+  return { routers: all.map(({ router }) => router), backends: all.map(({ backend }) => backend) };
+}
+
+/** The first that fits counts. */
+const oldKeys: readonly (readonly [RegExp, string])[] = [
+  [/^port$/, 'backend.server.port'],
+  [/^protocol$/, 'backend.server.scheme'],
+  [/^weight$/, 'backend.server.weight'],
+  [/^backend\.loadbalancer\.stick(y|iness)/, 'backend.sticky.cookie'],
+  [/^backend\./, 'backend.'],
+  [/^frontend\.passhostheader$/, 'backend.passhostheader'],
+  [/^frontend\.(rule|entrypoints|priority)$/, 'router.$1'],
+  [/^frontend\.redirect\.entrypoint$/, 'middleware.redirectscheme.entrypoint'],
+  [/^frontend\.redirect\./, 'middleware.redirectregex.'],
+  [/^frontend\.auth\.basic$/, 'middleware.basicauth.users'],
+  [/^frontend\.auth\.headerfield$/, 'middleware.basicauth.headerfield'],
+  [/^frontend\.auth\.(basic|digest|forward)\./, 'middleware.$1auth.'],
+  [/^frontend\.whitelist\.?/, 'middleware.ipallowlist.'],
+  [/^frontend\./, 'middleware.'],
+];
+
+function modernised({ key, value, spot }: Setting): Setting[] {
+  const [pattern, instead] = oldKeys.find(([one]) => one.test(key)) ?? [];
+  if (pattern === undefined || instead === undefined) return [];
+  const modern = key.replace(pattern, instead);
+  if (!/\.custom(request|response)headers$/.test(modern)) return [setting(modern, value, spot)];
+  return value.split('||').map((pair) => {
+    const [name, text = ''] = cut(pair, ':');
+    return setting(`${modern}.${name.trim()}`, text, spot);
+  });
+}
+
+export interface Reached {
+  readonly name: string;
+  readonly port: number;
+  readonly sticky: boolean;
+  readonly proxyProtocol: 'v1' | 'v2' | undefined;
+}
+
+const honoured = /^(server\.(port|scheme)|sticky(\.cookie)?|proxyprotocol(\.version)?)$/;
+
+/** How a route reaches a backend, or why it cannot. */
+export function reach({ owner, settings }: Backend): Reached | string {
+  const scheme = valueOf(settings, 'server.scheme')?.toLowerCase() ?? 'http';
+  if (scheme !== 'http' || find(settings, 'server.url'))
+    return `routes speak only plain HTTP/1.1 to the port of a service`;
+  for (const { key, value, spot } of settings) {
+    if (honoured.test(key) || (key === 'passhostheader' && isTrue(value))) continue;
+    if (key.startsWith('sticky.'))
+      spot?.note('Skep sets a cookie of its own, which lasts until the browser closes.');
+    else if (key.startsWith('healthcheck.'))
+      spot?.warn('Routes follow the "healthcheck" of the service, and not this check.');
+    else if (key === 'passhostheader' && isFalse(value))
+      spot?.warn('The instances get the Host header that the visitor sent.');
+    else if (key.startsWith('loadbalancer.'))
+      spot?.note('Skep spreads the requests evenly over the ready instances.');
+    else spot?.warn('Routes have no such setting, so Skep leaves it out.');
+  }
+  const { expose = [], ports = [] } = owner.service;
+  const exposed = distinct([
+    ...expose.filter((one) => !one.endsWith('/udp')).map((one) => Number.parseInt(one, 10)),
+    ...ports.filter(({ protocol }) => protocol === 'tcp').map(({ target }) => target),
+  ]);
+  const written = valueOf(settings, 'server.port');
+  if (written === undefined && (owner.isOfSwarm || exposed.length === 0)) {
+    return `no label names the port of ${owner.name}. Add traefik.http.services.${owner.name}.loadbalancer.server.port`;
+  }
+  const port = written === undefined ? exposed.reduce((a, b) => Math.min(a, b)) : Number(written);
+  if (!Number.isInteger(port) || port < 1 || port > 65_535)
+    return `the port of ${owner.name} is no number from 1 to 65535`;
+  const version = valueOf(settings, 'proxyprotocol.version') === '1' ? 'v1' : 'v2';
+  const sticky = isOn(settings, 'sticky') && !isFalse(valueOf(settings, 'sticky.cookie'));
+  return {
+    name: owner.name,
+    port,
+    sticky,
+    proxyProtocol: isOn(settings, 'proxyprotocol') ? version : undefined,
+  };
+}

@@ -1,0 +1,66 @@
+/** Traefik's settings as flat keys with dots, whether they come from labels, flags, variables or files. */
+import { isObject, type Spot } from '../translate/spot.ts';
+
+export interface Setting {
+  /** In small letters, because Traefik ignores case. */
+  readonly key: string;
+  /** The key as it was written, which counts for the name of a header. */
+  readonly written: string;
+  readonly value: string;
+  /** Absent: it stands in no Compose file of this application. */
+  readonly spot?: Spot | undefined;
+}
+
+export type Settings = readonly Setting[];
+
+export const setting = (written: string, value: string, spot?: Spot): Setting => ({
+  key: written.toLowerCase(),
+  written,
+  value: value.trim(),
+  spot,
+});
+
+/** The settings at and below a key, without that key. */
+export function under(settings: Settings, key: string): Setting[] {
+  return settings
+    .filter((one) => one.key === key || one.key.startsWith(`${key}.`))
+    .map((one) => setting(one.written.slice(key.length + 1), one.value, one.spot));
+}
+
+/** By the first step of their keys, and without it. */
+export function byName(settings: Settings): Map<string, Setting[]> {
+  const groups = Map.groupBy(settings, ({ key }) => key.split('.')[0] ?? '');
+  return new Map([...groups].map(([name, own]) => [name, under(own, name)]));
+}
+
+export const find = (settings: Settings, key: string): Setting | undefined =>
+  settings.findLast((one) => one.key === key);
+
+export const valueOf = (settings: Settings, key: string): string | undefined => find(settings, key)?.value;
+
+export const isTrue = (value: string | undefined): boolean => /^(true|t|1)$/i.test(value ?? '');
+export const isFalse = (value: string | undefined): boolean => /^(false|f|0)$/i.test(value ?? '');
+
+/** A part such as `tls` is on if anything stands below it. */
+export const isOn = (settings: Settings, key: string): boolean =>
+  under(settings, key).some((one) => one.key !== '' || !isFalse(one.value));
+
+/** `a, b`, or `key[0]` and `key[1]`. */
+export const listOf = (settings: Settings, key: string): string[] =>
+  settings
+    .filter((one) => one.key.replace(/\[\d+\]$/, '') === key)
+    .flatMap(({ value }) => value.split(','))
+    .map((item) => item.trim())
+    .filter((item) => item !== '');
+
+/** What a file holds. A table without keys, such as `tls: {}`, switches that part on. */
+export function flatten(value: unknown, key = ''): Setting[] {
+  if (Array.isArray(value)) return value.flatMap((item, at) => flatten(item, `${key}[${at}]`));
+  if (!isObject(value)) return [setting(key, String((value as string | number | boolean | null) ?? ''))];
+  const entries = Object.entries(value);
+  if (entries.length === 0) return [setting(key, 'true')];
+  return entries.flatMap(([name, inner]) => flatten(inner, key === '' ? name : `${key}.${name}`));
+}
+
+export const settingsOf = (record: Readonly<Record<string, string>>, spot?: Spot): Setting[] =>
+  Object.entries(record).map(([key, value]) => setting(key, value, spot?.at(key)));
