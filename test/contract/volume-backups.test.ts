@@ -333,6 +333,12 @@ test.each<[string, (whole: Buffer) => Uint8Array]>([
   expect(await sets()).toEqual(['now']);
 });
 
+test('an import waits for the end of the stream, also when tar has ended before', async () => {
+  const padding = Array.from({ length: 16 }, () => packFrame('stdin', Buffer.alloc(2 ** 18)));
+  await importing(await archiveOf({ name: 'a' }), [...padding, end]);
+  expect(fs.statSync(inNext('a')).size).toBe(2_048);
+});
+
 test('an import whose client leaves before it says that this was all leaves no set', async () => {
   await expect(importing(await archiveOf({ name: 'a' }), [])).rejects.toThrow('was lost');
   expect(await sets()).toEqual(['now']);

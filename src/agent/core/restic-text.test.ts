@@ -2,20 +2,23 @@ import { expect, test } from 'vitest';
 import { isOnNetworkDisk, resticFailure, resticVariables } from './restic-text.ts';
 
 test.each([
-  ['subprocess ssh: Host key verification failed.\nFatal: unable to open repository', 'another host key'],
-  ['subprocess ssh: bak@nas: Permission denied (publickey).\nFatal: EOF', 'refuses the SSH key'],
+  ['Fatal: EOF', '@@@\nHost key verification failed.\r\n', 'another host key'],
+  ['Fatal: EOF', 'bak@nas: Permission denied (publickey).\r\n', 'refuses the SSH key'],
+  ['Fatal: EOF', 'ssh: connect to host nas port 22: Connection refused\r\n', 'port 22: Connection refused'],
   [
     'Fatal: unable to open config file: Stat: Access Denied.\nIs there a repository',
+    '',
     'refuses the access key',
   ],
-  ['Fatal: unable to open config file: Lstat: file does not exist\nIs there', 'holds no repository'],
-  ['Fatal: unable to open config file: Stat: The specified bucket does not exist.', 'holds no repository'],
+  ['Fatal: unable to open config file: Lstat: file does not exist\nIs there', '', 'holds no repository'],
   [
-    'subprocess ssh: ssh: connect to host nas port 22: Connection refused\nFatal: EOF',
-    'Connection refused; EOF',
+    'Fatal: unable to open config file: Stat: The specified bucket does not exist.',
+    '',
+    'holds no repository',
   ],
-])('restic says %j', (said, meaning) => {
-  expect(resticFailure('T', said).message).toContain(meaning);
+  ['ignoring error for /data/x: no space\nFatal: There were 1 errors\n', '', 'no space; There were 1 errors'],
+])('restic says %j, and ssh %j', (said, sshSaid, meaning) => {
+  expect(resticFailure('T', said, sshSaid).message).toContain(meaning);
 });
 
 test('a target on S3 never runs on the keys of the host', () => {

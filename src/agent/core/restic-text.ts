@@ -155,16 +155,19 @@ const failures = [
   ],
 ] as const;
 
-/** Why restic has failed, from the end of what it wrote to standard error. */
-export function resticFailure(target: string, said: string): SkepError {
-  const [, code, text] = failures.find(([pattern]) => pattern.test(said)) ?? [];
+/** Why restic has failed, from the end of its standard error and from the log of ssh. */
+export function resticFailure(target: string, said: string, sshSaid = ''): SkepError {
+  const [, code, text] = failures.find(([pattern]) => pattern.test(sshSaid + said)) ?? [];
   if (code !== undefined) return new SkepError(code, `${target} ${text}`);
-  const lines = said.split('\n').filter((line) => line.trim() !== '');
-  // Lines of ssh and of single files say more than the last one, which only says that it has failed.
-  const first = lines.find((line) => /^subprocess |error/i.test(line));
-  const chosen = new Set([first, lines.find((line) => line.startsWith('Fatal:')) ?? lines.at(-1)]);
-  const reason = [...chosen].flatMap((line) => line?.replace(/^(Fatal: |subprocess ssh: )/, '').trim() ?? []);
-  return new SkepError('Unavailable', `restic has failed at ${target}: ${reason.join('; ').slice(0, 500)}`);
+  const lines = said.trim().split('\n');
+  const last = lines.find((line) => line.startsWith('Fatal:')) ?? lines.at(-1);
+  // A line about one file says more than the last one, which only says that it has failed.
+  const reasons = new Set([lines.find((line) => /error/i.test(line)) ?? last, last]);
+  const reason = sshSaid.trim().split('\n').at(-1) || [...reasons].join('; ').replace('Fatal: ', '');
+  return new SkepError(
+    'Unavailable',
+    `restic has failed at ${target}: ${reason.slice(0, 500) || 'it was killed'}`,
+  );
 }
 
 const networkDisks = /^(nfs|cifs|smb|ceph|glusterfs|lustre|fuse\.(sshfs|rclone|s3fs|glusterfs|ceph))/;

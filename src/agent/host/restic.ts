@@ -57,7 +57,8 @@ export function resticRepositories(options: ResticOptions): Repositories {
       const owner = randomName(rng);
       try {
         const flags = target.kind === 'sftp' ? sshFlags(keyFolder, owner, target, repository.keys) : [];
-        return await use(new Restic(options, repository, target, flags, signal));
+        const sshSaid = (): string => `${keyFolder.read(owner, 'log') ?? ''}`;
+        return await use(new Restic(options, repository, target, { flags, sshSaid }, signal));
       } finally {
         keyFolder.remove(owner);
       }
@@ -109,7 +110,8 @@ function sshFlags(
   const key = write('key', `${ssh.key.trimEnd()}\n`);
   const knownHosts = write('known_hosts', ssh.hostKeys.map((one) => `${sshAlias} ${one}\n`).join(''));
   const config = write('config', sshConfig(target, { key, knownHosts }));
-  return [`--option=sftp.command=ssh -F '${config}' ${sshAlias} -s sftp`];
+  // restic often ends before it has passed on why ssh has failed.
+  return [`--option=sftp.command=ssh -F '${config}' -E '${write('log', '')}' ${sshAlias} -s sftp`];
 }
 
 type Running = Partial<Pick<ProgramOptions, 'cwd' | 'onOutput' | 'signal'>> & { readonly alsoGood?: number };
@@ -119,19 +121,21 @@ class Restic implements OpenRepository {
   readonly #repository: Repository;
   readonly #target: BackupTarget;
   readonly #flags: readonly string[];
+  readonly #sshSaid: () => string;
   readonly #signal: AbortSignal;
 
   constructor(
     options: ResticOptions,
     repository: Repository,
     target: BackupTarget,
-    flags: string[],
+    { flags, sshSaid }: { readonly flags: string[]; readonly sshSaid: () => string },
     signal: AbortSignal,
   ) {
     this.#options = options;
     this.#repository = repository;
     this.#target = target;
     this.#flags = [...flags, `--cache-dir=${options.cacheFolder}`, '--cleanup-cache'];
+    this.#sshSaid = sshSaid;
     this.#signal = signal;
   }
 
@@ -245,6 +249,6 @@ class Restic implements OpenRepository {
       env: { ...resticVariables(this.#target, keys), RESTIC_PROGRESS_FPS: '0.5' },
       silence: { ms: silenceMs, error },
     });
-    if (status !== 0 && status !== alsoGood) throw resticFailure(target, said);
+    if (status !== 0 && status !== alsoGood) throw resticFailure(target, said, this.#sshSaid());
   }
 }

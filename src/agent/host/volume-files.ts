@@ -108,12 +108,16 @@ async function unpack(run: Run, folder: string, archive: AsyncIterable<Uint8Arra
   const refusal = (why: string) =>
     new SkepError('InvalidRequest', `the archive is no complete tar or tar.gz: ${why}`);
   let hasEnded = false;
-  async function* input(): AsyncGenerator<Uint8Array> {
+  async function* whole(): AsyncGenerator<Uint8Array> {
     yield* unzipped(archive);
     hasEnded = true;
   }
+  const chunks = whole();
+  // tar may end before its input does. So it must not close that, and the rest is read here.
+  const input = { [Symbol.asyncIterator]: () => ({ next: () => chunks.next() }) };
   try {
-    await run(['tar', '--extract', ...tarFlags, ...flags], { cwd: folder, input: input(), onOutput, signal });
+    await run(['tar', '--extract', ...tarFlags, ...flags], { cwd: folder, input, onOutput, signal });
+    for await (const _padding of chunks) continue;
   } catch (error) {
     const isOfArchive = !(error instanceof SkepError) || error.message.startsWith('tar: ');
     if (!isOfArchive || (error instanceof SkepError && error.code === 'InsufficientResources')) throw error;

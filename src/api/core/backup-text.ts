@@ -61,7 +61,7 @@ export function backupProblems(volume: Volume, homeAddress: string | undefined):
     problems.push({
       severity: 'error',
       text: `its last backup failed: ${failure}`,
-      hint: `try again: ${command}`,
+      hint: `mend that, then: ${command}`,
     });
   if (warning !== undefined)
     problems.push({

@@ -71,7 +71,9 @@ function violationsOf(issue: z.core.$ZodIssue, input: unknown, schema: z.ZodType
     return issue.keys.map((key) => unknownField(field, key, known));
   }
   const value = valueAt(input, issue.path);
-  const isSecret = ['env', 'base64', 'login'].some((name) => issue.path.includes(name));
+  const isSecret = ['env', 'base64', 'login', 'password', 's3', 'ssh'].some((name) =>
+    issue.path.includes(name),
+  );
   const shown =
     value === undefined || typeof value === 'object' || isSecret
       ? ''

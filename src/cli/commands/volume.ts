@@ -2,11 +2,14 @@
 
 import { Command } from 'commander';
 import type { Host } from '../io.ts';
+import { volumeExportCommand, volumeImportCommand } from '../volume/archive.ts';
+import { volumeBackupCommand, volumeBackupsCommand } from '../volume/backup.ts';
 import { volumeCreateCommand } from '../volume/create.ts';
 import { volumeCancelCommand } from '../volume/follow-job.ts';
 import { volumeListCommand, volumeShowCommand } from '../volume/list.ts';
 import { volumeMoveCommand } from '../volume/move.ts';
 import { volumeRemoveCommand } from '../volume/remove.ts';
+import { volumeRestoreCommand } from '../volume/restore.ts';
 import { volumeStandbyCommand, volumeTakeoverCommand } from '../volume/standby.ts';
 
 const manual = `
@@ -40,5 +43,10 @@ export function volumeCommand(host: Host): Command {
     .addCommand(volumeStandbyCommand(host))
     .addCommand(volumeTakeoverCommand(host))
     .addCommand(volumeCancelCommand(host))
+    .addCommand(volumeBackupCommand(host))
+    .addCommand(volumeBackupsCommand(host))
+    .addCommand(volumeRestoreCommand(host))
+    .addCommand(volumeExportCommand(host))
+    .addCommand(volumeImportCommand(host))
     .addHelpText('after', manual);
 }

@@ -1,0 +1,120 @@
+/** Reads the flags that name a repository, open it, and say which backups stay. */
+import type { Command } from 'commander';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { backupTargetSchema, parseTarget } from '../../model/backup-target.ts';
+import type { BackupKeys, Repository, Retention } from '../../model/volume-backup.ts';
+import type { Cli } from '../cli.ts';
+import { parseDurationMs, parseWhole, wrongValue } from '../core/quantity.ts';
+import { readPassword } from '../prompt.ts';
+
+/** The server gives the target a minute. */
+export const repositoryDeadlineMs = 70_000;
+
+export const targetHelp = `
+Targets:
+  /var/backups/skep/data       a folder of the cell, below one of its cell.backupFolders
+  sftp:USER@HOST:/PATH         with --ssh-key and --host-key; or sftp://USER@HOST:PORT//PATH
+  s3:HOST/BUCKET/PATH          with the variables AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY
+                               and perhaps AWS_DEFAULT_REGION; or s3:http://HOST:PORT/BUCKET`;
+
+export interface KeyFlags {
+  readonly sshKey?: string;
+  readonly hostKey?: string;
+}
+
+export const withKeyFlags = (command: Command): Command =>
+  command
+    .option('--ssh-key <file>', 'for SFTP: a private key without a passphrase')
+    .option('--host-key <file>', "for SFTP: the server's public keys, as ssh-keyscan prints them");
+
+export interface SourceFlags extends KeyFlags {
+  readonly from?: string;
+  readonly cell?: string;
+}
+
+export const withSourceFlags = (command: Command): Command =>
+  withKeyFlags(
+    command.option('--from <target>', 'another repository; its password comes from standard input'),
+  );
+
+/** The refusal does not repeat the text, because a wrong one often holds a password. */
+export function checkedTarget(flag: string, text: string): string {
+  const { data, error } = backupTargetSchema.safeParse(text);
+  if (data !== undefined) return data;
+  throw new SkepError('InvalidRequest', `${flag} ${error.issues[0]?.message}`, { field: flag });
+}
+
+/** @param isNeeded `false`: the cluster has keys for this target already */
+export function keysOf(
+  cli: Cli,
+  target: string,
+  flags: KeyFlags,
+  isNeeded: boolean,
+): Omit<BackupKeys, 'password'> {
+  const kind = parseTarget(target)?.kind;
+  if (flags.sshKey !== undefined || flags.hostKey !== undefined || (kind === 'sftp' && isNeeded))
+    return { ssh: sshKeys(cli, flags) };
+  if (kind !== 's3') return {};
+  const { AWS_ACCESS_KEY_ID: keyId, AWS_SECRET_ACCESS_KEY: secret, AWS_DEFAULT_REGION: region } = cli.io.env;
+  if (keyId && secret) return { s3: { keyId, secret, ...(region && { region }) } };
+  if (!isNeeded) return {};
+  throw new SkepError('InvalidRequest', 'a target on S3 needs an access key', {
+    hint: 'set the variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
+  });
+}
+
+function sshKeys({ io }: Cli, { sshKey, hostKey }: KeyFlags): NonNullable<BackupKeys['ssh']> {
+  const hint =
+    'give --ssh-key FILE, and --host-key with a copy of /etc/ssh/ssh_host_ed25519_key.pub of that server';
+  const read = (flag: string, path: string | undefined): string => {
+    if (path === undefined)
+      throw new SkepError('InvalidRequest', `a target on SFTP needs ${flag}`, { field: flag, hint });
+    try {
+      return io.readFile(path);
+    } catch (cause) {
+      throw new SkepError('InvalidRequest', `${flag}: ${messageOf(cause)}`, { field: flag, cause });
+    }
+  };
+  const key = read('--ssh-key', sshKey);
+  const lines = read('--host-key', hostKey).replace(/^\s*[#@].*/gm, '');
+  const hostKeys = lines.match(/(?<=^|\s)(ssh|ecdsa)-[\w-]+ AAAA[\w+/=]+/g) ?? [];
+  if (hostKeys.length > 0) return { key, hostKeys };
+  throw new SkepError('InvalidRequest', `--host-key: ${hostKey} holds no public key`, {
+    field: '--host-key',
+    hint,
+  });
+}
+
+export async function sourceOf(
+  cli: Cli,
+  flags: SourceFlags,
+): Promise<{ from?: Repository; cell?: string | undefined }> {
+  const { cell } = flags;
+  if (flags.from === undefined && (flags.sshKey ?? flags.hostKey) !== undefined)
+    throw new SkepError('InvalidRequest', '--ssh-key and --host-key need --from');
+  if (flags.from === undefined) return { cell };
+  const target = checkedTarget('--from', flags.from);
+  const keys = keysOf(cli, target, flags, true);
+  return {
+    cell,
+    from: { target, keys: { ...keys, password: await readPassword(cli, 'Password of the repository') } },
+  };
+}
+
+const units = ['last', 'hourly', 'daily', 'weekly', 'monthly', 'yearly'];
+
+export function parseKeep(text: string): Retention {
+  const pairs = text.split(',').map((part) => {
+    const [, unit = '', count = ''] = /^(\w+)=(.*)$/.exec(part) ?? [];
+    if (!units.includes(unit))
+      throw wrongValue('--keep', text, `a list such as daily=7,weekly=4, with ${units.join(', ')}`);
+    return [unit, parseWhole('--keep', count, 0, 10_000)] as const;
+  });
+  return Object.fromEntries(pairs);
+}
+
+export function parsePauseLimit(text: string): number {
+  const ms = parseDurationMs('--pause-limit', text);
+  if (ms < 1_000 || ms > 3_600_000) throw wrongValue('--pause-limit', text, 'a time from 1s to 1h');
+  return ms;
+}
