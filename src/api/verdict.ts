@@ -1,14 +1,17 @@
 /** Collects what the verdict on the cluster is about. Nothing here walks over all instances. */
 import type { CellId, InstanceGuid, Millis, ProcessGuid } from '../model/ids.ts';
 import { hasFailedLately } from '../model/task.ts';
+import { volumeText } from '../model/volume-use.ts';
 import { parseKey } from '../store/core/keys.ts';
 import type { ClusterState } from '../store/core/state.ts';
 import type { ApiContext } from './context.ts';
 import { isAsleep } from './core/autoscale-text.ts';
+import { standbyCopyOf } from './core/standby.ts';
 import type { Status, Verdict } from './core/status-shapes.ts';
 import { type VerdictFacts, verdictOf } from './core/verdict.ts';
 import { addressViews } from './edge/addresses.ts';
 import { certificateVerdict } from './https/views.ts';
+import { isOutOfReach, volumeProblems } from './volumes/problems.ts';
 
 type Known = Pick<VerdictFacts, 'storms' | 'hasLeader' | 'survives' | 'rollouts'> & {
   readonly lost: VerdictFacts['cells']['lost'];
@@ -57,6 +60,7 @@ export function verdict(context: ApiContext, state: ClusterState, now: Millis, k
       },
     },
     certificates: certificateVerdict(state, now),
+    volumes: volumeFacts(state, now),
     corrupt: state.corrupt.size,
     rollouts,
     survives,
@@ -84,6 +88,16 @@ function lrpFacts({ figures }: ApiContext, state: ClusterState, now: Millis): Ve
     shakenReady,
     full: { count: full.size, first: firstFull },
   };
+}
+
+function volumeFacts(state: ClusterState, now: Millis): NonNullable<VerdictFacts['volumes']> {
+  const [lost, broken]: [string[], string[]] = [[], []];
+  for (const { value: volume } of state.volumes.all.values()) {
+    if (!volumeProblems(state, volume, now).some(({ severity }) => severity === 'error')) continue;
+    const copy = isOutOfReach(state, volume) ? standbyCopyOf(volume) : undefined;
+    (copy !== undefined && state.cells.has(copy.cellId) ? lost : broken).push(`volume ${volumeText(volume)}`);
+  }
+  return { lost: { count: lost.length, first: lost[0] }, broken: { count: broken.length, first: broken[0] } };
 }
 
 function hasQuorum(servers: Status['servers']): boolean {

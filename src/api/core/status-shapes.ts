@@ -87,6 +87,8 @@ export const statusSchema = z.object({
     suspect: z.number().int(),
   }),
   tasks: z.object({ pending: z.number().int(), running: z.number().int(), completed: z.number().int() }),
+  /** How many applications there are. Absent: none, or the server is older. */
+  applications: z.number().int().optional(),
   /** Records that cannot be read, and why. */
   corrupt: z.array(z.object({ key: z.string(), reason: z.string() })),
   /** The rebalance that goes on, if there is one. */

@@ -17,6 +17,8 @@ interface Some {
   readonly first: string | undefined;
 }
 
+const none: Some = { count: 0, first: undefined };
+
 export interface VerdictFacts {
   readonly lrps: {
     /** LRPs that should run. */
@@ -51,6 +53,8 @@ export interface VerdictFacts {
     readonly unplaced: Some;
   };
   readonly certificates?: readonly Item[];
+  /** `lost`: their home is away, and a standby copy waits. `broken`: they have another error. */
+  readonly volumes?: { readonly lost: Some; readonly broken: Some };
   readonly corrupt: number;
   /** Updates and restarts that wait for an operator, and those that have failed lately. */
   readonly rollouts: { readonly waiting: Some; readonly failed: Some };
@@ -64,7 +68,10 @@ export function verdictOf(facts: VerdictFacts): Verdict {
     bad(text, 'cells'),
   );
   const tasks = taskItems(facts);
+  const { lost = none, broken = none } = facts.volumes ?? {};
   const troubles = [
+    // It comes first, because nothing gets better until somebody decides.
+    ...told(lost, 'can be taken over', 'volumes can be taken over').map((text) => bad(text, 'volumes')),
     ...lrps.filter(isBad),
     ...cells.filter(isBad),
     ...serverItems(facts),
@@ -72,6 +79,7 @@ export function verdictOf(facts: VerdictFacts): Verdict {
     ...stormItems(facts),
     ...(facts.addresses ?? []).flatMap(addressItems),
     ...tasks.filter(isBad),
+    ...told(broken, 'has a problem', 'volumes have problems').map((text) => bad(text, 'volumes')),
     ...(facts.certificates ?? []),
     ...[...lrps, ...cells, ...tasks].filter((item) => !isBad(item)),
     ...(facts.corrupt === 0 ? [] : [warn(`${plural(facts.corrupt, 'record')} cannot be read`)]),

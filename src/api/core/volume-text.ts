@@ -85,3 +85,27 @@ export function inUse(
       : usual,
   });
 }
+
+/** What the removal of a volume deletes. || @param isLost its users begin empty */
+export function removalLines(volume: VolumeView, isLost: boolean, now: Millis): string[] {
+  const { text, home, homeState, sets, bytes, driver, users } = volume;
+  const isAway = homeState === 'away';
+  const data = bytes === undefined ? 'its data' : `${sizeText(bytes)} of data`;
+  const copy = sets.findLast(({ kind }) => kind === 'standby');
+  const older = sets.filter(({ kind }) => kind !== 'standby').length;
+  const sentences = [
+    `This removes volume ${text}${home === undefined ? '' : `, and deletes ${data} on ${home}`}${isAway ? ' if that cell returns' : ''}.`,
+    driver && 'Its files stay where the driver keeps them.',
+    copy && `It also deletes the copy on ${copy.cellId} from ${spanOf(now - copy.at)} ago.`,
+    copy && isLost && `To go on with that copy instead: skep volume takeover ${text}`,
+    volume.backup && `Its backups stay in ${volume.backup.target}, but Skep forgets their password.`,
+    volume.backup?.last &&
+      isLost &&
+      `To go on with a backup instead: skep volume restore ${text} --cell CELL`,
+    older > 0 && `It also deletes ${older} set${older === 1 ? '' : 's'} of older data.`,
+    isLost &&
+      users.length > 0 &&
+      `Then ${users.map(({ guid }) => guid).join(', ')} will start on an EMPTY volume.`,
+  ];
+  return sentences.filter((one) => typeof one === 'string');
+}

@@ -81,6 +81,7 @@ export const status: Handler<'status'> = async (context, _input, call) => {
     cells: { present: state.cells.size, engineDown: engineDown.length, lost: lost.length },
     lrps,
     tasks: { pending: tasks.pending, running: tasks.running, completed: tasks.completed },
+    ...(state.applications.size > 0 && { applications: state.applications.size }),
     corrupt: [...state.corrupt].slice(0, corruptMax).map(([key, reason]) => ({ key, reason })),
     ...(survives === undefined ? {} : { survives }),
     ...(rebalance === undefined ? {} : { rebalance }),

@@ -1,13 +1,11 @@
 /** `skep volume rm`: the only command that deletes data which has counted. */
 import { Command } from 'commander';
 import type { VolumeView } from '../../api/core/volume-routes.ts';
-import { inUse, setName, setText, sizeText } from '../../api/core/volume-text.ts';
-import { spanOf } from '../../api/core/words.ts';
+import { inUse, removalLines, setName, setText } from '../../api/core/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { type Cli, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
-import { plural } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
@@ -64,31 +62,12 @@ async function remove(cli: Cli, texts: readonly string[], isLost: boolean): Prom
 }
 
 function whole(volume: VolumeView, isLost: boolean, now: number): Doomed {
-  const { text, home, homeState, sets, bytes, driver, users } = volume;
-  const isAway = homeState === 'away';
-  const refusal = isLost ? undefined : inUse(volume, isAway);
+  const { text, homeState } = volume;
+  const refusal = isLost ? undefined : inUse(volume, homeState === 'away');
   if (refusal !== undefined) throw refusal;
-  const data = bytes === undefined ? 'its data' : `${sizeText(bytes)} of data`;
-  const copy = sets.findLast(({ kind }) => kind === 'standby');
-  const older = sets.filter(({ kind }) => kind !== 'standby').length;
-  const sentences = [
-    `This removes volume ${text}${home === undefined ? '' : `, and deletes ${data} on ${home}`}${isAway ? ' if that cell returns' : ''}.`,
-    driver && 'Its files stay where the driver keeps them.',
-    copy && `It also deletes the copy on ${copy.cellId} from ${spanOf(now - copy.at)} ago.`,
-    copy && isLost && `To go on with that copy instead: skep volume takeover ${text}`,
-    volume.backup &&
-      `Its backups stay in ${escapeText(volume.backup.target)}, but Skep forgets their password.`,
-    volume.backup?.last &&
-      isLost &&
-      `To go on with a backup instead: skep volume restore ${text} --cell CELL`,
-    older > 0 && `It also deletes ${plural(older, 'set')} of older data.`,
-    isLost &&
-      users.length > 0 &&
-      `Then ${users.map(({ guid }) => guid).join(', ')} will start on an EMPTY volume.`,
-  ];
   return {
     text,
-    question: sentences.filter(Boolean).join('\n'),
+    question: removalLines(volume, isLost, now).map(escapeText).join('\n'),
     done: `Removed volume ${text}.`,
     query: { ifId: volume.id, ...(isLost && { lost: 'true' }) },
   };
