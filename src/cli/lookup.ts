@@ -33,8 +33,8 @@ export async function allPages<T>(page: (after: string | undefined) => Promise<P
 
 const pageQuery = (after: string | undefined) => (after === undefined ? {} : { after });
 
-export function listLrps({ client, signal }: Cli): Promise<LrpView[]> {
-  return allPages((after) => client.call('listLrps', { query: pageQuery(after) }, { signal }));
+export function listLrps({ client, signal }: Cli, domain?: string): Promise<LrpView[]> {
+  return allPages((after) => client.call('listLrps', { query: { domain, ...pageQuery(after) } }, { signal }));
 }
 
 export function listTasks({ client, signal }: Cli): Promise<Task[]> {

@@ -21,12 +21,32 @@ export interface Verb {
 /** Names from other tools, and our command for each. */
 export const otherNames: Readonly<Record<string, string>> = { delete: 'rm' };
 
+const applications = 'Applications:';
 const lrps = 'LRPs:';
 const inside = 'Instances:';
 const cluster = 'Cluster:';
 const access = 'Access:';
 
 export const clusterVerbs: readonly Verb[] = [
+  {
+    name: 'up',
+    summary: 'run or change the application of a Compose file',
+    group: applications,
+    load: async () => (await import('./commands/up.ts')).upCommand,
+  },
+  {
+    name: 'apps',
+    summary: 'list applications, or the services of one',
+    group: applications,
+    reads: true,
+    load: async () => (await import('./commands/apps.ts')).appsCommand,
+  },
+  {
+    name: 'down',
+    summary: 'remove the services of an application; its volumes stay',
+    group: applications,
+    load: async () => (await import('./commands/down.ts')).downCommand,
+  },
   {
     name: 'run',
     summary: 'run an image as a long-running process (LRP)',

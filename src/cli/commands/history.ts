@@ -1,7 +1,9 @@
-/** `skep history`: lists the definitions of an LRP. */
+/** `skep history`: lists the definitions of an LRP, or the revisions of an application. */
 import { Command } from 'commander';
 import type { DefinitionView } from '../../api/core/rollout-routes.ts';
 import type { LrpView } from '../../api/core/routes.ts';
+import { type KindFlags, meantApplication, withKindFlags } from '../app/find.ts';
+import { printRevisions } from '../app/revisions.ts';
 import { printListing, runCli } from '../cli.ts';
 import { formatAge } from '../core/format.ts';
 import { updateWord } from '../core/rows.ts';
@@ -13,20 +15,25 @@ import { readHistory } from '../update/definitions.ts';
 const manual = `
 Each update of an LRP makes a definition with a number. Skep keeps the last 20. RUNS is how
 many instances run it now. --message of 'skep update' is what MESSAGE shows.
+Each 'skep up' that changes an application makes a revision. Skep keeps the last 10.
 
 Examples:
   $ skep history web
+  $ skep history --app shop
   $ skep diff web 7
   $ skep rollback web 6`;
 
 export function historyCommand(host: Host): Command {
   const command = new Command('history')
     .summary('list what an LRP has run')
-    .description('Lists the definitions of an LRP, the newest first.')
-    .argument('<name>', 'NAME of an LRP')
+    .description('Lists the definitions of an LRP, or the revisions of an application, the newest first.')
+    .argument('<name>', 'NAME of an LRP or an application');
+  withKindFlags(command)
     .addHelpText('after', manual)
-    .action((name: string) =>
+    .action((name: string, flags: KindFlags) =>
       runCli(host, command, async (cli) => {
+        const application = await meantApplication(cli, name, flags);
+        if (application !== undefined) return await printRevisions(cli, application);
         const { lrp, definitions } = await readHistory(cli, name);
         await printListing(cli, {
           columns: columnsOf(lrp, cli.io.clock.now()),

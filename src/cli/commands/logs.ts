@@ -5,6 +5,7 @@ import { type LogQuery, readLog } from '../../api/client/log-source.ts';
 import { lastCrashText } from '../../api/core/crash-text.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
+import { lrpNameOf } from '../../model/application-names.ts';
 import { lastCrash, neverRan } from '../../model/crash-cause.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { type Cli, runCli } from '../cli.ts';
@@ -17,13 +18,14 @@ import { followLrpLogs } from '../follow-lrp-logs.ts';
 import type { Host } from '../io.ts';
 import { type LogFlags, logReader, printerOptionsOf, sinceOf, tailOf, withLogFlags } from '../log-flags.ts';
 import { type LogOrigin, LogPrinter } from '../log-printer.ts';
-import { findLrp, listInstances, noSuchInstance } from '../lookup.ts';
+import { findLrp, listInstances, listLrps, noSuchInstance } from '../lookup.ts';
 
 /** How many ends are told. With more instances, nobody reads them. */
 const notesMax = 10;
 
 interface Flags extends LogFlags {
   readonly previous?: boolean;
+  readonly app?: string;
 }
 
 const manual = `
@@ -35,6 +37,7 @@ shown as text, such as ^[. On a terminal, colours work.
 Examples:
   $ skep logs hello
   $ skep logs -f -n 20 hello worker/0
+  $ skep logs -f --app shop
   $ skep logs --previous hello/2
   $ skep logs hello --since 15m --stream err --grep 'timeout|refused'
   $ skep logs -f hello -o jsonl`;
@@ -43,8 +46,10 @@ export function logsCommand(host: Host): Command {
   const command = new Command('logs')
     .summary('print what instances write')
     .description('Prints what instances write to standard output and standard error.')
-    .argument('<name...>', 'NAME of an LRP, or NAME/INDEX');
+    .argument('[name...]', 'NAME of an LRP, or NAME/INDEX')
+    .usage('[OPTIONS] NAME...');
   withLogFlags(command)
+    .option('--app <name>', 'all LRPs of this application; with NAME, only these of its services')
     .option('--previous', 'print what the previous container wrote, the one that crashed')
     .addHelpText('after', manual)
     .action((names: string[], flags: Flags) =>
@@ -57,7 +62,7 @@ async function logs(cli: Cli, names: readonly string[], flags: Flags): Promise<n
   const printer = new LogPrinter(cli, await printerOptionsOf(cli, flags));
   const range = { tail: tailOf(flags), since: sinceOf(cli, flags) };
   const targets: Target[] = [];
-  for (const text of names) {
+  for (const text of await namesOf(cli, names, flags)) {
     const target = parseTarget(text);
     targets.push({ ...target, name: (await findLrp(cli, target.name)).desired.guid });
   }
@@ -71,6 +76,19 @@ async function logs(cli: Cli, names: readonly string[], flags: Flags): Promise<n
   await Promise.all(targets.map(follow));
   printer.finish();
   return exitCodes.done;
+}
+
+async function namesOf(cli: Cli, names: readonly string[], { app }: Flags): Promise<readonly string[]> {
+  if (names.length > 0) return app === undefined ? names : names.map((name) => lrpNameOf(app, name));
+  if (app === undefined)
+    throw new SkepError('InvalidRequest', 'NAME is missing', {
+      hint: 'name an LRP, or an application with --app NAME',
+    });
+  const lrps = await listLrps(cli, app);
+  if (lrps.length > 0) return lrps.map(({ desired }) => desired.guid);
+  throw new SkepError('ResourceNotFound', `nothing of an application "${app}" runs`, {
+    hint: '`skep apps` lists them',
+  });
 }
 
 /**
@@ -93,7 +111,7 @@ async function readAll(
   const origins = instances.map(
     (lrp, i): LogOrigin => ({
       name: instanceName(lrp.guid, lrp.index),
-      cellId: lrp.cellId ?? lrp.crashes?.at(-1)?.cellId ?? '(last cell)',
+      cellId: lrp.cellId ?? (lrp.crashes?.at(-1) ?? lrp.completed)?.cellId ?? '(last cell)',
       id: `${i}`,
       definition: lrp.definition ?? 1,
     }),
@@ -149,7 +167,10 @@ function tellFailure(cli: Cli, origin: LogOrigin, error: unknown): number {
 /** The instances of the target that run or ran. An instance that never had a container wrote nothing. */
 async function instancesOf(cli: Cli, { name, index }: Target): Promise<ActualLrp[]> {
   const all = (await listInstances(cli, name)).filter((lrp) => lrp.presence === 'ORDINARY');
-  if (index === undefined) return all.filter((lrp) => lrp.instanceGuid !== undefined || lrp.crashCount > 0);
+  if (index === undefined)
+    return all.filter(
+      (lrp) => lrp.instanceGuid !== undefined || lrp.crashCount > 0 || lrp.state === 'COMPLETED',
+    );
   const found = all.filter((lrp) => lrp.index === index);
   if (found.length > 0) return found;
   return noSuchInstance(name, index, all);

@@ -3,6 +3,7 @@ import { Command } from 'commander';
 import { asleepWords, isAsleep } from '../../api/core/autoscale-text.ts';
 import type { LrpView } from '../../api/core/routes.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
+import { lrpNameOf } from '../../model/application-names.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { type Cli, printListing, runCli } from '../cli.ts';
 import { instanceColumns, lrpColumns } from '../core/rows.ts';
@@ -26,6 +27,7 @@ Examples:
   $ skep ps
   $ skep ps hello
   $ skep ps -w hello
+  $ skep ps --app shop
   $ skep ps -o name`;
 
 export function psCommand(host: Host): Command {
@@ -34,21 +36,29 @@ export function psCommand(host: Host): Command {
     .description('Lists LRPs, or the instances of one of them.')
     .argument('[name]', 'NAME of an LRP, or NAME/INDEX')
     .option('-w, --watch', 'keep running and show changes as they happen')
+    .option('--app <name>', 'only the LRPs of this application')
     .addHelpText('after', manual)
-    .action((name: string | undefined, flags: { watch?: boolean }) =>
+    .action((name: string | undefined, flags: { watch?: boolean; app?: string }) =>
       runCli(host, command, (cli) =>
-        name === undefined ? listAll(cli, flags.watch === true) : listOne(cli, name, flags.watch === true),
+        name === undefined
+          ? listAll(cli, flags.watch === true, flags.app)
+          : listOne(cli, flags.app === undefined ? name : lrpNameOf(flags.app, name), flags.watch === true),
       ),
     );
   return withGlobals(command);
 }
 
-async function listAll(cli: Cli, watch: boolean): Promise<undefined> {
+async function listAll(cli: Cli, watch: boolean, app: string | undefined): Promise<undefined> {
   const nameOf = (view: LrpView): string => view.desired.guid;
-  if (watch) return await liveTable<LrpView>(cli, { kind: 'lrps' }, { columns: lrpColumns, nameOf });
-  const rows = await listLrps(cli);
+  const isShown = ({ desired }: LrpView): boolean => app === undefined || desired.domain === app;
+  if (watch) return await liveTable<LrpView>(cli, { kind: 'lrps' }, { columns: lrpColumns, nameOf, isShown });
+  const rows = await listLrps(cli, app);
   const columns = lrpColumns(cli.io.clock.now());
-  await printListing(cli, { columns, rows, nameOf, none: 'Nothing runs here yet: skep run NAME IMAGE' });
+  const none =
+    app === undefined
+      ? 'Nothing runs here yet: skep run NAME IMAGE'
+      : 'Nothing of this application runs: skep apps';
+  await printListing(cli, { columns, rows, nameOf, none });
   return undefined;
 }
 

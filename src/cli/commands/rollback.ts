@@ -1,6 +1,8 @@
-/** `skep rollback`: returns an LRP to an earlier definition. */
+/** `skep rollback`: returns an LRP to an earlier definition, or an application to an earlier revision. */
 import { Command } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
+import { type KindFlags, meantApplication, withKindFlags } from '../app/find.ts';
+import { rollBackApplication } from '../app/revisions.ts';
 import { type Cli, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { formatAge } from '../core/format.ts';
@@ -25,21 +27,25 @@ failed. While an update goes on, that is the one that it replaces: the update is
 Skep replaces the instances as 'skep update' does. To watch it from another terminal:
 'skep update --watch NAME'.
 
+An application returns as a whole to the last revision that worked, with its images, secrets
+and routes. --timeout is then how long to watch.
+
 Examples:
   $ skep rollback web
   $ skep rollback web 6 --message "7 loses sessions"
-  $ skep rollback web --plan`;
+  $ skep rollback web --plan
+  $ skep rollback --app shop`;
 
 export function rollbackCommand(host: Host): Command {
   const command = new Command('rollback')
     .summary('return to what an LRP ran before')
-    .description('Returns an LRP to an earlier definition.')
+    .description('Returns an LRP to an earlier definition, or an application to an earlier revision.')
     .usage('[OPTIONS] NAME [NUMBER]')
-    .argument('<name>', 'NAME of an LRP')
-    .argument('[number]', 'the definition, from `skep history`', parseNumber);
-  withPolicyFlags(command)
+    .argument('<name>', 'NAME of an LRP or an application')
+    .argument('[number]', 'the definition or revision, from `skep history`', parseNumber);
+  withPolicyFlags(withKindFlags(command))
     .addHelpText('after', manual)
-    .action((name: string, number: number | undefined, flags: PolicyFlags) =>
+    .action((name: string, number: number | undefined, flags: PolicyFlags & KindFlags) =>
       runCli(host, command, (cli) => rollBack(cli, name, number, flags)),
     );
   return withGlobals(command);
@@ -49,8 +55,10 @@ async function rollBack(
   cli: Cli,
   name: string,
   number: number | undefined,
-  flags: PolicyFlags,
+  flags: PolicyFlags & KindFlags,
 ): Promise<number> {
+  const application = await meantApplication(cli, name, flags);
+  if (application !== undefined) return await rollBackApplication(cli, application, number, flags);
   const history = await readHistory(cli, name);
   const { desired, rollout } = history.lrp;
   const { guid, generation } = desired;

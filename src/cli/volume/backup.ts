@@ -31,15 +31,15 @@ import { findVolume, parseVolume, volumeArgument } from './find.ts';
 import { isDone, timeText } from './new-data.ts';
 
 interface BackupFlags extends KeyFlags {
-  readonly to?: string;
+  readonly to?: string | undefined;
   readonly passwordStdin?: boolean;
-  readonly schedule?: string;
-  readonly timeZone?: string;
-  readonly keep?: Retention;
-  readonly before?: string;
-  readonly after?: string;
-  readonly in?: string;
-  readonly pauseLimit?: number;
+  readonly schedule?: string | undefined;
+  readonly timeZone?: string | undefined;
+  readonly keep?: Retention | undefined;
+  readonly before?: string | undefined;
+  readonly after?: string | undefined;
+  readonly in?: string | undefined;
+  readonly pauseLimit?: number | undefined;
   readonly verify?: boolean;
   readonly off?: boolean;
   readonly detach?: boolean;
@@ -132,7 +132,7 @@ async function turnOff(cli: Cli, { domain, name, text, backup }: VolumeView): Pr
   cli.note(`Skep makes no more backups of ${text}.`);
 }
 
-async function setUp(
+export async function setUp(
   cli: Cli,
   volume: VolumeView,
   flags: BackupFlags,

@@ -1,0 +1,106 @@
+/** Shows the plan of an application, asks, and applies it. `skep up` and `skep rollback` end here. */
+import { type Command, Option } from 'commander';
+import type { ApplicationPlan } from '../../api/core/application-shapes.ts';
+import type { RouteInput } from '../../api/core/routes.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { type Cli, isData, printData } from '../cli.ts';
+import { applicationPlanLines, planQuestion } from '../core/application-prose.ts';
+import { escapeText } from '../core/escape.ts';
+import { exitCodes } from '../core/exit-codes.ts';
+import { parseDurationMs } from '../core/quantity.ts';
+import { whileAnswering } from '../feeds.ts';
+import { askPlan, confirm, confirmName } from '../prompt.ts';
+import { followApply, untilHealthy } from './follow.ts';
+
+export interface ApplyFlags {
+  readonly plan?: boolean;
+  readonly message?: string;
+  readonly deleteData?: boolean;
+  readonly detach?: boolean;
+  readonly timeout?: number;
+}
+
+/** Each step has a deadline of its own in the cluster. Only a canary waits without one. */
+export const applyTimeoutMs = 2 * 3_600_000;
+/** The server asks registries, and stores each secret by itself. */
+const applyDeadlineMs = 120_000;
+
+export const withFollowFlags = (command: Command): Command =>
+  command
+    .option('-d, --detach', 'return at once; the cluster goes on')
+    .addOption(
+      new Option('--timeout <duration>', 'how long to watch (default: 2h); the cluster goes on').argParser(
+        (text) => parseDurationMs('--timeout', text),
+      ),
+    );
+
+type Wish = NonNullable<RouteInput<'planApplication'>['body']>;
+
+/** What the client does besides the server. */
+interface Besides {
+  /** Adds it to the plan. */
+  readonly amend: (plan: ApplicationPlan) => ApplicationPlan | Promise<ApplicationPlan>;
+  /** Runs when the operator has agreed, before anything is applied. */
+  readonly agreed: (plan: ApplicationPlan) => Promise<void>;
+  /** `true`: that changes the application, so the server must compare it again. */
+  readonly isReplanned?: boolean;
+}
+
+/** Returns the exit status. */
+export async function planAndApply(
+  cli: Cli,
+  name: string,
+  wish: Wish,
+  flags: ApplyFlags,
+  besides?: Besides,
+): Promise<number> {
+  const params = { name };
+  const waiting = { detach: flags.detach === true, timeout: flags.timeout ?? applyTimeoutMs };
+  const planned = () =>
+    askPlan(cli, (limits) => cli.client.call('planApplication', { params, body: wish }, limits));
+  const first = await planned().catch((error: unknown) => refuseOlderServer(cli, error));
+  const plan = (await besides?.amend(first)) ?? first;
+  const lines = plan.hasChanges
+    ? applicationPlanLines(plan, cli.paint)
+    : [`${name} runs this already: there is nothing to do.`];
+  if (flags.plan === true) {
+    if (isData(cli)) await printData(cli, plan);
+    else for (const line of lines) cli.print(line);
+    return plan.hasChanges ? exitCodes.changes : exitCodes.done;
+  }
+  for (const line of lines) cli.note(line);
+  if (!plan.hasChanges) return await untilHealthy(cli, name, waiting);
+  await ask(cli, plan, flags);
+  await besides?.agreed(plan);
+  const { basis } = besides?.isReplanned === true ? await planned() : plan;
+  const body = { ...wish, basis, message: flags.message };
+  const { id } = await whileAnswering(cli, `Storing ${name}`, ({ signal }) =>
+    cli.client.call('applyApplication', { params, body }, { signal, deadlineMs: applyDeadlineMs }),
+  );
+  return id === undefined
+    ? await untilHealthy(cli, name, waiting)
+    : await followApply(cli, name, id, waiting);
+}
+
+async function refuseOlderServer({ client, signal }: Cli, error: unknown): Promise<never> {
+  if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
+  await client.call('listApplications', {}, { signal }).catch((cause: unknown) => {
+    if (!(cause instanceof SkepError) || cause.code !== 'ResourceNotFound') return;
+    throw new SkepError('Unavailable', 'the server has an older release, which does not know applications', {
+      hint: 'upgrade it: skep upgrade',
+    });
+  });
+  throw error;
+}
+
+async function ask(cli: Cli, plan: ApplicationPlan, { deleteData }: ApplyFlags): Promise<void> {
+  const losing = plan.services.filter(({ deletes }) => deletes.length > 0);
+  if (losing.length === 0 || deleteData === true) return await confirm(cli, planQuestion(plan));
+  for (const { name, deletes } of losing)
+    cli.warn(
+      escapeText(
+        `This deletes the data of ${name} in ${deletes.join(', ')}: its image keeps data there, and no volume is mounted.`,
+      ),
+    );
+  await confirmName(cli, plan.name, { flag: '--delete-data' });
+}

@@ -1,0 +1,72 @@
+/** `skep up`: runs what Compose files describe. */
+import { Command } from 'commander';
+import { SkepError } from '../../base/core/errors.ts';
+import { type ApplyFlags, planAndApply, withFollowFlags } from '../app/apply.ts';
+import { dueBackups, setBackups, withBackups } from '../app/backups.ts';
+import { buildImages } from '../app/build.ts';
+import { printCheck, printFindings } from '../app/check.ts';
+import { fillVolumes, refuseUnknownRefill } from '../app/fill.ts';
+import { type FileOptions, loadApplication, withFileOptions } from '../app/load.ts';
+import { type Cli, runCli } from '../cli.ts';
+import { exitCodes } from '../core/exit-codes.ts';
+import { withGlobals } from '../flags.ts';
+import type { Host } from '../io.ts';
+import { collect } from '../spec-flags.ts';
+
+interface Flags extends ApplyFlags, Omit<FileOptions, 'input'> {
+  readonly check?: boolean;
+  readonly pull?: boolean;
+  readonly refill?: readonly string[];
+}
+
+const manual = `
+It prints what would change, asks, and waits until every service is healthy. Services change
+in the order of their dependencies. One that fails returns to its old version, and those that
+depend on it are not touched. After Ctrl-C the cluster goes on. A second 'skep up' takes over.
+Service db of the application shop is the LRP shop_db in every command.
+
+Examples:
+  $ skep up
+  $ skep up -f compose.yml -f production.yml shop --yes
+  $ skep up --plan
+  $ skep up --check -f compose.yml -o json`;
+
+export function upCommand(host: Host): Command {
+  const command = new Command('up')
+    .summary('run or change the application of a Compose file')
+    .description('Runs the application that Compose files describe, or changes it to that.')
+    .argument('[name]', 'name of the application (default: `name` of the file, or its folder)');
+  withFileOptions(command)
+    .option('--check', 'print what was read, without a cluster; status 0 when all of it can be honoured')
+    .option('--plan', 'show what would change, and change nothing; status 0 for nothing, 11 for changes')
+    .option('--pull', 'ask the registries for newer images with the same names')
+    .option('--message <text>', 'a note for the history')
+    .option('--refill <volume>', 'replace the data of this volume by its folder; may be repeated', collect)
+    .option('--delete-data', 'agree that data goes which an image keeps outside of volumes; else Skep asks');
+  withFollowFlags(command)
+    .addHelpText('after', manual)
+    .action((name: string | undefined, flags: Flags) =>
+      runCli(host, command, (cli) => up(cli, { ...flags, name }), { offline: flags.check === true }),
+    );
+  return withGlobals(command);
+}
+
+async function up(cli: Cli, flags: Flags): Promise<number> {
+  // The global flag --no-input has this name too.
+  const loaded = await loadApplication(cli, { ...flags, input: undefined });
+  if (flags.check === true) return await printCheck(cli, loaded);
+  printFindings(cli, loaded.findings);
+  if (loaded.spec === undefined)
+    throw new SkepError('InvalidRequest', 'nothing was changed, because of what is refused above');
+  const filling = { spec: loaded.spec, fills: loaded.fills };
+  const refill = [...(flags.refill ?? [])];
+  refuseUnknownRefill(filling, refill);
+  const spec = await buildImages(cli, loaded, { isPlan: flags.plan === true });
+  const wish = { spec, pull: flags.pull, refill };
+  const backups = await dueBackups(cli, spec.name, loaded.backups);
+  const code = await planAndApply(cli, spec.name, wish, flags, {
+    amend: (plan) => withBackups(plan, backups),
+    agreed: (plan) => fillVolumes(cli, filling, plan),
+  });
+  return code === exitCodes.done ? await setBackups(cli, spec.name, backups) : code;
+}
