@@ -1,4 +1,5 @@
 /** Runs the checks of one instance at the right times. core/health.ts decides what the results mean. */
+
 import { type Clock, withDeadline } from '../base/clock.ts';
 import { isShortage } from '../base/core/errno.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
@@ -20,6 +21,7 @@ import type { Witness } from './host.ts';
 import { type Limit, limit } from './limit.ts';
 import { httpFailure, type ProbeResult, type Prober, tcpFailure } from './prober.ts';
 import type { Runtime } from './runtime.ts';
+import type { Pauses } from './volumes/pauses.ts';
 
 const maxChecksAtOnce = 64;
 const maxOutputChars = 500;
@@ -42,8 +44,8 @@ export interface HealthChecks {
   readonly engine: Pick<Engine, 'check' | 'status'>;
   /** Absent when the processes of containers cannot be seen. */
   readonly witness?: Witness | undefined;
-  /** How long the cell itself has paused a container so far. That time says nothing about its health. */
-  readonly pauses?: { pausedMs(containerId: string): number } | undefined;
+  /** The time in which the cell itself pauses a container says nothing about its health. */
+  readonly pauses?: Pick<Pauses, 'pausedMs' | 'isPausing'> | undefined;
   readonly slots: Limit;
   /** For the output of commands. */
   readonly hide?: Hide;
@@ -134,9 +136,11 @@ async function outcomeOf(
   signal: AbortSignal,
 ): Promise<CheckOutcome> {
   const asked = watched.container.ipAddress;
-  const pausedMs = checks.pauses?.pausedMs(watched.container.id);
+  const { id } = watched.container;
+  if (checks.pauses?.isPausing(id) === true) return { kind: 'inconclusive' };
+  const pausedMs = checks.pauses?.pausedMs(id);
   const outcome = await askOnce(checks, check, watched.container, signal);
-  const wasPaused = pausedMs !== checks.pauses?.pausedMs(watched.container.id);
+  const wasPaused = pausedMs !== checks.pauses?.pausedMs(id);
   if (outcome.kind === 'failed' && wasPaused) return { kind: 'inconclusive' };
   if (outcome.kind !== 'failed' || check.kind === 'command') return outcome;
   if (checks.clock.monotonic() - watched.readAt > addressAgeMs) {

@@ -70,6 +70,7 @@ import { status, version } from './handlers/status.ts';
 import { steerUpdate } from './handlers/steer-update.ts';
 import { doctor, listBackups, removeBackup, saveBackup, storeFigures } from './handlers/store.ts';
 import { cancelTask, deleteTask, desireTask, getTask, listTasks } from './handlers/tasks.ts';
+import { listVolumeSets, planUndo, startUndo, useVolumeSet } from './handlers/undo.ts';
 import { startUpdate } from './handlers/updates.ts';
 import { getUsage } from './handlers/usage.ts';
 import { view } from './handlers/view.ts';
@@ -103,6 +104,10 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   restart,
   stopRestart,
   startUpdate,
+  planUndo,
+  startUndo,
+  listVolumeSets,
+  useVolumeSet,
   steerUpdate,
   listDefinitions,
   why,

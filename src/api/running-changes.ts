@@ -1,9 +1,11 @@
 /** The changes that the brain carries out now: restarts, updates, drains and a rebalance. */
+
 import { phaseOf, type Rollout } from '../model/rollout.ts';
 import { rolloutCounts } from '../store/core/rollouts.ts';
 import type { ClusterState } from '../store/core/state.ts';
 import type { RolloutView } from './core/rollout-routes.ts';
 import type { RunningChange } from './core/status-shapes.ts';
+import { dataAfterReturn } from './volumes/undo-plan.ts';
 
 export function rolloutView(state: ClusterState, rollout: Rollout): RolloutView {
   const { kind, id, by, at, atOnce, turns, ended, change } = rollout;
@@ -12,6 +14,7 @@ export function rolloutView(state: ClusterState, rollout: Rollout): RolloutView 
   const phase = phaseOf(rollout);
   const until =
     phase === 'watching' && change !== undefined ? (change.replacedAt ?? at) + change.watchMs : undefined;
+  const data = dataAfterReturn(state, rollout);
   return {
     kind,
     id,
@@ -28,6 +31,7 @@ export function rolloutView(state: ClusterState, rollout: Rollout): RolloutView 
     ...(until === undefined ? {} : { until }),
     ...(ended === undefined ? {} : { endedAt: ended.at }),
     ...(problem === undefined ? {} : { problem }),
+    ...(data === undefined ? {} : { data }),
   };
 }
 

@@ -37,6 +37,7 @@ export const eventTypes = [
   'volume.removed',
   'volume.changed',
   'volume.failed',
+  'volume.switched',
   'volume.moved',
   'volume.copied',
   'volume.offered',

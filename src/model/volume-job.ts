@@ -4,7 +4,7 @@
  */
 
 import { z } from 'zod';
-import { cellIdSchema } from './ids.ts';
+import { cellIdSchema, processGuidSchema } from './ids.ts';
 import { backupSchema } from './volume-backup.ts';
 
 const jobShape = {
@@ -44,6 +44,23 @@ export const volumeJobSchema = z.discriminatedUnion('kind', [
   }),
   /** It begins when the set holds all of the archive. With `ifNew` it replaces no data. */
   z.object({ kind: z.literal('import'), ...jobShape, to: cellIdSchema, set: z.string(), ifNew: z.boolean() }),
+  /** Returns an LRP from one definition to another, and this volume to its snapshot, if it has one. */
+  z.object({
+    kind: z.literal('undo'),
+    ...jobShape,
+    lrp: processGuidSchema,
+    lrpEpoch: z.string(),
+    from: z.number().int(),
+    to: z.number().int(),
+    snapshot: z.string().optional(),
+  }),
+  /** Makes a set count that an operator chose. `leastEpoch` is later than all that cells have seen. */
+  z.object({
+    kind: z.literal('switch'),
+    ...jobShape,
+    set: z.object({ id: z.string(), cellId: cellIdSchema }),
+    leastEpoch: z.number().int(),
+  }),
 ]);
 export type VolumeJob = Readonly<z.infer<typeof volumeJobSchema>>;
 export type JobOf<K extends VolumeJob['kind']> = Extract<VolumeJob, { readonly kind: K }>;
@@ -52,6 +69,8 @@ export type JobOf<K extends VolumeJob['kind']> = Extract<VolumeJob, { readonly k
 export const jobNouns: Readonly<Record<VolumeJob['kind'], string>> = {
   copy: 'standby copy',
   move: 'move',
+  undo: 'rollback',
+  switch: 'switch to other data',
   backup: 'backup',
   restore: 'restore',
   import: 'data import',

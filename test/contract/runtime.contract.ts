@@ -74,6 +74,15 @@ export function runtimeContract(name: string, open: () => Promise<RuntimeFixture
         return container;
       }, waiting);
 
+    test('a paused container says so, and to continue one is never an error', async () => {
+      const volumes = [{ volumeId: 'v-1', setId: 's-1', epoch: 2, isReadOnly: true }];
+      const id = await running(fixture.programs.obedient, { identity: identity({ volumes }) });
+      await runtime.pause(id, { signal });
+      expect(await inspect(id)).toMatchObject({ state: 'running', isPaused: true, identity: { volumes } });
+      for (const one of [id, id, 'f'.repeat(64)]) await runtime.unpause(one, { signal });
+      expect((await inspect(id))?.isPaused ?? false).toBe(false);
+    });
+
     test('[diego 207] a created container is listed with its identity and does not run', async () => {
       const who = identity({ kind: 'task', guid: 'job_1', index: 7 });
       const id = await runtime.create(spec(fixture.programs.obedient, { identity: who }), { signal });

@@ -61,17 +61,51 @@ test('a volume begins with the files of the image, and an instance waits while i
   );
 }, 600_000);
 
+test('an update keeps a snapshot, and an undo returns to it although the leader dies meanwhile', async () => {
+  const quick = '-y --healthy-for 0s --watch-for 0s';
+  expect(await skep(`update db ${quick} -e V=2 --stop-grace 2s`)).toContain(
+    'Keeps a snapshot of data, tools',
+  );
+  const newer = await fileOf('data', 'log');
+  expect(await skep('rollback db --data', '', 2)).toMatch(
+    /Volume data returns to .* UTC\. All writes of the/,
+  );
+
+  await skep('rollback db --data -y -d');
+  await soon('it is held', async () =>
+    expect((await volume('data')).hold ?? (await volume('data')).ended).toBeDefined(),
+  );
+  const agent = cluster.agentNamed('cell-1');
+  await cluster.kill(agent, 'SIGKILL');
+  cluster.start(agent);
+  await soon('it has returned', async () =>
+    expect(readFileSync(await fileOf('data', 'log'), 'utf8')).toBe('v1\nv1\nv1\n'),
+  );
+  expect(readFileSync(newer, 'utf8')).toBe('v1\nv1\nv2\n');
+
+  await skep('volume use data data@1 -y');
+  await soon('it runs on the newer data', async () =>
+    expect(readFileSync(newer, 'utf8')).toBe('v1\nv1\nv2\nv1\n'),
+  );
+}, 600_000);
+
+test('an update that returns by itself says how to return the data too', async () => {
+  const broken = 'echo half >>/data/log; exit 1';
+  expect(await skep('update db -y --healthy-for 2s', broken, 1)).toContain(
+    'to return the data too: skep rollback db --data',
+  );
+  await skep('rollback db --data -y');
+  expect(readFileSync(await fileOf('data', 'log'), 'utf8')).not.toContain('half');
+}, 600_000);
+
 test('a task gets an allowed host folder, but not what a link in it leads to', async () => {
   writeFileSync(on('shared', 'note'), 'from the host');
   mkdirSync(on('private'));
   symlinkSync(on('private'), on('shared', 'link'));
   expect(
-    await skep(
-      `task run reads ${testImage} -v ${on('shared')}:/in:ro`,
-      'cat /in/note; touch /in/x || true',
-    ),
+    await skep(`task run reads ${testImage} -v ${on('shared')}:/in:ro`, 'cat /in/note; touch /in/x || true'),
   ).toMatch(/from the host[^]*Read-only|Read-only[^]*from the host/);
-  expect(
-    await skep(`task run escapes ${testImage} -v ${on('shared', 'link')}:/in`, 'true', 1),
-  ).toContain(`leads to ${on('private')}, and cell cell-1 does not allow`);
+  expect(await skep(`task run escapes ${testImage} -v ${on('shared', 'link')}:/in`, 'true', 1)).toContain(
+    `leads to ${on('private')}, and cell cell-1 does not allow`,
+  );
 }, 600_000);

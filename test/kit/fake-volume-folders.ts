@@ -1,8 +1,11 @@
 /** The folders of a cell's volumes in memory. They outlive any agent that uses them, as a disk does. */
+
 import type { SetLabel } from '../../src/agent/core/set-label.ts';
 import type { VolumeFolders } from '../../src/agent/volumes/folders.ts';
+import type { HostPaths } from '../../src/agent/volumes/host-paths.ts';
 import type { Clock } from '../../src/base/clock.ts';
 import { SkepError } from '../../src/base/core/errors.ts';
+import { type HostMounts, noHostMounts } from '../../src/model/host-mounts.ts';
 
 export interface FakeSet {
   label: SetLabel;
@@ -65,6 +68,19 @@ export function fakeVolumeFolders(clock: Pick<Clock, 'now'>): FakeVolumeFolders 
     },
     notePause: async (id, isPaused) => void (isPaused ? pauses.add(id) : pauses.delete(id)),
     notedPauses: async () => [...pauses],
+  };
+}
+
+/** A host on which every path exists. A test may change `links` at any time. */
+export function fakeHostPaths(
+  allowed: Partial<HostMounts> = {},
+  links = new Map<string, string>(),
+): HostPaths {
+  return {
+    allowed: async () => ({ ...noHostMounts, ...allowed }),
+    resolve: async (path) => ({ path: links.get(path) ?? path, inode: links.get(path) ?? path }),
+    makeFolder: async () => undefined,
+    isEmptyFolder: async () => false,
   };
 }
 

@@ -31,10 +31,12 @@ export function volumeAsks(cell: CellContext, options: CellOptions): StreamServi
 async function serveReady(
   { volumes }: CellContext,
   socket: Socket,
-  { volumeId, setId }: Extract<VolumeAsk, { action: 'ready' }>,
+  { volumeId, setId, isIdle }: Extract<VolumeAsk, { action: 'ready' }>,
   signal: AbortSignal,
 ): Promise<void> {
-  const label = await volumes.whileStopped(volumeId, signal, () => volumes.folders.read(setId));
+  const label = await volumes[isIdle ? 'whileStopped' : 'inTurn'](volumeId, signal, () =>
+    volumes.folders.read(setId),
+  );
   if (label?.volumeId !== volumeId || !label.isComplete)
     throw new SkepError('ResourceNotFound', `${volumes.folders.pathOf(setId)} is missing or incomplete`);
   await sendData(socket, {});

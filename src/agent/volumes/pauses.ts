@@ -58,6 +58,10 @@ export class Pauses {
     return since === undefined ? totalMs : totalMs + this.#options.clock.monotonic() - since;
   }
 
+  isPausing(id: string): boolean {
+    return this.#times.get(id)?.since !== undefined;
+  }
+
   /** The container as the rest of the cell should see it. A pause by the cell takes no instance out of service. */
   hide(container: Container): Container {
     const times = this.#times.get(container.id);
@@ -80,7 +84,7 @@ export class Pauses {
     await this.#recovered;
     const containers = await running();
     if (containers.length === 0) return { at: clock.now(), result: await work(signal, []), pausedMs: 0 };
-    if (containers.some(({ id }) => this.#times.get(id)?.since !== undefined))
+    if (containers.some(({ id }) => this.isPausing(id)))
       throw new SkepError('Busy', 'a container that mounts the volume is still paused for another copy');
     // What an operator has paused stays paused.
     const ours = containers.filter(({ isPaused }) => isPaused !== true).map(({ id }) => id);

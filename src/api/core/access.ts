@@ -21,6 +21,8 @@ export const routeRights: { readonly [N in RouteName]: Right } = {
   retireInstance: 'change',
   restart: 'change',
   startUpdate: 'change',
+  planUndo: 'read',
+  startUndo: 'change',
   steerUpdate: 'change',
   stopRestart: 'change',
   why: 'read',
@@ -52,6 +54,8 @@ export const routeRights: { readonly [N in RouteName]: Right } = {
   // People write passwords into files of settings, too.
   readFile: 'change',
   listVolumes: 'read',
+  listVolumeSets: 'read',
+  useVolumeSet: 'change',
   getVolume: 'read',
   createVolume: 'change',
   removeVolume: 'change',

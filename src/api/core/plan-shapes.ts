@@ -63,6 +63,8 @@ const updatePlanShape = {
   warnings: z.array(z.string()).optional(),
   /** Folders whose data the update deletes. The client then asks for the LRP's name. */
   deletes: z.array(z.string()).optional(),
+  /** The volumes of which the update keeps a snapshot. */
+  snapshots: z.array(z.string()).optional(),
   /** Whether the LRP goes on when any one cell is lost during the update. Absent: nothing of it runs. */
   survives: z.object({ cell: z.boolean(), text: z.string() }).optional(),
 };

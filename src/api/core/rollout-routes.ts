@@ -44,6 +44,8 @@ export const rolloutViewSchema = z.object({
   endedAt: z.number().optional(),
   /** Why it ended, returns or waits before everything is replaced. `code` is for programs. */
   problem: rolloutProblemSchema.optional(),
+  /** When it returns: which volumes the new definition may have changed, and how to return them too. */
+  data: z.string().optional(),
 });
 export type RolloutView = z.infer<typeof rolloutViewSchema>;
 

@@ -39,6 +39,7 @@ import { secretRoutes } from './secret-routes.ts';
 import { serverRoutes } from './server-routes.ts';
 import { serviceTraceSchema, serviceViewSchema } from './service-shapes.ts';
 import { statusSchema } from './status-shapes.ts';
+import { undoRoutes } from './undo-routes.ts';
 import { usageQuerySchema, usageSchema } from './usage-shapes.ts';
 import { viewRowsSchema } from './view-shapes.ts';
 import { volumeCopyRoutes } from './volume-copy-routes.ts';
@@ -308,6 +309,7 @@ export const routes = {
   ...registryRoutes,
   ...addressRoutes,
   ...rolloutRoutes,
+  ...undoRoutes,
   ...edgeRoutes,
   ...backupRoutes,
   ...secretRoutes,

@@ -7,8 +7,13 @@ import { receiveAskSchema, sendAskSchema } from './copy-asks.ts';
 
 export const volumeAskSchema = z.discriminatedUnion('action', [
   z.object({ action: z.literal('backup'), backup: backupAskSchema }),
-  /** Answers one frame, `{}`, if no container uses the volume and the set is complete on the disk. */
-  z.object({ action: z.literal('ready'), volumeId: drawnIdSchema, setId: drawnIdSchema }),
+  /** Answers one frame, `{}`, if the set is complete on the disk. `isIdle`: and no container uses the volume. */
+  z.object({
+    action: z.literal('ready'),
+    volumeId: drawnIdSchema,
+    setId: drawnIdSchema,
+    isIdle: z.boolean(),
+  }),
   sendAskSchema,
   receiveAskSchema,
 ]);

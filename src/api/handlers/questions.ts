@@ -27,6 +27,7 @@ import { mountsLeftOut, taskBefore, taskName, unfinishedTask } from '../update-t
 import { wishedOf } from '../update-wish.ts';
 import { withRestores } from '../volumes/backups/why.ts';
 import { mountNotes } from '../volumes/notes.ts';
+import { snapshotOutlook } from '../volumes/undo-plan.ts';
 import { homesText, withAges } from '../volumes/why.ts';
 import { refuseRemoved } from './lrps.ts';
 
@@ -117,13 +118,21 @@ async function planUpdate(
     imageOutlook(context, state, desired, next, call.signal),
   ]);
   const deletes = unmounted(declared, desired);
+  const { snapshots, warnings: ofData } = snapshotOutlook(state, desired, next);
   const warnings = [
     ...notes,
+    ...ofData,
     ...historyWarnings(state, next, running),
     ...ofImages,
     ...(planned.warnings ?? []),
   ];
-  return { ...planned, ...known, warnings, ...(deletes.length === 0 ? {} : { deletes }) };
+  return {
+    ...planned,
+    ...known,
+    warnings,
+    ...(deletes.length > 0 && { deletes }),
+    ...(snapshots.length > 0 && { snapshots }),
+  };
 }
 
 /** What differs beside the definition: how many instances there are. */

@@ -111,7 +111,7 @@ export const takeOverVolume: Handler<'takeOverVolume'> = async (context, { param
   )
     throw changed();
   for (const { volume, copy } of pairs) {
-    const ask = { action: 'ready', volumeId: volume.id, setId: copy.id } as const;
+    const ask = { action: 'ready', isIdle: true, volumeId: volume.id, setId: copy.id } as const;
     await askCell(context, to, { kind: 'volume', ask }, z.object({}), call.signal, readyDeadlineMs).catch(
       (error: unknown) => {
         throw refusal(

@@ -4,7 +4,7 @@ import type { EventType } from '../../model/event.ts';
 import type { Volume } from '../../model/volume.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import { clipReason } from '../../model/workload.ts';
-import type { Put } from '../../store/bbs.ts';
+import type { Put, StoredRecord } from '../../store/bbs.ts';
 import { discardKey, leaderKey, volumeKey } from '../../store/core/keys.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { copiesGivenUp } from '../core/volume-jobs.ts';
@@ -16,6 +16,16 @@ export interface VolumeLine {
   readonly message: string;
 }
 
+/** Other records that change in the same transaction. */
+export interface Alongside {
+  readonly keys: readonly string[];
+  /** It may throw, and it may be called again. */
+  decide(records: readonly (StoredRecord | undefined)[]): {
+    readonly puts: readonly Put[];
+    readonly deletes: readonly string[];
+  };
+}
+
 export interface VolumeChange {
   /** Returns the same object to change nothing. It may throw, and it may be called again. */
   readonly change: (volume: Volume) => Volume;
@@ -23,6 +33,7 @@ export interface VolumeChange {
   readonly line?: VolumeLine | ((volume: Volume) => VolumeLine | undefined) | undefined;
   /** The revision of `brain/leader`, when only this leader may write. */
   readonly fence?: number | undefined;
+  readonly alongside?: Alongside | undefined;
 }
 
 /** Returns the records as they are afterwards. Cells are told to delete the copies that the change gives up. */
@@ -30,9 +41,13 @@ export async function changeVolumes(
   context: ApiContext,
   call: Call,
   ids: readonly VolumeId[],
-  { change, line, fence }: VolumeChange,
+  { change, line, fence, alongside }: VolumeChange,
 ): Promise<Volume[]> {
-  const keys = [...ids.map(volumeKey), ...(fence === undefined ? [] : [leaderKey])];
+  const keys = [
+    ...ids.map(volumeKey),
+    ...(alongside?.keys ?? []),
+    ...(fence === undefined ? [] : [leaderKey]),
+  ];
   const { result } = await write(context, call, keys, (records) => {
     if (fence !== undefined && records.at(-1)?.revision !== fence) {
       throw new SkepError('Fenced', `server ${context.server} no longer leads`);
@@ -60,7 +75,8 @@ export async function changeVolumes(
       }
       return after;
     });
-    return { puts, result };
+    const others = alongside?.decide(records.slice(ids.length));
+    return { puts: [...puts, ...(others?.puts ?? [])], deletes: others?.deletes, result };
   });
   return result;
 }

@@ -5,7 +5,7 @@ import { type FoundSet, latestEpoch } from '../../model/volume-disk.ts';
 import { isSameVolume, type VolumeId } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 
-export type Found = FoundSet & { readonly cellId: CellId };
+export type Found = FoundSet & { readonly cellId: CellId; readonly folder: string };
 
 /** Of the cells that are present, without what an operator has removed. || @param id absent: of all volumes */
 export function foundSets({ cells, volumes }: ClusterState, id?: VolumeId): Found[] {
@@ -13,7 +13,8 @@ export function foundSets({ cells, volumes }: ClusterState, id?: VolumeId): Foun
   for (const [cellId, { value }] of cells) {
     for (const set of value.volumeDisk?.found ?? []) {
       const isRemoved = volumes.discards.get(cellId)?.has(set.id) === true;
-      if (!isRemoved && (id === undefined || isSameVolume(set, id))) all.push({ ...set, cellId });
+      if (!isRemoved && (id === undefined || isSameVolume(set, id)))
+        all.push({ ...set, cellId, folder: `${value.volumeDisk?.folder}/${set.id}/data` });
     }
   }
   return all;

@@ -5,6 +5,7 @@ import { importJob, restoreJob } from './backups/restore-job.ts';
 import type { JobKinds } from './jobs.ts';
 import { moveKind } from './move.ts';
 import { standbyKind } from './standby.ts';
+import { switchKind, undoKind } from './undo.ts';
 
 export const jobKinds: JobKinds = {
   copy: standbyKind,
@@ -12,4 +13,6 @@ export const jobKinds: JobKinds = {
   backup: backupJob,
   restore: restoreJob,
   import: importJob,
+  undo: undoKind,
+  switch: switchKind,
 };

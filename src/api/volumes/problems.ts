@@ -1,16 +1,18 @@
 /** What is wrong with volumes, and what to do about it. */
 
-import type { CellId, Millis } from '../../model/ids.ts';
+import type { Millis, ProcessGuid } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
-import { type FoundSet, isFull } from '../../model/volume-disk.ts';
-import { isSameVolume, type VolumeId, volumeText, waysWithoutHome } from '../../model/volume-use.ts';
+import { isFull } from '../../model/volume-disk.ts';
+import { volumeText, waysWithoutHome } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf } from '../../store/core/volumes.ts';
 import { backupProblems } from '../core/backup-text.ts';
 import type { VolumeProblem } from '../core/volume-routes.ts';
 import { setName } from '../core/volume-text.ts';
 import { sizeOf, spanOf } from '../core/words.ts';
+import { type Found, foundSets, laterSet } from './found.ts';
 import { standbyProblems } from './standby.ts';
+import { changedByUpdate } from './undo-plan.ts';
 
 export const waysText = (volume: Volume, now: Millis): string =>
   waysWithoutHome(volume, (at) => `from ${spanOf(now - at)} ago`).join('; or ');
@@ -46,25 +48,34 @@ function homeProblems(state: ClusterState, volume: Volume, now: Millis): VolumeP
   ];
 }
 
+function restoreProblems(state: ClusterState, volume: Volume): VolumeProblem[] {
+  const later = state.restored && laterSet(foundSets(state, volume), volume);
+  if (later === undefined) return [];
+  const text = `the store was restored, and ${later.cellId} has seen a later state of it, so nothing starts on it`;
+  return [
+    { severity: 'error', text, hint: `choose the data that counts: skep volume use ${volumeText(volume)}` },
+  ];
+}
+
+/** It lasts as long as the record of the update that has returned. */
+function returnProblems(state: ClusterState, volume: Volume): VolumeProblem[] {
+  return (volume.writers ?? []).flatMap(({ lrp }) => {
+    const rollout = state.rollouts.get(lrp as ProcessGuid)?.value;
+    const said = rollout && changedByUpdate(state, volume, rollout);
+    return said === undefined ? [] : [{ severity: 'warning' as const, ...said }];
+  });
+}
+
 /** The worst first. */
 export function volumeProblems(state: ClusterState, volume: Volume, now: Millis): VolumeProblem[] {
   const address = volume.home && state.cells.get(volume.home)?.value.address;
   return [
     ...homeProblems(state, volume, now),
+    ...restoreProblems(state, volume),
+    ...returnProblems(state, volume),
     ...standbyProblems(state, volume, now),
     ...backupProblems(volume, address),
   ];
-}
-
-type Found = FoundSet & { readonly cellId: CellId; readonly folder: string };
-
-/** Complete sets that cells have, and that no record names. With `id`: only those of this volume. */
-export function foundSets({ cells }: ClusterState, id?: VolumeId): Found[] {
-  return [...cells.values()].flatMap(({ value: { cellId, volumeDisk } }) =>
-    (volumeDisk?.found ?? [])
-      .filter((set) => id === undefined || isSameVolume(set, id))
-      .map((set) => ({ ...set, cellId, folder: `${volumeDisk?.folder}/${set.id}/data` })),
-  );
 }
 
 export function foundProblem({ cellId, folder, epoch, id, ...volume }: Found): VolumeProblem {

@@ -1,4 +1,5 @@
 /** Decides what the removal of a volume, or of one of its sets, deletes. */
+
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
@@ -7,7 +8,8 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { mountersOf, usersOf } from '../../store/core/volumes.ts';
 import { withoutJob } from '../core/volume-jobs.ts';
 import { inUse, setName } from '../core/volume-text.ts';
-import { foundSets, isOutOfReach } from './problems.ts';
+import { foundSets } from './found.ts';
+import { isOutOfReach } from './problems.ts';
 
 export interface Removal {
   /** The record afterwards. Undefined: there is none. */

@@ -6,7 +6,7 @@ import { type JobOf, jobNouns, type VolumeJob } from '../../model/volume-job.ts'
 import { volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext } from '../context.ts';
 import { jobEnded } from '../core/volume-jobs.ts';
-import { changeVolumes, type VolumeChange, type VolumeLine } from './change.ts';
+import { type Alongside, changeVolumes, type VolumeChange, type VolumeLine } from './change.ts';
 
 /** Each report of progress is a write to the store. */
 const progressEveryMs = 2_000;
@@ -40,11 +40,12 @@ export class RunningJob<K extends VolumeJob['kind'] = VolumeJob['kind']> {
   }
 
   /** Changes each volume of the job, in one transaction. */
-  async save(change: Change, line?: VolumeChange['line']): Promise<void> {
-    await this.#write(this.volumes, line, (volume) => {
+  async save(change: Change, line?: VolumeChange['line'], alongside?: Alongside): Promise<void> {
+    const checked: Change = (volume) => {
       this.#check(volume);
       return change(volume);
-    });
+    };
+    await this.#write(this.volumes, line, checked, alongside);
   }
 
   /** Tells those who watch. A lost report does not matter. */
@@ -60,9 +61,9 @@ export class RunningJob<K extends VolumeJob['kind'] = VolumeJob['kind']> {
   }
 
   /** Makes the last change, ends the job and lifts the hold. With `type` the journal gets the text. */
-  async finish(change: Change, text: string, type?: EventType): Promise<void> {
+  async finish(change: Change, text: string, type?: EventType, alongside?: Alongside): Promise<void> {
     const end = { at: this.context.clock.now(), outcome: 'done', text } as const;
-    await this.save((volume) => jobEnded(change(volume), end), type && { type, message: text });
+    await this.save((volume) => jobEnded(change(volume), end), type && { type, message: text }, alongside);
   }
 
   /** Stops the work if the records no longer want it. */
@@ -104,11 +105,21 @@ export class RunningJob<K extends VolumeJob['kind'] = VolumeJob['kind']> {
   }
 
   /** One after the other, so that they do not conflict. */
-  #write(ids: readonly Volume[], line: VolumeChange['line'], change: Change): Promise<void> {
+  #write(
+    ids: readonly Volume[],
+    line: VolumeChange['line'],
+    change: Change,
+    alongside?: Alongside,
+  ): Promise<void> {
     const { fence, signal } = this.#term;
     const call = { actor: this.job.by ?? `server ${this.context.server}`, signal };
     const written = this.#writing.then(async () => {
-      const [first, ...others] = await changeVolumes(this.context, call, ids, { change, line, fence });
+      const [first, ...others] = await changeVolumes(this.context, call, ids, {
+        change,
+        line,
+        fence,
+        alongside,
+      });
       if (first?.job?.id !== this.job.id) return;
       this.volumes = [first, ...others];
       this.job = first.job as JobOf<K>;

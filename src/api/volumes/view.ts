@@ -6,7 +6,8 @@ import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { mountersOf, usersOf } from '../../store/core/volumes.ts';
 import type { VolumeView } from '../core/volume-routes.ts';
-import { foundProblem, foundSets, volumeProblems } from './problems.ts';
+import { foundSets } from './found.ts';
+import { foundProblem, volumeProblems } from './problems.ts';
 
 function homeState({ cells, cellSpecs }: ClusterState, { home }: Volume): Pick<VolumeView, 'homeState'> {
   if (home === undefined) return {};

@@ -20,6 +20,9 @@ import {
 } from '../update/definitions.ts';
 import { type PolicyFlags, policyOf, withPolicyFlags } from '../update/policy-flags.ts';
 import { steer } from '../update/steer.ts';
+import { rollBackWithData } from '../volume/undo.ts';
+
+type RollbackFlags = PolicyFlags & KindFlags & { readonly data?: boolean };
 
 const manual = `
 Without NUMBER: the newest definition before the one that runs now, without those that
@@ -27,11 +30,15 @@ failed. While an update goes on, that is the one that it replaces: the update is
 Skep replaces the instances as 'skep update' does. To watch it from another terminal:
 'skep update --watch NAME'.
 
+With --data its volumes return too, to the snapshots from before the update. All instances
+stop for that. The newer data is kept aside. Snapshots need XFS or btrfs.
+
 An application returns as a whole to the last revision that worked, with its images, secrets
 and routes. --timeout is then how long to watch.
 
 Examples:
   $ skep rollback web
+  $ skep rollback db --data
   $ skep rollback web 6 --message "7 loses sessions"
   $ skep rollback web --plan
   $ skep rollback --app shop`;
@@ -42,10 +49,11 @@ export function rollbackCommand(host: Host): Command {
     .description('Returns an LRP to an earlier definition, or an application to an earlier revision.')
     .usage('[OPTIONS] NAME [NUMBER]')
     .argument('<name>', 'NAME of an LRP or an application')
-    .argument('[number]', 'the definition or revision, from `skep history`', parseNumber);
+    .argument('[number]', 'the definition or revision, from `skep history`', parseNumber)
+    .option('--data', 'also return the data of its volumes to the time before the update');
   withPolicyFlags(withKindFlags(command))
     .addHelpText('after', manual)
-    .action((name: string, number: number | undefined, flags: PolicyFlags & KindFlags) =>
+    .action((name: string, number: number | undefined, flags: RollbackFlags) =>
       runCli(host, command, (cli) => rollBack(cli, name, number, flags)),
     );
   return withGlobals(command);
@@ -55,14 +63,20 @@ async function rollBack(
   cli: Cli,
   name: string,
   number: number | undefined,
-  flags: PolicyFlags & KindFlags,
+  flags: RollbackFlags,
 ): Promise<number> {
   const application = await meantApplication(cli, name, flags);
+  if (application !== undefined && flags.data === true) {
+    throw new SkepError('InvalidRequest', '--data returns one service, not a whole application', {
+      hint: `name its LRP: skep rollback ${name}_SERVICE --data`,
+    });
+  }
   if (application !== undefined) return await rollBackApplication(cli, application, number, flags);
   const history = await readHistory(cli, name);
   const { desired, rollout } = history.lrp;
   const { guid, generation } = desired;
   requireWholeName(name, guid);
+  if (flags.data === true) return await rollBackWithData(cli, guid, number, flags);
   const goesOn = rollout?.to !== undefined && rollout.endedAt === undefined;
   const isUndone = goesOn && (number === undefined || number === rollout.from);
   if (isUndone && flags.plan === true) {

@@ -11,6 +11,7 @@ import { volumeMoveCommand } from '../volume/move.ts';
 import { volumeRemoveCommand } from '../volume/remove.ts';
 import { volumeRestoreCommand } from '../volume/restore.ts';
 import { volumeStandbyCommand, volumeTakeoverCommand } from '../volume/standby.ts';
+import { volumeUseCommand } from '../volume/use.ts';
 
 const manual = `
 A volume lies on the disk of one cell, its home. Whatever mounts it runs there. Skep
@@ -42,6 +43,7 @@ export function volumeCommand(host: Host): Command {
     .addCommand(volumeMoveCommand(host))
     .addCommand(volumeStandbyCommand(host))
     .addCommand(volumeTakeoverCommand(host))
+    .addCommand(volumeUseCommand(host))
     .addCommand(volumeCancelCommand(host))
     .addCommand(volumeBackupCommand(host))
     .addCommand(volumeBackupsCommand(host))

@@ -65,6 +65,7 @@ export function updateVerdict(
 ): UpdateVerdict | undefined {
   const { phase, from, to, done, of, problem } = now;
   const steer = `To go on: skep update --continue ${guid}. To go back to definition ${from}: skep update --abort ${guid}`;
+  const data = now.data === undefined ? [] : [`Warning: ${escapeText(now.data)}`];
   const why = escapeText(problem?.text ?? 'an operator paused it');
   if (phase === 'canary') {
     const result = `${guid}: ${done} of ${of} run definition ${to}, and the update waits for you`;
@@ -72,7 +73,7 @@ export function updateVerdict(
   }
   if (phase === 'paused') {
     const result = `${guid}: the update is paused with ${done} of ${of} replaced: ${why}`;
-    return { exit: exitCodes.partial, result, advice: [steer] };
+    return { exit: exitCodes.partial, result, advice: [...data, steer] };
   }
   if (now.endedAt === undefined) return undefined;
   if (problem === undefined) {
@@ -85,6 +86,6 @@ export function updateVerdict(
       ? `${guid}: nothing was replaced, and definition ${from} runs on`
       : `${guid} is back: ${done} of ${of} run definition ${from}`,
     ...(wasAborted ? {} : { why }),
-    advice: wasAborted ? [] : [`For more: skep events ${guid}`],
+    advice: wasAborted ? data : [...data, `For more: skep events ${guid}`],
   };
 }

@@ -20,6 +20,7 @@ export function updatePlanLines(guid: string, plan: Plan, options: PlanTextOptio
     '',
     ...planLines(plan, options),
     ...stopFirstLines(plan),
+    ...snapshotLines(guid, plan),
     ...(survives === undefined
       ? []
       : ['', paint(survives.cell ? 'green' : 'yellow', escapeLines(survives.text))]),
@@ -33,6 +34,13 @@ function changeText(difference: Difference): string {
   if (!field.startsWith('env ')) return differenceText(difference);
   if (after === undefined) return `${field} removed`;
   return before === undefined ? `${field} added` : `${field} changed`;
+}
+
+function snapshotLines(guid: string, { snapshots = [] }: Plan): string[] {
+  if (snapshots.length === 0) return [];
+  const which =
+    snapshots.length > stopsNamed ? `${snapshots.length} volumes` : escapeText(snapshots.join(', '));
+  return [`Keeps a snapshot of ${which} first. To return to it later: skep rollback ${guid} --data`];
 }
 
 function stopFirstLines({ stopFirst = [] }: Plan): string[] {
