@@ -10,16 +10,16 @@ import { parseDurationMs, parseWhole } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { allPages } from '../lookup.ts';
+import { offerMoves, type VolumeFlags } from './drain-volumes.ts';
 import { eachCell, reasonOption } from './specs.ts';
 import { watchDrain } from './watch-drain.ts';
 
-interface Flags {
+interface Flags extends VolumeFlags {
   readonly zone?: string;
   /** False: --no-deadline. */
   readonly deadline?: number | false;
   readonly force?: boolean;
   readonly maxParallel?: number;
-  readonly anyway?: boolean;
   readonly reason: string;
   readonly detach?: boolean;
   readonly monitor?: boolean;
@@ -32,6 +32,9 @@ still on the cell, and its tasks fail. The cell gets nothing new until 'skep cel
 
 First the command checks that everything finds a place on other cells. Ctrl-C stops the
 watching, not the drain. --monitor watches a drain from any terminal.
+
+An instance stays on the home of its volume. So the command lists the volumes, and offers
+to move them before the drain begins.
 
 Exit status: 0 drained; 5 something fits nowhere; 9 something was stopped without a
 replacement; 1 the drain was taken back.
@@ -60,6 +63,7 @@ export function cellDrainCommand(host: Host): Command {
     )
     .option('--force', 'stop everything at once, with or without replacements')
     .option('--anyway', 'drain even if something finds no place elsewhere; that runs on until the deadline')
+    .option('--move-volumes', 'first move the volumes of the cells, without a question')
     .addOption(reasonOption())
     .option('-d, --detach', 'do not wait until the cells are drained')
     .option('--monitor', 'only watch a drain that has begun; without CELL, every drain')
@@ -71,6 +75,7 @@ export function cellDrainCommand(host: Host): Command {
 async function drain(cli: Cli, names: readonly string[], flags: Flags): Promise<number> {
   const cells = await cellsMeant(cli, names, flags);
   if (flags.monitor === true) return await watchDrain(cli, cells);
+  if (flags.force !== true) await offerMoves(cli, cells, flags);
   const refused = await begin(cli, cells, flags);
   if (cli.format === 'name') for (const cellId of cells) cli.print(cellId);
   if (flags.detach === true) {
