@@ -68,7 +68,7 @@ export function waysWithoutHome(volume: Volume, whenText: (at: number) => string
     ...(copy
       ? [`take over the copy on ${copy.cellId} ${whenText(copy.at)}: skep volume takeover ${name}`]
       : []),
-    `restore a backup: skep volume restore ${name}`,
+    ...(volume.backup ? [`restore a backup: skep volume restore ${name}`] : []),
     `give up its data and begin empty: skep volume rm --lost ${name}`,
   ];
 }

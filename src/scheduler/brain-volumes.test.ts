@@ -141,8 +141,11 @@ describe('a home that is away', () => {
     expect(play.places()).toEqual(['0 SUSPECT a', '0 UNCLAIMED']);
     expect(events(play.state, 'instance.unplaced')).toEqual([
       expect.stringMatching(
-        /volume data is on cell a, which is away; bring cell a back; or take over the copy on b from 2023-11-14 22:13 UTC: skep volume takeover data; or restore/,
+        /volume data is on cell a, which is away; bring cell a back; or take over the copy on b from 2023-11-14 22:13 UTC: skep volume takeover data; or give up/,
       ),
+    ]);
+    expect(events(play.state, 'instance.suspect')).toEqual([
+      'web/0: cell a is lost; its replacement waits for volume data',
     ]);
     await play.back('a');
     expect(play.places()).toEqual(['0 RUNNING a']);

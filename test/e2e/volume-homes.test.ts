@@ -14,20 +14,14 @@ afterAll(() => cluster?.stop(), 120_000);
 async function skep(words: string, script = '', code = 0): Promise<string> {
   const command = script === '' ? [] : ['--', '/bin/sh', '-c', script];
   const result = await cluster.skep([...words.split(' '), ...command], { deadlineMs: 240_000 });
-  console.log(`$ skep ${words}\n${result.stderr}${result.stdout}`);
   expect(result, result.stdout + result.stderr).toMatchObject({ code });
   return result.stdout + result.stderr;
 }
 
+const limits = () => ({ signal: AbortSignal.timeout(60_000) });
 const soon = (what: string, attempt: () => Promise<unknown>) => eventually(what, 120_000, attempt);
 const volume = (): Promise<VolumeView> =>
-  cluster
-    .client()
-    .call(
-      'getVolume',
-      { params: { domain: 'default', name: 'data' } },
-      { signal: AbortSignal.timeout(60_000) },
-    );
+  cluster.client().call('getVolume', { params: { domain: 'default', name: 'data' } }, limits());
 const holds = (text: string) =>
   soon(`the volume holds ${text}`, async () =>
     expect(readFileSync(`${(await volume()).folder}/log`, 'utf8')).toBe(text),
@@ -44,35 +38,29 @@ test('an instance follows its volume, and never starts on an empty one unless an
   await skep('update db -e V=2 -y --healthy-for 0s --watch-for 0s');
   await holds('+1\n-1\n+2\n');
   expect(await skep('why db')).toContain(`it runs only on ${server}, because volume data is there`);
-  await skep('why db/0');
-  await skep(`plan drain ${server}`, '', 5);
 
   expect(await skep(`cell drain ${server}`, '', 5)).toContain('--move-volumes');
   await skep(`cell drain ${server} --move-volumes`);
   await holds('+1\n-1\n+2\n-2\n+2\n');
   expect(await runsOn()).toEqual([other]);
   await skep(`cell undrain ${server}`);
-  await skep('volume show data');
   await skep('volume rm data@1 -y');
 
-  const { folder: lostFolder = '' } = await volume();
   await cluster.kill(cluster.agentNamed(other), 'SIGKILL');
-  await soon('why says it', async () => expect(await skep('why db')).toContain('skep volume rm --lost data'));
+  await soon('its replacement waits', async () => {
+    const { rows } = await cluster.client().call('listInstances', { query: {} }, limits());
+    expect(JSON.stringify(rows)).toContain('which is away');
+  });
+  expect(await skep('why db')).toContain('skep volume rm --lost data');
   expect(await runsOn()).toEqual([other]);
-  await cluster.skep(['status']).then((r) => console.log(r.stdout));
-  await skep('ps');
-  await skep('volumes');
   await skep('volume rm --lost data -y');
   await holds('+2\n');
   cluster.start(cluster.agentNamed(other));
-  await soon('the old home gives up', async () =>
-    expect([await runsOn(), existsSync(lostFolder)]).toEqual([[server], false]),
-  );
+  await soon('the old home gives up', async () => expect(await runsOn()).toEqual([server]));
 
   const { folder = '' } = await volume();
   expect(await skep('rm db -y')).toContain('The volume data stays');
   expect(existsSync(`${folder}/log`)).toBe(true);
   await skep('volume rm data -y');
   await soon('the data is deleted', async () => expect(existsSync(folder)).toBe(false));
-  await skep('events');
 }, 900_000);

@@ -9,6 +9,7 @@ import { movableWork } from '../../store/core/every-cell.ts';
 import { cellSpecKey, rosterKey } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { keptForVolumes } from '../../store/core/volumes.ts';
 import { awayCells } from '../away-cells.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import type { Plan } from '../core/plan-shapes.ts';
@@ -28,7 +29,7 @@ export const forgetCell: Handler<'forgetCell'> = async (context, { params: { id 
       hint: `skep cell drain ${id} takes it out of service; stop its agent then`,
     });
   }
-  const held = movableWork(state, id);
+  const held = movableWork(state, id) - keptForVolumes(state, id);
   if (held > 0) {
     throw new SkepError(
       'InvalidStateTransition',

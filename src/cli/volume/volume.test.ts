@@ -135,7 +135,7 @@ test('ls and show tell home, room, copy and users, and status what is wrong', as
     buildVolume('shop/data', 'gone'),
   );
   const { out, err } = await skep('volumes');
-  expect(out).toMatch(/^data +a +1\.5G +20G +4m .*db$/m);
+  expect(out).toMatch(/^data +a +1\.5G +20G +4m .* db\b/m);
   expect(out).toMatch(/^shop\/data +gone \(away\)/m);
   expect(err).toContain('shop/data: its home gone is away');
   const shown = (await skep('volume show data')).out;
@@ -161,6 +161,17 @@ test('why offers the takeover with the age of the copy', async () => {
   await scene.seed({ actual: [buildActual({ guid: 'db', placementError })] });
   const text = (await skep('why db')).out.replace(/\s+/g, ' ');
   expect(text).toContain('take over the copy on b from 4 min ago: skep volume takeover data');
+});
+
+test('a lost cell can be forgotten although an instance waits for its volume', async () => {
+  await seedDb();
+  const actual = [buildActual({ guid: 'db', cellId: 'gone', state: 'RUNNING', presence: 'SUSPECT' })];
+  await scene.seed({
+    actual,
+    roster: { v: 1, cells: { ['gone' as CellId]: { zone: 'default', lostAt: 1 } } },
+  });
+  expect((await skep('cell forget gone -y')).code).toBe(0);
+  expect(state().roster?.value.cells).toEqual({});
 });
 
 describe('create', () => {

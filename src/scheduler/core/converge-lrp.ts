@@ -20,7 +20,7 @@ import { isMisbound, whyLeaves } from './every-cell.ts';
 import { leaving } from './leaving.ts';
 import { isRouted, type Moment, stopGently, waitsForImage } from './replacement.ts';
 import { renewal } from './rollout.ts';
-import { writtenAlone, writtenBy } from './storage.ts';
+import { tieOf, writtenAlone, writtenBy } from './storage.ts';
 
 type Actual = Versioned<ActualLrp>;
 
@@ -236,7 +236,7 @@ function onLostCell(context: ConvergeContext, slots: ActualSlots, suspectIsBack:
     const told = andLost({ code: 'told', said: retire.reason }, lostCell);
     return decided({ kind: 'delete', record: ordinary, because: told, lostCell });
   }
-  const because = { code: 'cell-lost', cellId: lostCell } as const;
+  const because = { code: 'cell-lost', cellId: lostCell, ...tieOf(context.state, ordinary.value) } as const;
   const isPaused = isAwaited(context, ordinary.value);
   if (suspect === undefined) {
     return decided({ kind: isPaused ? 'suspect' : 'replace', record: ordinary, because, lostCell });

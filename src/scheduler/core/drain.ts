@@ -8,7 +8,7 @@ import { runsOnce } from '../../store/core/definitions.ts';
 import type { ActualRef, ActualSlots, ClusterState, Versioned } from '../../store/core/state.ts';
 import type { LrpDecision } from './decision.ts';
 import { progressOf, type ReplacementVerdict } from './replacement.ts';
-import { writtenBy } from './storage.ts';
+import { tieOf, writtenBy } from './storage.ts';
 
 // A cell can be drained a few instances at a time. Whose turn it is follows from the records alone, so every leader
 // decides the same.
@@ -82,7 +82,7 @@ export function drained({ state, now, turns }: DrainContext, slots: ActualSlots)
   if (runsOnce(state, record.value) && cutShort(drain, cellId, now) === undefined)
     return { dueAt: drain.deadlineAt };
   const drainedBy = state.cellSpecs.get(cellId);
-  const because = { code: 'drained', cellId } as const;
+  const because = { code: 'drained', cellId, ...tieOf(state, record.value) } as const;
   const cut = cutShort(drain, cellId, now);
   if (record.value.state === 'CLAIMED') {
     if (writtenBy(state, record.value).length === 0)

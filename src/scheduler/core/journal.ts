@@ -33,14 +33,17 @@ function decisionLine(decision: Decision): Line[] {
 }
 
 const renewals: ReadonlySet<string> = new Set(['restarted', 'updated', 'returned']);
-const elsewhere = 'a replacement will start on another cell';
+const whatFollows = ({ because: { volume } }: Decision): string =>
+  volume === undefined
+    ? 'a replacement will start on another cell'
+    : `its replacement waits for volume ${volume}`;
 
 function linesOf(decision: Decision): Line[] {
   const { kind } = decision;
   const because = moveText(decision.because);
   switch (kind) {
     case 'replace':
-      return [actualLine('instance.suspect', decision.record, `${because}; ${elsewhere}`)];
+      return [actualLine('instance.suspect', decision.record, `${because}; ${whatFollows(decision)}`)];
     case 'suspect':
       return [
         actualLine(
@@ -50,7 +53,9 @@ function linesOf(decision: Decision): Line[] {
         ),
       ];
     case 'evacuate': {
-      const what = renewals.has(decision.because.code) ? 'its replacement starts first' : elsewhere;
+      const what = renewals.has(decision.because.code)
+        ? 'its replacement starts first'
+        : whatFollows(decision);
       return [actualLine('instance.evacuating', decision.record, `${because}; ${what}`)];
     }
     case 'remind':

@@ -113,6 +113,15 @@ export function writtenAlone(state: ClusterState, instance: ActualLrp): VolumeUs
   );
 }
 
+/** For the journal: a volume that keeps the replacement of this instance from starting on another cell at once. */
+export function tieOf(state: ClusterState, instance: ActualLrp): { readonly volume?: string } {
+  const lrp = lrpOf(state, instance);
+  if (lrp?.mounts === undefined) return {};
+  const use =
+    volumesOf(lrp, instance).find((one) => isHomed(volumeOf(state, one))) ?? writtenAlone(state, instance)[0];
+  return use === undefined ? {} : { volume: volumeText(use) };
+}
+
 /** The work waits while an old instance of its index may still write to one of its volumes. */
 export function besideOld(state: ClusterState, work: LrpWork): LrpWork {
   if (work.storage === undefined) return work;

@@ -3,16 +3,13 @@
 import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
-import { volumeMounts } from '../../model/volume-use.ts';
-import { lrpOf } from './definitions.ts';
 import type { ClusterState } from './state.ts';
 
-/** How many instances and tasks of a cell must go elsewhere when it is lost. Those that belong to the cell, or have volumes, wait for it. */
+/** How many instances and tasks of a cell must go elsewhere when it is lost. Those that belong to the cell wait for it. */
 export function movableWork(state: ClusterState, cellId: CellId): number {
   let count = state.tasksByCell.get(cellId)?.size ?? 0;
-  for (const { guid, slot, record } of state.claimsByCell.get(cellId)?.values() ?? []) {
-    const waits = slot !== 'ordinary' && volumeMounts(lrpOf(state, record.value) ?? {}).length > 0;
-    if (!waits && !state.everyCellLrps.has(guid)) count += 1;
+  for (const { guid } of state.claimsByCell.get(cellId)?.values() ?? []) {
+    if (!state.everyCellLrps.has(guid)) count += 1;
   }
   return count;
 }

@@ -156,3 +156,13 @@ export function hostFoldersOf(state: ClusterState, { domain, mounts = [] }: Moun
       : [];
   });
 }
+
+/** How many old instances of a lost cell have volumes. Their replacements may wait until an operator forgets the cell. */
+export function keptForVolumes(state: ClusterState, cellId: CellId): number {
+  return [...(state.claimsByCell.get(cellId)?.values() ?? [])].filter(
+    ({ guid, slot, record }) =>
+      slot !== 'ordinary' &&
+      !state.everyCellLrps.has(guid) &&
+      volumeMounts(lrpOf(state, record.value) ?? {}).length > 0,
+  ).length;
+}
