@@ -22,10 +22,12 @@ export function* survivalOf(
   const { guid } = question.next;
   const before = servingPlaces(state, question);
   if (before.size === 0) return undefined;
+  const hasHome = lrpToPlace(state, question.next, 0).storage?.volumes[0] !== undefined;
+  const until = hasHome ? 'until the cell is back, or a copy takes over' : 'until it runs elsewhere';
   if (before.size === 1) {
     return {
       cell: false,
-      text: `one instance of ${guid} serves: if its cell is lost meanwhile, nothing does until it runs elsewhere`,
+      text: `one instance of ${guid} serves: if its cell is lost meanwhile, nothing does ${until}`,
     };
   }
   const after = new Map([...before, ...played.moves.map(({ index, to }) => [index, to] as const)]);
@@ -33,7 +35,7 @@ export function* survivalOf(
   const { cellId, others } = worst as Fullest;
   const left = others - Math.min(question.atOnce, played.stopFirst.length);
   if (left < 1) {
-    const text = `if ${cellId} is lost meanwhile, nothing of ${guid} may serve until it runs elsewhere`;
+    const text = `if ${cellId} is lost meanwhile, nothing of ${guid} may serve ${until}`;
     return { cell: false, text };
   }
   const unplaced = yield* unplacedWithout(state, question, { lost: fullestOf(after).cellId, after, played });
