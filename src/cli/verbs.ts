@@ -42,6 +42,13 @@ export const clusterVerbs: readonly Verb[] = [
     load: async () => (await import('./commands/apps.ts')).appsCommand,
   },
   {
+    name: 'export',
+    summary: 'write the Compose file of an application',
+    group: applications,
+    reads: true,
+    load: async () => (await import('./commands/export.ts')).exportCommand,
+  },
+  {
     name: 'down',
     summary: 'remove the services of an application; its volumes stay',
     group: applications,

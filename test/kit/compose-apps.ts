@@ -1,6 +1,7 @@
 /** Compose files in memory as applications, with a disk in memory. */
 import type { Finding } from '../../src/app/core/read/finding.ts';
 import type { ReadRequest } from '../../src/app/core/read/reading.ts';
+import { routingOf } from '../../src/app/core/traefik/traefik.ts';
 import type { Disk, DiskItem } from '../../src/app/core/translate/disk.ts';
 import { type Translation, translate, withoutStored } from '../../src/app/core/translate/translate.ts';
 import type { ApplicationSpec } from '../../src/model/application.ts';
@@ -27,7 +28,7 @@ export interface More extends Partial<ReadRequest> {
 /** The application is `shop`. */
 export function translated(texts: Texts, { disk = {}, ...more }: More = {}): Translation {
   const read = readTexts(texts, more);
-  const reading = readingOf(read);
+  const { reading } = routingOf(readingOf(read), { files: [], applications: new Map() });
   const result = translate(reading, new Map(Object.entries(disk)) satisfies Disk);
   return { ...result, findings: [...withoutStored(read.findings, reading), ...result.findings] };
 }

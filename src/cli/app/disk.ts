@@ -60,7 +60,7 @@ async function folderAt(folder: string, signal: AbortSignal): Promise<DiskItem> 
         const bytes = await readFile(path);
         read += bytes.length;
         hash.update(`${bytes.length}\n`).update(bytes);
-        if (text.length < textMaxChars) text += `${textOf(bytes)}\n`;
+        if (text.length < textMaxChars) text += `${name}\n${textOf(bytes)}\n`;
       }
     }
   };

@@ -122,7 +122,10 @@ function fileOf(
     'x-skep': {
       stored: distinct(lrps.flatMap(variablesOf)).sort(),
       plain: distinct(plain),
-      middlewares: new Kept(spec.middlewares),
+      middlewares:
+        lrps.length === 0 || Object.keys(spec.middlewares).length > 0
+          ? new Kept(spec.middlewares)
+          : undefined,
     },
     services: Object.fromEntries(services),
     volumes: volumesOf(spec),
@@ -232,8 +235,7 @@ class Kept {
 /** Doubles each `$`, and leaves out what is empty. */
 function written(value: unknown, keepsEmpty = false): unknown {
   if (value instanceof Interpolated) return value.text;
-  if (value instanceof Kept)
-    return Object.keys(value.data).length === 0 ? undefined : written(value.data, true);
+  if (value instanceof Kept) return written(value.data, true);
   if (typeof value === 'string') return value.replaceAll('$', '$$$$');
   if (typeof value !== 'object' || value === null) return value;
   const entries = Object.entries(value)

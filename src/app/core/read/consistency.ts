@@ -11,7 +11,9 @@ export function checkConsistency(reading: Reading, report: Report): void {
   const { project, sources, inactive } = reading;
   const refuse: Refuse = (path, text) => report.refuse(sources.place(path), path, text);
   const services = Object.entries(project.services);
-  if (services.length === 0) {
+  // The export of a stack that had only Traefik holds nothing but middlewares.
+  const hasMiddlewares = Object.hasOwn(Object(project['x-skep']), 'middlewares');
+  if (services.length === 0 && (inactive.length > 0 || !hasMiddlewares)) {
     const why =
       inactive.length > 0
         ? 'Every service has a profile. Choose one with --profile.'

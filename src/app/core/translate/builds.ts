@@ -1,5 +1,6 @@
 /** What `docker build` must be told for a service. */
 import { splitImage } from '../../../model/image-name.ts';
+import { isRemote } from '../read/paths.ts';
 import type { Job, Member } from './job.ts';
 
 export interface Build {
@@ -42,13 +43,12 @@ export function buildOf({ project }: Job, { name, service, spot }: Member): Buil
   });
   const pairs = (map: Readonly<Record<string, string>> = {}) =>
     Object.entries(map).map(([key, value]) => `${key}=${value}`);
-  const isRemote = /^(\w+:\/\/|git@)/.test(context);
   const options = {
     tag: [image, ...(build.tags ?? [])],
     file:
       input !== undefined
         ? '-'
-        : isRemote || dockerfile.startsWith('/')
+        : isRemote(context) || dockerfile.startsWith('/')
           ? dockerfile
           : `${context}/${dockerfile}`,
     target: build.target,

@@ -124,7 +124,7 @@ export function dependenciesOf({ project }: Job, { service, spot }: Member): App
     if (restart === true && !isImplied)
       place
         .at('restart')
-        .note(`${name} keeps its address when it is replaced, so this service goes on running.`);
+        .warn(`${name} keeps its address when it is replaced, so this service goes on running.`);
     return { service: name, condition: conditions[condition], optional: !required || undefined };
   });
 }

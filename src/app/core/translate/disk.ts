@@ -20,7 +20,7 @@ export type DiskItem =
       readonly digest?: string;
       /** The archive in which it travels, or why there is none. */
       readonly packed: { readonly base64: string } | { readonly why: string };
-      /** What its small text files hold. */
+      /** The names and the texts of its small files. */
       readonly text: string;
     };
 

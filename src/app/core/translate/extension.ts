@@ -67,6 +67,7 @@ export type BackupWish = z.infer<typeof backupSchema>;
 export const volumeExtensionSchema = z.strictObject({
   /** `true`: each instance has a volume of its own. `false`: all share one. */
   each: z.boolean().optional(),
+  standby: applicationShape.volumes.unwrap().element.shape.standby,
   backup: backupSchema.optional(),
 });
 

@@ -17,8 +17,11 @@ export interface Carried {
   readonly text: string;
 }
 
-const holdsKeys = (path: string, text: string): boolean =>
-  /(^|[./])(env|key|htpasswd)$|secret|passw/i.test(path) || /-----BEGIN [A-Z ]*PRIVATE KEY/.test(text);
+const keyName = /(^|[./])(env|key)$|secret|passw/i;
+/** A private key, `password = x`, a URL with a password, or a folder with a `.env`. */
+const keyText =
+  /-----BEGIN [A-Z ]{0,20}PRIVATE KEY|(passw(or)?d|secret|token|api_?key)\w{0,30}["']? {0,9}[=:] {0,9}\S|requirepass|:\/\/[^\s:/@]{0,256}:[^\s/@]{1,256}@|^\.env$/im;
+const holdsKeys = (path: string, text: string): boolean => keyName.test(path) || keyText.test(text);
 
 /**
  * Stores a file or a folder of this machine. One that looks as if it holds keys becomes a secret.

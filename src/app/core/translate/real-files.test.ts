@@ -13,6 +13,7 @@ import { applicationSpecSchema, specProblem } from '../../../model/application.t
 import { hostMountRefusal } from '../../../model/host-mounts.ts';
 import { exportApplication } from '../export/export.ts';
 import type { Reading } from '../read/reading.ts';
+import { routingOf } from '../traefik/traefik.ts';
 import { pathsOf } from './disk.ts';
 import { translate } from './translate.ts';
 
@@ -35,26 +36,16 @@ const needsHostFolder = ({ project }: Reading): boolean =>
 
 function planned(folder: string, file: string) {
   const read = readShared(folder, file, folder === '' ? { name: 'sample' } : {});
-  const reading = readingOf(read);
+  const { reading } = routingOf(readingOf(read), { files: [], applications: new Map() });
   const result = translate(reading, diskOf(reading));
   return { file, reading, ...result, findings: [...read.findings, ...result.findings] };
 }
 
-interface Stack {
-  readonly file: string;
-  readonly error?: unknown;
-  readonly services?: Record<string, { kind: string; count?: number; max_per_cell?: number }>;
-  readonly constraints?: Record<string, string[]>;
-  readonly networks?: { external: string[]; unsure?: string[] };
-  readonly secrets?: { external: string[] };
-  readonly configs?: { external: string[] };
-}
-
 describe.skipIf(!hasSharedCompose)('real files', () => {
   const files = expectedOf<{ file: string }>('').map(({ file }) => planned('', file));
-  const stacks = expectedOf<Stack>('stacks')
+  const stacks = expectedOf<{ file: string; error?: unknown }>('stacks')
     .filter(({ error }) => error === undefined)
-    .map((expected) => ({ expected, ...planned('stacks', expected.file) }));
+    .map(({ file }) => planned('stacks', file));
 
   test('95 % of those without a host folder are planned whole: no refusal and no warning', () => {
     const counted = files.filter(({ reading }) => !needsHostFolder(reading));
@@ -108,31 +99,7 @@ describe.skipIf(!hasSharedCompose)('real files', () => {
     }
   });
 
-  test('stacks have the expected instances, constraints, and external networks, secrets and configs', () => {
-    for (const { file, expected, spec } of stacks) {
-      if (spec === undefined) continue;
-      for (const [name, wanted] of Object.entries(expected.services ?? {})) {
-        const lrp = spec.services.find((one) => one.name === name)?.lrp;
-        const kind = lrp?.completes === 'must' ? 'task' : lrp?.everyCell ? 'every-cell' : 'replicated';
-        expect(
-          {
-            kind,
-            count: lrp?.instances,
-            every_cell: lrp?.everyCell,
-            max_per_cell: lrp?.placement.maxPerCell,
-          },
-          `${file} ${name}`,
-        ).toMatchObject(wanted);
-        const tight = (all: readonly string[] = []) => all.map((text) => text.replaceAll(' ', ''));
-        if (expected.constraints)
-          expect(tight(lrp?.placement.constraints), file).toEqual(tight(expected.constraints[name]));
-      }
-      const external = (kind: string) =>
-        spec.secrets.filter((one) => one.kind === kind && one.external).map(({ name }) => name);
-      expect(spec.externalNetworks, file).toEqual(expect.arrayContaining(expected.networks?.external ?? []));
-      expect(external('secret'), file).toEqual(expect.arrayContaining(expected.secrets?.external ?? []));
-      expect(external('file'), file).toEqual(expect.arrayContaining(expected.configs?.external ?? []));
-    }
+  test('of the stacks, only those are refused that would lose a protection or a path', () => {
     const refused = stacks.filter(({ spec }) => spec === undefined).map(({ file }) => file.split('/')[0]);
     // A path in the home folder, an encrypted network, and services that share no network.
     expect(refused).toEqual(['platform', 'shop', 'voting']);

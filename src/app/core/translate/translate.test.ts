@@ -221,6 +221,10 @@ describe('data and files', () => {
     expect(secrets.map(({ kind, name }) => `${kind} ${name}`)).toContain('secret shop_tls.pem');
   });
 
+  test.each(['db_password: x', 'url = redis://:x@db', 'a\n.env\nA=b'])('a file with %j is secret', (text) => {
+    expect(lrpOf('volumes: ["./c:/c:ro"]', '', { disk: { c: fileItem(text) } })?.secrets).toHaveLength(1);
+  });
+
   test('${PWD} is the folder of the project', () => {
     expect(
       lrpOf('volumes: ["${PWD}/run.sh:/r"]', '', { disk, shell: { PWD: '/srv/shop' } })?.files,

@@ -1,0 +1,85 @@
+/** A Compose file from the disk to the container and back, with real etcd and Docker. */
+import { execFileSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type E2eCluster, e2eCluster, testImage } from '../kit/e2e-cluster.ts';
+
+let cluster: E2eCluster;
+const folder = mkdtempSync(join(tmpdir(), 'skep-compose-'));
+const image = `skep-test/built-${randomUUID().slice(0, 8)}`;
+
+const files = {
+  'shop/compose.yml': `
+services:
+  web:
+    build: web
+    image: ${image}
+    command: [/bin/sh, -c, 'echo "$$0 $$URL $$(cat /built /conf/a /one /data/row)" >/seen; exec sleep 3600', '\${DB_PASSWORD}']
+    environment: {URL: 'db://me:\${DB_PASSWORD}@db'}
+    volumes: ['./conf:/conf:ro', './one.txt:/one:ro', './data:/data']
+    stop_grace_period: 0s
+    restart: always`,
+  'shop/.env': 'DB_PASSWORD=hunter-2',
+  'shop/web/Dockerfile': `FROM ${testImage}\nCOPY built /built`,
+  'shop/web/built': 'b',
+  'shop/conf/a': 'c',
+  'shop/one.txt': 'o',
+  'shop/data/row': 'd',
+};
+
+beforeAll(async () => {
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, path)), { recursive: true });
+    writeFileSync(join(folder, path), text);
+  }
+  cluster = await e2eCluster({ cells: 1, servers: 1, settings: { cell: { services: false } } });
+}, 180_000);
+afterAll(async () => {
+  await cluster?.stop();
+  rmSync(folder, { recursive: true });
+  const names = execFileSync('docker', ['images', '--format={{.Repository}}:{{.Tag}}'])
+    .toString()
+    .split('\n');
+  for (const name of names) if (name.includes(image)) execFileSync('docker', ['rmi', name]);
+}, 120_000);
+
+async function skep(code: number, ...args: string[]) {
+  const result = await cluster.skep(args, { deadlineMs: 400_000 });
+  expect(result, result.stdout + result.stderr).toMatchObject({ code });
+  return result;
+}
+
+test('what was built, carried and hidden reaches the container, and its export changes nothing', async () => {
+  const file = join(folder, 'shop/compose.yml');
+  const checked = await skep(0, 'up', '--check', '-f', file, '-o', 'json');
+  expect(JSON.parse(checked.stdout).services.web.environment).toEqual({ URL: 'db://me:hunter-2@db' });
+  await skep(11, 'up', '--plan', '-f', file);
+  expect(execFileSync('docker', ['images', '-q', image]).toString()).toBe('');
+
+  const applied = await skep(0, 'up', '--yes', '-f', file);
+  const seen = await skep(
+    0,
+    'exec',
+    'shop_web/0',
+    '--',
+    '/bin/sh',
+    '-c',
+    'until [ -s /seen ]; do sleep 1; done; cat /seen',
+  );
+  expect(seen.stdout.trim()).toBe('hunter-2 db://me:hunter-2@db bcod');
+  const before = await cluster.containers();
+  await skep(0, 'up', '--yes', '-f', file);
+  expect((await cluster.containers()).map(({ id }) => id)).toEqual(before.map(({ id }) => id));
+
+  await skep(0, 'run', 'extra', testImage, '--app', 'shop', '-n', '0', '-d');
+  await skep(0, 'scale', 'shop_web', '2', '-d');
+  const { stdout: exported } = await skep(0, 'export', 'shop');
+  expect(exported).toMatch(/^ {4}scale: 2$[\s\S]*^# {3}extra:$/m);
+  expect(exported + applied.stdout + applied.stderr).not.toContain('hunter-2');
+  rmSync(join(folder, 'shop'), { recursive: true });
+  writeFileSync(join(folder, 'export.yml'), exported);
+  await skep(0, 'up', '--plan', '-f', join(folder, 'export.yml'));
+}, 1_200_000);
