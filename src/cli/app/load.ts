@@ -5,8 +5,9 @@ import type { Command } from 'commander';
 import { type Finding, isRefused } from '../../app/core/read/finding.ts';
 import { readProject } from '../../app/core/read/read-project.ts';
 import { maxFileBytes, type Reading } from '../../app/core/read/reading.ts';
+import type { Stored } from '../../app/core/traefik/definitions.ts';
 import { sortFiles } from '../../app/core/traefik/own-files.ts';
-import { routingOf } from '../../app/core/traefik/traefik.ts';
+import { hasTraefikLabels, routingOf } from '../../app/core/traefik/traefik.ts';
 import { type Translation, translate, withoutStored } from '../../app/core/translate/translate.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -22,6 +23,8 @@ export interface FileOptions {
   readonly name?: string | undefined;
   /** The text of the file `-`. Absent: it comes from standard input. */
   readonly input?: string | undefined;
+  /** `true`: no cluster is asked. */
+  readonly check?: boolean | undefined;
 }
 
 export interface Loaded extends Translation {
@@ -31,7 +34,8 @@ export interface Loaded extends Translation {
   readonly fills: readonly { readonly volume: string; readonly path: string }[];
 }
 
-type Surroundings = Pick<Cli, 'signal'> & { readonly io: Pick<Cli['io'], 'env' | 'stdin'> };
+type Surroundings = Pick<Cli, 'signal'> &
+  Partial<Pick<Cli, 'client'>> & { readonly io: Pick<Cli['io'], 'env' | 'stdin'> };
 
 export const withFileOptions = (command: Command): Command =>
   command
@@ -63,11 +67,12 @@ export async function loadApplication(cli: Surroundings, options: FileOptions): 
   });
   const { reading } = read;
   if (reading === undefined) return { findings: read.findings, builds: [], fills: [] };
-  const routing = routingOf(reading, { files: sorted.settings, applications: new Map() });
+  const applications = options.check ? new Map() : await othersOf(cli, reading);
+  const routing = routingOf(reading, { files: sorted.settings, applications });
   const {
     spec,
-    builds,
     findings: more,
+    ...rest
   } = translate(routing.reading, await loadDisk(routing.reading, cli.signal));
   const findings = inOrder([
     ...withoutStored(read.findings, reading),
@@ -78,7 +83,23 @@ export async function loadApplication(cli: Surroundings, options: FileOptions): 
   const fills = (spec?.volumes ?? []).flatMap(({ name, fill }) =>
     fill === undefined ? [] : { volume: name, path: resolve(reading.folder, fill.folder) },
   );
-  return { reading, findings, builds, fills, ...(spec && !isRefused(findings) && { spec }) };
+  return { ...rest, reading, findings, fills, ...(spec && !isRefused(findings) && { spec }) };
+}
+
+/** The middlewares and entry points of the other applications. */
+async function othersOf(
+  { client, signal }: Surroundings,
+  { project }: Reading,
+): Promise<Map<string, Stored>> {
+  const others = new Map<string, Stored>();
+  if (client === undefined || !hasTraefikLabels(project)) return others;
+  const { rows } = await client.call('listApplications', {}, { signal });
+  for (const { name, middlewares } of rows) {
+    if (name === project.name || middlewares.length === 0) continue;
+    const { spec } = await client.call('getApplicationSpec', { params: { name }, query: {} }, { signal });
+    others.set(name, spec.middlewares);
+  }
+  return others;
 }
 
 function inOrder(findings: readonly Finding[]): Finding[] {
@@ -113,6 +134,8 @@ const tooLarge = `it is larger than ${maxFileBytes / 2 ** 20} MiB`;
 function textAt(path: string): string | undefined {
   try {
     const found = statSync(path);
+    // People keep Python's packages in a folder of this name.
+    if (found.isDirectory() && basename(path) === '.env') return undefined;
     if (found.isDirectory()) throw new Error('it is a folder');
     if (found.size > maxFileBytes) throw new Error(tooLarge);
     // A device may have no end. A pipe is how a shell passes `<(sops -d .env)`.

@@ -120,6 +120,7 @@ describe('what multiplies itself is refused', () => {
     ],
     ['brackets', `x-a: ${'['.repeat(5_000)}${']'.repeat(5_000)}`, /nested/],
     ['defaults', file(`user: ${'${A:-'.repeat(100)}${'}'.repeat(100)}`), /nested/],
+    ['documents', '---\na: b\n'.repeat(21), /more than 20 documents/],
     ['a large file', `# ${'a'.repeat(1 << 20)}`, /larger than 1 MiB/],
   ])('%s', (_, texts, reason) => expect(refusals(texts).join()).toMatch(reason));
 });

@@ -76,7 +76,7 @@ describe.skipIf(!hasSharedCompose)('the files of ../shared/compose', () => {
     ],
     ['with typographic quotes', (text) => utf8(text.replace(/(["'])(.*?)\1/g, '“$2”')), /typographic quote/],
     ['with dashes for bullets', (text) => utf8(text.replace(/^( +)- /gm, '$1– ')), /typographic dash/],
-    ['in the fence of a chat', (text) => utf8(`\`\`\`yaml\n${text}\`\`\`\n`), /./],
+    ['in the fence of a chat', (text) => utf8(`\`\`\`yaml\n${text}\`\`\`\n`), /from a chat/],
   ];
 
   describe.each(['files/dokploy/zulip.yml', 'files/dokploy/zabbix.yml', 'files/awesome-compose/fastapi.yml'])(

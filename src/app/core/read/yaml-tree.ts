@@ -12,11 +12,12 @@ import {
   parseAllDocuments,
 } from 'yaml';
 import type { Path, Place } from './finding.ts';
-import { checkPastedYaml } from './pasted.ts';
+import { checkPastedYaml, newlinesIn } from './pasted.ts';
 import type { Report } from './report.ts';
 import { isNull, leaf, type Mapping, type Node, textOfParts, weightOf } from './tree.ts';
 
 const maxDepth = 64;
+const maxDocuments = 20;
 const tooDeep = `Values are nested more than ${maxDepth} levels deep here.`;
 const quoteIt = 'If it belongs to a value, put the value in quotes.';
 const misaligned = 'This line does not line up with the lines above it, or a bracket is not closed.';
@@ -46,6 +47,19 @@ interface Walk {
 export function readYaml(source: string, file: string, report: Report): Mapping[] | undefined {
   const before = report.refusals;
   checkPastedYaml(source, file, report);
+  const fence = /^```/m.exec(source);
+  if (fence)
+    report.refuse(
+      { file, line: 1 + newlinesIn(source.slice(0, fence.index)) },
+      [],
+      'The lines with ``` come from a chat or a web page. Delete them.',
+    );
+  if ((source.match(/^(---|\.\.\.)(\s|$)/gm)?.length ?? 0) > maxDocuments)
+    report.refuse(
+      { file, line: 0 },
+      [],
+      `The file has more than ${maxDocuments} documents. Remove some lines with "---".`,
+    );
   if (report.refusals > before) return undefined;
   const lineCounter = new LineCounter();
   const placeOf = (offset: number): Place => ({ file, line: Math.max(1, lineCounter.linePos(offset).line) });

@@ -1,7 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { specOf, translated, whatRuns } from '../../../../test/kit/compose-apps.ts';
 import { readingOf, readTexts } from '../../../../test/kit/compose-files.ts';
 import { routeName } from '../../../model/route.ts';
+import { exportApplication } from '../export/export.ts';
 import { translate } from '../translate/translate.ts';
 import type { Stored } from './definitions.ts';
 import { sortFiles } from './own-files.ts';
@@ -351,4 +353,18 @@ describe("the file's own Traefik", () => {
       routing(service('traefik', ['enable=true'], 'volumes: [./a.yml:/etc/traefik/traefik.yml]')).said,
     ).toMatch(/refused .*with -f/);
   });
+});
+
+test('an export keeps routes and middlewares', () => {
+  const labels = [
+    'r.a.rule=Host(`a.test`) && (Path(`/`) || PathPrefix(`/x`))',
+    'r.a.middlewares=x,y',
+    `m.x.basicauth.users=ann:${hash}`,
+    'm.y.redirectregex.regex=.*',
+    'm.y.redirectregex.replacement=https://b.test/',
+    'r.b.rule=PathPrefix(`/any/`)',
+  ];
+  const spec = specOf(translate(web(...labels).reading, new Map()));
+  expect(spec.routes.map(routeName)).toEqual(['a.test/$', 'a.test/x*', '*/any']);
+  expect(whatRuns(specOf(translated(exportApplication(spec))))).toEqual(whatRuns(spec));
 });

@@ -53,7 +53,7 @@ export function routingOf(reading: Reading, { files, applications }: Elsewhere):
   for (const [name, options] of byName(under(files, 'tls.options')))
     definitions.add(`${name}@tls`, 'a file', options);
   const needsEnable = definitions.get('docker@provider').found !== undefined;
-  const enabled = labelsOf(project, top).filter((labels) => isEnabled(labels, needsEnable));
+  const enabled = withinLimit(labelsOf(project, top), top).filter((labels) => isEnabled(labels, needsEnable));
   for (const { name, settings } of enabled) addMiddlewares(definitions, settings, `service ${name}`, '');
   const routes = settle(allClaims(enabled, project.name, definitions));
   for (const [at, [name, service]] of own.entries()) {
@@ -135,6 +135,13 @@ function labelsOf(project: Project, top: Spot): Labels[] {
       return settings.length === 0 ? [] : { name, service, settings, spot, isOfSwarm };
     }),
   );
+}
+
+const maxLabels = 4_000;
+
+function withinLimit(all: Labels[], top: Spot): Labels[] {
+  if (all.reduce((sum, { settings }) => sum + settings.length, 0) <= maxLabels) return all;
+  return top.at('services').refuse(`The file has more than ${maxLabels} labels for Traefik. Split it.`) ?? [];
 }
 
 function isEnabled({ settings, spot }: Labels, needsEnable: boolean): boolean {
