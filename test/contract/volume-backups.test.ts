@@ -45,6 +45,7 @@ let lastWrite: () => void;
 let commands: string[];
 let isPaused: boolean;
 let canSnapshot: boolean;
+let freeBytes: number;
 
 const folders = () => volumeFolders({ dataDir: root, clock });
 const write = (name: string, text: string): void => fs.writeFileSync(join(data, name), text);
@@ -56,6 +57,7 @@ beforeEach(async () => {
   await folders().begin({ ...set, id: volume.data });
   await folders().stamp(volume.data, { isComplete: true } as never);
   data = folders().pathOf(volume.data);
+  freeBytes = 2 ** 40;
   write('ledger', 'first');
   repository = { target: cheapRepository(join(root, 'backups/data')), keys: { password: cheapPassword } };
   [lastWrite, commands, isPaused, canSnapshot] = [() => undefined, [], false, false];
@@ -94,8 +96,8 @@ async function serve(
   input: Uint8Array[] = [],
 ): Promise<Buffer> {
   const disk = folders();
-  const [measure, copy] = [disk.disk.bind(disk), disk.copy.bind(disk)];
-  disk.disk = async () => ({ ...(await measure()), canSnapshot });
+  const copy = disk.copy.bind(disk);
+  disk.disk = async () => ({ totalBytes: 2 ** 40, freeBytes, canSnapshot });
   disk.copy = (from, to) => copy(from, to, { isSnapshot: false, signal });
   const volumes = new CellVolumes({
     volumeFolders: disk,
@@ -337,6 +339,14 @@ test('an import waits for the end of the stream, also when tar has ended before'
   const padding = Array.from({ length: 16 }, () => packFrame('stdin', Buffer.alloc(2 ** 18)));
   await importing(await archiveOf({ name: 'a' }), [...padding, end]);
   expect(fs.statSync(inNext('a')).size).toBe(2_048);
+});
+
+test('neither an import nor an export fills the disk', async () => {
+  freeBytes = 1_000;
+  const part = packFrame('stdin', Buffer.alloc(1));
+  await expect(importing(Buffer.alloc(1), [part])).rejects.toThrow('does not fit');
+  await expect(serve({ action: 'export', volume, pauseLimitMs: 170_000 })).rejects.toThrow('MiB are free');
+  expect(await sets()).toEqual(['now']);
 });
 
 test('an import whose client leaves before it says that this was all leaves no set', async () => {

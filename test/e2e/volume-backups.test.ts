@@ -1,6 +1,7 @@
 /** Backups, restores, exports and imports from the command to the container, with real etcd, Docker and restic. */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { access } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -23,8 +24,9 @@ afterAll(async () => {
   rmSync(backups, { recursive: true, force: true });
 }, 120_000);
 
-async function skep(words: string, { input = '', script = '', code = 0 } = {}): Promise<string> {
+async function skep(words: string, { input = '', script = '', last = '', code = 0 } = {}): Promise<string> {
   const args = [...words.split(' '), ...(script === '' ? [] : ['--', '/bin/sh', '-c', script])];
+  if (last !== '') args.push(last);
   const result = await cluster.skep(args, { input, deadlineMs: 170_000 });
   expect(result, result.stderr).toMatchObject({ code });
   return `${result.stdout}${result.stderr}`;
@@ -41,10 +43,16 @@ test('a volume is backed up, fails loudly, and comes back: also into an older im
   await skep('volume create data --cell cell-2');
   await skep(`run db ${testImage} -v data:/data -e VERSION=2 --stop-grace 0s`, { script: database });
   await skep('exec db/0', { script: 'echo 2 > /data/version' });
-  const settings = `--to ${target} --password-stdin --pause-limit 5m --before hostname>/data/dump`;
-  expect(await skep(`volume backup data ${settings}`, { input: cheapPassword })).toMatch(
-    /its own host cell-2.*made backup.*verified 100 %/s,
+  const before = '[ -e /data/dump ] || { touch /data/dump; sleep 600; }';
+  const settings = `--to ${target} --password-stdin --pause-limit 5m --before`;
+  const backingUp = skep(`volume backup data ${settings}`, { input: cheapPassword, last: before });
+  const [home, { data }] = [cluster.agentNamed('cell-2'), await volume()];
+  await eventually('the command runs', 120_000, () =>
+    access(join(home.folder, 'data/volumes', data, 'data/dump')),
   );
+  await cluster.kill(home, 'SIGKILL');
+  cluster.start(home);
+  expect(await backingUp).toMatch(/its own host cell-2.*made backup.*verified 100 %/s);
 
   expect(await skep('volume backup data --before false --verify', { code: 1 })).toContain(
     'the command before the backup failed',
@@ -57,7 +65,6 @@ test('a volume is backed up, fails loudly, and comes back: also into an older im
 
   await skep('exec db/0', { script: 'echo 1 > /data/version' });
   await skep(`update db --image ${olderImage} -e VERSION=1 --healthy-for 0s --watch-for 0s --yes`);
-  const before = await volume();
   const said = await skep('volume restore data --yes', { code: 1 });
   expect(said).toMatch(
     /All writes since .* set aside on cell-2.*Warning: The backup was written by skep-test\/busybox:1/s,
@@ -65,10 +72,10 @@ test('a volume is backed up, fails loudly, and comes back: also into an older im
   expect(said).toMatch(
     /db crashes on it.*was restored from backup.*skep update db --image skep-test\/busybox:1/s,
   );
-  expect(said).toContain(`skep volume use data ${before.data}`);
+  expect(said).toContain(`skep volume use data ${data}`);
 
   await skep('rm db --yes');
-  await cluster.kill(cluster.agentNamed('cell-2'), 'SIGKILL');
+  await cluster.kill(home, 'SIGKILL');
   await eventually('the home is away', 120_000, async () => expect((await volume()).homeState).toBe('away'));
   expect(await skep('volume restore data --yes', { code: 7 })).toContain('--cell');
   expect(await skep('volume restore data --cell cell-1 --yes')).toContain('may still be writing');

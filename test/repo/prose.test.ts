@@ -13,6 +13,7 @@ const readers: Readonly<Record<string, string>> = {
   'src/agent/docker/': 'what engines say',
   'src/agent/host/': 'files of the kernel, other programs',
   'src/agent/core/cgroup-files.ts': 'files of the kernel',
+  'src/agent/core/restic-text.ts': 'what restic and ssh say',
   'src/router/kernel/': 'what iptables and conntrack say',
   'src/store/etcd/': 'what etcd says',
   'src/store/core/etcd-': 'what etcd says',

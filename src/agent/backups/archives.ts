@@ -1,7 +1,7 @@
 /** Exports a volume as a tar, and fills a new set from one. */
 import { type AskOf, dataOf } from '../../api/core/backup-asks.ts';
 import { packFrame } from '../../api/core/stream-frames.ts';
-import { within } from '../../base/clock.ts';
+import { pause, within } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { incoming } from '../../base/incoming.ts';
 import type { Socket } from '../../base/socket.ts';
@@ -9,6 +9,8 @@ import { fillSet, inPasses, type Work, withScratch, withSnapshot } from './work.
 
 /** The other end may be a slow pipe. */
 const clientDeadlineMs = 10 * 60_000;
+/** An import leaves this much to the services that write to the same disk. */
+const reserveMaxBytes = 512 * 2 ** 20;
 
 /** The tar is made of a copy, so a slow client never lengthens the pause. */
 export async function exportVolume(work: Work, socket: Socket, { volume, pauseLimitMs }: AskOf<'export'>) {
@@ -60,7 +62,26 @@ export function importVolume(work: Work, socket: Socket, { set }: AskOf<'import'
   const archive = dataOf(incoming(socket, 'the client', cell.clock, clientDeadlineMs));
   return fillSet(work, set, async (folder) => {
     work.tell('unpacks the archive');
-    await files.unpack(folder, archive, signal);
+    await whileThereIsRoom(work, (inner) => files.unpack(folder, archive, inner));
     await files.flush(folder, signal);
   });
+}
+
+/** Nobody knows how large an archive is, and tar would go on after it has filled the disk. */
+async function whileThereIsRoom(
+  { cell, signal }: Work,
+  fill: (signal: AbortSignal) => Promise<void>,
+): Promise<void> {
+  const [full, over] = [new AbortController(), new AbortController()];
+  const watch = async (): Promise<void> => {
+    do {
+      const { freeBytes, totalBytes } = await cell.volumes.folders.disk();
+      if (freeBytes < Math.min(reserveMaxBytes, totalBytes / 10))
+        throw new SkepError('InsufficientResources', 'the archive does not fit on the disk of the cell', {
+          hint: 'make room, or name another cell with --cell CELL',
+        });
+    } while (await pause(cell.clock, 250, over.signal));
+  };
+  watch().catch((error: unknown) => full.abort(error));
+  await fill(AbortSignal.any([signal, full.signal])).finally(() => over.abort());
 }

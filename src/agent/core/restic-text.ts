@@ -135,7 +135,11 @@ ServerAliveInterval 30
 `;
 
 const failures = [
-  [/wrong password or no key found/, 'InvalidRequest', 'refuses the password'],
+  [
+    /wrong password or no key found/,
+    'InvalidRequest',
+    'refuses the password. A repository that exists needs its own: --password-stdin',
+  ],
   [
     /Host key verification failed/,
     'InvalidRequest',

@@ -58,7 +58,7 @@ export function volumeFiles(clock: Clock): VolumeFiles {
       await run(['rsync', ...rsyncFlags, `${from}/`, `${to}/`], { signal });
     },
     pack: (folder, onOutput, signal) =>
-      run(['tar', '--create', '--format=posix', '--sparse', ...tarFlags, '.'], {
+      run(['tar', '--create', '--format=posix', '--sparse', '--record-size=64K', ...tarFlags, '.'], {
         cwd: folder,
         onOutput,
         signal,
@@ -69,7 +69,7 @@ export function volumeFiles(clock: Clock): VolumeFiles {
 
 function failureOf(program: string, { status, said }: ProgramEnd): SkepError {
   const lines = said.split('\n').filter((line) => line !== '' && !line.includes('Removing leading'));
-  const full = lines.find((line) => /No space left|quota exceeded/i.test(line));
+  const full = lines.find((line) => /No space left|quota exceeded|Wrote only/i.test(line));
   const reason = full ?? lines[0] ?? `${program} has ended with status ${status}`;
   return new SkepError(full === undefined ? 'Unavailable' : 'InsufficientResources', reason.slice(0, 500));
 }

@@ -1,5 +1,4 @@
 /** `skep volume export` and `skep volume import`, and how `skep up` fills a new volume from a folder. */
-import { createWriteStream } from 'node:fs';
 import { open, rename, rm } from 'node:fs/promises';
 import { PassThrough } from 'node:stream';
 import { json } from 'node:stream/consumers';
@@ -89,20 +88,21 @@ async function exportTo(cli: Cli, query: ExportQuery, file: string): Promise<und
     });
   if (file !== '-' && cli.io.exists(file))
     throw new SkepError('ResourceExists', `${file} exists already`, { hint: 'name a new file' });
-  const { data, count, close } = follow(cli, await cli.client.openExport(query, { signal: cli.signal }));
-  async function* counted(): AsyncGenerator<Uint8Array> {
-    for await (const chunk of data) {
-      count(chunk.length);
-      yield chunk;
+  let bytes = 0;
+  async function* archive(): AsyncGenerator<Uint8Array> {
+    const { data, count, close } = follow(cli, await cli.client.openExport(query, { signal: cli.signal }));
+    try {
+      for await (const chunk of data) {
+        bytes = count(chunk.length);
+        yield chunk;
+      }
+    } finally {
+      close();
     }
   }
-  try {
-    if (file !== '-') await intoFile(counted(), file);
-    else for await (const chunk of counted()) await written(cli, chunk);
-  } finally {
-    close();
-  }
-  cli.note(`Exported ${volumeText(query)}: ${sizeText(count(0))}.`);
+  if (file !== '-') await intoFile(archive(), file);
+  else for await (const chunk of archive()) await written(cli, chunk);
+  cli.note(`Exported ${volumeText(query)}: ${sizeText(bytes)}.`);
 }
 
 function written({ io, signal }: Cli, chunk: Uint8Array): Promise<void> | undefined {
@@ -118,7 +118,9 @@ function written({ io, signal }: Cli, chunk: Uint8Array): Promise<void> | undefi
 async function intoFile(data: AsyncIterable<Uint8Array>, file: string): Promise<void> {
   const part = `${file}.${process.pid}.part`;
   try {
-    await pipeline(data, createWriteStream(part, { flags: 'wx', mode: 0o600, flush: true }));
+    // It is opened first, so that nothing is paused for a file that cannot be written.
+    const handle = await open(part, 'wx', 0o600);
+    await pipeline(data, handle.createWriteStream({ flush: true }));
     await rename(part, file);
   } catch (error) {
     await rm(part, { force: true }).catch(() => undefined);

@@ -1,6 +1,7 @@
 /** `skep volume restore`. */
 import { Command } from 'commander';
 import { asideText, chosenBackup, imageWarnings } from '../../api/core/backup-text.ts';
+import { withoutJob } from '../../api/core/volume-jobs.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { type Cli, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
@@ -63,6 +64,8 @@ async function restore(
   const { cell, rows, writers } = await listBackups(cli, text, source);
   const backup = chosenBackup(rows, volumeText(params), id);
   const volume = await volumeIfAny(cli, params);
+  // It throws while the volume is busy, which the operator should learn before the question.
+  if (volume !== undefined) withoutJob(volume);
   const age = formatAge(backup.at, cli.io.clock.now());
   cli.warn(
     escapeText(

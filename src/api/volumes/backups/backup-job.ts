@@ -1,7 +1,7 @@
 /** The leader's part of a backup: it asks the home, notes the result, and has the repository tidied. */
 import { z } from 'zod';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
-import type { ProcessGuid } from '../../../model/ids.ts';
+import type { CellId, ProcessGuid } from '../../../model/ids.ts';
 import type { Volume } from '../../../model/volume.ts';
 import type { BackupSettings, VolumeBackup, Writer } from '../../../model/volume-backup.ts';
 import { volumeText } from '../../../model/volume-use.ts';
@@ -17,6 +17,7 @@ import { backupDueAt } from './schedule.ts';
 
 const verifyEveryMs = 7 * 86_400_000;
 const verifiedPercent = 10;
+const restartDeadlineMs = 60_000;
 
 export const backupJob: JobKind<'backup'> = {
   atOnce: 4,
@@ -71,6 +72,32 @@ function whoRuns(state: ClusterState, volume: Volume, settings: BackupSettings) 
   return { writers, commands: { instanceGuid, before, after }, note: '' };
 }
 
+/** An agent that ends in the middle cannot run the last command. So the backup is made again when the next one is there. */
+async function overRestart<T>(
+  { context, signal }: RunningJob<'backup'>,
+  home: CellId,
+  work: () => Promise<T>,
+): Promise<T> {
+  const { replica, dispatcher, clock } = context;
+  const bootId = () =>
+    dispatcher.isConnected(home) ? replica.state.cells.get(home)?.value.bootId : undefined;
+  const before = bootId();
+  try {
+    return await work();
+  } catch (error) {
+    // The link of the cell may end a moment after the stream.
+    await clock.sleep(500, signal);
+    if (before === undefined || bootId() === before) throw error;
+    for (
+      const giveUpAt = clock.monotonic() + restartDeadlineMs;
+      bootId() === undefined;
+      await clock.sleep(500, signal)
+    )
+      if (clock.monotonic() > giveUpAt) throw error;
+    return await work();
+  }
+}
+
 async function run(job: RunningJob<'backup'>): Promise<void> {
   const { context, signal } = job;
   const [volume] = job.volumes;
@@ -89,7 +116,11 @@ async function run(job: RunningJob<'backup'>): Promise<void> {
     pauseLimitMs,
     mayCreate: settings.isNew === true,
   } as const;
-  const { backup: last, isLocal, afterFailure } = await askAboutBackups(job, home, ask, madeSchema);
+  const {
+    backup: last,
+    isLocal,
+    afterFailure,
+  } = await overRestart(job, home, () => askAboutBackups(job, home, ask, madeSchema));
 
   const now = context.clock.now();
   const isDue = verifiedAt === undefined || now - verifiedAt >= verifyEveryMs;

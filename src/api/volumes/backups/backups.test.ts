@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import type { CellId } from '../../../model/ids.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { backupDefaults, type VolumeBackup } from '../../../model/volume-backup.ts';
+import type { ApiContext } from '../../context.ts';
 import {
   asideText,
   chosenBackup,
@@ -12,6 +13,8 @@ import {
   targetWarning,
 } from '../../core/backup-text.ts';
 import { withoutValues } from '../../core/hidden-values.ts';
+import { setVolumeBackup } from '../../handlers/volume-backups.ts';
+import { prepareExport } from './archives.ts';
 import { backupDueAt, nextRun } from './schedule.ts';
 
 const at = (time: string): number => Date.parse(`2026-${time}Z`);
@@ -143,4 +146,25 @@ test('a viewer does not see the commands', () => {
   expect(JSON.stringify(withoutValues({ rows: [volumeWith({ before: 'dump -phunter2' })] }))).not.toContain(
     'hunter2',
   );
+});
+
+test('an operator without the role console has no way to the data', async () => {
+  const caller = {
+    name: 'op',
+    actor: 'op',
+    roles: ['operator'],
+    how: 'certificate',
+    address: undefined,
+  } as const;
+  const call = { actor: 'op', caller, signal: new AbortController().signal };
+  const [context, params] = [{} as ApiContext, volumeWith({})];
+  const refused = { code: 'Unauthorized' };
+  await expect(prepareExport(context, params, caller, call.signal)).rejects.toMatchObject(refused);
+  for (const body of [
+    { target: '/b/mine' },
+    { password: 'mine' },
+    { before: 'cat /data/*' },
+    { after: 'id' },
+  ])
+    await expect(setVolumeBackup(context, { params, body }, call)).rejects.toMatchObject(refused);
 });
