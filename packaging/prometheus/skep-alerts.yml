@@ -100,6 +100,13 @@ groups:
         annotations:
           summary: The API at {{ $labels.instance }} answers with errors
           description: The metric skep_server_requests_total shows which routes fail. The agent's log has the reasons.
+      - alert: SkepVolumeStandbyStale
+        expr: max by (cluster, volume) (skep_volume_standby_stale) == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The standby copy of volume {{ $labels.volume }} is old or missing
+          description: A takeover would lose more writes than planned. To see why, type skep volume show NAME.
       - alert: SkepVolumeBackupFailed
         expr: max by (cluster, volume) (skep_volume_backup_failed) == 1
         for: 5m

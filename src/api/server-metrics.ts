@@ -4,12 +4,15 @@ import type { Clock } from '../base/clock.ts';
 import type { Metrics } from '../base/core/metrics.ts';
 import type { Volume } from '../model/volume.ts';
 import type { VolumeBackup } from '../model/volume-backup.ts';
+import type { Standby } from '../model/volume-standby.ts';
 import { volumeText } from '../model/volume-use.ts';
 import type { ClusterState } from '../store/core/state.ts';
 import type { MemberStatus } from '../store/members.ts';
 import type { Replica } from '../store/replica.ts';
 import type { Dispatcher } from './context.ts';
 import { hasFailedBackup } from './core/backup-text.ts';
+import { standbyCopyOf } from './core/standby.ts';
+import { standbyProblems } from './volumes/standby.ts';
 
 export interface ServerMetricsOptions {
   readonly replica: Replica;
@@ -63,8 +66,22 @@ export function readServer(metrics: Metrics, options: ServerMetricsOptions): voi
     'skep_volume_backup_age_seconds',
     ofBackups(({ last, since }) => (options.clock.now() - (last?.at ?? since)) / 1_000),
   );
+  readStandbys(metrics, options);
   metrics.read('skep_store_up', () => (health() === '' ? 1 : 0));
   metrics.read('skep_store_db_bytes', async () => await databaseSizes(options));
+}
+
+function readStandbys(metrics: Metrics, { replica, clock }: ServerMetricsOptions): void {
+  const each = (figure: (volume: Volume, standby: Standby) => number) => () =>
+    [...replica.state.volumes.all.values()].flatMap(({ value: volume }) =>
+      volume.standby
+        ? [{ labels: { volume: volumeText(volume) }, value: figure(volume, volume.standby) }]
+        : [],
+    );
+  const age = each((volume, { since }) => (clock.now() - (standbyCopyOf(volume)?.at ?? since)) / 1_000);
+  const stale = each((volume) => standbyProblems(replica.state, volume, clock.now()).length);
+  metrics.read('skep_volume_standby_age_seconds', age);
+  metrics.read('skep_volume_standby_stale', stale);
 }
 
 /** Uses only the sizes of maps, so the cost depends on the number of LRPs and not of instances. */

@@ -155,10 +155,12 @@ describe('rsync', () => {
     expect(fs.readFileSync(join(to, 'mapped'), 'utf8')).toBe('caaa\n');
   });
 
-  test('a file that has vanished fails only a pass that is not live', async () => {
-    const run = { ...whole, paths: ['no/such'] };
-    await copy(rsync, folder(), folder(), { ...run, isLive: true });
-    await expect(copy(rsync, folder(), folder(), run)).rejects.toThrow('No such file');
+  test('a path that has changed fails only a pass that is not live', async () => {
+    const from = folder();
+    shell(from, 'touch file');
+    const run = { ...whole, paths: ['no/such', 'file/was-a-folder'] };
+    await copy(rsync, from, folder(), { ...run, isLive: true });
+    await expect(copy(rsync, from, folder(), run)).rejects.toThrow('link_stat');
   });
 
   test('a link in the target does not lead the copy outside', async () => {

@@ -78,9 +78,11 @@ export class Surveyor {
     this.#sum =
       (this.#sum + hashOf(kind === 'f' ? `${size} ${second} ${path}` : `${kind} ${path}`)) % 2 ** 52;
     if (this.#moved !== undefined && !path.startsWith(this.#moved)) this.#moved = undefined;
-    if (kind === 'd' && known !== undefined && path !== '' && known.get(path) !== inode)
-      this.#moved ??= `${path}/`;
-    const isChanged = this.#moved !== undefined || Number(ctime) * 1_000 >= since;
+    const isRecent = Number(ctime) * 1_000 >= since;
+    // Without an earlier pass: a rename sets only the ctime of a folder, while a new entry sets both times.
+    const isMoved = known === undefined ? isRecent && ctime !== mtime : known.get(path) !== inode;
+    if (kind === 'd' && path !== '' && isMoved) this.#moved ??= `${path}/`;
+    const isChanged = isRecent || this.#moved !== undefined;
     if (kind === 'd') {
       this.#folders.set(path, inode);
       if (isChanged) this.#changedFolders = listed(this.#changedFolders, path === '' ? './' : `${path}/`);

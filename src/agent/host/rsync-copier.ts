@@ -15,7 +15,10 @@ import type { Copier, Line } from '../volumes/copier.ts';
 
 /** Some file systems keep only whole seconds. */
 const tickMs = 1_000;
-const vanished = 24;
+const [partial, vanished] = [23, 24];
+/** What rsync says about a file that shrinks, or a path that changes, while it reads. The next pass sends those again. */
+const raced =
+  /^$|vanished|failed verification|^rsync error: some files|^rsync: \[sender\] .*: (No data available|No such file or directory|Not a directory|Is a directory|Too many levels of symbolic links|Invalid argument) \(\d+\)$/;
 const complaintMaxChars = 8_192;
 
 /** Without `--modify-window=-1` rsync misses a file that changes twice in one second. */
@@ -68,7 +71,8 @@ export function rsyncCopier(clock: Pick<Clock, 'now'>, searchPath = process.env[
       });
       const end = await ended;
       const haveVanished =
-        /^(.*: No such file or directory\n)+$/.test(end.complaint) && surveyor.survey.entries > 0;
+        /^(.*: (No such file or directory|Not a directory)\n)+$/.test(end.complaint) &&
+        surveyor.survey.entries > 0;
       if (!(options.isLive === true && haveVanished)) requireSuccess(end);
       return surveyor.survey;
     },
@@ -87,7 +91,7 @@ export function rsyncCopier(clock: Pick<Clock, 'now'>, searchPath = process.env[
         );
         const pipe = child.stdio[3] as Duplex;
         const end = await connect(line, { input: pipe, output: pipe, child, ended }, signal);
-        if (!(run.isLive && end.status === vanished)) requireSuccess(end);
+        if (!(run.isLive && hasRaced(end))) requireSuccess(end);
       }),
     receive: (path, line, signal) =>
       inScratch(async (scratch) => {
@@ -120,6 +124,7 @@ function flagsOf({ paths, byContent, hasLinks, isLive }: CopyRun, list: string):
   return [
     ...(paths === undefined ? ['--recursive'] : some),
     ...(paths === undefined || !byContent ? ['--delete'] : []),
+    ...(isLive ? ['--ignore-errors'] : []),
     ...(byContent ? ['--ignore-times'] : []),
     hasLinks ? '--hard-links' : '--inplace',
   ];
@@ -180,6 +185,14 @@ function notStarted(program: string, cause: Error): SkepError {
 }
 
 const isFull = (text: string): boolean => /No space left|quota exceeded/i.test(text);
+
+const hasRaced = ({ status, complaint }: End): boolean =>
+  status === vanished ||
+  (status === partial &&
+    complaint
+      .split('\n')
+      .slice(0, -1)
+      .every((line) => raced.test(line)));
 
 function requireSuccess({ program, status, complaint }: End): void {
   if (status === 0) return;

@@ -47,9 +47,9 @@ export function refreshAt(
     pause && (isCopyInPlace || (failed !== undefined && pause.ranOut === true))
       ? pause.at + restFactor * pause.ms
       : 0;
-  const retry =
-    failed && (volume.ended?.['copy']?.at ?? 0) + Math.min(everyMs, retryFirstMs * 2 ** (failed.count - 1));
-  return Math.max(due, rested, retry ?? 0);
+  const waitMs = Math.min(everyMs, retryFirstMs * 2 ** ((failed?.count ?? 1) - 1));
+  const last = volume.ended?.['copy'];
+  return Math.max(due, rested, last === undefined ? 0 : last.at + waitMs);
 }
 
 /** The new copy replaces the old one. On the same cell the two take turns: the next refresh begins with the old one. */

@@ -23,7 +23,7 @@ export function jobAtLength(volume: VolumeView, now: Millis): string {
   if (job !== undefined) return `${jobText(volume)}, for ${spanOf(now - job.since)}: ${progressText(job)}`;
   const move = ended?.['move'];
   if (move === undefined) return '';
-  return `none. ${spanOf(now - move.at)} ago: ${move.outcome === 'done' ? '' : 'a move was given up: '}${move.text}`;
+  return `none. ${spanOf(now - move.at)} ago: ${move.outcome === 'done' ? '' : 'a move did not end well: '}${move.text}`;
 }
 
 export function copyAge(volume: VolumeView, now: Millis): string {

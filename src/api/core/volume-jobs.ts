@@ -5,10 +5,13 @@ import { type JobEnd, jobNouns, type VolumeJob } from '../../model/volume-job.ts
 import { volumeText } from '../../model/volume-use.ts';
 import { clipReason } from '../../model/workload.ts';
 
-/** The volume without a job. A refresh of the standby copy gives way, because it is repeated anyway. Other jobs refuse. */
+/**
+ * The volume without a job. A refresh of the standby copy gives way, because it is repeated anyway. So does a move that
+ * only watches the start. Other jobs refuse.
+ */
 export function withoutJob(volume: Volume): Volume {
   const { job, ...idle } = volume;
-  if (job === undefined || job.kind === 'copy') return idle;
+  if (job === undefined || job.kind === 'copy' || (job.kind === 'move' && job.switched)) return idle;
   const text = volumeText(volume);
   throw new SkepError('ResourceConflict', `volume ${text} is busy with a ${jobNouns[job.kind]}`, {
     hint: `wait for it: skep volume show ${text}; or end it: skep volume cancel ${text}`,

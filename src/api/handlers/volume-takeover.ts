@@ -141,7 +141,9 @@ export const takeOverVolume: Handler<'takeOverVolume'> = async (context, { param
           text: 'the standby copy was taken over',
         });
         const standby = volume.standby && { ...volume.standby, failed: undefined };
-        return { ...switchData(idle, copyOf(volume), lostAt), hold: undefined, spares: undefined, standby };
+        const next = switchData(idle, copyOf(volume), lostAt);
+        const sets = next.sets.map((set) => (set.id === volume.data ? { ...set, isAwaited: true } : set));
+        return { ...next, sets, hold: undefined, spares: undefined, standby };
       },
       line: (volume) => ({
         type: 'volume.takeover',

@@ -64,6 +64,12 @@ export function driveVolumeJobs(context: ApiContext, kinds: JobKinds, signal: Ab
   follow();
 }
 
+/** So that every volume gets its turn when more is due than may run. */
+function longestIdleFirst({ volumes }: ClusterState): Volume[] {
+  const idleSince = ({ ended = {} }: Volume) => Math.max(0, ...Object.values(ended).map(({ at }) => at));
+  return [...volumes.all.values()].map(({ value }) => value).sort((a, b) => idleSince(a) - idleSince(b));
+}
+
 class Driver {
   readonly loop: Loop;
   readonly fence: number;
@@ -92,7 +98,7 @@ class Driver {
     for (const job of this.#running.values()) job.look();
     this.#startWaiting();
     let nextAt = Infinity;
-    for (const { value: volume } of replica.state.volumes.all.values()) {
+    for (const volume of longestIdleFirst(replica.state)) {
       if (this.#over.signal.aborted) return;
       // One volume that fails holds up no other.
       const at = await this.#tend(volume).catch((error: unknown) => {

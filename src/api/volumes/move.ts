@@ -2,6 +2,7 @@
  * Moves volumes to another cell: copies while they are in use, stops their instances, copies the rest and switches. The
  * old data counts until the switch, which is one transaction.
  */
+
 import { withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { defaults } from '../../model/defaults.ts';
@@ -13,6 +14,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { type Mounter, mountersOf } from '../../store/core/volumes.ts';
 import type { ApiContext } from '../context.ts';
 import { secondsText, standbyCopyOf } from '../core/standby.ts';
+import { jobEnded } from '../core/volume-jobs.ts';
 import { sizeText } from '../core/volume-text.ts';
 import { spanOf } from '../core/words.ts';
 import type { JobKind } from './jobs.ts';
@@ -119,10 +121,10 @@ async function stopUsers(move: Move, transfer: Transfer): Promise<{ awaySince: n
       throw new SkepError('Timeout', `tasks such as ${task.guid} have used it for ${spanOf(taskWaitMs)}`);
     }
     const [first] = move.volumes;
-    const left = togetherWith(replica.state, first).find(
-      ({ job }) => job?.id !== move.job.id && job?.kind !== 'move',
+    const left = togetherWith(replica.state, first).find(({ id }) =>
+      move.volumes.every((one) => one.id !== id),
     );
-    if (left !== undefined && left.id !== first.id)
+    if (left !== undefined)
       throw new SkepError('ResourceConflict', `volume ${volumeText(left)} is now mounted with it`, {
         hint: 'move them again',
       });
@@ -163,8 +165,9 @@ async function awaitStart(move: Move): Promise<void> {
   const size = sizeText(move.volumes.reduce((sum, { sets }) => sum + (sets.at(-1)?.bytes ?? 0), 0));
   const moved = `moved ${size} from ${from} to ${to}`;
   if (!isBack) {
-    const message = `${moved}, but only ${runningOn(replica.state, move, to)} of ${instances} instances run there`;
-    throw new SkepError('Timeout', message, { hint: `\`skep why\` says what they wait for` });
+    const text = `${moved}, but only ${runningOn(replica.state, move, to)} of ${instances} instances run there; \`skep why\` says what they wait for`;
+    const end = { at: clock.now(), outcome: 'failed', text } as const;
+    return await move.save((volume) => jobEnded(volume, end), { type: 'volume.failed', message: text });
   }
   const away =
     instances === 0 ? 'No instance ran' : `The service was away for ${secondsText(clock.now() - awaySince)}`;

@@ -1,4 +1,5 @@
 /** Keeps the standby copies fresh, and offers the takeover when a home is lost. */
+
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
@@ -9,6 +10,7 @@ import { volumeOf } from '../../store/core/volumes.ts';
 import { atText } from '../core/moments.ts';
 import { rankCells, refreshAt, refreshed, secondsText, standbyCopyOf, withStandby } from '../core/standby.ts';
 import type { VolumeView } from '../core/volume-routes.ts';
+import { setName } from '../core/volume-text.ts';
 import { spanOf } from '../core/words.ts';
 import type { JobKind } from './jobs.ts';
 import type { RunningJob } from './running-job.ts';
@@ -21,14 +23,15 @@ const absenceMs = 120_000;
 const askedCellsMax = 8;
 
 export const standbyKind: JobKind<'copy'> = {
-  atOnce: 2,
+  atOnce: 4,
   due(state, volume) {
-    const at = dueAt(state, volume);
-    return at === undefined
-      ? undefined
-      : { at, job: { kind: 'copy' }, volumes: copiedTogether(state, volume) };
+    if (!volume.standby) return undefined;
+    const volumes = copiedTogether(state, volume);
+    const at = dueAt(state, volume, leadOf(volumes)?.standby.cell);
+    return at === undefined ? undefined : { at, job: { kind: 'copy' }, volumes };
   },
-  note: (state, volume, now) => inherited(state, volume, now) ?? offer(state, volume),
+  note: (state, volume, now) =>
+    inherited(state, volume, now) ?? offer(state, volume) ?? returned(state, volume),
   run: refresh,
   failed(volume, error) {
     const { standby, home, spares } = volume;
@@ -41,8 +44,15 @@ export const standbyKind: JobKind<'copy'> = {
 };
 
 /** A takeover needs all of them, as they were at one moment. */
-export const copiedTogether = (state: ClusterState, volume: Volume): Volume[] =>
+const copiedTogether = (state: ClusterState, volume: Volume): Volume[] =>
   togetherWith(state, volume).filter(({ standby, isNew }) => standby !== false && isNew !== true);
+
+/** The one whose setting chooses the cell for all. If each had its own way, the copies would never come to rest. */
+function leadOf(volumes: readonly Volume[]): (Volume & { readonly standby: Standby }) | undefined {
+  const all = volumes.flatMap((volume) => (volume.standby ? [{ ...volume, standby: volume.standby }] : []));
+  all.sort((a, b) => (a.name < b.name ? -1 : 1));
+  return all.find(({ standby }) => standby.cell !== undefined) ?? all[0];
+}
 
 const lostAtOf = ({ roster, cells }: ClusterState, cellId: CellId): Millis | undefined =>
   cells.has(cellId) ? undefined : roster?.value.cells[cellId]?.lostAt;
@@ -57,7 +67,7 @@ function hasTarget(state: ClusterState, volume: Volume): boolean {
   return false;
 }
 
-function isInPlace(state: ClusterState, volume: Volume, { cell }: Standby): boolean {
+function isInPlace(state: ClusterState, volume: Volume, cell: CellId | undefined): boolean {
   const copy = standbyCopyOf(volume);
   if (copy?.epoch !== volume.epoch || !hasSet(state, copy) || !mayTake(state, volume, copy.cellId))
     return false;
@@ -65,11 +75,11 @@ function isInPlace(state: ClusterState, volume: Volume, { cell }: Standby): bool
 }
 
 /** Undefined: no refresh is wanted, or none is possible now. */
-function dueAt(state: ClusterState, volume: Volume): Millis | undefined {
+function dueAt(state: ClusterState, volume: Volume, wished: CellId | undefined): Millis | undefined {
   const { standby, home, data, isNew, hold } = volume;
   if (!standby || home === undefined || isNew === true || hold !== undefined) return undefined;
   if (!hasSet(state, { cellId: home, id: data }) || !hasTarget(state, volume)) return undefined;
-  const at = refreshAt(volume, standby, isInPlace(state, volume, standby));
+  const at = refreshAt(volume, standby, isInPlace(state, volume, wished));
   const cellId = standbyCopyOf(volume)?.cellId;
   if (cellId === undefined || state.cells.has(cellId)) return at;
   // The brain notes the loss a moment later, unless an operator has forgotten the cell.
@@ -95,6 +105,20 @@ function offer(state: ClusterState, volume: Volume) {
   };
 }
 
+function returned(state: ClusterState, volume: Volume) {
+  const set = volume.sets.find(({ isAwaited }) => isAwaited);
+  if (set === undefined || !hasSet(state, set)) return undefined;
+  const name = setName(volume, set);
+  const message = `its old home ${set.cellId} is back. ${name} there has the writes that the takeover left out. To go back to it: skep volume use ${volumeText(volume)}. To delete it: skep volume rm ${name}`;
+  return {
+    volume: {
+      ...volume,
+      sets: volume.sets.map((one) => (one === set ? { ...one, isAwaited: undefined } : one)),
+    },
+    line: { type: 'volume.changed', message } as const,
+  };
+}
+
 function chooseCell(
   { context: { replica, explainer }, volumes }: RunningJob<'copy'>,
   volume: Volume,
@@ -114,7 +138,7 @@ function chooseCell(
 
 async function refresh(job: RunningJob<'copy'>): Promise<void> {
   const { clock } = job.context;
-  const lead = job.volumes.find(({ standby }) => standby);
+  const lead = leadOf(job.volumes);
   const { standby, home: from } = lead ?? {};
   if (lead === undefined || !standby || from === undefined)
     throw new SkepError('Cancelled', 'it was turned off');
@@ -134,7 +158,7 @@ async function refresh(job: RunningJob<'copy'>): Promise<void> {
     const pause = { at: clock.now(), ms: limitMs, ranOut: true };
     await job.save((volume) => ({ ...volume, standby: volume.standby && { ...volume.standby, pause } }));
     throw new SkepError('Timeout', `the pause reached its limit of ${limitMs / 1_000} s`, {
-      hint: `to allow a longer one: skep volume standby ${volumeText(lead)} --pause-limit ${Math.ceil((limitMs * 3) / 1_000)}s`,
+      hint: `to allow a longer one: skep volume standby ${volumeText(lead)} --pause-limit ${Math.min(600, Math.ceil((limitMs * 3) / 1_000))}s --now`,
     });
   }
   const { pausedMs } = arrival;
@@ -155,7 +179,8 @@ export function standbyProblems(state: ClusterState, volume: Volume, now: Millis
   const warn = (text: string, hint: string) => [{ severity: 'warning' as const, text, hint }];
   const stands =
     copy === undefined ? 'it has no standby copy yet' : `its standby copy is ${spanOf(now - copy.at)} old`;
-  const again = `try again: skep volume standby ${volumeText(volume)} --now`;
+  const command = `skep volume standby ${volumeText(volume)}`;
+  const again = standby.pause?.ranOut ? `or do without it: ${command} --off` : `try again: ${command} --now`;
   if (copy?.cellId === home && !hasTarget(state, volume))
     return warn('its standby copy is on its own home', 'add a cell, or uncordon one');
   if (!hasTarget(state, volume))
@@ -163,7 +188,7 @@ export function standbyProblems(state: ClusterState, volume: Volume, now: Millis
   if (copy !== undefined && !hasSet(state, copy))
     return warn(
       `its standby copy on ${copy.cellId} is out of reach`,
-      `Skep makes a new one. Now: skep volume standby ${volumeText(volume)} --now`,
+      `Skep makes a new one. To do so now: ${command} --now`,
     );
   if (standby.failed !== undefined)
     return warn(`${stands}: ${ended?.['copy']?.text ?? 'the last try failed'}`, again);

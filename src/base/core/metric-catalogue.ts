@@ -133,6 +133,18 @@ export const metricCatalogue = {
     help: 'Lost cells whose instances the storm guard does not replace yet. Only the leader has this metric.',
   },
 
+  skep_volume_standby_age_seconds: {
+    part: 'server',
+    type: 'gauge',
+    labels: ['volume'],
+    help: 'Age of the standby copy of the volume. Before the first one: the time since it was asked for.',
+  },
+  skep_volume_standby_stale: {
+    part: 'server',
+    type: 'gauge',
+    labels: ['volume'],
+    help: '1 when the standby copy of the volume is overdue or out of reach, or its last refresh has failed.',
+  },
   skep_volume_backup_failed: {
     part: 'server',
     type: 'gauge',

@@ -5,6 +5,7 @@ import { standbyCopyOf, whyNoStandby } from '../../api/core/standby.ts';
 import { takeoverLines } from '../../api/core/takeover-text.ts';
 import { copyAtLength } from '../../api/core/volume-copy-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { standbySettingSchema } from '../../model/volume-standby.ts';
 import { type Mounting, type VolumeId, volumeMounts, volumeText } from '../../model/volume-use.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
@@ -36,8 +37,15 @@ Examples:
   $ skep volume standby data --cell host-c --every 15m
   $ skep volume standby data --now`;
 
-const duration = (flags: string, description: string): Option =>
-  new Option(`${flags} <duration>`, description).argParser((text) => parseDurationMs(flags, text));
+function duration(flag: string, field: 'everyMs' | 'pauseLimitMs', description: string): Option {
+  return new Option(`${flag} <duration>`, description).argParser((text) => {
+    const { data, error } = standbySettingSchema.shape[field].safeParse(parseDurationMs(flag, text));
+    if (data !== undefined) return data;
+    throw new SkepError('InvalidRequest', `${flag}: ${error?.issues[0]?.message} (got ${text})`, {
+      field: flag,
+    });
+  });
+}
 
 export function volumeStandbyCommand(host: Host): Command {
   const command: Command = new Command('standby')
@@ -46,8 +54,10 @@ export function volumeStandbyCommand(host: Host): Command {
       'Keeps a copy of a volume on another cell, in another zone if there is one, and refreshes it.',
     )
     .argument(...volumeArgument)
-    .addOption(duration('--every', 'how often to refresh the copy (default: 5m)'))
-    .addOption(duration('--pause-limit', 'give a refresh up rather than pause longer (default: 5s)'))
+    .addOption(duration('--every', 'everyMs', 'how often to refresh the copy (default: 5m)'))
+    .addOption(
+      duration('--pause-limit', 'pauseLimitMs', 'give a refresh up rather than pause longer (default: 5s)'),
+    )
     .option('--cell <name>', 'keep the copy on this cell while it is there')
     .addOption(new Option('--any-cell', 'let Skep choose the cell again').conflicts('cell'))
     .option('--now', 'refresh the copy now, and wait for it')

@@ -1,0 +1,49 @@
+import { expect, test } from 'vitest';
+import { buildVolume } from '../../../test/kit/volume-play.ts';
+import type { CellId } from '../../model/ids.ts';
+import type { Standby } from '../../model/volume-standby.ts';
+import { rankCells, refreshAt } from './standby.ts';
+
+const at = 1_000_000;
+const minute = 60_000;
+const setting: Standby = { everyMs: 5 * minute, pauseLimitMs: 5_000, since: 0 };
+const cell = (name: string) => name as CellId;
+const copyOn = (name: string) => [{ id: 'copy', kind: 'standby', cellId: cell(name), epoch: 1, at } as const];
+
+test.each<[string, Partial<Standby>, boolean, number]>([
+  ['after the interval', { pause: { at, ms: 100 } }, true, 5 * minute],
+  ['after 1,000 times a long pause', { pause: { at, ms: 1_200 } }, true, 20 * minute],
+  ['soon, when the copy is gone', { pause: { at, ms: 1_200 } }, false, 10_000],
+  [
+    'late, when the first pause ran out',
+    { pause: { at, ms: 6_000, ranOut: true }, failed: { count: 1 } },
+    false,
+    100 * minute,
+  ],
+  ['later with each failure', { failed: { count: 3 } }, false, 40_000],
+  ['within the interval after many failures', { failed: { count: 2_000 } }, false, 5 * minute],
+])('a refresh is due %s', (_name, change, isInPlace, afterMs) => {
+  const ended = { copy: { id: 'job', at, outcome: 'done', text: '' } } as const;
+  expect(refreshAt({ sets: copyOn('b'), ended }, { ...setting, ...change }, isInPlace)).toBe(at + afterMs);
+});
+
+test.each<[string, string | undefined, Partial<Standby>, string]>([
+  ['the roomiest cell of another zone', undefined, {}, 'd'],
+  ['the cell that has it', 'c', {}, 'c'],
+  ['another zone, once there is one', 'b', {}, 'd'],
+  ['the cell that was asked for', 'c', { cell: cell('b') }, 'b'],
+  ['the same cell after one failure', 'c', { failed: { count: 1, cellId: cell('c') } }, 'c'],
+  ['another cell after two', 'c', { failed: { count: 2, cellId: cell('c') } }, 'd'],
+  ['any cell but the home', undefined, { cell: cell('a') }, 'd'],
+])('the copy goes to %s', (_name, current, change, best) => {
+  const volume = buildVolume('data', 'a', {
+    sets: current ? copyOn(current) : [],
+    standby: { ...setting, ...change },
+  });
+  const cells = Object.entries({ a: 9, b: 8, c: 1, d: 2 }).map(([name, freeMb]) => ({
+    cellId: cell(name),
+    zone: name < 'c' ? 'near' : 'far',
+    freeMb,
+  }));
+  expect(rankCells(volume, 'near', cells)[0]).toBe(best);
+});
