@@ -76,9 +76,11 @@ async function measureReading(samples: number, { say }: BenchOptions) {
   if (peer === undefined) say('there is no `docker compose` on the PATH, so nothing is compared');
   const folder = mkdtempSync(join(tmpdir(), 'skep-plan-'));
   const bundle = await buildBundle();
+  // As the launcher does.
+  const env = { ...process.env, NODE_COMPILE_CACHE: bundle.cacheFolder };
   const timed = ([program = '', ...words]: readonly string[]): number => {
     const startedAt = performance.now();
-    const output = execFileSync(program, words, { cwd: folder, stdio: 'pipe' }).toString();
+    const output = execFileSync(program, words, { cwd: folder, env, stdio: 'pipe' }).toString();
     if (!output.includes(`part-${services - 1}:1`)) throw new Error(`${program} did not print the file`);
     return performance.now() - startedAt;
   };

@@ -74,6 +74,13 @@ export const revisionFactsSchema = z.object({
   changes: z.array(z.string()),
   /** `overtaken`: another command came before it had ended. Absent: it goes on. */
   outcome: z.enum(['done', 'failed', 'overtaken']).optional(),
+  /** When it had been applied, and with which definition of each service. */
+  ran: z
+    .object({
+      at: z.number(),
+      definitions: z.array(z.object({ service: z.string(), number: definitionNumberSchema })),
+    })
+    .optional(),
   /** Why it failed. */
   text: z.string().optional(),
 });

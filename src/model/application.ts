@@ -169,13 +169,15 @@ function* twice(names: readonly string[]): Generator<string> {
 
 function* serviceProblems(
   application: string,
-  { name, lrp, dependsOn }: ApplicationService,
+  { name, lrp, dependsOn, update: { canary } }: ApplicationService,
   services: readonly ApplicationService[],
   secrets: ReadonlySet<string>,
 ): Generator<string> {
   const guid = lrpNameOf(application, name);
   if (lrp.guid !== guid) yield `the LRP of service ${name} must be named ${guid}, and not ${lrp.guid}`;
   if (lrp.domain !== application) yield `the domain of service ${name} must be ${application}`;
+  if (canary !== undefined && canary >= lrp.instances && !(lrp.everyCell || lrp.autoscale))
+    yield `the canary of service ${name} must be below its number of instances, ${lrp.instances}`;
   for (const { service, condition } of dependsOn) {
     const other = services.find((one) => one.name === service);
     if (other === undefined)

@@ -1,14 +1,24 @@
-/** A Compose file from `skep up` to `skep down`, with real etcd and Docker. */
+/** A Compose file from `skep up` to `skep down`, with real etcd, Docker and XFS. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type E2eCluster, e2eCluster, eventually, testImage } from '../kit/e2e-cluster.ts';
+import { type SmallDisk, smallDisk } from '../kit/small-disk.ts';
 
 let cluster: E2eCluster;
+let disk: SmallDisk;
 beforeAll(async () => {
-  cluster = await e2eCluster({ cells: 1, servers: 1 });
+  disk = smallDisk(320, 'xfs');
+  cluster = await e2eCluster({
+    cells: 1,
+    servers: 1,
+    settings: { cell: { volumeDir: join(disk.path, 'volumes') } },
+  });
 }, 180_000);
-afterAll(() => cluster?.stop(), 120_000);
+afterAll(async () => {
+  await cluster?.stop();
+  await disk?.close();
+}, 120_000);
 
 async function skep(words: string, code = 0) {
   const result = await cluster.skep(words.split(' '), { deadlineMs: 400_000 });
@@ -54,6 +64,8 @@ test('up, up again, a bad update, a good one, rollback, down and up', async () =
   };
   const up = `up -f ${folder}/compose.yml`;
   const ids = async () => (await cluster.containers()).map(({ id }) => id).sort();
+  const starts = async () =>
+    (await skep('exec shop_db/0 -- xargs -a /data/starts')).stdout.replaceAll('-password', '').trim();
 
   write('first-password');
   expect((await skep(`${up} --plan`, 11)).stdout).toMatch(
@@ -77,7 +89,8 @@ test('up, up again, a bad update, a good one, rollback, down and up', async () =
 
   write('second-password');
   const good = await skep(`${up} --yes`);
-  await skep('rollback shop --yes');
+  expect(await starts()).toBe('seeded first first second');
+  await skep('rollback shop --data --yes');
   const history = await skep('history shop');
   expect(history.stdout).toMatch(/4 +runs now .*back to 1.*\n +3 .*\n +2 +failed /);
   expect(JSON.stringify([bad, good, history, await skep('events')])).not.toMatch(/(first|second)-password/);
@@ -89,6 +102,5 @@ test('up, up again, a bad update, a good one, rollback, down and up', async () =
   expect((await skep(`${up} --yes`)).stderr).toMatch(
     /has changed since it filled the volume.*keeps its data/s,
   );
-  const starts = (await skep('exec shop_db/0 -- cat /data/starts')).stdout.replaceAll('-password', '');
-  expect(starts.trim().split('\n')).toEqual(['seeded', 'first', 'first', 'second', 'first', 'first']);
+  expect(await starts()).toBe('seeded first first first first');
 }, 900_000);

@@ -144,9 +144,15 @@ export function afterSteps(application: Application, steps: readonly Step[], now
   if (apply.kind === 'down') return { ...next, apply };
   const [newest, ...older] = application.history;
   const text = failureOf(steps);
+  const definitions = steps.flatMap(({ name, state, definition }) =>
+    state === 'done' && definition !== undefined ? [{ service: name, number: definition }] : [],
+  );
   return {
     ...next,
     apply,
-    history: [{ ...newest, outcome: text === undefined ? 'done' : 'failed', text }, ...older],
+    history: [
+      { ...newest, outcome: text === undefined ? 'done' : 'failed', text, ran: { at: now, definitions } },
+      ...older,
+    ],
   };
 }

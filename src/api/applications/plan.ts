@@ -7,6 +7,7 @@ import type { ImageOutlook } from '../core/image-outlook.ts';
 import type { Plan } from '../core/plan-shapes.ts';
 import { planOf } from '../handlers/questions.ts';
 import { imageOutlook } from '../images.ts';
+import { snapshotOutlook } from '../volumes/undo-plan.ts';
 import type { ServiceChange } from './compare-services.ts';
 import type { Prepared } from './prepare.ts';
 
@@ -78,7 +79,9 @@ async function outlookOf(
 ): Promise<ImageOutlook | undefined> {
   if (next === undefined || (action !== 'create' && update === undefined)) return undefined;
   const { warnings, deletes } = await imageOutlook(context, context.replica.state, next, next, signal);
-  return { warnings, deletes: before === undefined ? [] : unmounted(deletes, before) };
+  if (before === undefined) return { warnings, deletes: [] };
+  const ofData = snapshotOutlook(context.replica.state, before, next).warnings;
+  return { warnings: [...warnings, ...ofData], deletes: unmounted(deletes, before) };
 }
 
 function portWarnings({ replica }: ApiContext, { target }: Prepared): string[] {

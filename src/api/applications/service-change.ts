@@ -48,6 +48,8 @@ export function updateFor(
     imageDigest,
     ownRoutes,
     takeOver: true,
+    // Skep may have chosen so few instances that none would be left beside the canary.
+    canary: isChosen && (service.update.canary ?? 0) >= desired.instances ? undefined : service.update.canary,
     everyCell: lrp.everyCell === true,
     instances: isChosen ? undefined : instances,
     autoscale: lrp.autoscale ?? null,

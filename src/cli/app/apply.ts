@@ -37,7 +37,7 @@ export const withFollowFlags = (command: Command): Command =>
 type Wish = NonNullable<RouteInput<'planApplication'>['body']>;
 
 /** What the client does besides the server. */
-interface Besides {
+export interface Besides {
   /** Adds it to the plan. */
   readonly amend: (plan: ApplicationPlan) => ApplicationPlan | Promise<ApplicationPlan>;
   /** Runs when the operator has agreed, before anything is applied. */

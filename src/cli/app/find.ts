@@ -9,7 +9,7 @@ export const findApplication = ({ client, signal }: Cli, name: string): Promise<
   client.call('getApplication', { params: { name } }, { signal });
 
 /** An older server has no applications, and answers as for an unknown name. */
-function ifAny<T>(answer: Promise<T>): Promise<T | undefined> {
+export function ifAny<T>(answer: Promise<T>): Promise<T | undefined> {
   return answer.catch((error: unknown) => {
     if (error instanceof SkepError && error.code === 'ResourceNotFound') return undefined;
     throw error;

@@ -9,7 +9,7 @@ import { exitCodes } from '../core/exit-codes.ts';
 import { retryFeed } from '../feeds.ts';
 import type { WaitFlags } from '../flags.ts';
 import { redrawer } from '../redraw.ts';
-import { applicationIfAny } from './find.ts';
+import { applicationIfAny, ifAny } from './find.ts';
 
 const lookEveryMs = 400;
 
@@ -97,6 +97,8 @@ async function tellEnd(cli: Cli, view: ApplicationView): Promise<number> {
     cli.warn(
       `  hint: skep why ${guid}, and skep logs ${guid}${failed.action === 'update' ? ' --previous' : ''}`,
     );
+  const lrp = guid && (await ifAny(cli.client.call('getLrp', { params: { guid } }, { signal: cli.signal })));
+  if (lrp?.rollout?.data !== undefined) cli.warn(escapeText(`Warning: ${lrp.rollout.data}`));
   const isMixed = apply.steps.some(({ state, action }) => state === 'done' && action !== 'keep');
   if (apply.kind !== 'down' && isMixed && history.some(({ outcome }) => outcome === 'done'))
     cli.warn(`  hint: what was done stays. To undo that too: skep rollback --app ${name}`);

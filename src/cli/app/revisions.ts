@@ -7,6 +7,7 @@ import { escapeText } from '../core/escape.ts';
 import { formatAge } from '../core/format.ts';
 import type { PolicyFlags } from '../update/policy-flags.ts';
 import { planAndApply } from './apply.ts';
+import { withData } from './undo.ts';
 
 export async function printRevisions(
   cli: Cli,
@@ -48,10 +49,11 @@ const ofLrps = {
 
 export async function rollBackApplication(
   cli: Cli,
-  { name, history, revision }: ApplicationView,
+  view: ApplicationView,
   number: number | undefined,
-  flags: PolicyFlags,
+  flags: PolicyFlags & { readonly data?: boolean },
 ): Promise<number> {
+  const { name, history, revision } = view;
   for (const [key, flag] of Object.entries(ofLrps)) {
     if (key in flags)
       throw new SkepError(
@@ -77,5 +79,6 @@ export async function rollBackApplication(
     ),
   );
   if (target.text !== undefined) cli.warn(escapeText(`It failed before: ${target.text}`));
-  return await planAndApply(cli, name, { to: target.number }, flags);
+  const besides = flags.data === true ? await withData(cli, view, target) : undefined;
+  return await planAndApply(cli, name, { to: target.number }, flags, besides);
 }

@@ -66,11 +66,6 @@ async function rollBack(
   flags: RollbackFlags,
 ): Promise<number> {
   const application = await meantApplication(cli, name, flags);
-  if (application !== undefined && flags.data === true) {
-    throw new SkepError('InvalidRequest', '--data returns one service, not a whole application', {
-      hint: `name its LRP: skep rollback ${name}_SERVICE --data`,
-    });
-  }
   if (application !== undefined) return await rollBackApplication(cli, application, number, flags);
   const history = await readHistory(cli, name);
   const { desired, rollout } = history.lrp;
