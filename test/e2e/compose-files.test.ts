@@ -21,7 +21,8 @@ services:
     environment: {URL: 'db://me:\${DB_PASSWORD}@db'}
     volumes: ['./conf:/conf:ro', './one.txt:/one:ro', './data:/data']
     stop_grace_period: 0s
-    restart: always`,
+    restart: always
+    x-skep: {update: {steadyMs: 0, watchMs: 0}}`,
   'shop/.env': 'DB_PASSWORD=hunter-2',
   'shop/web/Dockerfile': `FROM ${testImage}\nCOPY built /built`,
   'shop/web/built': 'b',
@@ -52,6 +53,24 @@ async function skep(code: number, ...args: string[]) {
   return result;
 }
 
+async function seenIn(path: string): Promise<string> {
+  const script = `until [ -s ${path} ]; do sleep 1; done; cat ${path}`;
+  return (await skep(0, 'exec', 'shop_web/0', '--', '/bin/sh', '-c', script)).stdout.trim();
+}
+
+test('a build that fails says so, and applies nothing', async () => {
+  const input = `services: {a: {build: {context: ${folder}/shop/web, dockerfile_inline: "FROM ${testImage}\\nCOPY gone /"}}}`;
+  const { code, stderr } = await cluster.skep(['up', 'broken', '--yes', '-f', '-'], {
+    input,
+    deadlineMs: 400_000,
+  });
+  expect([code, stderr]).toEqual([
+    1,
+    expect.stringMatching(/gone[\s\S]*docker build for a ended with status 1/),
+  ]);
+  expect((await skep(0, 'apps', '-o', 'name')).stdout).toBe('');
+}, 600_000);
+
 test('what was built, carried and hidden reaches the container, and its export changes nothing', async () => {
   const file = join(folder, 'shop/compose.yml');
   const checked = await skep(0, 'up', '--check', '-f', file, '-o', 'json');
@@ -60,16 +79,7 @@ test('what was built, carried and hidden reaches the container, and its export c
   expect(execFileSync('docker', ['images', '-q', image]).toString()).toBe('');
 
   const applied = await skep(0, 'up', '--yes', '-f', file);
-  const seen = await skep(
-    0,
-    'exec',
-    'shop_web/0',
-    '--',
-    '/bin/sh',
-    '-c',
-    'until [ -s /seen ]; do sleep 1; done; cat /seen',
-  );
-  expect(seen.stdout.trim()).toBe('hunter-2 db://me:hunter-2@db bcod');
+  expect(await seenIn('/seen')).toBe('hunter-2 db://me:hunter-2@db bcod');
   const before = await cluster.containers();
   await skep(0, 'up', '--yes', '-f', file);
   expect((await cluster.containers()).map(({ id }) => id)).toEqual(before.map(({ id }) => id));
@@ -82,4 +92,8 @@ test('what was built, carried and hidden reaches the container, and its export c
   rmSync(join(folder, 'shop'), { recursive: true });
   writeFileSync(join(folder, 'export.yml'), exported);
   await skep(0, 'up', '--plan', '-f', join(folder, 'export.yml'));
+
+  writeFileSync(join(folder, 'export.yml'), exported.replace('>/seen', '>/edited'));
+  await skep(0, 'up', '--yes', '-f', join(folder, 'export.yml'));
+  expect(await seenIn('/edited')).toBe('hunter-2 db://me:hunter-2@db bcod');
 }, 1_200_000);

@@ -62,6 +62,15 @@ test('the digest of a folder follows its content, and not its times', async () =
   expect(await digest()).not.toBe(first);
 });
 
+test('it passes on the backups that the client must set', async () => {
+  inFolder({
+    'compose.yaml': 'services: {a: {image: a}}\nvolumes: {v: {x-skep: {backup: {target: /b}, standby: {}}}}',
+  });
+  const loaded = await load();
+  expect(loaded.backups).toEqual([{ volume: 'v', settings: { target: '/b' } }]);
+  expect(specOf(loaded).volumes).toMatchObject([{ name: 'v', standby: { everyMs: 300_000 } }]);
+});
+
 test('it takes the input, an env file, a profile and a name', async () => {
   inFolder({ other: 'TAG=8' });
   const text = 'services: {a: {image: "a:${TAG}", profiles: [x]}}';

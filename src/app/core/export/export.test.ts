@@ -74,6 +74,13 @@ test.each<Partial<DesiredLrpInput>>([
   expect(back.secrets.filter(({ base64 }) => base64 !== undefined)).toEqual([]);
 });
 
+test('a volume keeps its driver, its name in Docker and its standby copy', () => {
+  const volumes =
+    'volumes: {data: {name: old, x-skep: {standby: {}}}, nfs: {driver_opts: {type: nfs}}, x: {external: true}}';
+  const before = specOf(translated(file.replace(/^volumes.*/m, volumes)));
+  expect(specOf(translated(exportApplication(before))).volumes).toEqual(before.volumes);
+});
+
 test('an LRP that no file made becomes a service with its name, limits and secrets', () => {
   const asked = { guid: 'Cache', domain: 'shop', image: 'redis', secrets: [{ name: 'pw', version: 3 }] };
   const text = exportLrps('shop', [desireLrp(desiredLrpSpecSchema.parse(asked), 0, 'epoch')]);

@@ -52,7 +52,14 @@ export const serviceExtensionSchema = z.strictObject({
   routes: z.array(routeSchema).default([]),
   canary: updateSchema.shape.canary,
   priority: prioritySchema,
-  autoscale: autoscaleSchema.optional(),
+  autoscale: autoscaleSchema
+    .refine(({ min, max }) => min <= max, 'must not have min above max')
+    .refine(
+      ({ min, max, requests, cpuPercent }) =>
+        max <= Math.max(1, min) || (requests ?? cpuPercent) !== undefined,
+      'needs requests or cpuPercent: the load that one instance should take',
+    )
+    .optional(),
   update: updateSchema.optional(),
   /** Fields of the LRP. They win over all other keys, and are checked with the whole LRP. */
   lrp: z

@@ -1,11 +1,10 @@
 /** The routes under `x-skep` of the services. */
 import { refuseHash, refuseUseless } from '../../../api/core/route-change.ts';
-import { SkepError } from '../../../base/core/errors.ts';
 import { anyHost, type RouteSpec, routeName, routeSpecSchema } from '../../../model/route.ts';
 import { refuseIssue } from './extension.ts';
 import type { Member } from './job.ts';
 import type { Ports } from './ports.ts';
-import { distinct, type Spot } from './spot.ts';
+import { distinct } from './spot.ts';
 
 const nameForm = /^(?:https?:\/\/)?([^:/]*)(?::(\d+)|(\/.*))?$/;
 
@@ -46,7 +45,8 @@ export function routesOf(
       });
       for (const issue of error?.issues ?? []) refuseIssue(spot, issue);
       if (route === undefined) continue;
-      refuseAsServer(route, spot);
+      spot.check(() => refuseUseless(route));
+      spot.check(() => route.users?.forEach(refuseHash));
       ports.expose.push({ port, protocol: 'tcp' });
       const { targets: others, ...before } = routes.get(routeName(route)) ?? route;
       const { targets, ...now } = route;
@@ -62,14 +62,4 @@ export function routesOf(
     }
   }
   return [...routes.values()];
-}
-
-function refuseAsServer(route: RouteSpec, spot: Spot): void {
-  try {
-    refuseUseless(route);
-    route.users?.forEach(refuseHash);
-  } catch (error) {
-    if (!(error instanceof SkepError)) throw error;
-    spot.refuse(`${error.message}.`);
-  }
 }

@@ -1,4 +1,5 @@
 /** One place in a project, and the way to say something about it. */
+import { SkepError } from '../../../base/core/errors.ts';
 import { type Finding, keyOf, type Path, type Place } from '../read/finding.ts';
 import type { Part, Sources } from '../read/reading.ts';
 
@@ -38,6 +39,16 @@ export class Spot {
   /** It is honoured, in a way that the operator should know. */
   note(text: string): undefined {
     return this.say('note', text);
+  }
+
+  /** Runs a check of the server, and turns its error into a refusal. */
+  check(run: () => void): void {
+    try {
+      run();
+    } catch (error) {
+      if (!(error instanceof SkepError)) throw error;
+      this.refuse(`${error.message}.`);
+    }
   }
 
   say(severity: Finding['severity'], text: string): undefined {

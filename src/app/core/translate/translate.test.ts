@@ -138,6 +138,11 @@ test.each([
   ],
   ['volumes: [/var/run/docker.sock:/s]', '', "2 warning services.a.volumes[0]: Through Docker's socket"],
   ['command: "sh -c \'run $$(hostname -i)\'"', '', '2 warning services.a: This program seems to tell others'],
+  [
+    'x-skep: {autoscale: {min: 3, max: 1}}',
+    '',
+    '2 refused services.a.x-skep.autoscale: It must not have min above max',
+  ],
   ['x-skep: {rotes: []}', '', '2 refused services.a.x-skep.rotes: Skep does not know this key'],
   ['x-skep: {lrp: {memoryMb: x}}', '', '2 refused services.a.x-skep.lrp.memoryMb'],
   ['x-skep: {routes: [a.example.com]}', '', '2 refused services.a.x-skep.routes[0]: The service has 0 ports'],
