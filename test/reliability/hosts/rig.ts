@@ -2,7 +2,8 @@
 import { rigOf } from '../../kit/rig.ts';
 import { spotsOf } from '../../kit/spots.ts';
 
-export const rigName = 'rel';
+/** Two runs at once need different names. */
+export const rigName = process.env['RIG'] ?? 'rel';
 /** Its network is that of the README's examples, whose commands are typed as they stand. */
 const hosts = rigOf({ name: rigName, network: '10.0.0' });
 
