@@ -85,6 +85,7 @@ function lrpFacts({ figures }: ApiContext, state: ClusterState, now: Millis): Ve
     down,
     shaken,
     starting,
+    hasCompleted: state.counts.completed > 0,
     shakenReady,
     full: { count: full.size, first: firstFull },
   };

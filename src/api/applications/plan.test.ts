@@ -86,6 +86,16 @@ test('it shows what somebody changed by hand, and a plan from before is refused'
   expect(world.lrp('web')?.instances).toBe(1);
 });
 
+test('in a large cluster an update is planned on a few cells, and on all when these have no room', async () => {
+  const world = await ApplicationWorld.begin();
+  for (let place = 0; place < 70; place++) await world.setCell(`c${place}`, true);
+  const sized = (memoryMb: number) => buildShop([buildService('web', { memoryMb, instances: 3 })]);
+  await world.up(sized(1_200));
+  const { moves = [], unplaced } = (await world.plan(sized(1_300))).services[0] ?? {};
+  expect([new Set(moves.map(({ to }) => to)).size, unplaced]).toEqual([3, []]);
+  expect((await world.plan(sized(3_000))).services[0]?.unplaced[0]?.refusal.cells).toBe(72);
+});
+
 test('a volume is filled before anything starts on it', async () => {
   const world = await ApplicationWorld.begin();
   const service = buildService('web', { mounts: [{ kind: 'volume', volume: 'data', path: '/data' }] });

@@ -266,7 +266,8 @@ function ownDifferences(
   current: Revision | undefined,
   target: Revision,
 ): Difference[] {
-  if (application === undefined || current === undefined) return [];
+  if (application === undefined || current === undefined)
+    return Object.keys(target.middlewares).map((name) => ({ field: `middleware ${name}`, after: 'new' }));
   const { outcome } = application.history[0];
   const isOpen = application.apply.kind === 'down' || outcome !== 'done';
   const before = application.apply.kind === 'down' ? 'down' : (outcome ?? 'still being applied');

@@ -27,6 +27,8 @@ export interface VerdictFacts {
     readonly down: Some;
     readonly shaken: Some;
     readonly starting: number;
+    /** Some instances have ended well. */
+    readonly hasCompleted?: boolean;
     /** `5 of 6 ready`, about the first one of `shaken`. '' when all are ready. */
     readonly shakenReady: string;
     /** They use nearly all the memory that they may have. */
@@ -222,7 +224,9 @@ function calmItems({ lrps, cells, tasks, survives, asleep = 0 }: VerdictFacts): 
   }
   if (wanted === 0 && asleep > 0) return [ok(`${plural(known, 'LRP')}, ${asleep} asleep`)];
   if (wanted === 0) return [ok(known === 0 ? 'no LRP runs' : `${plural(known, 'LRP')}, all stopped`)];
-  const run = wanted === 1 ? '1 LRP runs' : `all ${wanted} LRPs run`;
+  const [one, several] =
+    lrps.hasCompleted === true ? ['runs or has completed', 'run or have completed'] : ['runs', 'run'];
+  const run = wanted === 1 ? `1 LRP ${one}` : `all ${wanted} LRPs ${several}`;
   const items = [
     ok(starting === 0 ? run : `${wanted - starting} of ${plural(wanted, 'LRP')} run, ${starting} on the way`),
   ];

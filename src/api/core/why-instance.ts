@@ -64,7 +64,7 @@ export function explainInstance(
     case 'COMPLETED':
       return {
         summary: `completed on ${lrp.completed?.cellId} ${atText(lrp.since)}`,
-        hint: `it runs again when its definition changes, or now: skep restart ${lrp.guid}`,
+        hint: `to run it again with the same definition: skep restart ${lrp.guid}`,
       };
   }
 }

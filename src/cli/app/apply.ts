@@ -1,5 +1,4 @@
 /** Shows the plan of an application, asks, and applies it. `skep up` and `skep rollback` end here. */
-import { type Command, Option } from 'commander';
 import type { ApplicationPlan } from '../../api/core/application-shapes.ts';
 import type { RouteInput } from '../../api/core/routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -7,10 +6,10 @@ import { type Cli, isData, printData } from '../cli.ts';
 import { applicationPlanLines, planQuestion } from '../core/application-prose.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { parseDurationMs } from '../core/quantity.ts';
 import { whileAnswering } from '../feeds.ts';
 import { askPlan, confirm, confirmName } from '../prompt.ts';
 import { followApply, untilHealthy } from './follow.ts';
+import { applyTimeoutMs } from './follow-flags.ts';
 
 export interface ApplyFlags {
   readonly plan?: boolean;
@@ -20,19 +19,8 @@ export interface ApplyFlags {
   readonly timeout?: number;
 }
 
-/** Each step has a deadline of its own in the cluster. Only a canary waits without one. */
-export const applyTimeoutMs = 2 * 3_600_000;
 /** The server asks registries, and stores each secret by itself. */
 const applyDeadlineMs = 120_000;
-
-export const withFollowFlags = (command: Command): Command =>
-  command
-    .option('-d, --detach', 'return at once; the cluster goes on')
-    .addOption(
-      new Option('--timeout <duration>', 'how long to watch (default: 2h); the cluster goes on').argParser(
-        (text) => parseDurationMs('--timeout', text),
-      ),
-    );
 
 type Wish = NonNullable<RouteInput<'planApplication'>['body']>;
 

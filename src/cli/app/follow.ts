@@ -42,11 +42,16 @@ function progressPrinter(cli: Cli): { show(view: ApplicationView): void; clear()
     return { show: ({ apply }) => draw(stepLines(apply.steps, stdout.columns)), clear: () => draw([]) };
   }
   let told: readonly string[] = [];
+  let isFirst = true;
   return {
     show({ apply }) {
       const lines = stepLines(apply.steps);
-      for (const [place, line] of lines.entries()) if (line !== told[place]) cli.note(line);
-      told = lines;
+      // Most steps have begun by the second look.
+      const isEarly = (place: number): boolean => isFirst && apply.steps[place]?.state === 'waiting';
+      for (const [place, line] of lines.entries())
+        if (line !== told[place] && !isEarly(place)) cli.note(line);
+      told = lines.map((line, place) => (isEarly(place) ? '' : line));
+      isFirst = false;
     },
     clear: () => undefined,
   };

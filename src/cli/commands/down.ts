@@ -1,9 +1,10 @@
 /** `skep down`: removes the services and routes of an application. */
 import { Command } from 'commander';
 import { volumeText } from '../../model/volume-use.ts';
-import { type ApplyFlags, applyTimeoutMs, withFollowFlags } from '../app/apply.ts';
+import type { ApplyFlags } from '../app/apply.ts';
 import { findApplication } from '../app/find.ts';
 import { followApply } from '../app/follow.ts';
+import { applyTimeoutMs, withFollowFlags } from '../app/follow-flags.ts';
 import { type Cli, runCli } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { plural } from '../core/format.ts';

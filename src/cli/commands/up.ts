@@ -1,22 +1,16 @@
 /** `skep up`: runs what Compose files describe. */
 import { Command } from 'commander';
-import { SkepError } from '../../base/core/errors.ts';
-import { type ApplyFlags, planAndApply, withFollowFlags } from '../app/apply.ts';
-import { dueBackups, setBackups, withBackups } from '../app/backups.ts';
-import { buildImages } from '../app/build.ts';
-import { printCheck, printFindings } from '../app/check.ts';
-import { fillVolumes, refuseUnknownRefill } from '../app/fill.ts';
+import type { UpFlags } from '../app/bring-up.ts';
+import { printCheck } from '../app/check.ts';
+import { withFollowFlags } from '../app/follow-flags.ts';
 import { type FileOptions, loadApplication, withFileOptions } from '../app/load.ts';
 import { type Cli, runCli } from '../cli.ts';
-import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { collect } from '../spec-flags.ts';
 
-interface Flags extends ApplyFlags, Omit<FileOptions, 'input'> {
+interface Flags extends UpFlags, Omit<FileOptions, 'input'> {
   readonly check?: boolean;
-  readonly pull?: boolean;
-  readonly refill?: readonly string[];
 }
 
 const manual = `
@@ -55,18 +49,7 @@ async function up(cli: Cli, flags: Flags): Promise<number> {
   // The global flag --no-input has this name too.
   const loaded = await loadApplication(cli, { ...flags, input: undefined });
   if (flags.check === true) return await printCheck(cli, loaded);
-  printFindings(cli, loaded.findings);
-  if (loaded.spec === undefined)
-    throw new SkepError('InvalidRequest', 'nothing was changed, because of what is refused above');
-  const filling = { spec: loaded.spec, fills: loaded.fills };
-  const refill = [...(flags.refill ?? [])];
-  refuseUnknownRefill(filling, refill);
-  const spec = await buildImages(cli, loaded, { isPlan: flags.plan === true });
-  const wish = { spec, pull: flags.pull, refill };
-  const backups = await dueBackups(cli, spec.name, loaded.backups);
-  const code = await planAndApply(cli, spec.name, wish, flags, {
-    amend: (plan) => withBackups(plan, backups),
-    agreed: (plan) => fillVolumes(cli, filling, plan),
-  });
-  return code === exitCodes.done ? await setBackups(cli, spec.name, backups) : code;
+  // --check needs none of this, and starts faster without it.
+  const { bringUp } = await import('../app/bring-up.ts');
+  return await bringUp(cli, loaded, flags);
 }

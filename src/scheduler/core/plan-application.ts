@@ -6,7 +6,7 @@ import { lrpOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { auctionSteps } from './auction.ts';
 import { withItsCells } from './every-cell.ts';
-import { cellsById, settledOptions, withoutInstance, withWork } from './plan-cells.ts';
+import { cellsById, settledOptions, withoutInstance, withoutPreemption, withWork } from './plan-cells.ts';
 import type { PlannedMove, PlannedRefusal, PlannedStop, PlanOutcome, StopFirst } from './plan-text.ts';
 import { playUpdate, type UpdateQuestion } from './plan-update.ts';
 import { unwantedStops } from './plan-work.ts';
@@ -30,7 +30,7 @@ export function* planApplication(
   present: readonly AuctionCell[],
   heed: (work: LrpWork) => LrpWork,
 ): Generator<void, PlanOutcome> {
-  let cells = cellsById(present);
+  const cells = cellsById(present);
   const moves: PlannedMove[] = [];
   const stops: PlannedStop[] = [];
   const unplaced: PlannedRefusal[] = [];
@@ -56,22 +56,69 @@ export function* planApplication(
     if (item.kind === 'lrp') unplaced.push({ guid: item.guid, index: item.index, refusal });
   for (const { guid, index, cellId } of result.evictions)
     warnings.push(`${guid}/${index} on ${cellId} would stop, because it has a lower priority`);
-  for (const { next, update } of all) {
-    if (update === undefined) continue;
-    const played = yield* playUpdate(state, { kind: 'update', next, ...update }, heed, [...cells.values()]);
+  const updates = all.flatMap(({ next, update }): UpdateQuestion[] =>
+    update === undefined ? [] : [{ kind: 'update', next, ...update }],
+  );
+  const near = yield* nearCells(state, updates, cells, heed);
+  for (const question of updates) {
+    const few =
+      near &&
+      (yield* playUpdate(
+        state,
+        question,
+        heed,
+        near.flatMap((cellId) => cells.get(cellId) ?? []),
+      ));
+    const isEnough =
+      few !== undefined &&
+      few.unplaced.length + few.homeless.length === 0 &&
+      few.stopFirst.every(({ code }) => isAnywhere.has(code));
+    const played = isEnough ? few : yield* playUpdate(state, question, heed, [...cells.values()]);
     moves.push(...played.moves);
     unplaced.push(...played.unplaced, ...played.homeless);
     stopFirst.push(...played.stopFirst);
     if (played.needsStopFirst)
       warnings.push(
-        `no cell takes the one instance of ${next.guid} and its replacement at the same time. With "order: stop-first" in its update_config, the old one makes room`,
+        `no cell takes the one instance of ${question.next.guid} and its replacement at the same time. With "order: stop-first" in its update_config, the old one makes room`,
       );
     // An update that finds no place returns, and leaves the cells as they were.
-    if (played.unplaced.length === 0) cells = new Map(played.cells);
+    if (played.unplaced.length === 0) for (const [cellId, cell] of played.cells) cells.set(cellId, cell);
   }
   moves.sort((a, b) => a.index - b.index);
   const summary = `${moves.length} instances would start, and ${unplaced.length} would find no place`;
   return { summary, moves, stops, unplaced, stopFirst, warnings, tasks: 0 };
+}
+
+/** Reasons to stop first that more cells would not change. */
+const isAnywhere: ReadonlySet<string> = new Set(['sticky', 'every-cell', 'mounts']);
+const fewCells = 64;
+
+/**
+ * Each replacement has an auction of its own, which looks at every cell. So in a large cluster one auction first picks the
+ * cells that matter. Undefined: all cells.
+ */
+function* nearCells(
+  state: ClusterState,
+  updates: readonly UpdateQuestion[],
+  cells: ReadonlyMap<CellId, AuctionCell>,
+  heed: (work: LrpWork) => LrpWork,
+): Generator<void, CellId[] | undefined> {
+  if (cells.size <= fewCells || updates.length === 0) return undefined;
+  const near = new Set<CellId>();
+  const work = updates.flatMap(({ next }) =>
+    [...wantedIndexes(next)].map((index) => {
+      const { home, cellId = home } = state.actual.get(next.guid)?.get(index)?.ordinary?.value ?? {};
+      if (cellId !== undefined) near.add(cellId);
+      return heed(lrpToPlace(state, next, index, cellId));
+    }),
+  );
+  const { placements } = yield* auctionSteps(
+    [...cells.values()].map(withoutPreemption),
+    work,
+    settledOptions(state),
+  );
+  for (const { cellId } of placements) near.add(cellId);
+  return [...near];
 }
 
 function missingOf(state: ClusterState, next: DesiredLrp): LrpWork[] {

@@ -1,0 +1,15 @@
+/** The flags that say how long a command watches an apply. */
+import { type Command, Option } from 'commander';
+import { parseDurationMs } from '../core/quantity.ts';
+
+/** Each step has a deadline of its own in the cluster. Only a canary waits without one. */
+export const applyTimeoutMs = 2 * 3_600_000;
+
+export const withFollowFlags = (command: Command): Command =>
+  command
+    .option('-d, --detach', 'return at once; the cluster goes on')
+    .addOption(
+      new Option('--timeout <duration>', 'how long to watch (default: 2h); the cluster goes on').argParser(
+        (text) => parseDurationMs('--timeout', text),
+      ),
+    );
