@@ -14,6 +14,8 @@ import { recordsOf } from '../views.ts';
 /** HAProxy has port 80 from the first route on, to tell that its host is alive. */
 export const hostPortsOf = ({ listen = 443 }: RoutePlace): number[] => [80, listen];
 
+const isTcp = ({ protocol = 'tcp' }: DesiredLrp['fixedPorts'][number]): boolean => protocol === 'tcp';
+
 /** Each with a route that needs it. */
 export const routedPorts = ({ edge }: ClusterState): Map<number, string> =>
   new Map(
@@ -47,7 +49,7 @@ export function refuseLrpPorts(
     const published = service?.publish?.find(
       ({ hostPort, protocol }) => protocol === 'tcp' && ports.includes(hostPort),
     );
-    const port = published ?? fixedPorts.find(({ hostPort }) => ports.includes(hostPort));
+    const port = published ?? fixedPorts.filter(isTcp).find(({ hostPort }) => ports.includes(hostPort));
     if (port === undefined) continue;
     const host = instancesOf(state, guid).find(
       ({ cellId }) => cellId !== undefined && hosts.includes(cellId),
@@ -107,7 +109,7 @@ export function refuseRoutedPorts(
   if (published.length + fixedPorts.length === 0) return [];
   const routed = routedPorts(state);
   const isRouted = ({ hostPort }: { readonly hostPort: number }): boolean => routed.has(hostPort);
-  const port = published.find(isRouted) ?? fixedPorts.find(isRouted);
+  const port = published.find(isRouted) ?? fixedPorts.filter(isTcp).find(isRouted);
   if (port === undefined) return [];
   const hosts = edgeHosts(state);
   if (!published.some(isRouted) && [...state.cells.keys()].some((cellId) => !hosts.includes(cellId)))

@@ -10,6 +10,7 @@ import type { EdgeTraffic } from '../../api/core/edge-shapes.ts';
 import { withoutValues } from '../../api/core/hidden-values.ts';
 import { packFrame } from '../../api/core/stream-frames.ts';
 import { edgeListOf } from '../../api/edge/list.ts';
+import { refuseRoutedPorts } from '../../api/edge/ports.ts';
 import { newFields, serviceAddresses } from '../../model/cell.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { edgeSettingsKey, serviceKey } from '../../store/core/keys.ts';
@@ -194,6 +195,12 @@ test.each([
   const [first, second] = (await Promise.all(lines.map((line) => skep(line)))).sort();
   expect(first).toMatch(/^done/);
   expect(second).toMatch(/^failed.*(is taken|publishes it)/);
+});
+
+test('a UDP port of a host is no port of a route', async () => {
+  const fixedPorts = [{ containerPort: 443, hostPort: 443, protocol: 'udp' as const }];
+  await skep('route add a.test blue');
+  expect(refuseRoutedPorts(api.replica.state, buildDesired({ guid: 'quic', fixedPorts }))).toEqual([]);
 });
 
 test('routes, programs and LRPs do not take ports from each other', async () => {
