@@ -78,7 +78,7 @@ export const clusterVerbs: readonly Verb[] = [
     name: 'route',
     summary: 'lead a host name or a port to LRPs',
     group: lrps,
-    commands: ['add', 'set', 'ls', 'rm', 'edge'],
+    commands: ['add', 'set', 'ls', 'rm', 'edge', 'front'],
     reads: ['ls'],
     load: async () => (await import('./commands/route.ts')).routeCommand,
   },

@@ -218,7 +218,9 @@ it('takes every hash of htpasswd, and checks a slow one only a few times', async
     expect(await status(`-u '${name}:${password}' 'shop.test/[1-30]'`)).toMatch(/^(200 ?){30}$/);
     expect(await status(`-u '${name}:x' shop.test`)).toBe('401');
   }
-  expect(await status("'http://{short:x,short:,nobody:x}@shop.test' -o /dev/null shop.test")).toBe('200 401 401 401');
+  expect(await status("'http://{short:x,short:,nobody:x}@shop.test' -o /dev/null shop.test")).toBe(
+    '200 401 401 401',
+  );
   expect(await status("-u apr:guess 'shop.test/[1-100]'")).toContain('429');
   expect(await status(`-u 'apr:${password}' shop.test`)).toBe('200');
   await take([route('shop.test', 'a', { users: [{ name: 'apr', hash: users[1]?.hash }] })]);
@@ -503,7 +505,7 @@ describe('in front of an old proxy', () => {
     );
     await ask('load', 'bare.test', '10.9.0.1', false);
     await take(routes);
-    await soon(async () => expect(await sh('ss -Hltn; nft list tables')).not.toMatch(/:7455|skep-front/));
+    await soon(async () => expect(await sh('ss -Hltn; nft list ruleset')).not.toContain(':7455'));
     expect(Object.keys(await ask('counts'))).toEqual(['a']);
   });
 

@@ -43,14 +43,21 @@ export function oldProxySections({ front }: EdgeList, source: string): string[] 
   ];
 }
 
-export const noFrontRules = 'table inet skep-front\ndelete table inet skep-front\n';
+/** The rest of the table stays. Without it the kernel may stop translating the connections that are open. */
+export const noFrontRules = `add table inet skep-front
+add chain inet skep-front lead
+flush chain inet skep-front lead
+`;
 
 /**
  * Rules for nft. They come before those of Docker. Programs of the host still reach the old proxy at 127.0.0.1. The mark
  * lets the connection through the host's firewall: see packaging/network.sh.
  */
-export const frontRules = (source: string): string => `${noFrontRules}table inet skep-front {
+export const frontRules = (source: string): string => `table inet skep-front
+delete table inet skep-front
+table inet skep-front {
   chain lead {
+    tcp flags & (syn | ack) != syn return # it was open before the kernel began to follow connections
     tcp dport 80 ct mark set ct mark or 0x1000 dnat to :${frontPorts[80]}
     tcp dport 443 ct mark set ct mark or 0x1000 dnat to :${frontPorts[443]}
   }

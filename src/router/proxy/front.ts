@@ -2,15 +2,28 @@
 import { existsSync } from 'node:fs';
 import { rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { Clock } from '../../base/clock.ts';
 import { frontRules, noFrontRules } from '../core/haproxy-front.ts';
 import type { Kernel } from '../kernel-port.ts';
+
+export interface FrontOptions {
+  readonly folder: string;
+  readonly kernel: Pick<Kernel, 'load'>;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+}
+
+/** HAProxy must still accept the connections that the rules have led to it last. */
+const lingerMs = 1_000;
 
 export class Front {
   readonly #path: string;
   readonly #nft: (rules: string) => Promise<void>;
+  readonly #linger: () => Promise<void>;
   #loaded: string | undefined;
 
-  constructor(folder: string, kernel: Pick<Kernel, 'load'>, signal: AbortSignal) {
+  constructor({ folder, kernel, clock, signal }: FrontOptions) {
+    this.#linger = () => clock.sleep(lingerMs, signal);
     this.#path = join(folder, 'front.nft');
     this.#nft = (rules) => kernel.load(rules, { signal });
   }
@@ -35,8 +48,9 @@ export class Front {
   }
 
   async leave(): Promise<void> {
-    await this.#nft(noFrontRules);
-    await rm(this.#path, { force: true });
     this.#loaded = undefined;
+    await this.#nft(noFrontRules);
+    await this.#linger();
+    await rm(this.#path, { force: true });
   }
 }

@@ -74,7 +74,7 @@ export class HostProxy implements Edge, ProxyState {
     this.#haproxy = new HaproxyProcess(options);
     this.#folder = new ProxyFolder(options.folder, (path) => this.#haproxy.check(path));
     this.#meter = new TrafficMeter(this.#haproxy, options.clock, options.signal);
-    this.#front = new Front(options.folder, options.kernel, options.signal);
+    this.#front = new Front(options);
     options.services.onChange((change) => this.#servicesChanged(change));
     if (this.#folder.hasConfig) this.#wake();
   }
