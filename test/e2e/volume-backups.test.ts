@@ -86,7 +86,9 @@ test('a volume is backed up, fails loudly, and comes back: also into an older im
   const archive = join(backups, 'fresh.tar');
   await skep(`volume export fresh ${archive}`);
   await skep(`volume import copy ${archive}`);
-  const read = await skep(`task run ${testImage} -v copy:/data`, { script: 'cat /data/version; ls /data' });
+  const read = await skep(`task run read ${testImage} -v copy:/data`, {
+    script: 'cat /data/version; ls /data',
+  });
   expect(read).toContain('2\ndump\nversion\n');
   expect(await skep('audit')).toMatch(/fresh.*asked for all its data/);
 }, 600_000);

@@ -46,6 +46,9 @@ export class BackupService implements StreamService<BackupAsk> {
       const answer = await this.#answer({ ...this.#tools, cell: this.#cell, signal, tell }, socket, ask);
       if (ask.action !== 'export') await sendData(socket, answer ?? {});
       await sendControl(socket, { kind: 'exit' });
+    } catch (error) {
+      // An agent that stops leaves without a word, so the server asks the next one.
+      if (!this.#cell.signal.aborted) throw error;
     } finally {
       over.abort();
     }

@@ -78,6 +78,9 @@ export type Made = z.infer<typeof madeSchema>;
 export const heartbeatMs = 10_000;
 export const silenceMaxMs = 9 * heartbeatMs;
 
+/** The other end has left without a word. */
+export class LostStream extends SkepError {}
+
 /** What base/incoming.ts makes of a socket. */
 interface Incoming {
   readonly peer: string;
@@ -85,7 +88,7 @@ interface Incoming {
   text(bytes: Uint8Array): string;
 }
 
-/** The data of a stream. Throws the error of the other end, and `Unavailable` when the stream is cut off. */
+/** The data of a stream. Throws the error of the other end, and `LostStream` when the stream is cut off. */
 export async function* dataOf(
   from: Incoming,
   onProgress?: (text: string) => void,
@@ -98,7 +101,7 @@ export async function* dataOf(
     else if (frame.channel !== 'control') yield frame.payload;
     else if (isEnd(from.text(frame.payload), peer)) return;
   }
-  throw new SkepError('Unavailable', `the connection to ${peer} was lost`);
+  throw new LostStream('Unavailable', `the connection to ${peer} was lost`);
 }
 
 function isEnd(json: string, peer: string): boolean {

@@ -8,7 +8,7 @@ import { volumeText } from '../../../model/volume-use.ts';
 import { lrpOf } from '../../../store/core/definitions.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { mountersOf, usersOf } from '../../../store/core/volumes.ts';
-import { madeSchema } from '../../core/backup-asks.ts';
+import { LostStream, madeSchema } from '../../core/backup-asks.ts';
 import { sizeText } from '../../core/volume-text.ts';
 import type { JobKind } from '../jobs.ts';
 import type { RunningJob } from '../running-job.ts';
@@ -17,7 +17,7 @@ import { backupDueAt } from './schedule.ts';
 
 const verifyEveryMs = 7 * 86_400_000;
 const verifiedPercent = 10;
-const restartDeadlineMs = 60_000;
+const restartDeadlineMs = 120_000;
 
 export const backupJob: JobKind<'backup'> = {
   atOnce: 4,
@@ -78,22 +78,16 @@ async function overRestart<T>(
   home: CellId,
   work: () => Promise<T>,
 ): Promise<T> {
-  const { replica, dispatcher, clock } = context;
-  const bootId = () =>
-    dispatcher.isConnected(home) ? replica.state.cells.get(home)?.value.bootId : undefined;
-  const before = bootId();
+  const { dispatcher, clock } = context;
   try {
     return await work();
   } catch (error) {
-    // The link of the cell may end a moment after the stream.
-    await clock.sleep(500, signal);
-    if (before === undefined || bootId() === before) throw error;
-    for (
-      const giveUpAt = clock.monotonic() + restartDeadlineMs;
-      bootId() === undefined;
-      await clock.sleep(500, signal)
-    )
+    if (!(error instanceof LostStream)) throw error;
+    const giveUpAt = clock.monotonic() + restartDeadlineMs;
+    do {
+      await clock.sleep(1_000, signal);
       if (clock.monotonic() > giveUpAt) throw error;
+    } while (!dispatcher.isConnected(home));
     return await work();
   }
 }
