@@ -135,11 +135,7 @@ ServerAliveInterval 30
 `;
 
 const failures = [
-  [
-    /wrong password or no key found/,
-    'InvalidRequest',
-    'refuses the password. A repository that exists needs its own: --password-stdin',
-  ],
+  [/wrong password or no key found/, 'ResourceExists', 'refuses the password'],
   [
     /Host key verification failed/,
     'InvalidRequest',

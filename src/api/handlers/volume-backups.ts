@@ -30,7 +30,7 @@ import {
   storedRepository,
   writersOf,
 } from '../volumes/backups/repository.ts';
-import { beginNewData, receivingCell, volumeOrNew } from '../volumes/backups/restore-job.ts';
+import { beginNewData, receivingCell, refuseApart, volumeOrNew } from '../volumes/backups/restore-job.ts';
 import { nextRun } from '../volumes/backups/schedule.ts';
 import { changeVolumes } from '../volumes/change.ts';
 import { existingVolume, noSuchVolume } from '../volumes/lookup.ts';
@@ -100,7 +100,12 @@ async function tryRepository(
   const repository = { target, keys };
   refuseWrongKeys(repository);
   const cell = home && receivingCell(context.replica.state, volume, undefined);
-  const found = cell ? await listing(context, cell, repository, call) : undefined;
+  const needsPassword = (error: unknown): never => {
+    if (!(error instanceof SkepError) || error.code !== 'ResourceExists') throw error;
+    const hint = `it holds a repository. Give its password: skep volume backup ${volumeText(volume)} --to TARGET --password-stdin`;
+    throw new SkepError(error.code, error.message, { field: 'password', hint });
+  };
+  const found = cell ? await listing(context, cell, repository, call).catch(needsPassword) : undefined;
   const warnings = [
     ...(found === undefined ? ['the volume has no home yet, so nobody has tried the target'] : []),
     ...(!isSame && found?.backups.length ? [`the target holds ${found.backups.length} backups already`] : []),
@@ -243,6 +248,7 @@ export const listVolumeBackups: Handler<'listVolumeBackups'> = async (context, i
 export const restoreVolume: Handler<'restoreVolume'> = async (context, input, call) => {
   const { from, backup: id } = input.body;
   const { volume, cell, backups } = await backupsFor(context, input, call);
+  refuseApart(context.replica.state, volume, cell);
   const backup = chosenBackup(backups, volumeText(volume), id);
   const job = {
     kind: 'restore',

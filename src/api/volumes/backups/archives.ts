@@ -17,7 +17,14 @@ import { withoutJob } from '../../core/volume-jobs.ts';
 import { journal, write } from '../../write.ts';
 import { existingVolume } from '../lookup.ts';
 import { homeWithData, openAsk } from './repository.ts';
-import { beginNewData, receivingCell, refuseUnlessNew, setOf, volumeOrNew } from './restore-job.ts';
+import {
+  beginNewData,
+  receivingCell,
+  refuseApart,
+  refuseUnlessNew,
+  setOf,
+  volumeOrNew,
+} from './restore-job.ts';
 
 /** The client gets the reason of a failure, so the result never throws. */
 function serving(serve: (client: Socket, signal: AbortSignal) => Promise<void>) {
@@ -81,6 +88,7 @@ export async function prepareImport(
   if (ifNew) refuseUnlessNew(volume);
   withoutJob(volume);
   const to = receivingCell(context.replica.state, volume, query.cell as CellId | undefined);
+  refuseApart(context.replica.state, volume, to);
   const set = randomName(context.rng);
   return serving(async (client, signal) => {
     await upload(

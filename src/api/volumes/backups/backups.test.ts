@@ -1,5 +1,7 @@
 /** When backups are due, and what people are told about them. */
 import { expect, test } from 'vitest';
+import { buildDesired, buildState } from '../../../../test/kit/builders.ts';
+import { buildVolume, mountOf, volumeCell, volumeTexts } from '../../../../test/kit/volume-play.ts';
 import type { CellId } from '../../../model/ids.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { backupDefaults, type VolumeBackup } from '../../../model/volume-backup.ts';
@@ -15,6 +17,7 @@ import {
 import { withoutValues } from '../../core/hidden-values.ts';
 import { setVolumeBackup } from '../../handlers/volume-backups.ts';
 import { prepareExport } from './archives.ts';
+import { receivingCell, refuseApart } from './restore-job.ts';
 import { backupDueAt, nextRun } from './schedule.ts';
 
 const at = (time: string): number => Date.parse(`2026-${time}Z`);
@@ -167,4 +170,19 @@ test('an operator without the role console has no way to the data', async () => 
     { after: 'id' },
   ])
     await expect(setVolumeBackup(context, { params, body }, call)).rejects.toMatchObject(refused);
+});
+
+test('new data goes to the volumes of its application, and never away from one that is mounted with it', () => {
+  const [data, logs, fresh] = [
+    buildVolume('data', b),
+    buildVolume('logs', b),
+    buildVolume('fresh', undefined),
+  ];
+  const desired = [buildDesired({ mounts: [mountOf('data'), mountOf('logs')] })];
+  const stateWith = (...cells: CellId[]) =>
+    buildState({ cells: cells.map((id) => volumeCell(id)), desired, raw: volumeTexts(data, logs) });
+  expect(receivingCell(stateWith(a, b), fresh, undefined)).toBe(b);
+  expect(() => refuseApart(stateWith(a, b), data, a)).toThrow('together with logs, which is on host-b');
+  expect(() => receivingCell(stateWith(a), data, undefined)).toThrow('is away');
+  expect(() => refuseApart(stateWith(a), data, a)).not.toThrow();
 });

@@ -11,7 +11,7 @@ import type { Put } from '../../../store/bbs.ts';
 import { backupKeysKey, discardKey, volumeKey } from '../../../store/core/keys.ts';
 import { refuseHostsWithoutVolumes } from '../../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
-import { mountersOf, volumeOf } from '../../../store/core/volumes.ts';
+import { kinOf, mountersOf, volumeOf } from '../../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import { atText } from '../../core/moments.ts';
 import { copiesGivenUp, withJob } from '../../core/volume-jobs.ts';
@@ -70,6 +70,20 @@ export function receivingCell(state: ClusterState, volume: Volume, wanted: CellI
   throw new SkepError('InsufficientResources', 'no cell takes new work', {
     hint: 'name one with --cell CELL',
   });
+}
+
+/** What mounts two volumes could run nowhere. Those on a home that is away are restored one after the other. */
+export function refuseApart(state: ClusterState, volume: Volume, to: CellId): void {
+  if (to === volume.home) return;
+  for (const id of kinOf(state, [volume])) {
+    const { home, name } = volumeOf(state, id) ?? volume;
+    if (name === volume.name || home === undefined || home === to || !state.cells.has(home)) continue;
+    const message = `volume ${volumeText(volume)} is mounted together with ${volumeText(id)}, which is on ${home}`;
+    throw new SkepError('InvalidRequest', message, {
+      field: 'cell',
+      hint: `choose that cell: --cell ${home}`,
+    });
+  }
 }
 
 export function refuseUnlessNew(volume: Volume): void {
