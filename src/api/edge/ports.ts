@@ -14,7 +14,7 @@ import { recordsOf } from '../views.ts';
 /** HAProxy has port 80 from the first route on, to tell that its host is alive. */
 export const hostPortsOf = ({ listen = 443 }: RoutePlace): number[] => [80, listen];
 
-const isTcp = ({ protocol = 'tcp' }: DesiredLrp['fixedPorts'][number]): boolean => protocol === 'tcp';
+const isTcp = ({ protocol }: DesiredLrp['fixedPorts'][number]): boolean => protocol === undefined;
 
 /** Each with a route that needs it. */
 export const routedPorts = ({ edge }: ClusterState): Map<number, string> =>
