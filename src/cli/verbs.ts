@@ -174,6 +174,7 @@ export const clusterVerbs: readonly Verb[] = [
       'move',
       'standby',
       'takeover',
+      'use',
       'cancel',
       'backup',
       'backups',

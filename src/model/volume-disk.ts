@@ -18,6 +18,8 @@ export const foundSetSchema = z.object({
   hasCounted: z.boolean().optional(),
   /** Another set has counted since this epoch. */
   replacedIn: z.number().int().optional(),
+  /** When it was completed, began to count or was replaced, in ms since 1970. */
+  at: z.number().optional(),
 });
 export type FoundSet = Readonly<z.infer<typeof foundSetSchema>>;
 

@@ -109,3 +109,11 @@ test('a task gets an allowed host folder, but not what a link in it leads to', a
     `leads to ${on('private')}, and cell cell-1 does not allow`,
   );
 }, 600_000);
+
+test('the agent ends when it is told to, also after it has filled a volume', async () => {
+  await skep(`task run fills ${testImage} -v fresh:/bin`, 'true');
+  const agent = cluster.agentNamed('cell-1');
+  const child = agent.process;
+  await cluster.kill(agent, 'SIGTERM');
+  expect(child?.exitCode).toBe(0);
+}, 200_000);

@@ -96,7 +96,7 @@ export function notesOn(
   const found = complete
     .filter(isFound)
     .sort((a, b) => Number(b.hasCounted ?? false) - Number(a.hasCounted ?? false) || (a.id < b.id ? -1 : 1))
-    .map(({ isComplete: _always, at: _changes, ...set }) => set);
+    .map(({ isComplete: _always, ...set }) => set);
   return {
     missing: expected.filter((id) => !ids.has(id)).slice(0, volumeNotesMax),
     found: found.slice(0, volumeNotesMax),

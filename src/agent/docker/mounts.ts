@@ -2,7 +2,9 @@
  * Turns mounts into settings of the engine. A set of data is bound as a plain folder. So no volume of the engine holds
  * it, nothing that the engine removes or prunes can delete it, and the engine refuses to start a container without it.
  */
+
 import { createHash } from 'node:crypto';
+import { Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import type { ContainerMount } from '../core/container.ts';
 import { engineStatus } from './docker-errors.ts';
@@ -48,7 +50,9 @@ export async function fillFolders(
     await remove();
     const made = await create(name, { Entrypoint: ['none'], HostConfig: { NetworkMode: 'none', Mounts } });
     // Podman copies only when something looks into the container.
-    await made.infoArchive({ path: mount.target }).catch(() => undefined);
+    const answer: unknown = await made.infoArchive({ path: mount.target }).catch(() => undefined);
+    // An answer that nobody reads keeps its connection, and with it the agent, alive.
+    if (answer instanceof Readable) answer.destroy();
     await remove();
   }
 }

@@ -4,6 +4,7 @@
  */
 
 import { hasDrifted, type ToldVolume, type ToldVolumes } from '../../api/core/volume-protocol.ts';
+import { pause } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { type KeyedQueue, keyedQueue } from '../../base/keyed-queue.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
@@ -19,6 +20,8 @@ import { isAbandoned, isCutOff, notesOn, stampFor } from '../core/set-state.ts';
 import type { VolumeFolders } from './folders.ts';
 
 const abandonedMs = 3_600_000;
+/** A discarded set that is still in use is looked at again after this time. */
+const inUseMs = 2_000;
 /** A new volume fills fast, so it is measured often at first. */
 const measure = { firstMs: 20_000, maxMs: 600_000 } as const;
 /** Walking through one volume takes at most this share of the time. */
@@ -157,12 +160,14 @@ export class VolumeKeeper {
     if (stamp !== undefined) await volumes.folders.stamp(id, stamp);
   }
 
-  /** A set that is in use waits for the next pass. */
   async #discard(id: string, volumeId: string): Promise<void> {
-    const { volumes, links, log, signal } = this.#cell;
+    const { volumes, links, clock, log, signal } = this.#cell;
     const running = await volumes.mounting(volumeId, signal);
     const isMounted = running.some(({ identity }) => identity.volumes?.some(({ setId }) => setId === id));
-    if (isMounted || volumes.isUsed(id)) return;
+    if (isMounted || volumes.isUsed(id)) {
+      if (await pause(clock, inUseMs, signal)) this.#loop.wake();
+      return;
+    }
     await volumes.folders.remove(id, { signal });
     log.info('volume.set_deleted', { set: id });
     await links.request('reportVolumes', { sizes: [], deleted: [id] }, { signal });

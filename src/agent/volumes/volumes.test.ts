@@ -110,6 +110,18 @@ test('a container whose set no longer counts is stopped, and only a discard dele
   expect([...folders.sets.keys()]).toEqual([]);
 });
 
+test('an incomplete set goes after an hour, unless the record names it', async () => {
+  const world = await volumeWorld();
+  await world.onDisk('s1', 1);
+  for (const id of ['left', 'spare'])
+    await world.folders.begin({ ...dataVolume, id, volumeId: 'v1', epoch: 1 });
+  await world.putVolume({ spares: [{ id: 'spare', cellId: cell }] });
+  await world.clock.advance(3_000_000);
+  expect(world.folders.sets.size).toBe(3);
+  await world.clock.advance(700_000);
+  expect([...world.folders.sets.keys()]).toEqual(['s1', 'spare']);
+});
+
 test('the size is written when it has changed by a tenth', async () => {
   const world = await runningDb();
   const files = world.folders.sets.get('s1')?.files;

@@ -1,4 +1,5 @@
 /** Begins the undo of an update, and lets an operator choose the data that counts. */
+
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import type { Volume } from '../../model/volume.ts';
@@ -12,6 +13,7 @@ import { currentState, type Handler } from '../context.ts';
 import type { SetRow } from '../core/undo-routes.ts';
 import { withJob, withoutJob } from '../core/volume-jobs.ts';
 import { setText } from '../core/volume-text.ts';
+import { spanOf } from '../core/words.ts';
 import { changeVolumes } from '../volumes/change.ts';
 import { type Found, foundSets } from '../volumes/found.ts';
 import { noSuchVolume } from '../volumes/lookup.ts';
@@ -91,16 +93,20 @@ function setRows(state: ClusterState, id: VolumeId, now: number): SetRow[] {
         cellId: set.cellId,
         epoch: set.epoch,
         kind: 'found',
-        text: foundText(set),
+        text: foundText(set, now),
       }),
     ),
   ];
 }
 
-function foundText({ cellId, folder, hasCounted, replacedIn }: Found): string {
-  const newest =
-    replacedIn === undefined ? 'the last data that counted' : `data that was replaced in epoch ${replacedIn}`;
-  return `${hasCounted === true ? newest : 'a copy'} on ${cellId}, in ${folder}`;
+function foundText({ cellId, folder, hasCounted, replacedIn, at }: Found, now: number): string {
+  const what =
+    hasCounted !== true
+      ? 'a copy that was made'
+      : replacedIn === undefined
+        ? 'data that began to count'
+        : 'data that was replaced';
+  return `${what}${at === undefined ? '' : ` ${spanOf(now - at)} ago`}, on ${cellId} in ${folder}`;
 }
 
 export const useVolumeSet: Handler<'useVolumeSet'> = async (context, { params, body }, call) => {

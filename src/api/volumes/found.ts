@@ -22,9 +22,9 @@ export function foundSets({ cells, volumes }: ClusterState, id?: VolumeId): Foun
 
 /** A set which shows that the record is not the latest state of this volume. */
 export function laterSet(found: readonly Found[], volume: Volume): Found | undefined {
-  return found.find((set) =>
-    set.volumeId === volume.id
-      ? latestEpoch(set) > volume.epoch
-      : volume.isNew === true && set.hasCounted === true,
-  );
+  const isLater = (set: Found): boolean =>
+    volume.isNew === true
+      ? set.hasCounted === true
+      : set.volumeId === volume.id && latestEpoch(set) > volume.epoch;
+  return found.find(isLater);
 }

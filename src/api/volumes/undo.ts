@@ -2,6 +2,7 @@
  * Makes a set count that is complete already: holds the volumes, waits until their users have stopped, and switches. An
  * undo changes the definition of its LRP in the same transaction, so no definition ever meets the other one's data.
  */
+
 import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
 import { defaults } from '../../model/defaults.ts';
@@ -19,6 +20,7 @@ import { spanOf } from '../core/words.ts';
 import { livingLrp } from '../handlers/lrps.ts';
 import { journal, put } from '../write.ts';
 import type { Alongside } from './change.ts';
+import { foundSets } from './found.ts';
 import type { JobKind } from './jobs.ts';
 import type { RunningJob } from './running-job.ts';
 import { refuseBeforeTask } from './undo-plan.ts';
@@ -56,9 +58,16 @@ export const switchKind: JobKind<'switch'> = {
   async run(job) {
     const { set, leastEpoch } = job.job;
     const stoppedAt = await stopUsers(job, 'other data is about to count');
-    await requireReady(job, job.volumes[0], set, false);
+    const [old] = job.volumes;
+    await requireReady(job, old, set, false);
+    const found = foundSets(job.context.replica.state, old).find(({ id }) => id === old.data);
+    const writtenUntil = found?.replacedIn === undefined ? stoppedAt : (found.at ?? stoppedAt);
     const change = (volume: Volume): Volume => {
-      const next = set.id === volume.data ? volume : switched(volume, set, stoppedAt);
+      // A restored store may name the right set, but in an old epoch or as not made yet.
+      const next =
+        set.id === volume.data
+          ? { ...volume, isNew: undefined, home: set.cellId }
+          : switched(volume, set, writtenUntil);
       return { ...next, epoch: Math.max(volume.epoch + 1, leastEpoch) };
     };
     await job.finish(change, `the data ${set.id} on ${set.cellId} counts now`, 'volume.switched');

@@ -72,5 +72,10 @@ async function list(cli: Cli, name: string, rows: readonly SetRow[]): Promise<vo
   for (const { id, epoch, text } of rows)
     cli.print(cli.format === 'name' ? id : `${id}  epoch ${epoch}  ${escapeText(text)}`);
   const isChoice = rows.some(({ kind }) => kind !== 'current' && kind !== 'standby');
-  cli.note(isChoice ? `To choose one: skep volume use ${name} SET` : `Volume ${name} has no older data.`);
+  if (cli.format !== 'name')
+    cli.note(
+      isChoice
+        ? `To choose one: skep volume use ${name} SET. To delete one: skep volume rm ${name}@SET`
+        : `Volume ${name} has no older data.`,
+    );
 }

@@ -1,0 +1,51 @@
+/** What install.sh --purge does with the volumes of a host. */
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { expect, onTestFinished, test } from 'vitest';
+import { volumeFolders } from '../../src/agent/host/volume-folders.ts';
+import { systemClock } from '../../src/base/node/system-clock.ts';
+
+const parts = fileURLToPath(new URL('../../packaging/install', import.meta.url));
+const script = `
+. "$PARTS/volumes.sh"; . "$PARTS/uninstall.sh"
+data_folder() { printf '%s' "$DATA"; }
+step() { :; }; step_ok() { :; }; change() { :; }
+find_volumes; announce_volumes; ask_about_volumes; remove_data`;
+
+test.each([
+  ['--yes alone', 'data/volumes', { YES: '1' }, '', true],
+  ['the answer no', 'data/disk/volumes', {}, 'n\n', true],
+  ['the answer yes', 'data/volumes', {}, 'y\n', false],
+  ['--delete-volumes', 'disk', { YES: '1', DELETE_VOLUMES: '1' }, '', false],
+])('with %s, and volumes in %s', async (_name, place, flags, input, isKept) => {
+  const root = mkdtempSync(join(tmpdir(), 'skep-purge-'));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const at = (path: string) => join(root, path);
+  mkdirSync(at('data/pki'), { recursive: true });
+  const folders = volumeFolders({ dataDir: at('data'), volumeDir: at(place), clock: systemClock });
+  await folders.begin({ id: 's1', volumeId: 'v1', domain: 'shop', name: 'db', epoch: 1 });
+  writeFileSync(at(`${place}/other`), '');
+  const paths = {
+    PARTS: parts,
+    DATA: at('data'),
+    CONFIG: at('etc/a'),
+    LOG: at('log/a'),
+    DOCKERD_PID: at('pid'),
+  };
+  const env = {
+    PATH: process.env['PATH'],
+    PURGE: '1',
+    YES: '',
+    DRY_RUN: '',
+    DELETE_VOLUMES: '',
+    ...paths,
+    ...flags,
+  };
+  const said = execFileSync('sh', ['-euc', script], { env, input, stdio: 'pipe' }).toString();
+  expect(said).toContain(`shop/db  ${folders.pathOf('s1')}`);
+  expect([existsSync(folders.pathOf('s1')), existsSync(at('data/pki'))]).toEqual([isKept, false]);
+  expect(existsSync(at('disk/other'))).toBe(place === 'disk');
+});
