@@ -88,7 +88,7 @@ export type ApplicationSecret = z.infer<typeof secretSchema>;
  * By name, the settings of each as Traefik's labels have them: `{ auth: { 'basicauth.users': '…' } }`. Traefik's entry
  * points and TLS options are here too, as `web@entrypoint` and `strict@tls`.
  */
-export const middlewaresSchema = z.record(
+const middlewaresSchema = z.record(
   z.string().min(1).max(128),
   z.record(z.string().min(1).max(256), z.string().max(65_536)),
 );

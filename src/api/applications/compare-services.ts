@@ -36,7 +36,7 @@ export interface ServiceChange
   };
 }
 
-export interface Comparing {
+interface Comparing {
   /** What runs. */
   readonly state: ClusterState;
   /** The same with the secrets and routes after the apply. `desired` has only the LRPs of others that may clash. */

@@ -11,7 +11,7 @@ import { setUp } from '../volume/backup.ts';
 import { findVolume } from '../volume/find.ts';
 import { volumeIfAny } from '../volume/new-data.ts';
 
-export interface DueBackup {
+interface DueBackup {
   readonly volume: string;
   /** Only what differs from the settings that the volume has. */
   readonly settings: Partial<BackupWish>;
@@ -48,7 +48,7 @@ export function withBackups(plan: ApplicationPlan, due: readonly DueBackup[]): A
   for (const { volume: name, settings } of due) {
     const more = Object.keys(settings).map((field) => ({
       field: `backup ${field}`,
-      after: field === 'target' ? settings.target : 'changed',
+      after: field === 'target' || field === 'schedule' ? settings[field] : 'changed',
     }));
     const place = volumes.findIndex((one) => one.name === name);
     const known = volumes[place];

@@ -39,7 +39,15 @@ function progressPrinter(cli: Cli): { show(view: ApplicationView): void; clear()
   const { stdout } = cli.io;
   if (stdout.isTTY === true && cli.format === 'table' && cli.flags.quiet !== true) {
     const draw = redrawer(cli.io);
-    return { show: ({ apply }) => draw(stepLines(apply.steps, stdout.columns)), clear: () => draw([]) };
+    let drawn = '';
+    return {
+      show({ apply }) {
+        const lines = stepLines(apply.steps, stdout.columns);
+        if (lines.join('\n') !== drawn) draw(lines);
+        drawn = lines.join('\n');
+      },
+      clear: () => draw([]),
+    };
   }
   let told: readonly string[] = [];
   let isFirst = true;
