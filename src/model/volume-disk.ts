@@ -7,7 +7,7 @@ import { drawnIdSchema, volumeNameSchema } from './volume.ts';
 export const volumeNotesMax = 64;
 
 /** A complete set that the records do not name, or that is of a later epoch than its volume's record. */
-export const foundSetSchema = z.object({
+const foundSetSchema = z.object({
   id: drawnIdSchema,
   volumeId: drawnIdSchema,
   domain: domainNameSchema,

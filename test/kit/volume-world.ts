@@ -22,7 +22,7 @@ import { socketPair } from './socket-pair.ts';
 
 export const dataVolume = { domain: 'default', name: 'data' } as const;
 
-export const volumeRecord = (change: Partial<Volume> = {}): Volume => ({
+const volumeRecord = (change: Partial<Volume> = {}): Volume => ({
   v: 1,
   ...dataVolume,
   id: 'v1',

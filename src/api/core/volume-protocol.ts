@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { cellIdSchema, domainNameSchema, processGuidSchema, taskGuidSchema } from '../../model/ids.ts';
 import { drawnIdSchema, volumeDriverSchema, volumeNameSchema } from '../../model/volume.ts';
 
-export const volumeReportMax = 256;
+const volumeReportMax = 256;
 
 const names = { domain: domainNameSchema, name: volumeNameSchema, volumeId: drawnIdSchema };
 
