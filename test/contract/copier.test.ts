@@ -18,7 +18,20 @@ import { socketPair } from '../kit/socket-pair.ts';
 const { signal } = new AbortController();
 const root = fs.mkdtempSync(join(tmpdir(), 'skep copier %HOME% '));
 afterAll(() => fs.rmSync(root, { recursive: true }));
-const rsync = rsyncCopier(systemClock);
+
+/** A search path whose rsync has only the capabilities that systemd leaves the agent. */
+function asInService(): string {
+  const unit = fs.readFileSync(new URL('../../packaging/skep.service', import.meta.url), 'utf8');
+  const kept = /^CapabilityBoundingSet=(.*)$/m
+    .exec(unit)?.[1]
+    ?.toLowerCase()
+    .replace(/ ?cap_/g, ',+');
+  const script = `#!/bin/sh\nPATH=\${PATH#*:} exec setpriv --inh-caps=-all --bounding-set=-all${kept} rsync "$@"\n`;
+  fs.writeFileSync(join(root, 'rsync'), script, { mode: 0o755 });
+  return `${root}:${process.env['PATH']}`;
+}
+
+const rsync = rsyncCopier(systemClock, asInService());
 const whole: CopyRun = { byContent: true, hasLinks: false, isLive: false };
 
 /** Throws the error of the receiver first, as a server does. */

@@ -30,6 +30,8 @@ const always = [
   '--modify-window=-1',
   '--timeout=1800',
 ];
+/** It costs far less than passing the same bytes through two agents and a server. */
+const compressed = ['--compress', '--compress-level=1'];
 /** In place of ssh: joins rsync to descriptor 3. Like ssh it ends with the receiver, because rsync waits for that. */
 const shell = `--rsh=sh -c 'exec 4<&0 2>&-; cat <&4 >&3 & exec cat <&3' sh`;
 
@@ -82,7 +84,7 @@ export function rsyncCopier(clock: Pick<Clock, 'now'>, searchPath = process.env[
         // rsync would take a name that begins with "#" or ";" for a comment.
         if (run.paths !== undefined)
           await fs.writeFile(list, run.paths.map((one) => `./${one}\0`).join(''), 'latin1');
-        const args = [...always, ...flagsOf(run, list), shell, `${path}/`, 'cell::set/'];
+        const args = [...always, ...compressed, ...flagsOf(run, list), shell, `${path}/`, 'cell::set/'];
         const { child, ended } = start(
           'rsync',
           args,

@@ -61,6 +61,7 @@ export function refreshed(volume: Volume, copy: Omit<DataSet, 'kind'>, pausedMs:
     ...volume,
     sets: [...volume.sets.filter(({ kind }) => kind !== 'standby'), { ...copy, kind: 'standby' }],
     spares,
+    bytes: copy.bytes,
     standby: volume.standby && { ...volume.standby, pause: { at: copy.at, ms: pausedMs }, failed: undefined },
   };
 }

@@ -75,7 +75,13 @@ async function copyAndSwitch(move: Move): Promise<void> {
       const next = switchData(withoutHold(volume), set, set.at);
       const sets = next.sets.map((one) => (one.id === volume.data ? { ...one, bytes: set.bytes } : one));
       const job = { ...move.job, switched, progress: { text: `starting on ${to}` } };
-      return { ...next, sets, job, spares: volume.spares?.filter(({ id }) => id !== set.id) };
+      return {
+        ...next,
+        sets,
+        job,
+        bytes: set.bytes,
+        spares: volume.spares?.filter(({ id }) => id !== set.id),
+      };
     };
     await move
       .save(change, { type: 'volume.moved', message: `moved from ${from} to ${to}` })

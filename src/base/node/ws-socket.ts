@@ -224,6 +224,9 @@ function parseTarget(url: string): Target {
   return { url, address: new URL(url).host, socketPath: undefined };
 }
 
+/** Masks only protect proxies that read along. Inside TLS none can, and a mask of zeros spares both ends a pass over each byte. */
+const noMask = (mask: Buffer): void => void mask.fill(0);
+
 /** Opens a WebSocket, as `Dial` in base/socket.ts says. Gives up after 15 s. */
 export const wsDial: Dial = (url, { signal, headers = {}, tls }) =>
   new Promise((resolve, reject) => {
@@ -235,7 +238,7 @@ export const wsDial: Dial = (url, { signal, headers = {}, tls }) =>
       perMessageDeflate: false,
       handshakeTimeout: handshakeDeadlineMs,
       headers,
-      ...(tls === undefined ? {} : tlsConnection(tls)),
+      ...(tls === undefined ? {} : { ...tlsConnection(tls), generateMask: noMask }),
       ...(socketPath === undefined ? {} : { createConnection: () => connect(socketPath) }),
     });
     const settled = (): void => signal.removeEventListener('abort', abort);

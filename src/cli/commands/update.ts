@@ -30,7 +30,7 @@ import { carryOut } from '../update/begin.ts';
 import { type PolicyFlags, policyOf, withPolicyFlags } from '../update/policy-flags.ts';
 import { resetFields, withResetFlags } from '../update/reset-flags.ts';
 import { type SteerFlags, steer, withSteerFlags } from '../update/steer.ts';
-import { keepStandby, refuseStandby, standbyFlag } from '../volume/standby.ts';
+import { refuseStandby, standbyFlag, thenKeepStandby } from '../volume/standby.ts';
 
 interface Flags extends AutoscaleFlags, LrpFlags, RouteOption, PolicyFlags, SteerFlags {
   readonly image?: string;
@@ -145,8 +145,13 @@ async function update(
   const work = wish === undefined ? Promise.resolve(0) : carryOut(cli, guid, wish, flags);
   if (standby && flags.plan === true) cli.note(`The volumes of ${guid} are to get a standby copy.`);
   if (flags.plan === true) return await work;
-  const code = await thenAddRoutes(cli, guid, routes, flags.routePort, work);
-  if (standby) await keepStandby(cli, guid);
+  const code = await thenAddRoutes(
+    cli,
+    guid,
+    routes,
+    flags.routePort,
+    standby ? thenKeepStandby(cli, guid, work) : work,
+  );
   if (code === 0) await tellRoutes(cli, routes);
   return code;
 }

@@ -2,7 +2,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import { buildDrained, buildTask } from '../../../test/kit/builders.ts';
 import { copyWorld } from '../../../test/kit/copy-world.ts';
-import { mountOf } from '../../../test/kit/volume-play.ts';
+import { buildVolume, mountOf } from '../../../test/kit/volume-play.ts';
 import { standbyCopyOf } from '../../api/core/standby.ts';
 import type { CellId, TaskGuid } from '../../model/ids.ts';
 import type { DataSet } from '../../model/volume.ts';
@@ -162,6 +162,19 @@ describe('a standby copy', () => {
       expect([world.cells.a, world.cells.c].map(({ folders }) => folders.sets.size)).toEqual([2, 4]);
     },
   );
+
+  test('is kept for a new volume, and for those of instances that come later', async () => {
+    const world = await copyWorld({ mounts: [mountOf('own', { each: true })] });
+    await world.skep('volume create fresh --standby');
+    expect((await world.skep('update db --standby')).text).toContain('standby copy of own.0 ');
+    const later = buildVolume('own.7', undefined);
+    await world.put(volumeKey(later), later);
+    await until(() => world.volume('own.7').standby);
+    expect([world.volume('fresh').standby, world.volume('data').standby]).toMatchObject([
+      { everyMs: 300_000 },
+      undefined,
+    ]);
+  });
 
   test('stays as it is when the pause runs out, and everybody hears of it', async () => {
     const world = await withCopy();

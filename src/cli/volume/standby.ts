@@ -126,6 +126,18 @@ export async function keepStandby(cli: Cli, guid: string): Promise<void> {
   );
 }
 
+/** An update may add the volumes, so the copy is asked for afterwards. || @param update gives the exit status */
+export async function thenKeepStandby(cli: Cli, guid: string, update: Promise<number>): Promise<number> {
+  let code: number | undefined;
+  try {
+    code = await update;
+  } finally {
+    if (code !== 0) cli.warn(`--standby was not applied. To do that alone: skep update ${guid} --standby`);
+  }
+  if (code === 0) await keepStandby(cli, guid);
+  return code;
+}
+
 const takeoverManual = `
 The writes since the last refresh of the copy are missing afterwards. Skep says which period
 that is, and asks. If the old home returns, Skep stops its instance and keeps its data aside;
