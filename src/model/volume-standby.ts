@@ -39,7 +39,6 @@ export type Standby = Readonly<z.infer<typeof standbySchema>>;
 
 /** The target held every change of the set `data` before the time `at`, by the clock of the home. */
 export const baselineSchema = z.object({ data: z.string(), at: z.number() });
-export type Baseline = Readonly<z.infer<typeof baselineSchema>>;
 
 /** A set that is being received, or that the next copy begins with. It never counts while it is listed as a spare. */
 export const spareSchema = z.object({

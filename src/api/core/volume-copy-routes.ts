@@ -10,7 +10,7 @@ const { everyMs, pauseLimitMs } = standbySettingSchema.shape;
 /** The volumes that a call was about, as people type them: the named one, and those that are mounted with it. */
 const volumes = z.array(z.string());
 
-export const takeoverSchema = z.object({
+const takeoverSchema = z.object({
   from: cellIdSchema,
   to: cellIdSchema,
   /** When the cluster lost the home. Absent: it is there, but its disk has lost the data. */
