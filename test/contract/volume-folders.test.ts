@@ -1,8 +1,17 @@
 /** What the folders of volumes promise, in memory and on XFS. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmdirSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { volumeFolders } from '../../src/agent/host/volume-folders.ts';
 import type { VolumeFolders } from '../../src/agent/volumes/folders.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
@@ -91,6 +100,22 @@ describe.each([
     expect((await refusal(folders.begin(names('b')))).code).toBe('Unavailable');
     expect(await folders.list()).toEqual([]);
   });
+});
+
+test('the size counts the files on overlayfs, where they have another device than their folders', async () => {
+  const top = mkdtempSync(join(disk.path, 'overlay-'));
+  const [dataDir, lower] = [join(top, 'merged'), mkdtempSync(join(tmpdir(), 'skep-lower-'))];
+  execFileSync('mkdir', ['merged', 'upper', 'work'], { cwd: top });
+  const layers = `lowerdir=${lower},upperdir=${top}/upper,workdir=${top}/work,xino=off`;
+  execFileSync('mount', ['-t', 'overlay', '-o', layers, 'overlay', dataDir]);
+  onTestFinished(() => {
+    execFileSync('umount', [dataDir]);
+    rmdirSync(lower);
+  });
+  const folders = volumeFolders({ dataDir, clock: systemClock });
+  await folders.begin(names('a'));
+  writeFileSync(join(folders.pathOf('a'), 'file'), 'x'.repeat(2 ** 20));
+  expect(await folders.size('a', call)).toBeGreaterThanOrEqual(2 ** 20);
 });
 
 // Node can neither set nor read extended attributes.

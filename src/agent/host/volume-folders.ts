@@ -117,9 +117,9 @@ class DiskFolders implements VolumeFolders {
 
   async size(id: string, { signal }: Call): Promise<number> {
     await this.#existing(id);
-    // du fails when a file vanishes meanwhile, but still prints the sum.
+    // du fails when a file vanishes meanwhile, but still prints the sum. With -x it would skip all files on overlayfs.
     const hasSum = (output: string) => /^\d+\s/.test(output);
-    return Number.parseInt(await run('du', ['-sxB1', `${this.pathOf(id)}/`], signal, hasSum), 10);
+    return Number.parseInt(await run('du', ['-sB1', `${this.pathOf(id)}/`], signal, hasSum), 10);
   }
 
   disk(): Promise<VolumeDisk> {
