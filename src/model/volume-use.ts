@@ -1,4 +1,5 @@
 /** The names of volumes, and which volumes an instance or a task mounts. */
+import type { ContainerOptions } from './container-options.ts';
 import { defaultDomain } from './defaults.ts';
 import type { Mount } from './mount.ts';
 import type { Volume } from './volume.ts';
@@ -91,5 +92,11 @@ export const mountFacts = ({ mounts = [] }: Pick<Mounting, 'mounts'>): (readonly
   mounts.map((mount) => [`mount ${mount.path}`, mountText(mount)]);
 
 /** The folders of an image's `VOLUME`s whose data goes with the container. A mount at a folder above does not help. */
-export const unmounted = (folders: readonly string[], { mounts = [] }: Pick<Mounting, 'mounts'>): string[] =>
-  folders.filter((folder) => !mounts.some(({ path }) => path === folder.replace(/\/+$/, '')));
+export function unmounted(
+  folders: readonly string[],
+  { mounts = [], tmpfs = [] }: Pick<Mounting, 'mounts'> & Pick<ContainerOptions, 'tmpfs'>,
+): string[] {
+  const bare = (path: string): string => path.replace(/\/+$/, '');
+  // Who puts a tmpfs there wants to keep nothing.
+  return folders.filter((folder) => ![...mounts, ...tmpfs].some(({ path }) => bare(path) === bare(folder)));
+}

@@ -69,6 +69,8 @@ export class ApplicationWorld {
   /** `db/0 2` for each container that a cell has started: the instance and its definition. */
   readonly started: string[] = [];
   readonly stopped: string[] = [];
+  /** The `VOLUME`s of every image. */
+  imageVolumes: readonly string[] = [];
   readonly #seen = new Set<string>();
   readonly #context: ApiContext;
   #term = new AbortController();
@@ -79,10 +81,16 @@ export class ApplicationWorld {
       serve: async () => undefined,
       isConnected: () => true,
       lateCells: () => [],
-      // Nobody listens on any port, and no image keeps data.
-      async openStream(_cellId, { kind }) {
+      // Nobody listens on any port, and only `imageVolumes` keep data.
+      openStream: async (_cellId, { kind }) => {
         const { left, right } = socketPair();
-        const held = { id: 'sha256:1', volumes: [], platform: { os: 'linux', arch: 'x64' } };
+        const held = {
+          id: 'sha256:1',
+          isFromRegistry: true,
+          entrypoint: [],
+          volumes: this.imageVolumes,
+          platform: { os: 'linux', arch: 'x64' },
+        };
         await right.send(
           packFrame('stdout', Buffer.from(JSON.stringify(kind === 'image' ? { held } : { taken: [] }))),
         );

@@ -12,11 +12,12 @@ import { secretOf } from '../../store/core/secrets.ts';
 import type { Versioned } from '../../store/core/state.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { removeSecret } from '../handlers/secrets.ts';
+import { foldersWithData } from '../volumes/image-data.ts';
 import { journal, put, write } from '../write.ts';
 import { announceVolumes, beginStep } from './begin-step.ts';
 import { afterSteps, failureOf } from './next-record.ts';
-import { isGoing, readRevision } from './records.ts';
-import { type Applying, nextSteps } from './steps.ts';
+import { isGoing, ownLrp, readRevision } from './records.ts';
+import { type Applying, guidOf, nextSteps } from './steps.ts';
 
 /** Time alone ends some steps. */
 const tickMs = 500;
@@ -90,6 +91,11 @@ async function advance(
   const { replica, clock } = context;
   const applying = (): Applying => ({ state: replica.state, application, revision, now: clock.now() });
   const { steps, due } = nextSteps(applying());
+  for (const [place, step] of steps.entries()) {
+    const hasEnded = step.state === 'done' && application.apply.steps[place]?.state === 'going';
+    if (hasEnded && step.action === 'create')
+      steps[place] = await withDataWarning(context, application, step, call);
+  }
   const refused = new Map<number, unknown>();
   const later = steps.filter((step) => step.state === 'waiting' && !due.includes(step));
   if (due.length > 0) await announceVolumes(context, applying(), later, call);
@@ -115,6 +121,24 @@ async function advance(
       puts: [put(applicationKey(next.name), next)],
       result: undefined,
     }));
+}
+
+/** Docker Compose keeps the `VOLUME`s of an image, and Skep does not. Only a cell that has the image knows them. */
+async function withDataWarning(
+  context: ApiContext,
+  application: Application,
+  step: Step,
+  { signal }: Call,
+): Promise<Step> {
+  const guid = guidOf(application, step.name);
+  const lrp = guid && ownLrp(context.replica.state, application.name, guid);
+  // If no cell answers now, the plan of the first update still asks.
+  const folders = lrp ? await foldersWithData(context, lrp, signal).catch(() => []) : [];
+  if (folders.length === 0) return step;
+  return {
+    ...step,
+    text: `its data in ${folders.join(', ')} is lost with each container: mount a volume or a tmpfs there`,
+  };
 }
 
 /** @param mayFree another step goes on, and may give up the name or the port that this one needs */

@@ -195,3 +195,20 @@ test('volumes that a later service mounts together get one home', async () => {
   const { volumes } = await world.call('getApplication', { params });
   expect(volumes.map(({ home }) => home)).toEqual(Array(2).fill(world.instance('both')?.cellId));
 });
+
+test('a new service says where its image keeps data that no volume holds', async () => {
+  const world = await ApplicationWorld.begin();
+  world.imageVolumes = ['/data'];
+  const { apply } = await world.up(
+    buildShop([
+      buildService('bare'),
+      buildService('cache', { tmpfs: [{ path: '/data' }] }),
+      buildService('db', { mounts: [{ kind: 'volume', volume: 'data', path: '/data' }] }),
+    ]),
+  );
+  expect(apply.steps.map(({ state, text }) => `${state}: ${text}`)).toEqual([
+    'done: its data in /data is lost with each container: mount a volume or a tmpfs there',
+    'done: 1 of 1 ready',
+    'done: 1 of 1 ready',
+  ]);
+});

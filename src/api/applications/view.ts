@@ -71,7 +71,7 @@ export function applicationRow(seeing: Seeing, application: Application): Applic
       ...routes.map((route) => route.name),
       ...published.map(
         ({ hostPort, protocol, hostOnly }) =>
-          `${hostOnly ? '127.0.0.1' : ''}:${hostPort}${protocol === 'udp' ? '/udp' : ''}`,
+          `${hostOnly ? '127.0.0.1' : '*'}:${hostPort}${protocol === 'udp' ? '/udp' : ''}`,
       ),
     ],
     ...(counted.length > 0 && {

@@ -8,7 +8,6 @@ import { startLoop } from '../../base/loop.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { Secret, SecretUse } from '../../model/secret.ts';
 import { secretText } from '../../model/secret-use.ts';
-import { unmounted } from '../../model/volume-use.ts';
 import { clipReason } from '../../model/workload.ts';
 import { secretKey } from '../../store/core/keys.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
@@ -16,7 +15,7 @@ import { dueSecrets, whySkipped } from '../../store/core/secrets.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { rolloutRoutes } from '../core/rollout-routes.ts';
 import { startUpdate } from '../handlers/updates.ts';
-import { ImageDesk, runningImages } from '../images.ts';
+import { foldersWithData } from '../volumes/image-data.ts';
 import { journal, nounOf, put, write } from '../write.ts';
 
 /** Resolves when the signal has aborted. */
@@ -79,18 +78,6 @@ async function begin(
     message: clipReason(`new version of ${due.map(secretText).join(', ')}`),
   });
   await startUpdate(context, { params: { guid: lrp.guid }, body }, call);
-}
-
-/** The data in a `VOLUME` of the image goes with the container, unless a mount is there. Only an operator may decide that. */
-async function foldersWithData(context: ApiContext, lrp: DesiredLrp, signal: AbortSignal): Promise<string[]> {
-  const desk = new ImageDesk(context);
-  const running = runningImages(context.replica.state, lrp);
-  const answers = await Promise.all(running.map(([cellId, image]) => desk.held([cellId], image, signal)));
-  const images = answers.flatMap((held) => [...held.values()].flatMap((image) => image ?? []));
-  if (running.length > 0 && images.length === 0) {
-    throw new SkepError('Unavailable', 'no cell said whether its containers hold data');
-  }
-  return unmounted([...new Set(images.flatMap(({ volumes }) => volumes))], lrp);
 }
 
 async function skip(

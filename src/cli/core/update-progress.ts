@@ -33,7 +33,9 @@ function phaseNews(guid: string, { phase, before, from, to, of, until, problem }
     case 'watching': {
       const left = Math.ceil(((until ?? at) - at) / 1_000) * 1_000;
       const time = left <= 0 ? '' : ` for ${formatDuration(left)}`;
-      return [`${plural(of, 'instance')} of ${guid} run definition ${to}. Skep watches them${time}`];
+      return [
+        `${plural(of, 'instance')} of ${guid} ${of === 1 ? 'runs' : 'run'} definition ${to}. Skep watches them${time}`,
+      ];
     }
     case 'returning': {
       const what = problem?.code === 'before' ? 'stays as it is' : `goes back to definition ${from}`;
