@@ -1,7 +1,10 @@
 /** The rows that can be played, in the order in which all of them are. */
 import type { RowDefinition } from '../row.ts';
+import { composeApplication } from './application.ts';
 import { asymmetric, blips, cellLost, lostTwice, massLoss, zombie } from './cells.ts';
+import { mariadbCopies, sqliteCopies } from './copies.ts';
 import { diskFull } from './disks.ts';
+import { postgresLedger } from './postgres.ts';
 import { oldReads } from './reads.ts';
 import { restored, restoredWithout } from './restore.ts';
 import { edgeHostLost, routesMove, visitorsWait } from './routes.ts';
@@ -42,4 +45,8 @@ export const rows: readonly RowDefinition[] = [
   routesMove,
   edgeHostLost,
   visitorsWait,
+  postgresLedger,
+  mariadbCopies,
+  sqliteCopies,
+  composeApplication,
 ];

@@ -1,0 +1,31 @@
+/** Types the commands of the manual on a server, and shows them with their answers. */
+import { eventually } from '../../kit/e2e-cluster.ts';
+import type { Row } from '../row.ts';
+import { must, shell } from './rig.ts';
+
+/** Returns all that the command printed. Throws for another exit status. */
+export async function types(row: Row, command: string, status = 0): Promise<string> {
+  const { code, stdout } = await shell('h1', `exec 2>&1; ${command}`, 600_000);
+  const lines = stdout.replaceAll(row.prefix, 'APP').trimEnd().split('\n');
+  row.say([`# ${command.replaceAll(row.prefix, 'APP')}`, ...lines].join(`\n${' '.repeat(16)}`));
+  if (code !== status) throw new Error(`${command}: status ${code}: ${stdout.slice(-1_000)}`);
+  return stdout;
+}
+
+/** Returns what the command says before its question, and only then agrees. */
+export async function decides(row: Row, command: string): Promise<string> {
+  const question = await eventually(`${command} asks`, 60_000, async () => {
+    const { stdout } = await shell('h1', `exec 2>&1; ${command}`);
+    if (!stdout.includes('nobody can answer')) throw new Error(stdout);
+    return stdout;
+  });
+  await types(row, `${command} --yes`);
+  return question;
+}
+
+/** Removes the LRPs of a row, and then its volumes. */
+export async function clearAway(guids: readonly string[], volumes: readonly string[]): Promise<void> {
+  for (const guid of guids) await must('h1', `skep rm ${guid} --yes`);
+  for (const volume of volumes)
+    await eventually(`${volume} is removed`, 60_000, () => must('h1', `skep volume rm ${volume} --yes`));
+}

@@ -1,0 +1,179 @@
+/** Row 43: the five services of ../shop run from their Compose file while customers order. */
+import { randomBytes } from 'node:crypto';
+import { cpSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import type { LoadReport } from '../../kit/connection-load.ts';
+import { eventually } from '../../kit/e2e-cluster.ts';
+import { hosts } from '../hosts/cluster.ts';
+import { clearAway, types } from '../hosts/operator.ts';
+import { addressOf, must, rootOf, spots } from '../hosts/rig.ts';
+import { loadImage, mountDisks } from '../hosts/storage.ts';
+import type { Row, RowDefinition } from '../row.ts';
+import { shown } from './services.ts';
+
+const files = fileURLToPath(new URL('../shop', import.meta.url));
+const services = { proxy: 1, web: 3, worker: 1, db: 1, redis: 1 };
+
+class Shop {
+  /** The orders that a customer was told of. */
+  readonly orders = new Set<string>();
+  readonly row: Row;
+
+  constructor(row: Row) {
+    this.row = row;
+  }
+
+  guidOf(service: string): string {
+    return `${this.row.prefix}_${service}`;
+  }
+
+  /** The folder gives the application its name. */
+  types(command: string, status = 0): Promise<string> {
+    return types(this.row, `cd ${this.row.prefix}; ${command}`, status);
+  }
+
+  async hostsOf(...names: string[]): Promise<string[]> {
+    const all = await Promise.all(names.map((name) => this.row.instances(this.guidOf(name))));
+    return all.flat().map(({ cellId }) => cellId ?? '');
+  }
+
+  async runs(except: readonly string[] = []): Promise<void> {
+    for (const [name, count] of Object.entries(services))
+      await this.row.untilRunning(this.guidOf(name), count, 120_000, except);
+  }
+
+  /** Customers order at the published port of a host, from before the work until after it. */
+  async serves(host: string, work = async (): Promise<unknown> => undefined): Promise<LoadReport> {
+    const load = await spots.load('client', `http://${addressOf(host)}:8080/`, { everyMs: 200 });
+    try {
+      await this.row.wait(3_000);
+      await work();
+      await this.row.wait(3_000);
+    } finally {
+      const { answers, asked, failed } = await load.stop();
+      for (const answer of Object.keys(answers)) this.orders.add(answer.split(' ')[1] ?? answer);
+      this.row.say(`${asked} requests; ${shown(failed)}`);
+    }
+    return await load.stop();
+  }
+
+  /** New orders go through, and each order so far is in PostgreSQL and has passed the worker. */
+  async isWhole(what: string): Promise<void> {
+    const before = this.orders.size;
+    const { failed } = await this.serves('h1');
+    this.row.holds(
+      `it takes orders ${what}`,
+      failed.length === 0 && this.orders.size > before,
+      shown(failed),
+    );
+    const inside = (service: string, command: string): Promise<string> =>
+      must('h1', `skep exec ${this.guidOf(service)} -- ${command}`);
+    await eventually('the worker has emptied the queue', 60_000, async () => {
+      if (Number(await inside('redis', 'redis-cli LLEN queue')) !== 0) throw new Error('not yet');
+    });
+    const stored = await inside('db', `psql -U postgres -Atc 'SELECT id FROM orders'`);
+    const done = await inside('redis', 'redis-cli LRANGE done 0 -1');
+    const missing = [...this.orders].filter((id) => !stored.includes(id) || !done.includes(id));
+    this.row.count(`of ${this.orders.size} orders, missing in PostgreSQL or Redis`, missing.length, 0);
+  }
+}
+
+async function firstUp(shop: Shop): Promise<void> {
+  const { row } = shop;
+  const folder = join(rootOf('h1') ?? '', 'root', row.prefix);
+  const password = randomBytes(12).toString('hex');
+  cpSync(files, folder, { recursive: true });
+  writeFileSync(join(folder, '.env'), `DB_PASSWORD=${password}\n`);
+  const said = [
+    await shop.types('skep up --plan', 11),
+    await shop.types('skep up --yes'),
+    await shop.types('skep up --plan'),
+    await shop.types(`skep apps ${row.prefix}`),
+    await must('h1', `skep export ${row.prefix}`),
+  ];
+  row.holds('plans and the export hide the password', !said.join().includes(password));
+  row.count('hosts that it runs on', new Set(await shop.hostsOf(...Object.keys(services))).size, 3, true);
+  await shop.isWhole('after skep up');
+}
+
+async function update(shop: Shop): Promise<void> {
+  const { row } = shop;
+  const edit = `sed -i 's/VERSION: one/VERSION: two/' compose.yaml; sed -i 's/access_log off;/& gzip on;/' nginx.conf`;
+  const from = Date.now();
+  const { asked, failed, answers } = await shop.serves('h1', () => shop.types(`${edit}; skep up --yes`));
+  row.count(`of ${asked} requests during an update of web and proxy, failed`, failed.length, 0);
+  const versions = Object.keys(answers).map((answer) => answer.split(' ')[0]);
+  row.holds(
+    'the old version answers first and the new one last',
+    `${versions[0]} ${versions.at(-1)}` === 'one two',
+  );
+  const started = row.lab.engines.events.filter(({ action, at }) => action === 'start' && at > from);
+  const names = started.map(({ guid }) => guid.replace(shop.guidOf(''), '')).join(' ');
+  row.holds('it replaces only those, in the order of depends_on', names === 'web web web proxy', names);
+  await shop.isWhole('after the update');
+}
+
+/** A host without volumes stays off until its instances run elsewhere. */
+async function loseWebHost(shop: Shop): Promise<void> {
+  const { row } = shop;
+  const homes = await shop.hostsOf('db', 'redis');
+  const victim = (await shop.hostsOf('web')).find((host) => !homes.includes(host));
+  if (victim === undefined) throw new Error('each instance of web runs beside a database');
+  row.say(`${victim} loses its power`);
+  let start = async (): Promise<void> => undefined;
+  const { longestSilenceMs } = await shop.serves(row.others(victim)[0] ?? '', async () => {
+    const cutAt = Date.now();
+    start = await row.cutPower(victim);
+    await shop.runs([victim]);
+    row.time('a host of web loses its power → all instances run on the others', Date.now() - cutAt, 30_000);
+  });
+  row.time('the longest time without an answer', longestSilenceMs, 20_000);
+  await start();
+  await row.lab.cluster.whole();
+  await shop.isWhole('after that');
+}
+
+/** The database waits for its data. */
+async function loseDatabaseHost(shop: Shop): Promise<void> {
+  const { row } = shop;
+  const [victim = ''] = await shop.hostsOf('db');
+  row.say(`${victim} loses its power`);
+  await shop.serves(row.others(victim)[0] ?? '', async () => {
+    const start = await row.cutPower(victim);
+    await row.wait(12_000);
+    if (victim !== 'h1') await shop.types(`skep apps ${row.prefix} || true`);
+    await start();
+    const onAt = Date.now();
+    await row.lab.cluster.whole();
+    await row.startedElsewhere(shop.guidOf('db'), 0, onAt - 5_000, 60_000);
+    await shop.runs();
+    row.time('the host of PostgreSQL has power again → all instances run', Date.now() - onAt, 60_000);
+  });
+  await shop.isWhole('after that');
+}
+
+async function downAndUp(shop: Shop): Promise<void> {
+  const { row } = shop;
+  await shop.types(`skep down ${row.prefix} --yes`);
+  const left = (await row.lab.engines.running()).filter(({ guid }) => guid.startsWith(row.prefix));
+  row.count('containers after skep down', left.length, 0);
+  await shop.types('skep up --yes');
+  await shop.isWhole('after skep down and skep up');
+}
+
+export const composeApplication: RowDefinition = {
+  id: 43,
+  fault:
+    'a Compose file of five services is updated, loses hosts, and goes down and up while customers order',
+  hasLoad: false,
+  async play(row) {
+    const shop = new Shop(row);
+    for (const name of Object.keys(services)) row.replaced.add(shop.guidOf(name));
+    await mountDisks();
+    for (const image of ['nginx', 'postgres', 'redis']) await loadImage(image, hosts);
+    for (const step of [firstUp, update, loseWebHost, loseDatabaseHost, downAndUp]) await step(shop);
+    await shop.types(`skep down ${row.prefix} --forget --yes`);
+    await clearAway([], [`${row.prefix}/db-data`, `${row.prefix}/redis-data`]);
+  },
+};

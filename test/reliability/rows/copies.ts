@@ -1,0 +1,148 @@
+/**
+ * Rows 41 and 42: a database is taken over, moved and restored again and again while it keeps a ledger. One database
+ * lies on XFS and one on ext4, and both go through their rounds at the same time.
+ */
+import { outside, timeAfter } from '../checker/periods.ts';
+import { type Dialect, Ledger } from '../hosts/ledger.ts';
+import { clearAway, decides, types } from '../hosts/operator.ts';
+import { rig } from '../hosts/rig.ts';
+import { homes, imageOf, loadImage, mountDisks } from '../hosts/storage.ts';
+import type { Row, RowDefinition } from '../row.ts';
+
+interface Database extends Dialect {
+  readonly image: string;
+  /** The end of `skep run`. */
+  readonly options: string;
+}
+
+const mariadb: Database = {
+  image: 'mariadb',
+  options: `-m 512 -v data:/var/lib/mysql --ready tcp:3306 -- mariadbd --no-defaults --datadir=/var/lib/mysql --skip-name-resolve --innodb-log-file-size=8M`,
+  client: ['mariadb', '--no-defaults', '--batch', '--unbuffered', '--skip-column-names', 'test'],
+  schema: 'CREATE TABLE ledger (id int PRIMARY KEY, note varchar(200) UNIQUE) ENGINE=InnoDB;',
+  check: { sql: 'CHECK TABLE ledger EXTENDED;', sound: /^test\.ledger\tcheck\tstatus\tOK$/ },
+};
+
+/** Many checkpoints make both files change all the time. The stop of the container kills the client. */
+const sqlite: Database = {
+  image: 'sqlite',
+  options: '-v data:/data --init -- sleep 1000000',
+  client: [
+    'sqlite3',
+    '-bail',
+    ...['.timeout 10000', '.output /dev/null', 'PRAGMA wal_autocheckpoint = 50', '.output'].flatMap(
+      (line) => ['-cmd', line],
+    ),
+    '/data/ledger.db',
+  ],
+  schema: 'PRAGMA journal_mode = WAL; CREATE TABLE ledger (id INTEGER PRIMARY KEY, note TEXT UNIQUE);',
+  check: { sql: 'PRAGMA journal_mode; PRAGMA integrity_check;', sound: /^wal\nok$/ },
+};
+
+const rounds = 10;
+const standbyCells = { XFS: 'h2', ext4: 'h3' } as const;
+
+interface Lane {
+  readonly row: Row;
+  readonly ledger: Ledger;
+  readonly db: string;
+  readonly volume: string;
+  readonly home: string;
+  readonly other: string;
+}
+
+/** What one step has cost. The database has passed its own check. */
+interface Outcome {
+  /** Missing rows of which nobody was told. */
+  readonly untold: number;
+  readonly missing: number;
+}
+
+async function outcomeOf({ ledger }: Lane, from = Infinity): Promise<Outcome> {
+  const { missing } = await ledger.audit();
+  return { untold: outside(missing, { from }).length, missing: missing.length };
+}
+
+/** The old home is only cut off, so the ledger goes on there until the copy runs. */
+async function takeOver(lane: Lane): Promise<Outcome> {
+  const { row, db, volume, home, other } = lane;
+  await types(row, `skep volume standby ${volume} --cell ${other} --now`);
+  const back = row.lose(home);
+  const cutAt = Date.now();
+  await rig('partition', home);
+  // Until then the command refuses, because the home does not count as lost.
+  await row.wait(7_000);
+  const question = await decides(row, `skep volume takeover ${volume}`);
+  await row.startedElsewhere(db, 0, cutAt, 60_000);
+  await rig('heal', home);
+  back();
+  return await outcomeOf(lane, timeAfter('Writes from', question));
+}
+
+async function moveHome(lane: Lane): Promise<Outcome> {
+  const { row, volume, home } = lane;
+  await row.took(`${home} is back`, Date.now(), 60_000, () =>
+    types(row, `skep volume move ${volume} ${home}`),
+  );
+  return await outcomeOf(lane);
+}
+
+async function restore(lane: Lane): Promise<Outcome> {
+  const { row, volume } = lane;
+  await types(row, `skep volume backup ${volume}`);
+  const question = await decides(row, `skep volume restore ${volume}`);
+  return await outcomeOf(lane, timeAfter('All writes since', question));
+}
+
+async function playLane(row: Row, database: Database, type: keyof typeof homes): Promise<void> {
+  const app = `${row.prefix}-${type.toLowerCase()}`;
+  const [db, volume, home, other] = [`${app}-db`, `${app}/data`, homes[type], standbyCells[type]];
+  const ledger = new Ledger(row.lab.engines, db, database);
+  const lane = { row, ledger, db, volume, home, other };
+  row.replaced.add(db);
+  await loadImage(database.image, [home, other]);
+  await types(row, `skep volume create ${volume} --cell ${home}`);
+  await types(row, `skep run ${db} ${imageOf(database.image)} --app ${app} --pull never ${database.options}`);
+  const steps = { takeovers: takeOver, moves: moveHome, restores: restore };
+  const outcomes = new Map(Object.keys(steps).map((name) => [name, [] as Outcome[]]));
+  try {
+    await ledger.start();
+    await types(
+      row,
+      `skep volume backup ${volume} --to /var/backups/skep/${app} --schedule never >/dev/null`,
+    );
+    for (let round = 1; round <= rounds; round++) {
+      for (const [name, step] of Object.entries(steps)) outcomes.get(name)?.push(await step(lane));
+      row.say(`${type}, round ${round}: ${JSON.stringify([...outcomes.values()].map((all) => all.at(-1)))}`);
+    }
+  } finally {
+    await ledger.stop();
+  }
+  for (const [name, all] of outcomes) {
+    // A takeover or restore that leaves no row out has not used the copy.
+    const good = all.filter(({ untold, missing }) => untold === 0 && (name === 'moves' || missing > 0));
+    row.count(
+      `${type}: ${name} with a sound database and every row that was promised`,
+      good.length,
+      rounds,
+      true,
+    );
+  }
+  row.count(`${type}: acknowledged rows`, ledger.acknowledged, 60 * rounds, true);
+  await clearAway([db], [volume]);
+}
+
+const rowOf = (id: number, name: string, database: Database): RowDefinition => ({
+  id,
+  fault: `${name} is taken over, moved and restored ${rounds} times on XFS and on ext4 while it is written`,
+  hasLoad: false,
+  async play(row) {
+    await mountDisks();
+    await loadImage(database.image, []);
+    const ends = await Promise.allSettled([playLane(row, database, 'XFS'), playLane(row, database, 'ext4')]);
+    for (const end of ends) if (end.status === 'rejected') throw end.reason;
+  },
+});
+
+export const mariadbCopies = rowOf(41, 'MariaDB', mariadb);
+export const sqliteCopies = rowOf(42, 'SQLite in WAL mode', sqlite);
