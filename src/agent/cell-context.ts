@@ -19,6 +19,7 @@ import type { CapacitySettings } from './core/capacity.ts';
 import type { SpecOwner } from './core/container-spec.ts';
 import type { CreateEmulator } from './emulator.ts';
 import type { Engine } from './engine.ts';
+import type { Foreign } from './foreign.ts';
 import type { HealthChecks } from './health-monitor.ts';
 import type { Host, HostTroubles, Installer, Meter, OpenHostShell, Witness } from './host.ts';
 import type { HostPorts, PortRange } from './host-ports.ts';
@@ -31,6 +32,7 @@ import type { Runtime } from './runtime.ts';
 import type { CellSecrets } from './secrets/cell-secrets.ts';
 import type { SecretFolder } from './secrets/folder.ts';
 import type { ServerRole } from './server-role.ts';
+import type { AdoptedVolumes } from './volumes/adopted.ts';
 import type { CellMounts } from './volumes/cell-mounts.ts';
 import type { CellVolumes } from './volumes/cell-volumes.ts';
 import type { Copier } from './volumes/copier.ts';
@@ -84,6 +86,8 @@ export interface CellOptions {
   readonly hostPaths?: HostPaths | undefined;
   /** Absent: this cell makes no backups, exports and imports. */
   readonly backupTools?: BackupTools | undefined;
+  /** Absent: this cell adopts no Docker volumes. */
+  readonly foreign?: Foreign | undefined;
   readonly meter: Meter;
   /** Looks into a container that never became healthy. */
   readonly witness?: Witness | undefined;
@@ -131,6 +135,7 @@ export interface CellContext {
   readonly secrets: CellSecrets;
   readonly volumes: CellVolumes;
   readonly mounts: CellMounts;
+  readonly adopted: AdoptedVolumes;
   /** Limits how many containers are created at once. */
   readonly creations: Limit;
   readonly checks: HealthChecks;

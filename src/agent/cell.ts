@@ -38,6 +38,7 @@ import { CellSecrets } from './secrets/cell-secrets.ts';
 import { Tasks } from './tasks.ts';
 import { Upgrades } from './upgrades.ts';
 import { Usage } from './usage.ts';
+import { AdoptedVolumes } from './volumes/adopted.ts';
 import { volumeAsks } from './volumes/asks.ts';
 import { CellMounts } from './volumes/cell-mounts.ts';
 import { CellVolumes } from './volumes/cell-volumes.ts';
@@ -216,6 +217,7 @@ class RunningCell implements Cell {
         units: () => [this.#instances, this.#tasks],
       }),
       volumes,
+      adopted: new AdoptedVolumes(this.#options.foreign, () => this.#cell),
       mounts: new CellMounts({ ...this.#options, cell: () => this.#cell, assigned: () => this.#assigned }),
       creations: limit(config.maxCreations ?? defaultMaxCreations),
       checks: healthChecks({ clock, prober, runtime, engine, witness, pauses: volumes.pauses }),

@@ -39,6 +39,7 @@ import { debugState } from './handlers/debug-state.ts';
 import { listDefinitions } from './handlers/definitions.ts';
 import { listDomains, listEvents, upsertDomain } from './handlers/domains.ts';
 import { getDrain } from './handlers/drain.ts';
+import { importSecret, surveyEngines } from './handlers/foreign.ts';
 import {
   addRouteCertificate,
   getHttpsSettings,
@@ -145,6 +146,8 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   removeStandby,
   getTakeover,
   takeOverVolume,
+  surveyEngines,
+  importSecret,
   setLrpStandby,
   listCells,
   getCell,

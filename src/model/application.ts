@@ -1,8 +1,10 @@
 /** An application: services, volumes, routes and secrets that are planned, applied and removed together. It is a domain. */
+
 import { z } from 'zod';
 import { applicationLimits as limits, lrpNameOf } from './application-names.ts';
 import { networkNameSchema } from './container-network.ts';
 import { desiredLrpSpecSchema } from './desired-lrp.ts';
+import { dockerVolumePatternSchema } from './docker-volume.ts';
 import { rolloutAtOnceMax } from './rollout.ts';
 import { routeName, routeSpecSchema } from './route.ts';
 import { secretKindSchema, secretNameSchema } from './secret.ts';
@@ -64,8 +66,8 @@ const volumeSchema = z.strictObject({
   standby: standbySettingSchema.or(z.literal(false)).optional(),
   /** `true`: it must exist already. */
   external: z.boolean().optional(),
-  /** The name of a Docker volume. If a cell has one and this volume is new, it is adopted where it lies. */
-  adopt: volumeNameSchema.optional(),
+  /** The name of a Docker volume, perhaps with `{{.Task.Slot}}`. If a cell has one and this volume is new, it is adopted where it lies. */
+  adopt: dockerVolumePatternSchema.optional(),
   /** The client fills it from this folder, once, while it is new. `digest` changes when the folder does. */
   fill: z
     .strictObject({ folder: z.string().min(1).max(4_096), digest: z.string().min(1).max(128) })

@@ -30,6 +30,7 @@ export const eventTypes = [
   'certificate.expiring',
   'certificate.changed',
   'secret.set',
+  'secret.imported',
   'secret.removed',
   'file.set',
   'file.removed',

@@ -101,6 +101,8 @@ export const volumeSchema = z.object({
     .optional(),
   backup: volumeBackupSchema.optional(),
   restored: restoredDataSchema.optional(),
+  /** One of its sets is a Docker volume. That stays where it is, also when the set is removed. */
+  adopted: z.object({ name: z.string(), cellId: cellIdSchema, set: drawnIdSchema }).optional(),
   createdAt: z.number(),
 });
 export type Volume = Readonly<z.infer<typeof volumeSchema>>;

@@ -46,6 +46,11 @@ export function fakeVolumeFolders(clock: Pick<Clock, 'now'>): FakeVolumeFolders 
       const label = { id, volumeId, domain, name, epoch, isComplete: false, at: clock.now() };
       sets.set(id, { label, files: old?.files ?? new Map() });
     },
+    async adopt(names, docker) {
+      await this.begin(names);
+      await change(names.id, { isComplete: true, hasCounted: true, docker });
+    },
+    sizeAt: async () => 4_096,
     async rename(id, newId) {
       if (sets.has(newId)) fail('Unavailable', `set ${newId} exists`);
       await this.begin(existing(id).label);

@@ -68,6 +68,8 @@ export type ContainerMount = { readonly target: string; readonly isReadOnly: boo
       readonly isFilled?: boolean;
       /** Other file systems below it stay out, because the engine would not make them read-only. */
       readonly isAlone?: boolean;
+      /** It is this volume of the engine, or a part of it. */
+      readonly adopted?: { readonly name: string; readonly isWhole: boolean };
     }
   | {
       readonly kind: 'driver';

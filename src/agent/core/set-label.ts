@@ -16,6 +16,8 @@ export const setLabelSchema = z.object({
   hasCounted: z.boolean().optional(),
   /** The cell has learned that another set counts since this epoch. */
   replacedIn: z.number().int().optional(),
+  /** Its files are those of this Docker volume. `isApart`: on another file system than the other sets. */
+  docker: z.object({ name: z.string(), path: z.string(), isApart: z.boolean().optional() }).optional(),
   /** When this file was written, in ms since 1970. */
   at: z.number(),
 });

@@ -29,7 +29,7 @@ import {
 } from './image-store.ts';
 import { ensureImage } from './images.ts';
 import { KnownContainers } from './known-containers.ts';
-import { fillFolders } from './mounts.ts';
+import { fillFolders, keepAdopted } from './mounts.ts';
 import { testSource } from './registry-sources.ts';
 
 /** On a busy disk, the engine needs long to create a container. */
@@ -76,6 +76,7 @@ export function dockerRuntime(options: DockerRuntimeOptions): Runtime {
       return engine.call({ what, signal, deadlineMs: createDeadlineMs }, async (docker, abortSignal) => {
         // A copy that has begun must end before a container starts on it, so nothing cancels it.
         await fillFolders(docker, spec.mounts ?? [], (...helper) => createOf(docker, spec.image, ...helper));
+        await keepAdopted(spec.mounts ?? [], (...helper) => createOf(docker, spec.image, ...helper));
         return (await createOf(docker, spec.image, name, settings, abortSignal)).id;
       });
     },

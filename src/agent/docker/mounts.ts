@@ -19,6 +19,14 @@ function mountSettings(mount: ContainerMount): Docker.MountSettings {
     const VolumeOptions = volumeOptions(mount.driver, mount.options, !mount.isFilled);
     return { Type: 'volume', Source: mount.name, ...place, VolumeOptions };
   }
+  // The engine prunes no volume that a container mounts by its name.
+  if (mount.adopted?.isWhole === true)
+    return {
+      Type: 'volume',
+      Source: mount.adopted.name,
+      ...place,
+      VolumeOptions: volumeOptions('local', {}, true),
+    };
   const BindOptions = { Propagation: 'rprivate', NonRecursive: true } as const;
   return { Type: 'bind', Source: mount.source, ...place, ...(mount.isAlone === true && { BindOptions }) };
 }
@@ -57,6 +65,24 @@ export async function fillFolders(
   }
 }
 
-function unlessMissing(error: unknown): void {
+export const keeperOf = (volume: string): string => `skep-keeps-${volume}`;
+
+/** A container that never starts mounts each adopted volume. So `docker volume prune` spares it while nothing runs. */
+export async function keepAdopted(
+  mounts: readonly ContainerMount[],
+  create: Parameters<typeof fillFolders>[2],
+): Promise<void> {
+  for (const mount of mounts) {
+    if (mount.kind !== 'folder' || mount.adopted === undefined) continue;
+    const Mounts = [mountSettings({ ...mount, adopted: { ...mount.adopted, isWhole: true } })];
+    const settings = { Entrypoint: ['none'], HostConfig: { NetworkMode: 'none', Mounts } };
+    await create(keeperOf(mount.adopted.name), settings).catch((error: unknown) => {
+      // Podman has no status for a name that is taken.
+      if (engineStatus(error) !== 409 && engineStatus(error) !== 500) throw error;
+    });
+  }
+}
+
+export function unlessMissing(error: unknown): void {
   if (engineStatus(error) !== 404) throw error;
 }

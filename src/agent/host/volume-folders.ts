@@ -17,6 +17,8 @@ const labelName = 'set.json';
 /** It shows that the right disk is mounted. */
 const markName = '.skep-volumes';
 const pausePrefix = '.paused-';
+/** Beside the files of an adopted Docker volume. It goes with that, so a new one of the same name is not taken for it. */
+const adoptedMark = (path: string, id: string): string => join(dirname(path), `skep-set-${id}`);
 const xfs = 0x58465342;
 const btrfs = 0x9123683e;
 
@@ -39,6 +41,8 @@ export function volumeFolders(options: Options): VolumeFolders {
 class DiskFolders implements VolumeFolders {
   readonly root: string;
   readonly #options: Options;
+  /** By set. */
+  readonly #adoptedPaths = new Map<string, string>();
   #probed: { readonly device: number; readonly canSnapshot: Promise<boolean> } | undefined;
 
   constructor(options: Options) {
@@ -47,7 +51,7 @@ class DiskFolders implements VolumeFolders {
   }
 
   pathOf(id: string): string {
-    return join(this.#folderOf(id), 'data');
+    return this.#adoptedPaths.get(id) ?? join(this.#folderOf(id), 'data');
   }
 
   async list(): Promise<SetLabel[]> {
@@ -60,8 +64,22 @@ class DiskFolders implements VolumeFolders {
   }
 
   async read(id: string): Promise<SetLabel | undefined> {
-    const data = await onDisk(`read set ${id}`, () => orMissing(fs.stat(this.pathOf(id))));
-    return data?.isDirectory() === true ? await this.#label(id) : undefined;
+    const label = await this.#label(id);
+    const stat = (path: string) => onDisk(`read set ${id}`, () => orMissing(fs.stat(path)));
+    if (label?.docker && (await stat(adoptedMark(label.docker.path, id))) === undefined) return undefined;
+    return (await stat(this.pathOf(id)))?.isDirectory() === true ? label : undefined;
+  }
+
+  adopt(names: SetNames, { name, path }: Parameters<VolumeFolders['adopt']>[1]): Promise<void> {
+    return onDisk(`adopt the Docker volume ${name}`, async () => {
+      await this.#makeRoot();
+      const [own, other] = await Promise.all([fs.stat(this.root), fs.stat(path)]);
+      await fs.mkdir(this.#folderOf(names.id), { mode: 0o700 });
+      await fs.writeFile(adoptedMark(path, names.id), '', { flush: true });
+      await syncFolder(dirname(path));
+      const docker = { name, path, ...(own.dev !== other.dev && { isApart: true }) };
+      await this.#write({ ...names, isComplete: true, hasCounted: true, docker });
+    });
   }
 
   async begin({ id, volumeId, domain, name, epoch }: SetNames): Promise<void> {
@@ -106,20 +124,27 @@ class DiskFolders implements VolumeFolders {
   /** The data is renamed first, so half of it never passes for a set. The label goes last, so a later try finds the rest. */
   async remove(id: string, { signal }: Call): Promise<void> {
     const folder = this.#folderOf(id);
-    const removed = join(folder, 'removed');
+    const [data, removed] = [join(folder, 'data'), join(folder, 'removed')];
     const rm = (path: string) => run('rm', ['-rf', '--one-file-system', '--', path], signal);
     await rm(removed);
     // On a full disk even a rename may fail, and then removing matters most.
-    await fs.rename(this.pathOf(id), removed).catch(() => rm(this.pathOf(id)));
+    await fs.rename(data, removed).catch(() => rm(data));
     await rm(removed);
+    const { docker } = (await this.#label(id)) ?? {};
+    if (docker !== undefined) await fs.rm(adoptedMark(docker.path, id), { force: true });
     await rm(folder);
+    this.#adoptedPaths.delete(id);
   }
 
-  async size(id: string, { signal }: Call): Promise<number> {
+  async size(id: string, call: Call): Promise<number> {
     await this.#existing(id);
+    return await this.sizeAt(this.pathOf(id), call);
+  }
+
+  async sizeAt(path: string, { signal }: Call): Promise<number> {
     // du fails when a file vanishes meanwhile, but still prints the sum. With -x it would skip all files on overlayfs.
     const hasSum = (output: string) => /^\d+\s/.test(output);
-    return Number.parseInt(await run('du', ['-sB1', `${this.pathOf(id)}/`], signal, hasSum), 10);
+    return Number.parseInt(await run('du', ['-sB1', `${path}/`], signal, hasSum), 10);
   }
 
   disk(): Promise<VolumeDisk> {
@@ -158,7 +183,9 @@ class DiskFolders implements VolumeFolders {
     const path = join(this.#folderOf(id), labelName);
     const text = await onDisk(`read set ${id}`, () => orMissing(fs.readFile(path, 'utf8')));
     try {
-      return setLabelSchema.parse({ ...(JSON.parse(text ?? '') as object), id });
+      const label = setLabelSchema.parse({ ...(JSON.parse(text ?? '') as object), id });
+      if (label.docker !== undefined) this.#adoptedPaths.set(id, label.docker.path);
+      return label;
     } catch {
       return undefined;
     }

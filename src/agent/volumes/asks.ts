@@ -21,6 +21,8 @@ export function volumeAsks(cell: CellContext, options: CellOptions): StreamServi
         case 'send':
         case 'receive':
           return await copies.serve(socket, ask, signal);
+        case 'foreign':
+          return await sendData(socket, await cell.adopted.answer(ask.foreign, signal));
         case 'ready':
           return await serveReady(cell, socket, ask, signal);
       }

@@ -171,8 +171,20 @@ export class CellMounts {
   }
 
   async #addSet(prepared: Prepared, { record, mount }: Use): Promise<void> {
-    const { folders } = this.#options.cell().volumes;
-    const place = { kind: 'folder', target: mount.path, isReadOnly: mount.readOnly === true } as const;
+    const {
+      volumes: { folders },
+      adopted,
+      signal,
+    } = this.#options.cell();
+    const label = await onDisk(() => folders.read(record.data));
+    if (label === undefined) throw new MountWait(`${folders.pathOf(record.data)} is missing`);
+    await adopted.requireAlone(label, signal);
+    const place = {
+      kind: 'folder',
+      target: mount.path,
+      isReadOnly: mount.readOnly === true,
+      ...(label.docker && { adopted: { name: label.docker.name, isWhole: mount.subpath === undefined } }),
+    } as const;
     const { path: root } = await onDisk(() => this.#paths.resolve(folders.pathOf(record.data)));
     if (mount.subpath === undefined) {
       const isTaken = prepared.mounts.some((one) => one.kind === 'folder' && one.source === root);

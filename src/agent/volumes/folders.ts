@@ -18,7 +18,7 @@ export interface VolumeDisk {
 export interface VolumeFolders {
   /** The folder that holds all sets. */
   readonly root: string;
-  /** The folder with the data of a set. It need not exist. */
+  /** The folder with the data of a set. It need not exist. That of an adopted set is known once its label was read. */
   pathOf(id: string): string;
   /** Folders without a readable label are left out. */
   list(): Promise<SetLabel[]>;
@@ -29,6 +29,8 @@ export interface VolumeFolders {
    * copy can go on. Throws `InvalidStateTransition` for a set that has counted, or that belongs to another volume.
    */
   begin(names: SetNames): Promise<void>;
+  /** Makes a complete set of a Docker volume. Its files stay where they are, also when the set is removed. */
+  adopt(names: SetNames, volume: { readonly name: string; readonly path: string }): Promise<void>;
   /** Gives a set another id, and makes it incomplete. It refuses what `begin` refuses. */
   rename(id: string, newId: string): Promise<void>;
   /** Writes all data of the set to the disk, and then marks it as complete. */
@@ -44,6 +46,7 @@ export interface VolumeFolders {
   remove(id: string, call: Call): Promise<void>;
   /** The bytes that its files take. This walks through all of them. */
   size(id: string, call: Call): Promise<number>;
+  sizeAt(path: string, call: Call): Promise<number>;
   disk(): Promise<VolumeDisk>;
   /** Notes that the cell pauses a container, so that the next agent continues it if this one dies. */
   notePause(containerId: string, isPaused: boolean): Promise<void>;

@@ -168,6 +168,7 @@ export class VolumeKeeper {
       if (await pause(clock, inUseMs, signal)) this.#loop.wake();
       return;
     }
+    await this.#cell.adopted.release(id, signal);
     await volumes.folders.remove(id, { signal });
     log.info('volume.set_deleted', { set: id });
     await links.request('reportVolumes', { sizes: [], deleted: [id] }, { signal });

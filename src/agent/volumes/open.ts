@@ -106,6 +106,7 @@ async function takeSnapshot(opening: Opening, isUpdate: boolean): Promise<Asked[
   const { volumes } = cell;
   const { folders } = volumes;
   if (!(await onDisk(() => folders.disk())).canSnapshot) return 'none';
+  if ((await onDisk(() => folders.read(record.data)))?.docker?.isApart === true) return 'none';
   const id = randomName(cell.rng);
   const text = volumeText(record);
   opening.onWait(`the cell makes a snapshot of volume ${text} first`);

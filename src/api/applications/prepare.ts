@@ -1,4 +1,5 @@
 /** Compares what somebody wishes with what runs. The plan shows the result, and the apply stores it. */
+
 import { createHash } from 'node:crypto';
 import { SkepError } from '../../base/core/errors.ts';
 import { type ApplicationSpec, inDependencyOrder } from '../../model/application.ts';
@@ -13,11 +14,13 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { admitService } from '../admit-service.ts';
 import { type ApiContext, currentState, type HandlerInput, replicaDeadlineMs } from '../context.ts';
 import { pushedId } from '../copies/pushed.ts';
+import type { Adoption } from '../core/adoption.ts';
 import type { Difference } from '../core/plan-shapes.ts';
 import { admitRoute, refuseSameServerName } from '../handlers/routes.ts';
 import { pinImage } from '../images.ts';
 import { mountNotes } from '../volumes/notes.ts';
 import { readBeforeWrite } from '../write.ts';
+import { findAdoptions, withAdopted } from './adopt.ts';
 import { checkedRoute, compareRoutes, goneRoutes, type RouteChange } from './compare-routes.ts';
 import { compareServices, refusalOf, type ServiceChange } from './compare-services.ts';
 import { existingApplication, ownLrp, readRevision } from './records.ts';
@@ -44,6 +47,7 @@ export interface Prepared {
   readonly routes: readonly RouteChange[];
   readonly secrets: readonly ComparedSecret[];
   readonly volumes: readonly VolumeChange[];
+  readonly adoptions: readonly Adoption[];
   readonly differences: Difference[];
   readonly warnings: readonly string[];
   readonly hasChanges: boolean;
@@ -69,7 +73,7 @@ export async function prepare(
   const guids = guidsOf(application, spec);
   refuseOwned(state, spec, guids);
   refuseUnknownNetworks(state, spec);
-  const basis = basisOf(state, application, spec);
+  const seen = basisOf(state, application, spec);
   const running = new Map(
     [...guids].flatMap((guid) => ownLrp(state, name, guid) ?? []).map((lrp) => [lrp.guid, lrp]),
   );
@@ -77,12 +81,20 @@ export async function prepare(
   refuseOwnedSecrets(state, name, secrets);
   const digests = earlier?.digests ?? (await digestsOf(context, spec, running, wish.pull, signal));
   const target = revisionOf(spec, (current?.number ?? 0) + 1, { running, secrets, digests });
-  const withVolumes = withParts(state, { volumes: volumesAfter(state, target) });
+  const adoptions = await findAdoptions(context, target, wish, signal);
+  const withVolumes = withParts(state, {
+    volumes: withAdopted(volumesAfter(state, target), name, adoptions),
+  });
   const after = stateAfter(withVolumes, application, target, secrets);
   const now = context.clock.now();
   const services = compareServices({ state, after, application, current, target, now });
   const routes = compareRoutes(state, application, target);
-  const volumes = compareVolumes(state, application, target, { services, refill: wish.refill, now });
+  const volumes = compareVolumes(state, application, target, {
+    services,
+    refill: wish.refill,
+    adoptions,
+    now,
+  });
   const differences = ownDifferences(application, current, target);
   const warnings = await admitPorts(context, after, target, services, signal);
   const hasChanges =
@@ -98,10 +110,14 @@ export async function prepare(
     routes,
     secrets,
     volumes,
+    adoptions,
     differences,
     warnings,
     hasChanges,
-    basis,
+    basis:
+      adoptions.length === 0
+        ? seen
+        : `${seen}-${hashOf(adoptions.map((one) => [one.name, one.cellId])).slice(0, 12)}`,
   };
 }
 

@@ -82,6 +82,7 @@ export function refuseUnknownNetworks(state: ClusterState, { externalNetworks }:
   if (name === undefined) return;
   const named = [...(state.settings?.value.networks ?? []), name].join(',');
   throw new SkepError('ResourceNotFound', `the network ${name} is external, but no application has it`, {
+    field: `spec.externalNetworks.${externalNetworks.indexOf(name)}`,
     hint: `start the application that has it first, or create it: skep brain settings networks=${named}`,
   });
 }

@@ -1,4 +1,5 @@
 /** The volumes of an application. It creates them and changes their settings, but never removes one. */
+
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import type { ApplicationVolume } from '../../model/application.ts';
@@ -10,6 +11,7 @@ import { volumeKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../context.ts';
+import type { Adoption } from '../core/adoption.ts';
 import type { ApplicationPlan } from '../core/application-shapes.ts';
 import type { Difference } from '../core/plan-shapes.ts';
 import { withStandby } from '../core/standby.ts';
@@ -28,24 +30,31 @@ export const volumesIn = ({ volumes }: ClusterState, domain: string): Volume[] =
 const mountedBy = (lrps: readonly (DesiredLrp | undefined)[]): Set<string> =>
   new Set(lrps.flatMap((lrp) => (lrp === undefined ? [] : volumeMounts(lrp).map(({ volume }) => volume))));
 
-const isForEach = ({ services, volumes }: Revision, name: string): boolean =>
+export const isForEach = ({ services, volumes }: Revision, name: string): boolean =>
   services.some(({ lrp }) =>
     volumeMounts(lrp).some((mount) => mount.volume === name && (mount.each ?? lrp.everyCell)),
   ) && !volumes.some((one) => one.name === name && one.driver);
 
 /** The volumes that one entry of the file stands for. */
-function recordsOf(state: ClusterState, target: Revision, name: string): Volume[] {
+export function recordsOf(state: ClusterState, target: Revision, name: string): Volume[] {
   if (isForEach(target, name))
     return volumesIn(state, target.name).filter((one) => one.name.startsWith(`${name}.`));
   const volume = volumeOf(state, { domain: target.name, name });
   return volume === undefined ? [] : [volume];
 }
 
+interface Compared {
+  readonly services: readonly ServiceChange[];
+  readonly refill: readonly string[];
+  readonly adoptions: readonly Adoption[];
+  readonly now: number;
+}
+
 export function compareVolumes(
   state: ClusterState,
   application: Application | undefined,
   target: Revision,
-  { services, refill, now }: { services: readonly ServiceChange[]; refill: readonly string[]; now: number },
+  { services, refill, adoptions, now }: Compared,
 ): VolumeChange[] {
   const had = mountedBy(services.map(({ before }) => before));
   const wanted = mountedBy(services.map(({ next }) => next));
@@ -54,12 +63,14 @@ export function compareVolumes(
     const entry = listed.get(name) ?? { name };
     const records = recordsOf(state, target, name);
     const [volume] = records;
-    refuseVolume(target, entry, volume);
+    const adopts = adoptions.filter((one) => one.entry === name);
+    refuseVolume(target, entry, volume !== undefined || adopts.length > 0);
     const { fill } = entry;
     const differences =
       records.length === 0
         ? settingsOfNew(entry)
         : records.flatMap((one) => standbyDifferences(entry, one, now)).slice(0, 1);
+    if (adopts.length > 0) return [{ name, action: 'adopt', adopts, differences }];
     if (fill !== undefined && (volume === undefined || volume.isNew === true))
       return [{ name, action: 'fill', folder: fill.folder, differences }];
     if (volume === undefined)
@@ -95,12 +106,16 @@ export function volumesAfter(
     : withParts(state.volumes, { all: new Map([...state.volumes.all, ...made]) });
 }
 
-function refuseVolume(target: Revision, entry: ApplicationVolume, volume: Volume | undefined): void {
+function refuseVolume(target: Revision, entry: ApplicationVolume, exists: boolean): void {
   const text = volumeText({ domain: target.name, name: entry.name });
-  if (volume === undefined && entry.external === true) {
-    throw new SkepError('ResourceNotFound', `volume ${text} is external, but it does not exist`, {
-      hint: `to create it: skep volume create ${text}`,
-    });
+  if (!exists && entry.external === true) {
+    throw new SkepError(
+      'ResourceNotFound',
+      `volume ${text} is external, but it does not exist, and no cell has a Docker volume of its name`,
+      {
+        hint: `to create it: skep volume create ${text}`,
+      },
+    );
   }
   const isShared = entry.driver !== undefined;
   const problem =

@@ -42,6 +42,9 @@ export const routeRights: { readonly [N in RouteName]: Right } = {
   planApplication: 'change',
   applyApplication: 'change',
   removeApplication: 'change',
+  surveyEngines: 'change',
+  // It reaches into a container. The handler asks for `change` too.
+  importSecret: 'console',
   listTasks: 'read',
   desireTask: 'change',
   getTask: 'read',

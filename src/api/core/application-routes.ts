@@ -1,10 +1,14 @@
 /** Routes for applications. */
+
 import { z } from 'zod';
 import { applicationNameSchema, applicationSpecSchema } from '../../model/application.ts';
 import { applicationLimits } from '../../model/application-names.ts';
 import { revisionNumberSchema } from '../../model/application-record.ts';
+import { cellIdSchema } from '../../model/ids.ts';
+import { secretNameSchema } from '../../model/secret.ts';
 import { volumeNameSchema } from '../../model/volume.ts';
 import { applicationPlanSchema, applicationRowSchema, applicationViewSchema } from './application-shapes.ts';
+import { surveySchema, surveyWishShape, swarmSecretShape } from './foreign-shapes.ts';
 import { paths } from './paths.ts';
 
 const params = z.object({ name: applicationNameSchema });
@@ -18,6 +22,10 @@ const wishShape = {
   pull: z.boolean().default(false),
   /** Volumes whose data the client replaces by their folders. */
   refill: z.array(volumeNameSchema).max(applicationLimits.volumes).default([]),
+  /** By new volume: the cell whose Docker volume it gets, where several have one. */
+  adopt: z.record(volumeNameSchema, cellIdSchema).optional(),
+  /** New volumes that begin empty, whatever Docker volumes the cells have. */
+  empty: z.array(volumeNameSchema).max(applicationLimits.volumes).optional(),
 };
 
 /** `id` names the apply in `getApplication`. Absent: there was nothing to do. */
@@ -67,5 +75,14 @@ export const applicationRoutes = {
     params,
     query: z.strictObject({ forget: z.stringbool().default(false) }),
     response: begun,
+  },
+  /** Asks every cell for its Swarm node, for these Docker volumes, and for the containers that run on them. */
+  surveyEngines: { ...paths.surveyEngines, body: z.strictObject(surveyWishShape), response: surveySchema },
+  /** Makes a new secret from one that Swarm has given to a running container. The value stays in the cluster. */
+  importSecret: {
+    ...paths.importSecret,
+    params: z.object({ name: secretNameSchema }),
+    body: z.strictObject({ cellId: cellIdSchema, ...swarmSecretShape }),
+    response: z.object({ revision: z.number(), version: z.number() }),
   },
 } as const;

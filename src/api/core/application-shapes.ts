@@ -1,9 +1,11 @@
 /** What the API answers about applications. No answer holds the value of a secret. */
+
 import { z } from 'zod';
 import { actualLrpSchema } from '../../model/actual-lrp.ts';
 import { applySchema, revisionFactsSchema, stepSchema } from '../../model/application-record.ts';
-import { processGuidSchema } from '../../model/ids.ts';
+import { cellIdSchema, processGuidSchema } from '../../model/ids.ts';
 import { secretKindSchema } from '../../model/secret.ts';
+import { dockerVolumeSchema } from './foreign-shapes.ts';
 import { differenceSchema, planSchema } from './plan-shapes.ts';
 
 const healthShape = {
@@ -118,8 +120,18 @@ export const applicationPlanSchema = z.object({
   volumes: z.array(
     z.object({
       name: z.string(),
-      action: z.enum(['create', 'update', 'fill', 'outdated', 'refill', 'leave']),
+      action: z.enum(['create', 'adopt', 'update', 'fill', 'outdated', 'refill', 'leave']),
       folder: z.string().optional(),
+      /** With `adopt`: the Docker volumes that it gets. `name` is the volume, or that of one instance. */
+      adopts: z
+        .array(
+          z.object({
+            name: z.string(),
+            cellId: cellIdSchema,
+            volume: dockerVolumeSchema.pick({ name: true, bytes: true, users: true }),
+          }),
+        )
+        .optional(),
       differences: z.array(differenceSchema),
     }),
   ),

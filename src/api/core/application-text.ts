@@ -1,6 +1,8 @@
 /** The plan of an application and the steps of its apply in words, for the command line and the terminal UI. */
+
 import type { Step } from '../../model/application-record.ts';
 import { instanceName } from '../../model/instance-name.ts';
+import { foundText } from './adoption.ts';
 import type { ApplicationPlan, ServicePlan } from './application-shapes.ts';
 import { differenceText } from './definition-diff.ts';
 import type { Difference } from './plan-shapes.ts';
@@ -102,12 +104,28 @@ function serviceEntry(service: ServicePlan): Entry {
   ];
 }
 
-function volumeEntry({ name, action, folder, differences }: ApplicationPlan['volumes'][number]): Entry {
+function volumeEntry({
+  name,
+  action,
+  folder,
+  differences,
+  adopts = [],
+}: ApplicationPlan['volumes'][number]): Entry {
   const details = differences.map(changeText);
   switch (action) {
     case 'create':
     case 'update':
       return [signs[action], `volume ${name}`, ...details];
+    case 'adopt':
+      return [
+        '+',
+        `volume ${name}`,
+        ...adopts.map(
+          (one) => `${one.name === name ? '' : `${one.name} `}adopts the Docker volume ${foundText(one)}`,
+        ),
+        'Its files stay where they are. While nothing runs on it, `docker system prune --volumes` deletes them',
+        ...details,
+      ];
     case 'fill':
       return ['+', `volume ${name}`, `filled once from ${folder}`, ...details];
     case 'outdated':

@@ -37,6 +37,8 @@ export const paths = {
   getTask: { method: 'GET', path: '/v1/tasks/:guid' },
   cancelTask: { method: 'POST', path: '/v1/tasks/:guid/cancel' },
   deleteTask: { method: 'DELETE', path: '/v1/tasks/:guid' },
+  surveyEngines: { method: 'POST', path: '/v1/engine-survey' },
+  importSecret: { method: 'POST', path: '/v1/secrets/:name/import' },
   listSecrets: { method: 'GET', path: '/v1/secrets' },
   getSecret: { method: 'GET', path: '/v1/secrets/:name' },
   setSecret: { method: 'PUT', path: '/v1/secrets/:name' },

@@ -93,8 +93,11 @@ export function removalLines(volume: VolumeView, isLost: boolean, now: Millis): 
   const data = bytes === undefined ? 'its data' : `${sizeText(bytes)} of data`;
   const copy = sets.findLast(({ kind }) => kind === 'standby');
   const older = sets.filter(({ kind }) => kind !== 'standby').length;
+  const { adopted } = volume;
   const sentences = [
-    `This removes volume ${text}${home === undefined ? '' : `, and deletes ${data} on ${home}`}${isAway ? ' if that cell returns' : ''}.`,
+    `This removes volume ${text}${home === undefined || adopted?.set === volume.data ? '' : `, and deletes ${data} on ${home}`}${isAway ? ' if that cell returns' : ''}.`,
+    adopted &&
+      `The Docker volume ${adopted.name} on ${adopted.cellId} stays with its files, and \`skep up\` would adopt it again. To delete it there: docker volume rm ${adopted.name}`,
     driver && 'Its files stay where the driver keeps them.',
     copy && `It also deletes the copy on ${copy.cellId} from ${spanOf(now - copy.at)} ago.`,
     copy && isLost && `To go on with that copy instead: skep volume takeover ${text}`,

@@ -1,4 +1,5 @@
 /** Lists, plans, applies and removes applications. applications/applier.ts carries out the steps. */
+
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
@@ -10,6 +11,7 @@ import { volumeText } from '../../model/volume-use.ts';
 import { clipReason } from '../../model/workload.ts';
 import { applicationKey, revisionKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { adoptVolumes } from '../applications/adopt.ts';
 import { afterApply, afterDown } from '../applications/next-record.ts';
 import { planAnswer } from '../applications/plan.ts';
 import { type Prepared, prepare, runningBasis, specOf } from '../applications/prepare.ts';
@@ -115,6 +117,7 @@ export const applyApplication: Handler<'applyApplication'> = async (
   refuseUnfilled(prepared);
   const lrps = [...target.services.map(({ lrp }) => lrp), ...services.flatMap(({ before }) => before ?? [])];
   await storeSecrets(context, call, name, secrets, lrps);
+  await adoptVolumes(context, call, name, prepared.adoptions);
   await settleVolumes(context, call, target);
   const author = authorOf(context, call);
   const { revision } = await write(context, call, [applicationKey(name)], ([record]) => {

@@ -39,7 +39,7 @@ export function volumeRemoval(state: ClusterState, volume: Volume, isLost: boole
   const all = [...(home === undefined ? [] : [{ id: data, cellId: home }]), ...sets, ...spares];
   const how = isLost
     ? `given up with its data on ${home}`
-    : home
+    : home && volume.adopted?.set !== data
       ? `removed with its data on ${home}`
       : 'removed';
   return { next: undefined, sets: all.map(({ id, cellId }) => ({ id, cellId, volumeId })), message: how };

@@ -24,7 +24,7 @@ export function volumeView(state: ClusterState, volume: Volume, now: Millis): Vo
     ...volume,
     text: volumeText(volume),
     ...homeState(state, volume),
-    ...(disk && { folder: `${disk.folder}/${volume.data}/data` }),
+    ...(disk && volume.adopted?.set !== volume.data && { folder: `${disk.folder}/${volume.data}/data` }),
     ...(disk?.freeMb !== undefined && { freeBytes: disk.freeMb * 2 ** 20 }),
     users: usersOf(state, volume),
     mountedBy: [...new Set(mounters)],

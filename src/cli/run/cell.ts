@@ -6,6 +6,7 @@ import { type Cell, type CellConfig, startCell } from '../../agent/cell.ts';
 import { meteredRuntime, readCell } from '../../agent/cell-metrics.ts';
 import { dockerNetworks } from '../../agent/docker/docker-networks.ts';
 import { dockerRuntime } from '../../agent/docker/docker-runtime.ts';
+import { foreignEngine } from '../../agent/docker/foreign-engine.ts';
 import { imageEngine } from '../../agent/docker/image-engine.ts';
 import type { CreateEmulator } from '../../agent/emulator.ts';
 import { hostDevices } from '../../agent/host/host-devices.ts';
@@ -131,13 +132,14 @@ function cellConfig({ config, version }: AgentContext): CellConfig {
   };
 }
 
-function mountParts({ config, clock }: AgentContext) {
+function mountParts({ config, clock, log }: AgentContext) {
   const { dataDir, cell } = config;
   const folders = volumeFolders({ dataDir, volumeDir: cell.volumeDir, clock });
   const dockerHost = config.dockerHost ?? process.env['DOCKER_HOST'];
   const own = [dataDir, folders.root, config.socket];
   return {
     volumeFolders: folders,
+    foreign: foreignEngine({ dockerHost: config.dockerHost || undefined, clock, log }),
     copier: rsyncCopier(clock),
     hostPaths: hostPaths({ ...cell, dockerHost, own }),
   };

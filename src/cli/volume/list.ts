@@ -78,6 +78,7 @@ function volumeLines(volume: VolumeView, now: number, paint: Paint): string[] {
       'Driver',
       driver && [driver.name, ...options].join(' ').replace(/(pass\w*|secret\w*)=[^,\s]*/gi, '$1=…'),
     ],
+    ['Adopted', adoptedText(volume)],
     ['Folder', volume.isNew === true ? undefined : volume.folder],
     ['Epoch', driver ? undefined : `${volume.epoch}`],
     ['Created', `${formatAge(volume.createdAt, now)} ago`],
@@ -96,3 +97,7 @@ function volumeLines(volume: VolumeView, now: number, paint: Paint): string[] {
     ]),
   ];
 }
+
+const adoptedText = ({ adopted, data }: VolumeView): string | undefined =>
+  adopted &&
+  `the Docker volume ${adopted.name} on ${adopted.cellId}${adopted.set === data ? '' : ', which has older data now'}`;

@@ -84,7 +84,10 @@ async function oneSet(cli: Cli, name: string, which: string): Promise<Doomed> {
   });
   const set = volume?.sets.find((one) => one.id === which || setName(volume, one) === `${text}@${which}`);
   if (volume !== undefined && set !== undefined) {
-    const question = `This deletes ${setName(volume, set)}: ${setText(set, cli.io.clock.now())}.`;
+    const question =
+      volume.adopted?.set === set.id
+        ? `This gives up ${setName(volume, set)}. Its files stay in the Docker volume ${volume.adopted.name} on ${set.cellId}.`
+        : `This deletes ${setName(volume, set)}: ${setText(set, cli.io.clock.now())}.`;
     return { text, question, done, query: { ifId: volume.id, set: set.id } };
   }
   if (volume === undefined || !isEpoch) {

@@ -1,5 +1,7 @@
 /** The volumes of an application: those that the file declares, and those that its writable folders become. */
+
 import type { ApplicationVolume } from '../../../model/application.ts';
+import { dockerVolumePatternSchema } from '../../../model/docker-volume.ts';
 import { fillTemplates } from '../../../model/templates.ts';
 import type { Volume } from '../read/project.ts';
 import { localPathOf } from './disk.ts';
@@ -49,7 +51,9 @@ export class Volumes {
     const isNumbered = volume.name.search(perInstance) >= 0;
     const isLocal = driver === 'local' && Object.keys(options).length === 0;
     const name = this.#ownName(dockerName);
-    const adopt = isNumbered ? undefined : dockerName;
+    const adopt = isNumbered
+      ? dockerVolumePatternSchema.safeParse(this.#withStack(volume.name)).data
+      : dockerName;
     this.#add(
       { name, adopt, external, driver: isLocal ? undefined : { name: driver, options }, ...settings },
       spot,
@@ -67,11 +71,18 @@ export class Volumes {
     return dockerName.startsWith(prefix) && /^[a-z\d]/i.test(rest) ? rest : dockerName;
   }
 
-  #withoutTemplates(name: string, spot: Spot): string {
-    const domain = this.#job.project.name;
-    const plain = name.replace(perInstance, '');
+  /** Fills in the name of the stack. Templates for one instance stay. */
+  #withStack(name: string): string {
     const unknown = { guid: '{{', labels: {}, index: 0, instanceGuid: '{{', cellId: '{{', arch: '{{' };
-    const filled = fillTemplates(plain, { ...unknown, domain });
+    return name.replace(/\{\{[^{}]*\}\}/g, (template) =>
+      template.search(perInstance) >= 0
+        ? template
+        : fillTemplates(template, { ...unknown, domain: this.#job.project.name }),
+    );
+  }
+
+  #withoutTemplates(name: string, spot: Spot): string {
+    const filled = this.#withStack(name.replace(perInstance, ''));
     if (!filled.includes('{{')) return filled.replace(/^[._-]+/, '');
     spot
       .at('name')

@@ -1,0 +1,85 @@
+/** Reads what the engine holds for Swarm and Compose. */
+import { constants } from 'node:fs';
+import { open, readFile } from 'node:fs/promises';
+import type Docker from 'dockerode';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { secretMaxBytes } from '../../model/secret-use.ts';
+import type { Foreign } from '../foreign.ts';
+import { identityOf } from './container-view.ts';
+import type { DockerRuntimeOptions } from './docker-runtime.ts';
+import { connectEngine, findEngine } from './engine.ts';
+import { keeperOf, unlessMissing } from './mounts.ts';
+
+export function foreignEngine({ dockerHost, clock, log }: DockerRuntimeOptions): Foreign {
+  const engine = connectEngine({ address: findEngine(dockerHost), clock, log });
+  return {
+    async node(signal) {
+      const call = { what: 'ask the engine for its name', signal };
+      const info = await engine.getJson<{ Name?: string; Swarm?: { NodeID?: string } }>(call, '/info');
+      return { hostname: info.Name ?? '', nodeId: info.Swarm?.NodeID || undefined };
+    },
+    async volumes(signal) {
+      type Listed = { Volumes?: Docker.VolumeInspectInfo[] | null };
+      const { Volumes } = await engine.getJson<Listed>({ what: 'list volumes', signal }, '/volumes');
+      return (Volumes ?? []).map(({ Name, Driver, Options, Mountpoint }) => ({
+        name: Name,
+        path: Driver === 'local' && Object.keys(Options ?? {}).length === 0 ? Mountpoint : undefined,
+      }));
+    },
+    async users(volume, signal) {
+      const what = `list the containers on volume ${volume}`;
+      const listed = await engine.call({ what, signal }, (docker, abortSignal) =>
+        docker.listContainers({ filters: { volume: [volume] }, abortSignal }),
+      );
+      return listed
+        .filter(({ Labels }) => identityOf(Labels) === undefined)
+        .map(({ Names, Id, Labels }) => ({
+          name: (Names[0] ?? Id).replace(/^\//, ''),
+          service: Labels['com.docker.swarm.service.name'],
+          slot: Number(/\.(\d+)\.\w+$/.exec(Labels['com.docker.swarm.task.name'] ?? '')?.[1]) || undefined,
+        }));
+    },
+    release: (volume, signal) =>
+      engine.call({ what: `release volume ${volume}`, signal }, (docker, abortSignal) =>
+        docker.getContainer(keeperOf(volume)).remove({ v: true, abortSignal }).catch(unlessMissing),
+      ),
+    async secret(container, secret, signal) {
+      const what = `inspect container ${container.slice(0, 12)}`;
+      const { State, Config } = await engine.call({ what, signal }, (docker, abortSignal) =>
+        docker.getContainer(container).inspect({ abortSignal }),
+      );
+      if (!State.Running || Config.Labels['com.docker.swarm.task.id'] === undefined)
+        throw new SkepError(
+          'ResourceNotFound',
+          `container ${container.slice(0, 12)} is no running task of Swarm`,
+        );
+      return await readSecret(State.Pid, secret).catch((cause: unknown) => {
+        const message = `cannot read the secret from container ${container.slice(0, 12)}: ${messageOf(cause)}`;
+        throw new SkepError('ResourceNotFound', message);
+      });
+    },
+  };
+}
+
+/** `docker cp` shows a secret as an empty file, and an image may have no `cat`. So this reads the mount of the process. */
+async function readSecret(pid: number, secret: string): Promise<Uint8Array> {
+  const mounts = (await readFile(`/proc/${pid}/mountinfo`, 'utf8'))
+    .split('\n')
+    .map((line) => line.split(' '));
+  const [, , device, , escaped] = mounts.find(([, , , root]) => root === `/${secret}`) ?? [];
+  if (escaped === undefined) throw new Error('it does not mount it');
+  const path = escaped.replace(/\\([0-7]{3})/g, (_all, code: string) =>
+    String.fromCharCode(Number.parseInt(code, 8)),
+  );
+  const file = await open(`/proc/${pid}/root${path}`, constants.O_RDONLY | constants.O_NONBLOCK);
+  try {
+    const facts = await file.stat();
+    // The container could have put a link into the path, and that would lead to a file of the host.
+    const minor = (facts.dev & 0xff) | ((facts.dev >>> 12) & 0xfff00);
+    if (`${(facts.dev >>> 8) & 0xfff}:${minor}` !== device || !facts.isFile() || facts.size > secretMaxBytes)
+      throw new Error(`${path} is not the file that Swarm has mounted`);
+    return await file.readFile();
+  } finally {
+    await file.close();
+  }
+}

@@ -1,0 +1,19 @@
+/** The interface to what the container engine of this host holds for others, such as Swarm and Compose. */
+import type { ForeignContainer } from '../api/core/foreign-shapes.ts';
+
+export interface ForeignVolume {
+  readonly name: string;
+  /** Its folder on this host. Undefined: a driver or options say where its files are. */
+  readonly path: string | undefined;
+}
+
+export interface Foreign {
+  node(signal: AbortSignal): Promise<{ readonly hostname: string; readonly nodeId?: string | undefined }>;
+  volumes(signal: AbortSignal): Promise<ForeignVolume[]>;
+  /** The containers that mount the volume, have not ended, and do not belong to Skep. */
+  users(volume: string, signal: AbortSignal): Promise<ForeignContainer[]>;
+  /** Removes the container that keeps the engine from pruning an adopted volume. */
+  release(volume: string, signal: AbortSignal): Promise<void>;
+  /** The value of a secret that Swarm has given to a running container. It reads no other file. */
+  secret(container: string, secret: string, signal: AbortSignal): Promise<Uint8Array>;
+}

@@ -1,0 +1,105 @@
+/** Docker's own volumes on this cell: which there are, who runs on them, and their adoption as sets. */
+import type { DockerVolume, EngineSurvey, ForeignAsk } from '../../api/core/foreign-shapes.ts';
+import { withDeadline } from '../../base/clock.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { matchDockerVolume } from '../../model/docker-volume.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import type { CellContext } from '../cell-context.ts';
+import type { SetLabel } from '../core/set-label.ts';
+import type { Foreign, ForeignVolume } from '../foreign.ts';
+import { MountWait, onDisk } from './open.ts';
+
+/** A plan does not wait for the size of a volume with millions of files. */
+const measureMs = 3_000;
+/** A waiting container looks again sooner than this. */
+const awaitedMs = 5_000;
+
+type Ask<A> = Extract<ForeignAsk, { action: A }>;
+
+export class AdoptedVolumes {
+  readonly #foreign: Foreign | undefined;
+  readonly #cell: () => CellContext;
+  /** By Docker volume: when a container last waited for it, by the monotonic clock. */
+  readonly #awaitedAt = new Map<string, number>();
+
+  constructor(foreign: Foreign | undefined, cell: () => CellContext) {
+    this.#foreign = foreign;
+    this.#cell = cell;
+  }
+
+  async answer(ask: ForeignAsk, signal: AbortSignal): Promise<unknown> {
+    const foreign = this.#foreign;
+    if (foreign === undefined) {
+      if (ask.action === 'survey') return { hostname: '', volumes: [] };
+      throw new SkepError('InvalidConfig', 'this cell sees only its own containers');
+    }
+    switch (ask.action) {
+      case 'survey':
+        return await this.#survey(foreign, ask, signal);
+      case 'adopt':
+        return await this.#cell().volumes.inTurn(`docker ${ask.volume}`, signal, () =>
+          this.#adopt(foreign, ask, signal),
+        );
+      case 'secret':
+        return Buffer.from(await foreign.secret(ask.container, ask.secret, signal)).toString('base64');
+    }
+  }
+
+  /** Throws `MountWait` while a foreign container runs on the set. */
+  async requireAlone({ docker, ...label }: SetLabel, signal: AbortSignal): Promise<void> {
+    if (docker === undefined) return;
+    const [user] = await onDisk(async () => (await this.#foreign?.users(docker.name, signal)) ?? []);
+    if (user === undefined) return void this.#awaitedAt.delete(docker.name);
+    this.#awaitedAt.set(docker.name, this.#cell().clock.monotonic());
+    throw new MountWait(
+      `volume ${volumeText(label)} is the Docker volume ${docker.name}, and ${user.service ?? user.name} still runs on it. Stop that, or type: skep up --take-over`,
+    );
+  }
+
+  /** The Docker volume stays, and nothing of Skep holds it any more. */
+  async release(setId: string, signal: AbortSignal): Promise<void> {
+    const { docker } = (await this.#cell().volumes.folders.list()).find(({ id }) => id === setId) ?? {};
+    if (docker !== undefined) await this.#foreign?.release(docker.name, signal);
+  }
+
+  async #survey(foreign: Foreign, ask: Ask<'survey'>, signal: AbortSignal): Promise<EngineSurvey> {
+    const { volumes, clock } = this.#cell();
+    const node = await foreign.node(signal);
+    const all = ask.volumes.length === 0 ? [] : await foreign.volumes(signal);
+    const meant = all.filter(({ name }) => ask.volumes.some((one) => matchDockerVolume(one, name, node)));
+    const late = () => new SkepError('Timeout', 'it is large');
+    const view = async ({ name, path }: ForeignVolume): Promise<DockerVolume> => ({
+      name,
+      isPlain: path !== undefined,
+      bytes:
+        path === undefined || !ask.isMeasured
+          ? undefined
+          : await withDeadline(clock, measureMs, signal, late, (within) =>
+              volumes.folders.sizeAt(path, { signal: within }),
+            ).catch(() => undefined),
+      users: await foreign.users(name, signal),
+      isAwaited: clock.monotonic() - (this.#awaitedAt.get(name) ?? -Infinity) < awaitedMs,
+      set: await this.#setOf(name),
+    });
+    return { ...node, volumes: await Promise.all(meant.map(view)) };
+  }
+
+  async #setOf(name: string): Promise<SetLabel | undefined> {
+    const { folders } = this.#cell().volumes;
+    for (const { id, docker } of await folders.list()) {
+      // The label of a Docker volume that was removed and created again does not count.
+      const label = docker?.name === name ? await folders.read(id) : undefined;
+      if (label !== undefined) return label;
+    }
+    return undefined;
+  }
+
+  async #adopt(foreign: Foreign, { volume, set }: Ask<'adopt'>, signal: AbortSignal) {
+    const known = await this.#setOf(volume);
+    if (known !== undefined) return known;
+    const { path } = (await foreign.volumes(signal)).find(({ name }) => name === volume) ?? {};
+    if (path === undefined) throw new SkepError('ResourceNotFound', `the Docker volume ${volume} is gone`);
+    await this.#cell().volumes.folders.adopt({ ...set, epoch: 1 }, { name: volume, path });
+    return set;
+  }
+}

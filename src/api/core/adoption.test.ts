@@ -1,0 +1,64 @@
+import { expect, test } from 'vitest';
+import type { CellId } from '../../model/ids.ts';
+import { type Adoptable, adoptionsOf, type Choices } from './adoption.ts';
+import type { DockerVolume, Survey } from './foreign-shapes.ts';
+
+/** `a:v*2` is the volume v on cell a, where slot 2 runs on it. `a?` is a cell that does not answer. */
+function surveyOf(text: string, more: Partial<DockerVolume> = {}): Survey {
+  const survey: Survey = { cells: [], silent: [] };
+  for (const word of text.split(' ').filter(Boolean)) {
+    const [cell = '', name, slot] = word.split(/[:*?]/);
+    const cellId = cell as CellId;
+    const users = slot === undefined ? [] : [{ name: 'old', slot: Number(slot) || undefined }];
+    const volumes = [{ name: name ?? '', isPlain: true, bytes: 1, users, isAwaited: false, ...more }];
+    if (name === '') survey.silent.push({ cellId, why: 'it is away' });
+    else survey.cells.push({ cellId, hostname: `host${cell}`, nodeId: `id${cell}`, volumes });
+  }
+  return survey;
+}
+
+const entry: Adoptable = { domain: 'shop', name: 'data', pattern: 'v', each: undefined, used: [] };
+const decide = (survey: Survey, more: Partial<Adoptable> & Choices = {}): string =>
+  adoptionsOf({ ...entry, ...more }, survey, more)
+    .map(({ name, cellId }) => `${name}=${cellId}`)
+    .sort()
+    .join(' ');
+const slots = { pattern: 'v-{{.Task.Slot}}', each: 2 };
+
+test.each<[string, Partial<Adoptable> & Choices, string]>([
+  ['a:other', {}, ''],
+  ['a:v', {}, 'data=a'],
+  ['a:v b:v* c:v', {}, 'data=b'],
+  ['a:v b:v*', { adopt: { data: 'a' } }, 'data=a'],
+  ['a? b:v*', {}, 'data=b'],
+  ['a? b:v', { empty: ['data'] }, ''],
+  ['a:v-1 b:v-1*1 a:v-2 c:v-3 c:v-x', slots, 'data.0=b data.1=a data.2=c'],
+  ['a:v-1 a:v-2', { ...slots, used: ['data.0'] }, 'data.1=a'],
+  ['a:v b:v', { each: 'cell' }, 'data.a=a data.b=b'],
+  ['a:v-ida a:v-idb', { ...slots, each: 'cell' }, 'data.a=a'],
+  ['a:hosta-v b:hosta-v', { pattern: '{{ .Node.Hostname }}-v', each: 'cell' }, 'data.a=a'],
+  ['a:v*2 b:v c:v*1', { each: 2 }, 'data.0=c data.1=a'],
+  ['a:v b:v c:v', { each: 2, adopt: { 'data.0': 'c', 'data.1': 'b' } }, 'data.0=c data.1=b'],
+])('%s with %j gives "%s"', (text, more, expected) => {
+  expect(decide(surveyOf(text), more)).toBe(expected);
+});
+
+test.each<[string, Partial<Adoptable>, RegExp]>([
+  ['a:v b:v', {}, /cannot tell .* shop\/data: v on a \(.*; v on b/],
+  ['a:v* b:v*', {}, /cannot tell .*used by old/],
+  ['a:v-2 b:v-2', slots, /cannot tell .* shop\/data.1/],
+  ['a:v b:v c:v', { each: 2 }, /cannot tell/],
+  ['a?', {}, /cell a may have the Docker volume v/],
+  ['a? b:v', {}, /cell a may have/],
+  ['a? b:v-1*1', slots, /cell a may have/],
+  ['a? b:v*', { each: 'cell' }, /cell a may have/],
+])('%s with %j is refused', (text, more, words) => {
+  expect(() => decide(surveyOf(text), more)).toThrow(words);
+});
+
+test('a Docker volume with a driver, or of another application, is refused', () => {
+  expect(() => decide(surveyOf('a:v', { isPlain: false }))).toThrow('has a driver');
+  const set = { id: 's', volumeId: 'v', domain: 'blog', name: 'data' };
+  expect(() => decide(surveyOf('a:v', { set }))).toThrow('is the volume blog/data already');
+  expect(decide(surveyOf('a:v', { set: { ...set, domain: 'shop' } }))).toBe('data=a');
+});

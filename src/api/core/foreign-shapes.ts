@@ -1,0 +1,74 @@
+/** What a cell says about Docker's own volumes, and about the containers that Skep has not started. */
+import { z } from 'zod';
+import { applicationLimits } from '../../model/application-names.ts';
+import { dockerVolumePatternSchema } from '../../model/docker-volume.ts';
+import { cellIdSchema, domainNameSchema } from '../../model/ids.ts';
+import { drawnIdSchema, volumeNameSchema } from '../../model/volume.ts';
+
+const engineIdSchema = z.string().regex(/^[a-z0-9]{12,64}$/, 'is no id of the container engine');
+
+const foreignContainerSchema = z.object({
+  name: z.string(),
+  /** Its Swarm service. */
+  service: z.string().optional(),
+  /** Its Swarm slot, from 1. */
+  slot: z.number().int().optional(),
+});
+export type ForeignContainer = z.infer<typeof foreignContainerSchema>;
+
+export const adoptedSetSchema = z.object({
+  id: drawnIdSchema,
+  volumeId: drawnIdSchema,
+  domain: domainNameSchema,
+  name: volumeNameSchema,
+});
+
+export const dockerVolumeSchema = z.object({
+  name: z.string(),
+  /** `false`: a driver or options say where its files are. */
+  isPlain: z.boolean(),
+  /** Absent: nobody asked, or it is too large to measure in time. */
+  bytes: z.number().optional(),
+  /** The foreign containers that run on it. */
+  users: z.array(foreignContainerSchema),
+  /** A container of Skep is ready to start on it, and waits only for these. */
+  isAwaited: z.boolean(),
+  /** The set that it is already. */
+  set: adoptedSetSchema.optional(),
+});
+export type DockerVolume = z.infer<typeof dockerVolumeSchema>;
+
+export const engineSurveySchema = z.object({
+  /** The name that the engine has for its host. */
+  hostname: z.string(),
+  /** Absent: it is in no Swarm. */
+  nodeId: z.string().optional(),
+  volumes: z.array(dockerVolumeSchema),
+});
+export type EngineSurvey = z.infer<typeof engineSurveySchema>;
+
+export const surveySchema = z.object({
+  cells: z.array(engineSurveySchema.extend({ cellId: cellIdSchema })),
+  silent: z.array(z.object({ cellId: cellIdSchema, why: z.string() })),
+});
+export type Survey = z.infer<typeof surveySchema>;
+
+export const surveyWishShape = {
+  /** Names of Docker volumes. They may hold templates, such as `{{.Task.Slot}}`. */
+  volumes: z.array(dockerVolumePatternSchema).max(applicationLimits.volumes),
+};
+
+export const swarmSecretShape = {
+  /** The id of a running container of Swarm. */
+  container: engineIdSchema,
+  /** The id that the secret has in Swarm. */
+  secret: engineIdSchema,
+};
+
+export const foreignAskSchema = z.discriminatedUnion('action', [
+  z.object({ action: z.literal('survey'), ...surveyWishShape, isMeasured: z.boolean() }),
+  /** Answers with the set that the Docker volume is afterwards. */
+  z.object({ action: z.literal('adopt'), volume: volumeNameSchema, set: adoptedSetSchema }),
+  z.object({ action: z.literal('secret'), ...swarmSecretShape }),
+]);
+export type ForeignAsk = z.infer<typeof foreignAskSchema>;
