@@ -10,14 +10,17 @@ import type { CellPresence } from '../../src/model/cell.ts';
 import type { Resources } from '../../src/model/resources.ts';
 import { rolloutRecords } from '../../src/model/rollout.ts';
 import { keptFailures } from '../../src/model/task.ts';
+import { volumeRecords } from '../../src/model/volume.ts';
 import { encode } from '../../src/store/core/codec.ts';
 import { serverKey } from '../../src/store/core/keys.ts';
 import { MemoryStore } from '../../src/store/memory/memory-store.ts';
 import { ContainerChecker } from './container-checker.ts';
+import { SimDisk } from './disk.ts';
 import type { EventLog } from './event-log.ts';
 import { addressOf, type DumpedCluster } from './from-dump.ts';
 import { SimHost } from './host.ts';
 import { faultyImages, healImages } from './images.ts';
+import { Ledger } from './ledger.ts';
 import { Network } from './network.ts';
 import { SimProcess } from './process.ts';
 import { SimServer } from './server.ts';
@@ -32,6 +35,8 @@ export interface ClusterOptions {
   readonly cells: number;
   /** One zone and cells of one size; else both are drawn. */
   readonly alike?: boolean | undefined;
+  /** Cells have disks for volumes, and containers write to them. */
+  readonly hasVolumes?: boolean | undefined;
   /** How likely a request of a cell arrives twice. */
   readonly duplicates: number;
   /** How likely the answer of a call to the store is lost. */
@@ -47,6 +52,8 @@ export class Cluster {
   readonly store: MemoryStore;
   readonly checker: StoreChecker;
   readonly containers: ContainerChecker;
+  /** Absent without volumes. */
+  readonly ledger: Ledger | undefined;
   readonly servers: readonly SimServer[];
   readonly hosts: readonly SimHost[];
   readonly fail: (message: string) => void;
@@ -74,7 +81,8 @@ export class Cluster {
     const overheadsMb = new Map<string, number>();
     const now = (): number => clock.now();
     this.checker = new StoreChecker({ store: this.store, log, capacities, overheadsMb, now, fail });
-    this.containers = new ContainerChecker({ store: this.checker, log, fail });
+    this.ledger = options.hasVolumes === true ? new Ledger(this) : undefined;
+    this.containers = new ContainerChecker({ store: this.checker, ledger: this.ledger, log, fail });
     this.servers = names.map((name) => this.#server(name, options.lostAnswers));
     this.#alike = options.alike ?? false;
     const cells: readonly (CellPresence | undefined)[] = dump?.cells ?? Array.from({ length: options.cells });
@@ -137,7 +145,7 @@ export class Cluster {
       memberId: name,
       version: '0.0.0',
       startedAt: 0,
-      knows: [rolloutRecords, keptFailures],
+      knows: [rolloutRecords, keptFailures, volumeRecords],
     };
     this.store.commit(
       [{ compare: [], puts: [{ key: serverKey(name), value: encode({ v: 1, ...record }) }] }],
@@ -158,7 +166,7 @@ export class Cluster {
 
   #host(name: string, place: number, servers: readonly string[], real: CellPresence | undefined): SimHost {
     const alike = { memoryMb: 4_000, diskMb: 10_000, containers: 60 };
-    const capacity = real?.capacity ?? (this.#alike ? alike : this.#drawCapacity());
+    const capacity = real?.capacity ?? (this.#alike || this.ledger ? alike : this.#drawCapacity());
     const drawnMb = this.#alike || real !== undefined ? 0 : intBetween(this.world.rng, 0, 1) * 16;
     const host = new SimHost({
       world: this.world,
@@ -168,6 +176,7 @@ export class Cluster {
       capacity,
       overheadMemoryMb: real?.overheadMemoryMb ?? drawnMb,
       servers,
+      disk: this.ledger && new SimDisk(this.world),
       watch: (who, process, isStopping) => this.containers.watch(who, process, isStopping),
     });
     this.containers.add(host);

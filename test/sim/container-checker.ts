@@ -9,11 +9,13 @@ import type { EngineWatch } from './engine-gate.ts';
 import type { EventLog } from './event-log.ts';
 import type { SimHost } from './host.ts';
 import { mayBeUnwell } from './images.ts';
+import type { Ledger } from './ledger.ts';
 import type { SimProcess } from './process.ts';
 import type { StoreChecker } from './store-checker.ts';
 
 export interface ContainerCheckerOptions {
   readonly store: StoreChecker;
+  readonly ledger: Ledger | undefined;
   readonly log: EventLog;
   fail(message: string): void;
 }
@@ -54,6 +56,7 @@ export class ContainerChecker {
           this.#knowsBetter(host, process, identity, 'starts');
           return this.#mayStart(host, identity, container.state);
         }
+        this.#options.ledger?.write(host, container);
         if (container.state === 'running') this.#mayEnd(host, verb, container.spec);
       },
     };
@@ -75,6 +78,7 @@ export class ContainerChecker {
     const { kind, guid, index, instanceGuid } = container?.spec.identity ?? {};
     const name = container === undefined ? '' : ` ${guid}/${index} ${instanceGuid?.slice(0, 4)}`;
     this.#options.log.add(host.name, `engine: ${verb} ${id}${name}`);
+    if (verb === 'start' && container !== undefined) this.#options.ledger?.started(host, container);
     if (verb !== 'start' || kind !== 'task' || guid === undefined) return;
     // A new task may have the name of an old one.
     const task = `${guid} of ${this.#options.store.everGranted.get(instanceGuid ?? '')?.createdAt}`;
@@ -110,7 +114,7 @@ export class ContainerChecker {
   }
 
   #mayEnd(host: SimHost, verb: string, { identity, image }: ContainerSpec): void {
-    if (mayBeUnwell(image)) return;
+    if (mayBeUnwell(image) || this.#options.ledger?.isCutOff(identity) === true) return;
     const { guid, index, instanceGuid, kind } = identity;
     const isHeld = kind === 'lrp' ? this.#isClaimed(host, identity) : this.#isGranted(host, identity);
     if (isHeld)

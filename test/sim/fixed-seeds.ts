@@ -2,7 +2,7 @@
  * Simulations of fixed seeds. They are in two files, because a file runs in one process: so both processors have work.
  */
 import { describe, test } from 'vitest';
-import { report, simulate } from './simulate.ts';
+import { firstVolumeSeed, report, simulate } from './simulate.ts';
 
 /** `npm run check` takes 8, the whole suite (scripts/test.sh) 200. */
 const seedCount = Number(process.env['SKEP_SIM_SEEDS'] ?? 8);
@@ -15,7 +15,9 @@ export async function runSeed(seed: number): Promise<void> {
 
 /** @param part the seeds are dealt out to two parts, 0 and 1 */
 export function testFixedSeeds(part: 0 | 1): void {
-  const seeds = Array.from({ length: seedCount }, (_, n) => 1_001 + n).filter((_, n) => n % 2 === part);
+  // Two of every eight have volumes: one in each part.
+  const seedAt = (n: number): number => 1_001 + n + (n % 8 >= 6 ? firstVolumeSeed : 0);
+  const seeds = Array.from({ length: seedCount }, (_, n) => seedAt(n)).filter((_, n) => n % 2 === part);
   describe('a cluster under faults', () => {
     test.each(seeds)('keeps its promises and heals: seed %i', runSeed);
   });

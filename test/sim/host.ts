@@ -11,6 +11,7 @@ import type { Resources } from '../../src/model/resources.ts';
 import { fakeEmulator } from '../kit/fake-emulator.ts';
 import { fakeMeter } from '../kit/fake-meter.ts';
 import { type FakeRuntime, fakeRuntime } from '../kit/fake-runtime.ts';
+import type { SimDisk } from './disk.ts';
 import { type EngineWatch, gatedProber, gatedRuntime } from './engine-gate.ts';
 import { SimProcess } from './process.ts';
 import type { World } from './world.ts';
@@ -34,6 +35,8 @@ export interface HostOptions {
   readonly servers: readonly string[];
   /** Of a real host: what it said of itself, and where it is reached here. */
   readonly real?: { readonly presence: CellPresence; readonly address: string } | undefined;
+  /** Absent: it keeps no volumes. */
+  readonly disk?: SimDisk | undefined;
   /** What an agent asks of the engine passes here first; `stopping` when it was told to end. */
   watch(host: SimHost, process: SimProcess, isStopping: () => boolean): EngineWatch;
 }
@@ -45,6 +48,7 @@ export class SimHost {
   readonly capacity: Resources;
   readonly overheadMemoryMb: number;
   readonly engine: FakeRuntime;
+  readonly disk: SimDisk | undefined;
   readonly #options: HostOptions;
   #agent: Agent | undefined;
   #runs = 0;
@@ -56,6 +60,7 @@ export class SimHost {
     this.name = options.name;
     this.cellId = cellIdSchema.parse(options.name);
     this.zone = options.zone;
+    this.disk = options.disk;
     this.capacity = options.capacity;
     this.overheadMemoryMb = options.overheadMemoryMb;
     const { clock, images } = options.world;
@@ -106,6 +111,7 @@ export class SimHost {
       prober: gatedProber(gate),
       meter: fakeMeter(process.clock),
       createEmulator: fakeEmulator,
+      ...this.disk?.portsFor(process),
       clock: process.clock,
       rng: seededRng(intBetween(world.rng, 1, 2 ** 31)),
       log: world.log.logOf(this.name),

@@ -16,6 +16,7 @@ import type { FakeContainer } from '../kit/fake-container.ts';
 import { admits } from './admits.ts';
 import type { Cluster } from './cluster.ts';
 import { flakyMs } from './images.ts';
+import { volumeProblems } from './volume-liveness.ts';
 
 export interface Situation {
   /** What is not as it should be, one sentence each. */
@@ -34,6 +35,7 @@ export function situation(cluster: Cluster): Situation {
     ...strayRecords(cluster),
     ...containerProblems(cluster),
     ...taskProblems(cluster),
+    ...volumeProblems(cluster),
   ];
   waits.push(...crashesToCome(cluster));
   return { problems, waitsUntil: waits.length === 0 ? undefined : Math.max(...waits) };

@@ -3,6 +3,7 @@
  * slow, and sockets over them that behave as WebSockets over TCP do. What is sent over a cut path is not lost
  * but late; the ends notice by their own pings, each for itself.
  */
+import { cellStreamPath } from '../../src/api/core/cell-protocol.ts';
 import type { Clock } from '../../src/base/clock.ts';
 import { SkepError } from '../../src/base/core/errors.ts';
 import { intBetween, type Rng } from '../../src/base/core/rng.ts';
@@ -24,6 +25,7 @@ export interface Path {
 export interface Listener {
   readonly process: SimProcess;
   accept(cellId: CellId, socket: Socket): void;
+  acceptStream(streamId: string, socket: Socket, dialler: string): void;
 }
 
 const retryConnectMs = 500;
@@ -80,7 +82,8 @@ export class Network {
 
   /** A cell's `Dial`. Nobody listening is refused at once; a cut path or a dark host is never answered. */
   dial(process: SimProcess, from: string, url: string, signal: AbortSignal): Promise<Socket> {
-    const { hostname: to, searchParams } = new URL(url);
+    const { hostname: to, pathname, searchParams } = new URL(url);
+    const streamId = pathname.startsWith(cellStreamPath) ? pathname.slice(cellStreamPath.length) : undefined;
     const cellId = searchParams.get('cell') as CellId;
     return awaited<Socket>(process, signal, (done, failed) => {
       const refuse = (): void => failed(new SkepError('Unavailable', `nothing listens at ${to}`));
@@ -92,8 +95,9 @@ export class Network {
           return this.#whenOpen(this.path(to, from), isOver, refuse);
         }
         listener.process.deliver(() => {
-          const [near, far] = this.#connect(process, from, listener.process, to);
-          listener.accept(cellId, far);
+          const [near, far] = this.#connect(process, from, listener.process, to, streamId === undefined);
+          if (streamId === undefined) listener.accept(cellId, far);
+          else listener.acceptStream(streamId, far, from);
           this.#whenOpen(
             this.path(to, from),
             () => false,
@@ -121,7 +125,14 @@ export class Network {
     return intBetween(this.#options.rng, 1, 3) + Math.floor(this.#options.rng.next() * path.delayMs);
   }
 
-  #connect(left: SimProcess, from: string, right: SimProcess, to: string): [SimSocket, SimSocket] {
+  /** @param isLink it carries requests, which may arrive twice. A stream does not */
+  #connect(
+    left: SimProcess,
+    from: string,
+    right: SimProcess,
+    to: string,
+    isLink: boolean,
+  ): [SimSocket, SimSocket] {
     const { clock, rng, duplicates } = this.#options;
     const wire = (path: Path, receive: (frame: Frame) => void): Wire => {
       const made = new Wire({ clock, path, latency: () => this.#latency(path), receive });
@@ -133,7 +144,8 @@ export class Network {
     const there: Wire = wire(this.path(from, to), (frame) => right.deliver(() => far.receive(frame)));
     const back: Wire = wire(this.path(to, from), (frame) => left.deliver(() => near.receive(frame)));
     const resend = (data: string): void => {
-      if (rng.next() < duplicates) clock.after(intBetween(rng, 1, 4_000), () => near.sendAgain(data));
+      if (isLink && rng.next() < duplicates)
+        clock.after(intBetween(rng, 1, 4_000), () => near.sendAgain(data));
     };
     const seen = (data: string | Uint8Array): void => {
       const revision = /^\{"type":"assignments","revision":(\d+)/.exec(String(data))?.[1];

@@ -4,9 +4,11 @@
  */
 import type { ApiContext } from '../../src/api/context.ts';
 import { createDispatcher } from '../../src/api/dispatcher.ts';
+import { jobKinds } from '../../src/api/volumes/job-kinds.ts';
+import { driveVolumeJobs } from '../../src/api/volumes/jobs.ts';
 import { intBetween, seededRng } from '../../src/base/core/rng.ts';
 import { type Brain, createBrain } from '../../src/scheduler/brain.ts';
-import { createPlanner } from '../../src/scheduler/planner.ts';
+import { createExplainer, createPlanner } from '../../src/scheduler/planner.ts';
 import type { Fence } from '../../src/store/bbs.ts';
 import { createReplica } from '../../src/store/follow-replica.ts';
 import { type MemoryElection, memoryElection } from '../../src/store/memory/memory-election.ts';
@@ -110,8 +112,16 @@ export class SimServer {
     world.network.listen(name, {
       process,
       accept: (cellId, socket) => void dispatcher.serve(cellId, socket),
+      acceptStream: (streamId, socket, dialler) => dispatcher.acceptStream(streamId, socket, dialler),
     });
-    const api = { ...common, dispatcher, planner: createPlanner(), version: '0.0.0' };
+    const api = {
+      ...common,
+      dispatcher,
+      planner: createPlanner(),
+      explainer: createExplainer(),
+      version: '0.0.0',
+    };
+    driveVolumeJobs(api, jobKinds, stop.signal);
     const ended = Promise.all([following, campaign]).then(() => undefined);
     stop.signal.addEventListener('abort', () => dispatcher.close());
     this.#running = { process, view, api, brain, election, stop, ended };

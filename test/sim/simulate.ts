@@ -4,11 +4,17 @@
  * everything must be as wanted and stay so. The same seed gives the same run, line by line.
  */
 import { intBetween, seededRng } from '../../src/base/core/rng.ts';
+import { type CallStats, Client } from './client.ts';
 import { type Fault, type FaultKind, faultKinds, faultScript, strike, tellFault } from './faults.ts';
 import type { DumpedCluster } from './from-dump.ts';
 import { situation } from './liveness.ts';
 import { SafetyError, Stage } from './stage.ts';
-import { Workload, type WorkloadStats } from './workload.ts';
+import { strikeVolumes } from './volume-faults.ts';
+import { VolumeWorkload } from './volume-workload.ts';
+import { Workload } from './workload.ts';
+
+/** Clusters of this seed and all higher ones work with volumes. */
+export const firstVolumeSeed = 1_000_000;
 
 export interface SimulationOptions {
   readonly seed: number;
@@ -33,7 +39,7 @@ export interface SimulationResult {
   readonly lines: readonly string[];
   /** Over all lines. */
   readonly digest: string;
-  readonly stats: WorkloadStats & {
+  readonly stats: CallStats & {
     readonly steps: number;
     readonly revisions: number;
     readonly virtualMs: number;
@@ -58,7 +64,8 @@ class Run {
   readonly #options: SimulationOptions;
   readonly #stage: Stage;
   readonly #script: readonly Fault[];
-  readonly #workload: Workload;
+  readonly #client: Client;
+  readonly #workload: Workload | VolumeWorkload;
   readonly #meanMs: number;
   readonly #faultMs: number;
 
@@ -70,17 +77,22 @@ class Run {
     this.#meanMs = intBetween(rng, 500, 6_000);
     const [servers, cells] = [intBetween(rng, 1, 3), intBetween(rng, 2, 5)];
     const sometimes = (value: number): number => (rng.next() < 0.5 ? value : 0);
+    const hasVolumes = options.seed >= firstVolumeSeed && options.dump === undefined;
     this.#stage = new Stage({
       rng: seededRng(intBetween(rng, 1, 2 ** 31)),
       servers: options.servers ?? options.dump?.servers ?? servers,
       cells: options.cells ?? cells,
+      hasVolumes,
       duplicates: sometimes(0.05),
       lostAnswers: sometimes(0.02),
       dump: options.dump,
       print: options.print,
     });
-    const workRng = seededRng(intBetween(rng, 1, 2 ** 31));
-    this.#workload = new Workload(this.#stage.cluster, workRng, options.dump?.guids);
+    this.#client = new Client(this.#stage.cluster, seededRng(intBetween(rng, 1, 2 ** 31)));
+    const { ledger } = this.#stage.cluster;
+    this.#workload = ledger
+      ? new VolumeWorkload(this.#client, ledger)
+      : new Workload(this.#client, options.dump?.guids);
   }
 
   async result(): Promise<SimulationResult> {
@@ -101,7 +113,7 @@ class Run {
       lines: this.#stage.log.lines,
       digest: this.#stage.log.digest(),
       stats: {
-        ...this.#workload.stats,
+        ...this.#client.stats,
         steps: this.#stage.steps,
         revisions: this.#stage.cluster.store.revision,
         virtualMs: this.#stage.now,
@@ -114,6 +126,8 @@ class Run {
     for (const fault of this.#script) this.#stage.after(fault.atMs, () => this.#strike(fault));
     await this.#stage.cluster.preload();
     this.#stage.cluster.start();
+    const { cluster } = this.#stage;
+    if (cluster.ledger) strikeVolumes(cluster, cluster.ledger, this.#faultMs);
     const working = this.#workload.run(this.#meanMs, quiet.signal);
     await this.#stage.advance(this.#faultMs);
     quiet.abort();
@@ -137,8 +151,7 @@ class Run {
     let until = this.#stage.now + healMaxMs;
     for (;;) {
       await this.#stage.advance(lookEveryMs);
-      this.#workload.undrainAll();
-      this.#workload.continueAll();
+      this.#workload.mend();
       const { problems, waitsUntil } = situation(this.#stage.cluster);
       if (problems.length === 0 && waitsUntil === undefined) break;
       if (waitsUntil !== undefined) until = Math.max(until, waitsUntil + healMaxMs);

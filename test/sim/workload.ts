@@ -1,38 +1,27 @@
 /**
  * Operators of a simulated cluster: now and then one of them wants something of the API, through the real
- * handlers of some server. What was acknowledged is checked against the store; every refusal must be an error
- * of the catalogue, and every call must end.
+ * handlers of some server. What was acknowledged is checked against the store.
  */
-import type { ApiContext, Call } from '../../src/api/context.ts';
 import { operations } from '../../src/api/operations.ts';
 import { pause } from '../../src/base/clock.ts';
-import { SkepError } from '../../src/base/core/errors.ts';
 import { intBetween, type Rng } from '../../src/base/core/rng.ts';
 import { desiredLrpSpecSchema } from '../../src/model/desired-lrp.ts';
 import type { CellId, ProcessGuid, TaskGuid } from '../../src/model/ids.ts';
 import { taskSpecSchema } from '../../src/model/task.ts';
 import { encode } from '../../src/store/core/codec.ts';
 import { desiredKey, taskKey } from '../../src/store/core/keys.ts';
+import type { Client } from './client.ts';
 import type { Cluster } from './cluster.ts';
 import { checkedPort, lrpImages, taskImages, tcpCheck } from './images.ts';
 
-/** Every handler promises to end sooner. */
-const callMaxMs = 15_000;
 const lrpsMax = 7;
 /** A restart that gets nowhere ends soon enough for the quiet time after the faults. */
 const restartMaxMs = 20_000;
 /** Longer than an image needs that is slow to pull and to start. */
 const updateMaxMs = 40_000;
 
-export interface WorkloadStats {
-  calls: number;
-  acknowledged: number;
-  refused: number;
-  unanswered: number;
-}
-
 export class Workload {
-  readonly stats: WorkloadStats = { calls: 0, acknowledged: 0, refused: 0, unanswered: 0 };
+  readonly #client: Client;
   readonly #cluster: Cluster;
   readonly #rng: Rng;
   readonly #lrps: string[] = [];
@@ -44,9 +33,10 @@ export class Workload {
   readonly #isGiven: boolean;
 
   /** @param given LRPs that there are: then nothing is run, scaled or removed, only stopped and drained */
-  constructor(cluster: Cluster, rng: Rng, given?: readonly ProcessGuid[]) {
-    this.#cluster = cluster;
-    this.#rng = rng;
+  constructor(client: Client, given?: readonly ProcessGuid[]) {
+    this.#client = client;
+    this.#cluster = client.cluster;
+    this.#rng = client.rng;
     this.#isGiven = given !== undefined;
     this.#lrps.push(...(given ?? []));
   }
@@ -62,8 +52,8 @@ export class Workload {
 
   #next(): void {
     const chance = this.#rng.next();
-    const lrp = this.#oneOf(this.#lrps) as ProcessGuid | undefined;
-    const task = this.#oneOf(this.#tasks) as TaskGuid | undefined;
+    const lrp = this.#client.oneOf(this.#lrps) as ProcessGuid | undefined;
+    const task = this.#client.oneOf(this.#tasks) as TaskGuid | undefined;
     if (this.#isGiven) {
       if (lrp === undefined || chance < 0.1) this.#drain();
       else this.#retire(lrp);
@@ -72,7 +62,8 @@ export class Workload {
     else if (chance < 0.49) this.#retire(lrp);
     else if (chance < 0.52) this.#restart(lrp);
     else if (chance < 0.6) this.#update(lrp);
-    else if (chance < 0.62) this.#steer(lrp, this.#oneOf(['pause', 'continue', 'abort'] as const) ?? 'abort');
+    else if (chance < 0.62)
+      this.#steer(lrp, this.#client.oneOf(['pause', 'continue', 'abort'] as const) ?? 'abort');
     else if (chance < 0.68) this.#remove(lrp);
     else if (task === undefined || chance < 0.9) this.#desireTask();
     else if (chance < 0.93) this.#drain();
@@ -85,10 +76,10 @@ export class Workload {
 
   #desireLrp(): void {
     // A name in use is wanted again now and then: it must be refused, or be new after its removal.
-    const known = this.#rng.next() < 0.2 ? this.#oneOf([...this.#lrps, ...this.#removed]) : undefined;
+    const known = this.#rng.next() < 0.2 ? this.#client.oneOf([...this.#lrps, ...this.#removed]) : undefined;
     const guid = known ?? `lrp${++this.#names}`;
     if (!this.#lrps.includes(guid)) this.#lrps.push(guid);
-    const image = this.#oneOf(lrpImages) ?? 'web';
+    const image = this.#client.oneOf(lrpImages) ?? 'web';
     const isChecked = image === 'checked' || image === 'sick';
     const rules = this.#rules(guid);
     const everyCell = this.#rng.next() < 0.3;
@@ -96,16 +87,16 @@ export class Workload {
       guid,
       image,
       ...(everyCell ? { everyCell } : { instances: intBetween(this.#rng, 0, 6) }),
-      memoryMb: this.#oneOf([0, 64, 128, 256, 700]),
+      memoryMb: this.#client.oneOf([0, 64, 128, 256, 700]),
       diskMb: 100,
-      ports: isChecked ? [checkedPort] : this.#oneOf([[], [8081]]),
+      ports: isChecked ? [checkedPort] : this.#client.oneOf([[], [8081]]),
       checks: isChecked ? [tcpCheck] : [],
-      stopGraceMs: this.#oneOf([0, 1_000, 10_000]),
-      priority: this.#oneOf([0, 0, 0, 5, -5]),
+      stopGraceMs: this.#client.oneOf([0, 1_000, 10_000]),
+      priority: this.#client.oneOf([0, 0, 0, 5, -5]),
       placement: rules,
       ...(this.#names % 3 === 0 ? { service: { nameInstances: true } } : {}),
     });
-    this.#call(
+    this.#client.call(
       `run ${guid} ×${everyCell ? 'cells' : body.instances} of ${image}, ${body.memoryMb} MiB ${JSON.stringify(rules)}`,
       async (context, call) => {
         const { revision, desired } = await operations.desireLrp(context, { body }, call);
@@ -117,9 +108,9 @@ export class Workload {
   /** Mostly none. */
   #rules(guid: string): object {
     if (this.#rng.next() < 0.7) return {};
-    const other = this.#oneOf(this.#lrps.filter((one) => one !== guid));
+    const other = this.#client.oneOf(this.#lrps.filter((one) => one !== guid));
     return (
-      this.#oneOf<object>([
+      this.#client.oneOf<object>([
         { maxPerCell: 2 },
         { spreadBy: 'rack' },
         { sticky: true },
@@ -131,7 +122,7 @@ export class Workload {
 
   #scale(guid: ProcessGuid): void {
     const instances = intBetween(this.#rng, 0, 8);
-    this.#call(`scale ${guid} ${instances}`, async (context, call) => {
+    this.#client.call(`scale ${guid} ${instances}`, async (context, call) => {
       const input = { params: { guid }, query: {}, body: { instances } };
       const { revision, desired } = await operations.updateLrp(context, input, call);
       this.#cluster.checker.acknowledged(desiredKey(guid), revision, encode(desired));
@@ -139,7 +130,7 @@ export class Workload {
   }
 
   #retire(guid: ProcessGuid, index = intBetween(this.#rng, 0, 4)): void {
-    this.#call(`stop ${guid}/${index}`, async (context, call) => {
+    this.#client.call(`stop ${guid}/${index}`, async (context, call) => {
       await operations.retireInstance(context, { params: { guid, index } }, call);
     });
   }
@@ -147,13 +138,13 @@ export class Workload {
   /** Now and then somebody ends it. */
   #restart(guid: ProcessGuid): void {
     if (this.#rng.next() < 0.2) {
-      this.#call(`restart --stop ${guid}`, async (context, call) => {
+      this.#client.call(`restart --stop ${guid}`, async (context, call) => {
         await operations.stopRestart(context, { params: { guid } }, call);
       });
       return;
     }
     const atOnce = intBetween(this.#rng, 1, 3);
-    this.#call(`restart ${guid}, ${atOnce} at a time`, async (context, call) => {
+    this.#client.call(`restart ${guid}, ${atOnce} at a time`, async (context, call) => {
       const body = { lrps: [{ guid }], atOnce, timeoutMs: restartMaxMs };
       await operations.restart(context, { body }, call);
     });
@@ -161,7 +152,7 @@ export class Workload {
 
   /** Good and bad images, also while another update goes on. Now and then an operator goes back. */
   #update(guid: ProcessGuid): void {
-    const image = this.#oneOf(lrpImages) ?? 'web';
+    const image = this.#client.oneOf(lrpImages) ?? 'web';
     const isChecked = image === 'checked' || image === 'sick';
     const change = {
       image,
@@ -177,25 +168,26 @@ export class Workload {
       message: '',
       takeOver: this.#rng.next() < 0.5,
       atOnce: intBetween(this.#rng, 1, 3),
-      steadyMs: this.#oneOf([0, 1_000, 3_000]) ?? 0,
+      steadyMs: this.#client.oneOf([0, 1_000, 3_000]) ?? 0,
       timeoutMs: updateMaxMs,
-      watchMs: this.#oneOf([0, 5_000]) ?? 0,
+      watchMs: this.#client.oneOf([0, 5_000]) ?? 0,
       stopFirst: this.#rng.next() < 0.5,
     };
     const what = isBack ? `rollback ${guid} ${to}` : `update ${guid} to ${image}`;
-    this.#call(`${what}, ${body.atOnce} at a time`, async (context, call) => {
+    this.#client.call(`${what}, ${body.atOnce} at a time`, async (context, call) => {
       await operations.startUpdate(context, { params: { guid }, body }, call);
     });
   }
 
   #steer(guid: ProcessGuid, order: 'pause' | 'continue' | 'abort'): void {
-    this.#call(`update ${guid} --${order}`, async (context, call) => {
+    this.#client.call(`update ${guid} --${order}`, async (context, call) => {
       await operations.steerUpdate(context, { params: { guid, order } }, call);
     });
   }
 
-  /** Lets every update go on that waits for an operator. */
-  continueAll(): void {
+  /** Does what only an operator can do for a cluster that is to heal. */
+  mend(): void {
+    this.#undrainAll();
     for (const { guid, change } of this.#cluster.checker.rollouts.values()) {
       if (change?.pause === undefined) continue;
       if (change.pause.problem?.code === 'no-place') this.#stopForsaken(guid);
@@ -215,7 +207,7 @@ export class Workload {
   }
 
   #remove(guid: ProcessGuid): void {
-    this.#call(`rm ${guid}`, async (context, call) => {
+    this.#client.call(`rm ${guid}`, async (context, call) => {
       await operations.removeLrp(context, { params: { guid }, query: {} }, call);
       // Others take their places: a run of hours must not end with an empty cluster.
       if (this.#lrps.includes(guid)) this.#lrps.splice(this.#lrps.indexOf(guid), 1);
@@ -225,20 +217,20 @@ export class Workload {
 
   #desireTask(): void {
     // A name is wanted again now and then: it must be refused, or be taken from a task that failed a while ago.
-    const known = this.#rng.next() < 0.3 ? this.#oneOf(this.#tasks) : undefined;
+    const known = this.#rng.next() < 0.3 ? this.#client.oneOf(this.#tasks) : undefined;
     const guid = known ?? `task${++this.#names}`;
     if (known === undefined) this.#tasks.push(guid);
-    const image = this.#oneOf(taskImages) ?? 'job';
-    const memoryMb = this.#oneOf([0, 64, 300]) ?? 0;
+    const image = this.#client.oneOf(taskImages) ?? 'job';
+    const memoryMb = this.#client.oneOf([0, 64, 300]) ?? 0;
     const body = taskSpecSchema.parse({ guid, image, memoryMb, diskMb: 10 });
-    this.#call(`task run ${guid} of ${image}, ${memoryMb} MiB`, async (context, call) => {
+    this.#client.call(`task run ${guid} of ${image}, ${memoryMb} MiB`, async (context, call) => {
       const { revision, task } = await operations.desireTask(context, { body }, call);
       this.#cluster.checker.acknowledged(taskKey(task.guid), revision, encode(task));
     });
   }
 
   #cancel(guid: TaskGuid): void {
-    this.#call(`task cancel ${guid}`, async (context, call) => {
+    this.#client.call(`task cancel ${guid}`, async (context, call) => {
       await operations.cancelTask(context, { params: { guid } }, call);
     });
   }
@@ -246,12 +238,12 @@ export class Workload {
   /** A drained cell is undrained now and then, so that several never leave the cluster without room for long. */
   #drain(): void {
     const { hosts, checker } = this.#cluster;
-    if (checker.drained.size > 0) return this.undrainAll();
-    const id = this.#oneOf(hosts)?.cellId;
+    if (checker.drained.size > 0) return this.#undrainAll();
+    const id = this.#client.oneOf(hosts)?.cellId;
     if (id === undefined) return;
     const force = this.#rng.next() < 0.2;
-    const deadlineMs = this.#oneOf([null, 5_000, 30_000]) ?? null;
-    const maxParallel = this.#oneOf([undefined, 1, 2]);
+    const deadlineMs = this.#client.oneOf([null, 5_000, 30_000]) ?? null;
+    const maxParallel = this.#client.oneOf([undefined, 1, 2]);
     const body = {
       reason: '',
       deadlineMs,
@@ -260,35 +252,35 @@ export class Workload {
       alongside: [],
       ...(maxParallel === undefined ? {} : { maxParallel }),
     };
-    this.#call(`drain ${id}`, async (context, call) => {
+    this.#client.call(`drain ${id}`, async (context, call) => {
       await operations.drainCell(context, { params: { id }, body }, call);
     });
   }
 
   /** Refused unless the cell is lost and nothing on it has to go elsewhere. */
   #forget(): void {
-    const id = this.#oneOf(this.#cluster.hosts)?.cellId;
+    const id = this.#client.oneOf(this.#cluster.hosts)?.cellId;
     if (id === undefined) return;
-    this.#call(`forget ${id}`, async (context, call) => {
+    this.#client.call(`forget ${id}`, async (context, call) => {
       await operations.forgetCell(context, { params: { id } }, call);
     });
   }
 
   #rebalance(): void {
     if (this.#rng.next() < 0.3) {
-      this.#call('rebalance --stop', async (context, call) => {
+      this.#client.call('rebalance --stop', async (context, call) => {
         await operations.stopRebalance(context, {}, call);
       });
       return;
     }
     const body = { maxMoves: intBetween(this.#rng, 1, 10) };
-    this.#call('rebalance', async (context, call) => {
+    this.#client.call('rebalance', async (context, call) => {
       await operations.rebalance(context, { body }, call);
     });
   }
 
   #settings(): void {
-    const body = this.#oneOf([
+    const body = this.#client.oneOf([
       { preemption: true },
       { preemption: false },
       { maxStarting: 2 },
@@ -296,15 +288,15 @@ export class Workload {
       { maxStartingPerCell: 1 },
       { maxStartingPerCell: 0 },
     ]) ?? { preemption: false };
-    this.#call(`settings ${JSON.stringify(body)}`, async (context, call) => {
+    this.#client.call(`settings ${JSON.stringify(body)}`, async (context, call) => {
       await operations.updateSettings(context, { body }, call);
     });
   }
 
   /** Asks for the end of every drain. */
-  undrainAll(): void {
+  #undrainAll(): void {
     for (const id of this.#cluster.checker.drained) {
-      this.#call(`undrain ${id}`, async (context, call) => {
+      this.#client.call(`undrain ${id}`, async (context, call) => {
         await operations.undrainCell(context, { params: { id: id as CellId } }, call);
       });
     }
@@ -312,49 +304,8 @@ export class Workload {
 
   #delete(guid: TaskGuid): void {
     this.#cluster.checker.deletable.add(guid);
-    this.#call(`task rm ${guid}`, async (context, call) => {
+    this.#client.call(`task rm ${guid}`, async (context, call) => {
       await operations.deleteTask(context, { params: { guid } }, call);
     });
-  }
-
-  /** Calls a server that runs; the answer of one that dies or stops meanwhile is never heard. */
-  #call(what: string, work: (context: ApiContext, call: Call) => Promise<void>): void {
-    const { world, servers, fail } = this.#cluster;
-    const server = this.#oneOf(servers.filter(({ running }) => running !== undefined));
-    const running = server?.running;
-    if (server === undefined || running === undefined) return;
-    this.stats.calls += 1;
-    const tell = (outcome: string): void => world.log.add('client', `${server.name}: ${what}: ${outcome}`);
-    const hangUp = new AbortController();
-    const { process } = running;
-    const disturbances = process.isPaused ? -1 : process.disturbances;
-    const late = world.clock.after(callMaxMs, () => {
-      this.stats.unanswered += 1;
-      hangUp.abort(new SkepError('Cancelled', 'the client hung up'));
-      tell('no answer');
-      if (process.disturbances > disturbances) return;
-      fail(`the API did not answer "${what}" within ${callMaxMs} ms`);
-    });
-    process.deliver(() => {
-      work(running.api, { actor: 'operator', signal: hangUp.signal }).then(
-        () => {
-          late.cancel();
-          this.stats.acknowledged += 1;
-          tell('done');
-        },
-        (error: unknown) => {
-          late.cancel();
-          this.stats.refused += 1;
-          const isKnown = error instanceof SkepError && error.code !== 'Internal';
-          tell(isKnown ? `${error.code}: ${error.message}` : String(error));
-          if (!isKnown)
-            fail(`the API broke on "${what}": ${error instanceof Error ? error.stack : String(error)}`);
-        },
-      );
-    });
-  }
-
-  #oneOf<T>(all: readonly T[]): T | undefined {
-    return all.length === 0 ? undefined : all[intBetween(this.#rng, 0, all.length - 1)];
   }
 }

@@ -1,0 +1,67 @@
+/** Calls the real handlers of some server. Every refusal must be an error of the catalogue, and every call must end. */
+import type { ApiContext, Call } from '../../src/api/context.ts';
+import { SkepError } from '../../src/base/core/errors.ts';
+import { intBetween, type Rng } from '../../src/base/core/rng.ts';
+import type { Cluster } from './cluster.ts';
+
+/** Every handler promises to end sooner. */
+const callMaxMs = 15_000;
+
+export interface CallStats {
+  calls: number;
+  acknowledged: number;
+  refused: number;
+  unanswered: number;
+}
+
+export class Client {
+  readonly stats: CallStats = { calls: 0, acknowledged: 0, refused: 0, unanswered: 0 };
+  readonly cluster: Cluster;
+  readonly rng: Rng;
+
+  constructor(cluster: Cluster, rng: Rng) {
+    this.cluster = cluster;
+    this.rng = rng;
+  }
+
+  /** Calls a server that runs; the answer of one that dies or stops meanwhile is never heard. */
+  call(what: string, work: (context: ApiContext, call: Call) => Promise<unknown>): void {
+    const { world, servers, fail } = this.cluster;
+    const server = this.oneOf(servers.filter(({ running }) => running !== undefined));
+    const running = server?.running;
+    if (server === undefined || running === undefined) return;
+    this.stats.calls += 1;
+    const tell = (outcome: string): void => world.log.add('client', `${server.name}: ${what}: ${outcome}`);
+    const hangUp = new AbortController();
+    const { process } = running;
+    const disturbances = process.isPaused ? -1 : process.disturbances;
+    const late = world.clock.after(callMaxMs, () => {
+      this.stats.unanswered += 1;
+      hangUp.abort(new SkepError('Cancelled', 'the client hung up'));
+      tell('no answer');
+      if (process.disturbances > disturbances) return;
+      fail(`the API did not answer "${what}" within ${callMaxMs} ms`);
+    });
+    process.deliver(() => {
+      work(running.api, { actor: 'operator', signal: hangUp.signal }).then(
+        () => {
+          late.cancel();
+          this.stats.acknowledged += 1;
+          tell('done');
+        },
+        (error: unknown) => {
+          late.cancel();
+          this.stats.refused += 1;
+          const isKnown = error instanceof SkepError && error.code !== 'Internal';
+          tell(isKnown ? `${error.code}: ${error.message}` : String(error));
+          if (!isKnown)
+            fail(`the API broke on "${what}": ${error instanceof Error ? error.stack : String(error)}`);
+        },
+      );
+    });
+  }
+
+  oneOf<T>(all: readonly T[]): T | undefined {
+    return all.length === 0 ? undefined : all[intBetween(this.rng, 0, all.length - 1)];
+  }
+}

@@ -1,0 +1,50 @@
+/** The disk with a host's volumes. It outlives agents. Each call takes time, so an agent can die between any two. */
+import type { CellOptions } from '../../src/agent/cell.ts';
+import type { VolumeFolders } from '../../src/agent/volumes/folders.ts';
+import { intBetween, type Rng, seededRng } from '../../src/base/core/rng.ts';
+import { fakeCopier } from '../kit/fake-copier.ts';
+import { type FakeVolumeFolders, fakeHostPaths, fakeVolumeFolders } from '../kit/fake-volume-folders.ts';
+import { awaited, type SimProcess } from './process.ts';
+import type { World } from './world.ts';
+
+const never = new AbortController().signal;
+
+export class SimDisk {
+  readonly folders: FakeVolumeFolders;
+  readonly #world: World;
+  readonly #rng: Rng;
+
+  constructor(world: World) {
+    this.#world = world;
+    this.#rng = seededRng(intBetween(world.rng, 1, 2 ** 31));
+    this.folders = fakeVolumeFolders(world.clock);
+    this.folders.state.canSnapshot = this.#rng.next() < 0.7;
+  }
+
+  portsFor(process: SimProcess): Pick<CellOptions, 'volumeFolders' | 'hostPaths' | 'copier'> {
+    const { folders } = this;
+    const slow =
+      <A extends unknown[], R>(work: (...all: A) => Promise<R>) =>
+      (...all: A): Promise<R> =>
+        awaited<R>(process, never, (done, failed) => {
+          this.#world.clock.after(intBetween(this.#rng, 1, 5), () => {
+            work.apply(folders, all).then(done, failed);
+          });
+        });
+    const volumeFolders: VolumeFolders = {
+      ...folders,
+      begin: slow(folders.begin),
+      rename: slow(folders.rename),
+      complete: slow(folders.complete),
+      stamp: slow(folders.stamp),
+      copy: slow(folders.copy),
+      remove: slow(folders.remove),
+      read: slow(folders.read),
+      notePause: slow(folders.notePause),
+    };
+    const copier = fakeCopier(folders, process.clock);
+    // From a moment to longer than a short limit of the pause.
+    copier.state.runMs = Math.round(10 * 200 ** this.#rng.next());
+    return { volumeFolders, hostPaths: fakeHostPaths(), copier };
+  }
+}
