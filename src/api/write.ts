@@ -9,7 +9,8 @@ import { randomName } from '../base/core/rng.ts';
 import type { EventType } from '../model/event.ts';
 import type { Mutation, Put, ReadResult, StoredRecord } from '../store/bbs.ts';
 import { decode, encode, type Noun } from '../store/core/codec.ts';
-import { eventKey, type Key, turnKey } from '../store/core/keys.ts';
+import { eventKey, type Key, leaderKey, turnKey } from '../store/core/keys.ts';
+import type { ClusterState } from '../store/core/state.ts';
 import { type ApiContext, type Call, replicaDeadlineMs } from './context.ts';
 import { lackOf } from './core/status-text.ts';
 
@@ -115,6 +116,28 @@ export async function readBeforeWrite(
     readForWrite(context, [key], inner),
   );
   return records[0];
+}
+
+/**
+ * This server's copy of the state, once it shows all that was stored before the call. A change that cannot be undone
+ * needs that when it depends on records which it does not compare.
+ */
+export async function latestState(context: ApiContext, signal: AbortSignal): Promise<ClusterState> {
+  const { replica, clock } = context;
+  await replica.untilCurrent();
+  const late = (): SkepError =>
+    new SkepError(
+      'Unavailable',
+      `nothing was changed, because server ${context.server} does not have the newest state`,
+      {
+        hint: 'try again, or ask another server; `skep status` shows which are away or cut off',
+      },
+    );
+  await withDeadline(clock, storeDeadlineMs, signal, late, async (inner) => {
+    const { revision } = await readForWrite(context, [leaderKey], inner);
+    await replica.waitFor(revision, replicaDeadlineMs, inner);
+  });
+  return replica.state;
 }
 
 function readForWrite(

@@ -12,6 +12,8 @@ const jobShape = {
   /** Who asked for it. Absent: it was due. */
   by: z.string().optional(),
   since: z.number(),
+  /** How many volumes share it. Absent: one. */
+  volumes: z.number().int().optional(),
   /** How often a leader has begun it. Absent: it waits for its turn. */
   tries: z.number().int().optional(),
   /** Who wants it to end. */

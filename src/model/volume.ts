@@ -138,16 +138,19 @@ export function switchData(
       ? []
       : [{ id: data, kind: 'aside', cellId: home, epoch, at: writtenUntil }];
   const sets = [...volume.sets.filter(({ id }) => id !== next.id), ...old];
-  return { ...rest, home: next.cellId, epoch: epoch + 1, data: next.id, sets };
+  const spares = volume.spares && { spares: volume.spares.filter(({ id }) => id !== next.id) };
+  return { ...rest, ...spares, home: next.cellId, epoch: epoch + 1, data: next.id, sets };
 }
 
-/** An operator has removed a set of data. The record stays until the cell has deleted the folder. */
+/** A set of data was removed or given up. The record stays until the cell has deleted the folder. */
 export const discardSchema = z.object({
   v: z.literal(1),
   cellId: cellIdSchema,
   /** The id of the set. */
   id: drawnIdSchema,
   volumeId: drawnIdSchema,
+  /** `true`: by the records it never counted. A restored store may be wrong about that, so the cell reads its label. */
+  isCopy: z.boolean().optional(),
   at: z.number(),
 });
 export type Discard = Readonly<z.infer<typeof discardSchema>>;

@@ -16,7 +16,11 @@ function isAhead(label: SetLabel, record: ToldVolume): boolean {
   return label.volumeId === record.volumeId && (isReplaced || latestEpoch(label) > record.epoch);
 }
 
-const isDiscarded = ({ discards }: ToldVolumes, id: string): boolean => discards.some((one) => one.id === id);
+/** Whether the set is to be deleted. One that has counted never goes as a mere copy. */
+export const isDiscarded = (
+  { discards }: ToldVolumes,
+  { id, hasCounted }: Pick<SetLabel, 'id' | 'hasCounted'>,
+): boolean => discards.some((one) => one.id === id && !(one.isCopy === true && hasCounted === true));
 
 /** What the label of a set must learn from the record. Undefined: nothing. */
 export function stampFor(label: SetLabel, record: ToldVolume, cellId: string): Stamp | undefined {
@@ -43,7 +47,7 @@ export function disagreement(
   path: string,
 ): string | undefined {
   const text = volumeText(record);
-  const kept = labels.filter(({ id }) => !isDiscarded(told, id));
+  const kept = labels.filter((label) => !isDiscarded(told, label));
   const ahead = kept.find((label) => isAhead(label, record));
   if (ahead !== undefined) {
     return `the store has epoch ${record.epoch} of volume ${text}, but the disk has seen a later state (epoch ${latestEpoch(ahead)}). If the store was restored, choose the data that counts: skep volume use ${text}`;
@@ -63,7 +67,10 @@ export function disagreement(
 export function isCutOff(mounted: MountedSet, told: ToldVolumes): boolean {
   const record = told.records.find(({ volumeId }) => volumeId === mounted.volumeId);
   if (record?.data === mounted.setId) return false;
-  return isDiscarded(told, mounted.setId) || (record !== undefined && record.epoch > mounted.epoch);
+  return (
+    isDiscarded(told, { id: mounted.setId, hasCounted: true }) ||
+    (record !== undefined && record.epoch > mounted.epoch)
+  );
 }
 
 /** An incomplete set that no job will go on with. */
@@ -83,7 +90,7 @@ export function notesOn(
   now: number,
 ): { readonly missing: string[]; readonly found: FoundSet[] } {
   const records = new Map(told.records.map((record) => [record.volumeId, record]));
-  const complete = labels.filter(({ isComplete, id }) => isComplete && !isDiscarded(told, id));
+  const complete = labels.filter((label) => label.isComplete && !isDiscarded(told, label));
   const ids = new Set(complete.map(({ id }) => id));
   const expected = told.records.flatMap(({ isNew, sets }) =>
     isNew === true ? [] : sets.map(({ id }) => id),

@@ -16,7 +16,7 @@ import type { CellContext, CellOptions } from '../cell-context.ts';
 import type { Assigned } from '../core/assignments.ts';
 import type { Container } from '../core/container.ts';
 import type { SetLabel } from '../core/set-label.ts';
-import { isAbandoned, isCutOff, notesOn, stampFor } from '../core/set-state.ts';
+import { isAbandoned, isCutOff, isDiscarded, notesOn, stampFor } from '../core/set-state.ts';
 import type { VolumeFolders } from './folders.ts';
 
 const abandonedMs = 3_600_000;
@@ -149,7 +149,7 @@ export class VolumeKeeper {
       if (now - since >= abandonedMs) this.#chores.push(id, () => volumes.folders.remove(id, { signal }));
     }
     for (const { id, volumeId } of told.discards)
-      if (records.get(volumeId)?.data !== id) this.#chores.push(id, () => this.#discard(id, volumeId));
+      if (records.get(volumeId)?.data !== id) this.#chores.push(id, () => this.#discard(id, volumeId, told));
   }
 
   async #stamp(id: string): Promise<void> {
@@ -160,8 +160,14 @@ export class VolumeKeeper {
     if (stamp !== undefined) await volumes.folders.stamp(id, stamp);
   }
 
-  async #discard(id: string, volumeId: string): Promise<void> {
+  async #discard(id: string, volumeId: string, told: ToldVolumes): Promise<void> {
     const { volumes, links, clock, log, signal } = this.#cell;
+    const report = () => links.request('reportVolumes', { sizes: [], deleted: [id] }, { signal });
+    if (!isDiscarded(told, (await volumes.folders.read(id)) ?? { id })) {
+      log.warn('volume.set_kept', { set: id, reason: 'it has counted, although the store calls it a copy' });
+      await report();
+      return;
+    }
     const running = await volumes.mounting(volumeId, signal);
     const isMounted = running.some(({ identity }) => identity.volumes?.some(({ setId }) => setId === id));
     if (isMounted || volumes.isUsed(id)) {
@@ -171,7 +177,7 @@ export class VolumeKeeper {
     await this.#cell.adopted.release(id, signal);
     await volumes.folders.remove(id, { signal });
     log.info('volume.set_deleted', { set: id });
-    await links.request('reportVolumes', { sizes: [], deleted: [id] }, { signal });
+    await report();
   }
 
   /** Only the set that counts changes. The others are measured once. */

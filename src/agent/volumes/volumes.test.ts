@@ -110,6 +110,17 @@ test('a container whose set no longer counts is stopped, and only a discard dele
   expect([...folders.sets.keys()]).toEqual([]);
 });
 
+test('a copy that a restored store gives up stays if it has counted since, and is reported', async () => {
+  const world = await volumeWorld();
+  await world.onDisk('counted', 2);
+  await world.folders.begin({ ...dataVolume, id: 'copy', volumeId: 'v1', epoch: 1 });
+  for (const id of ['counted', 'copy'])
+    await world.put(discardKey(cell, id), { v: 1, cellId: cell, id, volumeId: 'v1', isCopy: true, at: 0 });
+  await world.until(() => world.server.replica.state.volumes.discards.size === 0);
+  expect([...world.folders.sets.keys()]).toEqual(['counted']);
+  expect(world.disk()?.found).toMatchObject([{ id: 'counted', epoch: 2 }]);
+});
+
 test('an incomplete set goes after an hour, unless the record names it', async () => {
   const world = await volumeWorld();
   await world.onDisk('s1', 1);

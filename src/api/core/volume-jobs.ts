@@ -1,6 +1,6 @@
 /** How a job on a volume begins and ends. */
 import { SkepError } from '../../base/core/errors.ts';
-import type { Volume } from '../../model/volume.ts';
+import type { Discard, Volume } from '../../model/volume.ts';
 import { type JobEnd, jobNouns, type VolumeJob } from '../../model/volume-job.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { clipReason } from '../../model/workload.ts';
@@ -32,11 +32,8 @@ export function jobEnded(volume: Volume, end: Omit<JobEnd, 'id'>): Volume {
 }
 
 /** The standby copies and spares that a change gives up. They never counted, so their cells may delete them. */
-export function copiesGivenUp(
-  before: Volume,
-  after: Volume,
-): { id: string; cellId: Volume['sets'][0]['cellId'] }[] {
+export function copiesGivenUp(before: Volume, after: Volume): Pick<Discard, 'id' | 'cellId' | 'isCopy'>[] {
   const kept = new Set([after.data, ...[...after.sets, ...(after.spares ?? [])].map(({ id }) => id)]);
   const copies = [...before.sets.filter(({ kind }) => kind === 'standby'), ...(before.spares ?? [])];
-  return copies.filter(({ id }) => !kept.has(id)).map(({ id, cellId }) => ({ id, cellId }));
+  return copies.filter(({ id }) => !kept.has(id)).map(({ id, cellId }) => ({ id, cellId, isCopy: true }));
 }

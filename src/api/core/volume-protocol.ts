@@ -28,8 +28,8 @@ export type ToldVolume = Readonly<z.infer<typeof toldVolumeSchema>>;
 /** Always the whole list. It travels with the assignments, so both are of one revision. */
 export const toldVolumesSchema = z.object({
   records: z.array(toldVolumeSchema),
-  /** The sets that an operator has removed. */
-  discards: z.array(z.object({ id: drawnIdSchema, volumeId: drawnIdSchema })),
+  /** The sets to delete. `isCopy`: unless it has counted. */
+  discards: z.array(z.object({ id: drawnIdSchema, volumeId: drawnIdSchema, isCopy: z.boolean().optional() })),
 });
 export type ToldVolumes = Readonly<z.infer<typeof toldVolumesSchema>>;
 
@@ -66,7 +66,7 @@ export const volumeRequests = {
       isUpdate: z.boolean().optional(),
     }),
   },
-  /** Sizes that have changed, and discarded sets that the cell has deleted. */
+  /** Sizes that have changed, and discarded sets that the cell has deleted or must keep. */
   reportVolumes: {
     params: z.object({
       sizes: z

@@ -59,6 +59,8 @@ export function withWriter(volume: Volume, writing: Writing, exists: (writer: Wr
 /** The volume with one more snapshot, and the snapshots that it gives up for that. */
 export function withSnapshot(volume: Volume, snapshot: DataSet): { volume: Volume; dropped: DataSet[] } {
   const sets = [...volume.sets, snapshot];
-  const dropped = sets.filter(({ kind }) => kind === 'snapshot').slice(0, -snapshotsKept);
+  // Such a job may be about to make the oldest one count.
+  const isChoosing = volume.job?.kind === 'switch' || volume.job?.kind === 'undo';
+  const dropped = isChoosing ? [] : sets.filter(({ kind }) => kind === 'snapshot').slice(0, -snapshotsKept);
   return { volume: { ...volume, sets: sets.filter((set) => !dropped.includes(set)) }, dropped };
 }

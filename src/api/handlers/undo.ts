@@ -5,7 +5,7 @@ import { randomName } from '../../base/core/rng.ts';
 import type { Volume } from '../../model/volume.ts';
 import { latestEpoch } from '../../model/volume-disk.ts';
 import { isSameVolume, type VolumeId, volumeText } from '../../model/volume-use.ts';
-import { volumeKey } from '../../store/core/keys.ts';
+import { discardKey, volumeKey } from '../../store/core/keys.ts';
 import { refuseHostsWithoutVolumes } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf, volumeOf } from '../../store/core/volumes.ts';
@@ -43,6 +43,7 @@ export const startUndo: Handler<'startUndo'> = async (context, { params: { guid 
       return withJob(volume, {
         kind: 'undo',
         ...begun,
+        volumes: volumes.length,
         lrp: guid,
         lrpEpoch: desired.epoch,
         from,
@@ -119,8 +120,11 @@ export const useVolumeSet: Handler<'useVolumeSet'> = async (context, { params, b
   const volumeId = found.find(({ id }) => id === set.id)?.volumeId ?? volumeOf(state, params)?.id ?? '';
   const leastEpoch = 1 + Math.max(0, ...found.filter((one) => one.volumeId === volumeId).map(latestEpoch));
   const key = volumeKey(params);
-  const { result } = await write<{ job?: string }>(context, call, [key], ([record]) => {
+  const keys = [key, discardKey(set.cellId, set.id)];
+  const { result } = await write<{ job?: string }>(context, call, keys, ([record, discard]) => {
     const volume = nounOf('volume', record);
+    if (discard !== undefined)
+      throw new SkepError('ResourceNotFound', `${subject}@${set.id} was removed meanwhile`);
     if (volume?.id === volumeId) {
       const begun = { id: randomName(context.rng), by: call.actor, since: now };
       const job = { kind: 'switch', ...begun, set: { id: set.id, cellId: set.cellId }, leastEpoch } as const;

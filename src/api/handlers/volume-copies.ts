@@ -19,7 +19,7 @@ import { changeVolumes } from '../volumes/change.ts';
 import { existingVolume } from '../volumes/lookup.ts';
 import { refuseTarget } from '../volumes/move.ts';
 import { hasSet, refuseFixed, togetherWith } from '../volumes/targets.ts';
-import { journal, nounOf, put, write } from '../write.ts';
+import { journal, latestState, nounOf, put, write } from '../write.ts';
 
 const refusal = (message: string, hint: string) => new SkepError('InvalidStateTransition', message, { hint });
 
@@ -61,6 +61,7 @@ export const moveVolume: Handler<'moveVolume'> = async (context, { params, body:
     id: randomName(context.rng),
     by: call.actor,
     since: context.clock.now(),
+    volumes: all.length,
     from,
     to,
   } as const;
@@ -127,7 +128,7 @@ export const setStandby: Handler<'setStandby'> = async (
   const since = context.clock.now();
   const job =
     now === true
-      ? ({ kind: 'copy', id: randomName(context.rng), by: call.actor, since } as const)
+      ? ({ kind: 'copy', id: randomName(context.rng), by: call.actor, since, volumes: all.length } as const)
       : undefined;
   await changeVolumes(context, call, all, {
     change(one) {
@@ -144,7 +145,7 @@ export const setStandby: Handler<'setStandby'> = async (
 };
 
 export const removeStandby: Handler<'removeStandby'> = async (context, { params }, call) => {
-  const state = await currentState(context, call.signal);
+  const state = await latestState(context, call.signal);
   const all = togetherWith(state, existingVolume(state, params));
   await changeVolumes(context, call, all, {
     change(one) {

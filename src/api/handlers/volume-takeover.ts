@@ -12,6 +12,7 @@ import { jobEnded } from '../core/volume-jobs.ts';
 import { changeVolumes } from '../volumes/change.ts';
 import { existingVolume } from '../volumes/lookup.ts';
 import { hasSet, refuseFixed, togetherWith } from '../volumes/targets.ts';
+import { latestState } from '../write.ts';
 
 const readyDeadlineMs = 5_000;
 
@@ -66,6 +67,7 @@ function plan({ replica: { state }, explainer }: ApiContext, id: VolumeId) {
     })),
     warnings: [
       ...pairs.flatMap(({ volume: one, copy }) => olderDataWarning(one, copy)),
+      ...mixedTimesWarning(pairs),
       ...(obstacle === undefined ? [] : [`For now, ${obstacle}.`]),
     ],
   };
@@ -80,6 +82,15 @@ function olderDataWarning(volume: Volume, copy: DataSet): string[] {
   ];
 }
 
+/** They were copied one by one, before something mounted them together. */
+function mixedTimesWarning(pairs: readonly { volume: Volume; copy: DataSet }[]): string[] {
+  if (new Set(pairs.map(({ copy }) => copy.at)).size <= 1) return [];
+  const names = pairs.map(({ volume }) => volumeText(volume)).join(', ');
+  return [
+    `The copies of ${names} were made at different times. A program that needs them together may find them damaged.`,
+  ];
+}
+
 /** A cell that the brain has not marked yet, or that was forgotten, was lost by now at the latest. */
 const dated = (takeover: Takeover, now: number): Takeover =>
   takeover.lostAt === 0 ? { ...takeover, lostAt: now } : takeover;
@@ -90,7 +101,7 @@ export const getTakeover: Handler<'getTakeover'> = async (context, { params }, c
 };
 
 export const takeOverVolume: Handler<'takeOverVolume'> = async (context, { params, body }, call) => {
-  await currentState(context, call.signal);
+  await latestState(context, call.signal);
   const now = context.clock.now();
   const { pairs, ...planned } = plan(context, params);
   const takeover = dated(planned.takeover, now);

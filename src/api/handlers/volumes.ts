@@ -13,7 +13,7 @@ import { ensureVolume } from '../volumes/admit.ts';
 import { existingVolume, noSuchVolume } from '../volumes/lookup.ts';
 import { setRemoval, volumeRemoval } from '../volumes/remove.ts';
 import { volumeView } from '../volumes/view.ts';
-import { journal, nounOf, put, write } from '../write.ts';
+import { journal, latestState, nounOf, put, write } from '../write.ts';
 
 export const listVolumes: Handler<'listVolumes'> = async (context, { query: { domain, cell } }, call) => {
   const state = await currentState(context, call.signal);
@@ -66,7 +66,7 @@ function refuseHome(state: ClusterState, cellId: CellId): void {
 }
 
 export const removeVolume: Handler<'removeVolume'> = async (context, { params, query }, call) => {
-  const state = await currentState(context, call.signal);
+  const state = await latestState(context, call.signal);
   const key = volumeKey(params);
   const subject = volumeText(params);
   const { revision } = await write(context, call, [key], ([record]) => {

@@ -79,7 +79,14 @@ function open(context: CellContext, volume: Volume | undefined, asked: Asked): C
   if (writing !== undefined)
     next = withWriter(next, writing, ({ lrp, lrpEpoch }) => lrpNamed(state, lrp)?.epoch === lrpEpoch);
   const puts = dropped.map(({ id, cellId: where }) =>
-    put(discardKey(where, id), { v: 1, id, cellId: where, volumeId: volume.id, at: clock.now() }),
+    put(discardKey(where, id), {
+      v: 1,
+      id,
+      cellId: where,
+      volumeId: volume.id,
+      isCopy: true,
+      at: clock.now(),
+    }),
   );
   return { next, puts, answer: {} };
 }

@@ -12,7 +12,8 @@ export function foundSets({ cells, volumes }: ClusterState, id?: VolumeId): Foun
   const all: Found[] = [];
   for (const [cellId, { value }] of cells) {
     for (const set of value.volumeDisk?.found ?? []) {
-      const isRemoved = volumes.discards.get(cellId)?.has(set.id) === true;
+      const discard = volumes.discards.get(cellId)?.get(set.id)?.value;
+      const isRemoved = discard !== undefined && discard.isCopy !== true;
       if (!isRemoved && (id === undefined || isSameVolume(set, id)))
         all.push({ ...set, cellId, folder: `${value.volumeDisk?.folder}/${set.id}/data` });
     }

@@ -153,7 +153,7 @@ class Driver {
     if (first === undefined || first.due.at > now) return first?.due.at ?? Infinity;
     const { volumes = [volume] } = first.due;
     if (volumes.some(({ job }) => job !== undefined)) return Infinity;
-    const job = { ...first.due.job, id: randomName(rng), since: now } as VolumeJob;
+    const job = { ...first.due.job, id: randomName(rng), since: now, volumes: volumes.length } as VolumeJob;
     const change = (one: Volume): Volume => {
       const isAsSeen = volumes.some(({ id, epoch }) => id === one.id && epoch === one.epoch);
       if (isAsSeen && one.job === undefined) return { ...one, job };
@@ -185,6 +185,9 @@ class Driver {
     const { signal } = this.#over;
     let reason: unknown;
     try {
+      // Half of a copy or of an undo would leave volumes that do not fit together.
+      if (running.volumes.length < (running.job.volumes ?? 1))
+        throw new SkepError('Cancelled', 'other work on a volume came first');
       const tries = (running.job.tries ?? 0) + 1;
       if (tries > triesMax)
         throw new SkepError('Unavailable', `the leader changed ${triesMax} times meanwhile`);

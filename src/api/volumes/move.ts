@@ -17,6 +17,7 @@ import { secondsText, standbyCopyOf } from '../core/standby.ts';
 import { jobEnded } from '../core/volume-jobs.ts';
 import { sizeText } from '../core/volume-text.ts';
 import { spanOf } from '../core/words.ts';
+import { latestState } from '../write.ts';
 import type { JobKind } from './jobs.ts';
 import type { RunningJob } from './running-job.ts';
 import { togetherWith, whyNoTarget } from './targets.ts';
@@ -80,7 +81,6 @@ async function copyAndSwitch(move: Move): Promise<void> {
         sets,
         job,
         bytes: set.bytes,
-        spares: volume.spares?.filter(({ id }) => id !== set.id),
       };
     };
     await move
@@ -142,6 +142,8 @@ async function stopUsers(move: Move, transfer: Transfer): Promise<{ awaySince: n
       hold,
       job: { ...move.job, progress: { text: 'stopping its instances' } },
     }));
+    // An old copy of the state would not show who has just got a place.
+    await latestState(context, move.signal);
     // A task may have got its place just before.
     if (taskOf(replica.state, move) === undefined)
       return await awaitStop(move).then(() => ({ awaySince: hold.since, instances }));

@@ -1,8 +1,7 @@
 /** Decides what the removal of a volume, or of one of its sets, deletes. */
 
 import { SkepError } from '../../base/core/errors.ts';
-import type { CellId } from '../../model/ids.ts';
-import type { Volume } from '../../model/volume.ts';
+import type { DataSet, Discard, Volume } from '../../model/volume.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { mountersOf, usersOf } from '../../store/core/volumes.ts';
@@ -15,9 +14,19 @@ export interface Removal {
   /** The record afterwards. Undefined: there is none. */
   readonly next: Volume | undefined;
   /** The sets that cells are to delete. */
-  readonly sets: readonly { readonly id: string; readonly cellId: CellId; readonly volumeId: string }[];
+  readonly sets: readonly Omit<Discard, 'v' | 'at'>[];
   readonly message: string;
 }
+
+type Named = Pick<DataSet, 'id' | 'cellId'> & Partial<Pick<DataSet, 'kind'>>;
+
+/** The operator was not asked about writes that a copy or a snapshot has got since. */
+const discardOf = ({ id: volumeId }: Volume, { id, cellId, kind }: Named) => ({
+  id,
+  cellId,
+  volumeId,
+  ...(kind !== 'aside' && { isCopy: true }),
+});
 
 /** @param isLost the operator gives the data up, and its users begin on an empty volume */
 export function volumeRemoval(state: ClusterState, volume: Volume, isLost: boolean): Removal {
@@ -35,14 +44,18 @@ export function volumeRemoval(state: ClusterState, volume: Volume, isLost: boole
   const mountedBy = mountersOf(state, volume).map(({ guid }) => guid);
   const refusal = isLost ? undefined : inUse({ text, users: usersOf(state, volume), mountedBy }, isAway);
   if (refusal !== undefined) throw refusal;
-  const { home, data, sets, spares = [], id: volumeId } = withoutJob(volume);
-  const all = [...(home === undefined ? [] : [{ id: data, cellId: home }]), ...sets, ...spares];
+  const { home, data, sets, spares = [] } = withoutJob(volume);
+  const all = [
+    ...(home === undefined ? [] : [{ id: data, cellId: home, kind: 'aside' } as const]),
+    ...sets,
+    ...spares,
+  ];
   const how = isLost
     ? `given up with its data on ${home}`
     : home && volume.adopted?.set !== data
       ? `removed with its data on ${home}`
       : 'removed';
-  return { next: undefined, sets: all.map(({ id, cellId }) => ({ id, cellId, volumeId })), message: how };
+  return { next: undefined, sets: all.map((set) => discardOf(volume, set)), message: how };
 }
 
 /** @param volume undefined: only a cell knows of it */
@@ -58,12 +71,12 @@ export function setRemoval(
     const what = setId === volume?.data ? 'the data that counts' : 'a part of the standby copy';
     throw new SkepError('InvalidRequest', `${text}@${setId} is ${what}`, { hint: 'see skep volume --help' });
   }
+  // A job may be reading the set, or about to make it count. A standby copy does neither, so it goes on.
+  if (volume !== undefined) withoutJob(volume);
   if (volume !== undefined && set !== undefined) {
-    // A job may be reading the set. A standby copy does not, so it goes on.
-    withoutJob(volume);
     return {
       next: { ...volume, sets: volume.sets.filter((one) => one !== set) },
-      sets: [{ id: setId, cellId: set.cellId, volumeId: volume.id }],
+      sets: [discardOf(volume, set)],
       message: `${setName(volume, set)} was removed from ${set.cellId}`,
     };
   }

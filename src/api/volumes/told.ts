@@ -20,7 +20,7 @@ export function volumesFor(state: ClusterState, cellId: CellId, work: Iterable<A
   const discards = [...(state.volumes.discards.get(cellId)?.values() ?? [])];
   return {
     records: [...volumes].map((volume) => toldOf(volume, cellId)),
-    discards: discards.map(({ value: { id, volumeId } }) => ({ id, volumeId })),
+    discards: discards.map(({ value: { id, volumeId, isCopy } }) => ({ id, volumeId, isCopy })),
   };
 }
 

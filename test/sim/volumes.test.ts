@@ -1,0 +1,212 @@
+/** Scenes with volumes that chance would seldom draw, and the proof that the ledger notices a loss. */
+import { describe, expect, test } from 'vitest';
+import type { ApiContext, Call } from '../../src/api/context.ts';
+import { operations } from '../../src/api/operations.ts';
+import { messageOf } from '../../src/base/core/errors.ts';
+import { seededRng } from '../../src/base/core/rng.ts';
+import { desiredLrpSpecSchema } from '../../src/model/desired-lrp.ts';
+import type { CellId } from '../../src/model/ids.ts';
+import type { Volume } from '../../src/model/volume.ts';
+import { encode } from '../../src/store/core/codec.ts';
+import { volumeKey } from '../../src/store/core/keys.ts';
+import type { FakeSet } from '../kit/fake-volume-folders.ts';
+import type { SimHost } from './host.ts';
+import type { Ledger } from './ledger.ts';
+import type { SimServer } from './server.ts';
+import { firstVolumeSeed, simulate } from './simulate.ts';
+import { Stage } from './stage.ts';
+import { storeFault } from './strikes.ts';
+
+const params = { domain: 'default', name: 'data' };
+const mounts = [{ kind: 'volume', volume: 'data', path: '/data' }];
+const db = desiredLrpSpecSchema.parse({ guid: 'db', image: 'web', instances: 1, mounts });
+
+type Work = (context: ApiContext, call: Call) => Promise<unknown>;
+
+const removal =
+  (query: { lost?: boolean; set?: string }): Work =>
+  (context, call) =>
+    operations.removeVolume(context, { params, query: { lost: false, ...query } }, call);
+const standbyOff: Work = (context, call) => operations.removeStandby(context, { params }, call);
+const use =
+  (set: string): Work =>
+  (context, call) =>
+    operations.useVolumeSet(context, { params, body: { set } }, call);
+
+/** Two servers and three cells. The volume `data` is new, and its home is c1. */
+async function volumeScene() {
+  const stage = new Stage({
+    rng: seededRng(1),
+    servers: 2,
+    cells: 3,
+    alike: true,
+    hasVolumes: true,
+    duplicates: 0,
+    lostAnswers: 0,
+  });
+  const { cluster } = stage;
+  const ledger = cluster.ledger as Ledger;
+  const until = (condition: () => unknown) => stage.until(() => Boolean(condition()), 120_000);
+  cluster.start();
+  await stage.advance(5_000);
+  const [leader, follower] = cluster.servers.toSorted(
+    (a, b) => Number(b.isLeading) - Number(a.isLeading),
+  ) as [SimServer, SimServer];
+  const [home, second] = cluster.hosts as [SimHost, SimHost];
+  const ask = async (work: Work, server = leader): Promise<string> => {
+    let answer = '';
+    const call = { actor: 'operator', signal: new AbortController().signal };
+    void work(server.running?.api as ApiContext, call)
+      .then(() => 'done', messageOf)
+      .then((text) => (answer = text));
+    await until(() => answer);
+    return answer;
+  };
+  const must = async (work: Work) => expect(await ask(work)).toBe('done');
+  const volume = () => ledger.volumes.get('data') as Volume;
+  const copyId = () => volume().sets.find(({ kind }) => kind === 'standby')?.id ?? '';
+  const takeOver: Work = (context, call) => {
+    ledger.stated.set(copyId(), { at: volume().sets.at(-1)?.at });
+    return operations.takeOverVolume(context, { params, body: { copies: [copyId()] } }, call);
+  };
+  await must((context, call) =>
+    operations.createVolume(context, { params, body: { home: home.cellId } }, call),
+  );
+  const run = async () => {
+    await must((context, call) => operations.desireLrp(context, { body: db }, call));
+    await until(() => home.engine.running().length);
+    await stage.advance(2_000);
+  };
+  return {
+    stage,
+    cluster,
+    ledger,
+    follower,
+    home,
+    second,
+    until,
+    ask,
+    must,
+    volume,
+    copyId,
+    takeOver,
+    run,
+    async runWithCopy() {
+      await run();
+      await must((context, call) =>
+        operations.setStandby(context, { params, body: { cell: second.cellId } }, call),
+      );
+      await until(copyId);
+    },
+    async move(cell: CellId) {
+      await must((context, call) => operations.moveVolume(context, { params, body: { cell } }, call));
+      await until(() => volume().job === undefined);
+    },
+    async loseHome() {
+      home.lose();
+      await until(() => !cluster.checker.isPresent(home.cellId));
+      await stage.advance(2_000);
+    },
+    /** From now on the follower hears of no change in the store. */
+    lag: () => storeFault([follower], { watch: 1 }),
+    setOn: (host: SimHost, id: string) => host.disk?.folders.sets.get(id) as FakeSet,
+    put: (record: Volume) =>
+      cluster.store.commit(
+        [{ compare: [], puts: [{ key: volumeKey(params), value: encode(record) }] }],
+        undefined,
+      ),
+  };
+}
+type Scene = Awaited<ReturnType<typeof volumeScene>>;
+
+describe('a server with an old copy of the state', () => {
+  const homeReturns = async (scene: Scene): Promise<void> => {
+    await scene.runWithCopy();
+    await scene.loseHome();
+    scene.lag();
+    scene.home.startAgent();
+    await scene.until(() => scene.home.engine.running().length);
+  };
+
+  test.each<[string, (scene: Scene) => Promise<Work>]>([
+    [
+      'removes no volume that has got a user',
+      async (scene) => {
+        scene.lag();
+        await scene.run();
+        return removal({});
+      },
+    ],
+    [
+      'gives up no volume whose home is back',
+      (scene) => homeReturns(scene).then(() => removal({ lost: true })),
+    ],
+    ['takes nothing from a home that is back', (scene) => homeReturns(scene).then(() => scene.takeOver)],
+    [
+      'does not delete the copy of a home that was lost',
+      async (scene) => {
+        await scene.runWithCopy();
+        await scene.stage.advance(1_000);
+        scene.lag();
+        await scene.loseHome();
+        return standbyOff;
+      },
+    ],
+  ])('%s', async (_name, prepare) => {
+    const scene = await volumeScene();
+    const work = await prepare(scene);
+    const before = scene.volume();
+    expect(await scene.ask(work, scene.follower)).toMatch(/^nothing was changed/);
+    expect(scene.volume()).toEqual(before);
+  });
+});
+
+test('a set that another operator has just removed does not begin to count', async () => {
+  const scene = await volumeScene();
+  await scene.run();
+  const old = scene.volume().data;
+  await scene.move(scene.second.cellId);
+  await scene.stage.advance(1_000);
+  scene.ledger.unwanted.set(old, false);
+  // Its cell cannot delete it yet.
+  scene.home.engine.fault('down');
+  scene.lag();
+  await scene.must(removal({ set: old }));
+  expect(await scene.ask(use(old), scene.follower)).toContain('was removed');
+  expect(scene.volume().job).toBeUndefined();
+});
+
+describe('the ledger notices', () => {
+  test.each<[string, (scene: Scene) => unknown, string]>([
+    ['a set that is deleted', ({ home }) => home.disk?.folders.sets.clear(), 'deleted without an operator'],
+    [
+      'a set that is emptied',
+      ({ home, setOn, volume }) => setOn(home, volume().data).files.clear(),
+      'is overwritten',
+    ],
+    [
+      'a switch to an old copy',
+      ({ put, volume, second, copyId }) =>
+        put({ ...volume(), home: second.cellId, data: copyId(), epoch: 2 }),
+      'lacks the rows',
+    ],
+    [
+      'a container that stays paused',
+      ({ home: { engine } }) => engine.setPaused(engine.running()[0]?.id ?? '', true),
+      'stays paused',
+    ],
+  ])('%s', async (_name, harm, words) => {
+    const scene = await volumeScene();
+    await scene.runWithCopy();
+    await scene.stage.advance(2_000);
+    harm(scene);
+    await expect(scene.stage.advance(100_000)).rejects.toThrow(words);
+  });
+});
+
+test('a seed with volumes does the same twice, and brings data to other cells', async () => {
+  const options = { seed: firstVolumeSeed + 20, minutes: 2 };
+  const [first, second] = [await simulate(options), await simulate(options)];
+  expect(second.digest).toBe(first.digest);
+  expect(first.lines.join('\n')).toContain('done: has a standby copy');
+});
