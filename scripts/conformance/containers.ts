@@ -64,7 +64,10 @@ export const environment: Section = {
       notYet: 'later: a setting of the agent',
     },
     187: { does: 'Ports keep their order and lose their repeats; host ports are recorded' },
-    188: { does: 'Trusted certificates are mounted where the LRP asks for them', notYet: 'later: volumes' },
+    188: {
+      does: 'Trusted certificates are mounted where the LRP asks for them',
+      differs: 'store them as a file, and give it to the LRP with `--file`',
+    },
   },
 };
 

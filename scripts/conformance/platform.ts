@@ -1,7 +1,6 @@
 /** Placement, images, networks: reference/diego.md 2.18 to 2.20. */
 import type { Section } from './behaviour.ts';
 
-const volumes = 'later: volumes';
 const traffic = 'later: traffic, a router that follows routes and instances';
 const egress = 'later: egress rules';
 const rootfs = 'there are images, no root file systems that some cells have and others do not';
@@ -61,13 +60,19 @@ export const images: Section = {
       partly: 'that it succeeds there is looked at, not run: not every machine that runs tests may',
     },
     319: { does: 'FUSE can be mounted in a privileged LRP', notYet: 'no test' },
-    320: { does: 'A file on a volume persists and is seen outside', notYet: volumes },
-    321: { does: 'A shared volume stays for the others when one leaves', notYet: volumes },
-    322: { does: 'The volume manager mounts, unmounts and purges', notYet: volumes },
-    323: { does: 'Volumes are purged at the agent’s start; what has none starts without', notYet: volumes },
+    320: { does: 'A file on a volume persists and is seen outside' },
+    321: { does: 'A shared volume stays for the others when one leaves', notYet: 'no test' },
+    322: {
+      does: 'The volume manager mounts, unmounts and purges',
+      differs: 'the container engine mounts, and only an operator deletes a volume',
+    },
+    323: {
+      does: 'Volumes are purged at the agent’s start; what has none starts without',
+      differs: 'volumes outlive the agent, as containers do',
+    },
     324: {
       does: 'A mount that fails fails the container, with what may be said of the reason',
-      notYet: volumes,
+      differs: 'an instance waits for its mount and says why; a task goes back to the servers',
     },
   },
 };

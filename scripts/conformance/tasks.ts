@@ -96,7 +96,7 @@ export const taskRuns: Section = {
       differs: 'with those that `docker login` left on the host: none are sent with a task, or stored',
     },
     40: { does: 'An image of AWS ECR is pulled with an AWS key', notYet: 'later: image credentials' },
-    41: { does: 'A task writes to a volume that it mounts', notYet: 'later: volumes' },
+    41: { does: 'A task writes to a volume that it mounts', notYet: 'no test' },
   },
 };
 

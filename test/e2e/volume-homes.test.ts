@@ -30,7 +30,7 @@ const runsOn = async (): Promise<string[]> =>
   (await cluster.containers()).filter(({ running }) => running).map(({ cell }) => cell);
 const ledger = 'trap "echo -$V >>/data/log; exit" TERM; echo +$V >>/data/log; sleep 3600 & wait';
 
-test('an instance follows its volume, and never starts on an empty one unless an operator says so', async () => {
+test('[diego 320] an instance follows its volume, and never starts on an empty one unless an operator says so', async () => {
   const [server = '', other = ''] = cluster.agents.map(({ name }) => name);
   await skep(`volume create data --cell ${server}`);
   await skep(`run db ${testImage} -m 16 -e V=1 -v data:/data`, ledger);
