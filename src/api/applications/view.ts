@@ -1,4 +1,5 @@
 /** Applications as operators see them: the record, with what runs now. */
+import { withPort } from '../../model/address.ts';
 import type { Application, Revision, Step } from '../../model/application-record.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { phaseOf } from '../../model/rollout.ts';
@@ -71,7 +72,7 @@ export function applicationRow(seeing: Seeing, application: Application): Applic
       ...routes.map((route) => route.name),
       ...published.map(
         ({ hostPort, protocol, hostOnly }) =>
-          `${hostOnly ? '127.0.0.1' : '*'}:${hostPort}${protocol === 'udp' ? '/udp' : ''}`,
+          `${withPort(hostOnly ? '127.0.0.1' : '*', hostPort)}${protocol === 'udp' ? '/udp' : ''}`,
       ),
     ],
     ...(counted.length > 0 && {
