@@ -58,18 +58,19 @@ export const table = (titles: readonly string[], rows: readonly (readonly string
     .map((row) => `| ${row.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`)
     .join('\n');
 
-function fieldsIn(shape: Shape, prefix: string, comments: ReadonlyMap<string, string>): Field[] {
+function fieldsIn(shape: Shape, prefix: string, comments: readonly Comment[], parent?: Comment): Field[] {
   return Object.entries(shape.properties ?? {}).flatMap(([name, field]) => {
     const path = prefix + name;
     const inner = field.items ?? field;
     const isRequired = shape.required?.includes(name) === true;
+    const comment = commentOf(name, comments, parent);
     const row: Field = {
       path,
       type: typeOf(field),
       byDefault: isRequired ? 'required' : defaultOf(field),
-      meaning: field.description ?? comments.get(name) ?? '',
+      meaning: field.description ?? comment?.text ?? '',
     };
-    const within = fieldsIn(inner, field.items === undefined ? `${path}.` : `${path}[].`, comments);
+    const within = fieldsIn(inner, field.items === undefined ? `${path}.` : `${path}[].`, comments, comment);
     // An object that says nothing itself is told by its fields.
     return within.length > 0 && row.meaning === '' ? within : [row, ...within];
   });
@@ -121,16 +122,38 @@ function numberType({ type, minimum, maximum }: Shape): string {
   return type === 'integer' ? 'whole number' : 'number';
 }
 
-/** The comment right above each property `name:` of these files; the first file that has one counts. */
-function commentsIn(files: readonly string[]): ReadonlyMap<string, string> {
-  const found = new Map<string, string>();
-  for (const file of files) {
-    const text = readFileSync(join(root, file), 'utf8');
-    for (const [, comment = '', name = ''] of text.matchAll(/\/\*\*((?:(?!\*\/)[\s\S])*)\*\/\s+(\w+):/g)) {
-      if (!found.has(name)) found.set(name, plain(comment));
-    }
-  }
-  return found;
+interface Comment {
+  readonly file: string;
+  readonly name: string;
+  readonly indent: number;
+  readonly text: string;
+}
+
+/** The comment right above each property `name:` of these files. */
+const commentsIn = (files: readonly string[]): Comment[] =>
+  files.flatMap((file) =>
+    [...readFileSync(join(root, file), 'utf8').matchAll(/\/\*\*((?:(?!\*\/)[\s\S])*)\*\/\n( *)(\w+):/g)].map(
+      ([, comment = '', indent = '', name = '']) => ({
+        file,
+        name,
+        indent: indent.length,
+        text: plain(comment),
+      }),
+    ),
+  );
+
+/** Many objects have a field such as `name`. The one inside its parent counts, then the last one above it, then the first. */
+function commentOf(name: string, all: readonly Comment[], parent?: Comment): Comment | undefined {
+  const fits = (one: Comment): boolean => one.name === name;
+  if (parent === undefined) return all.find(fits);
+  const own = all.filter(({ file }) => file === parent.file);
+  const at = own.indexOf(parent);
+  const end = own.findIndex(({ indent }, place) => place > at && indent <= parent.indent);
+  return (
+    own.slice(at + 1, end < 0 ? undefined : end).find(fits) ??
+    own.slice(0, at).findLast(fits) ??
+    all.find(fits)
+  );
 }
 
 export const plain = (comment: string): string =>

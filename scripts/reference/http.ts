@@ -1,5 +1,5 @@
 /** Every route of the API: what it takes, what it answers, and which right it needs. */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { routeRights, streamRights } from '../../src/api/core/access.ts';
@@ -10,18 +10,9 @@ import { rightMeanings } from '../../src/model/identity.ts';
 import { root } from '../../test/repo/sources.ts';
 import { fieldsOf, plain, table } from './fields.ts';
 
-const files = [
-  'routes',
-  'address-routes',
-  'auth-routes',
-  'image-list-routes',
-  'https-routes',
-  'registry-routes',
-  'rollout-routes',
-  'edge-routes',
-  'secret-routes',
-  'server-routes',
-].map((name) => `src/api/core/${name}.ts`);
+const files = readdirSync(join(root, 'src/api/core'))
+  .filter((name) => name.endsWith('routes.ts'))
+  .map((name) => `src/api/core/${name}`);
 
 interface Parts {
   readonly params?: z.ZodType;

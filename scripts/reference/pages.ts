@@ -40,6 +40,7 @@ After a host has joined, it remembers all servers, and finds the cluster when th
 | --- | --- |
 | \`etcd/\` | this server's part of the store, and the log of etcd |
 | \`pki/\` | certificates and keys of this host |
+| \`volumes/\` | the data of [volumes](../volumes.md), unless \`cell.volumeDir\` names another folder |
 | \`backups/\` | [backups](../operating.md#backups) |
 | \`explain.jsonl\`, \`explain.jsonl.1\` | the [decision trace](../placement.md#the-decision-trace), at most 16 MB each |
 | \`cluster.json\`, \`servers.json\`, \`serving.json\` | which cluster, where its servers are, whether this host is one |
@@ -72,6 +73,8 @@ const workloadFiles = [
   'src/model/service.ts',
   'src/model/autoscale.ts',
   'src/model/container-options.ts',
+  'src/model/container-network.ts',
+  'src/model/mount.ts',
 ];
 
 export function workloadPage(): string {

@@ -47,10 +47,10 @@ export const healthcheckSchema = z.strictObject({
       'must be CMD or CMD-SHELL, followed by a command',
     )
     .optional(),
-  /** Time between two checks, and before the first, in ms. Default: 30 s. */
-  intervalMs: spanMs.optional(),
-  /** How long an answer may take, in ms. Default: 30 s. */
-  timeoutMs: spanMs.optional(),
+  intervalMs: spanMs
+    .optional()
+    .describe('Time between two checks, and before the first, in ms. Default: 30 s.'),
+  timeoutMs: spanMs.optional().describe('How long an answer may take, in ms. Default: 30 s.'),
   /** How many failures in a row count. Default: 3. */
   retries: z.number().int().min(1).max(1_000_000).optional(),
   /** Failures do not count for so long after the start, in ms. Default: 0. */

@@ -15,8 +15,7 @@ const portNumber = z.number().int().min(1).max(65_535);
 export const exposedPortSchema = z.strictObject({
   /** Port of the container. */
   port: portNumber,
-  /** `tcp` or `udp`. */
-  protocol: protocolSchema.default('tcp'),
+  protocol: protocolSchema.default('tcp').describe('`tcp` or `udp`.'),
 });
 export type ExposedPort = Readonly<z.infer<typeof exposedPortSchema>>;
 export const exposedPortsSchema = z.array(exposedPortSchema).max(256);
@@ -44,8 +43,7 @@ export const publishedPortSchema = z.strictObject({
   hostPort: portNumber,
   /** The port of the container that it leads to. */
   containerPort: portNumber,
-  /** `tcp` or `udp`. */
-  protocol: protocolSchema.default('tcp'),
+  protocol: protocolSchema.default('tcp').describe('`tcp` or `udp`.'),
   /** `true`: only programs on the hosts themselves may connect, to 127.0.0.1. */
   hostOnly: z.boolean().optional(),
   /** Who may connect. Absent: everybody. */

@@ -186,8 +186,9 @@ export const routes = {
   forgetCell: { ...paths.forgetCell, params: cellParams, response: written },
   /** Places nothing new on a cell. What runs there stays. */
   cordonCell: { ...paths.cordonCell, params: cellParams, body: cellReasonSchema, response: written },
-  /** Places work on the cell again. `InvalidStateTransition` while it is drained. */
+  /** Sets and removes labels of a cell. */
   labelCell: { ...paths.labelCell, params: cellParams, body: labelChangeSchema, response: labelledSchema },
+  /** Places work on the cell again. `InvalidStateTransition` while it is drained. */
   uncordonCell: { ...paths.uncordonCell, params: cellParams, response: written },
   /**
    * Moves everything off a cell. `InsufficientResources` when an instance would find no other place. `anyway` drains it
