@@ -4,7 +4,7 @@ import { ipAddress } from './address.ts';
 import { routeHostSchema } from './route.ts';
 
 const heldSchema = z.object({
-  /** `own`: an operator brought it. `internal`: Skep's authority. Otherwise the URL of an ACME directory. */
+  /** `own`: an operator brought it. `imported`: the same, but Skep gets the next one. `internal`: Skep's authority. Otherwise the URL of an ACME directory. */
   source: z.string(),
   hosts: z.array(z.string()),
   /** SHA-256 of the whole chain. Self-made certificates often share a serial number. */

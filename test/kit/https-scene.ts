@@ -11,6 +11,7 @@ import { systemRng } from '../../src/base/node/system-rng.ts';
 import { x509Maker } from '../../src/base/node/x509-maker.ts';
 import { newFields, serviceAddresses } from '../../src/model/cell.ts';
 import { edgeSettingsSchema, routeSchema } from '../../src/model/route.ts';
+import { volumeRecords } from '../../src/model/volume.ts';
 import { edgeSettingsKey, leaderKey, routeKey } from '../../src/store/core/keys.ts';
 import { buildCell } from './builders.ts';
 import { cliScene } from './cli-scene.ts';
@@ -39,7 +40,7 @@ export function httpsScene(acme: () => Acme) {
 
   beforeEach(async () => {
     await scene.seed({
-      cells: ['edge', 'inner'].map((id) => buildCell(id, { knows: [newFields, serviceAddresses] })),
+      cells: ['edge', 'inner'].map((id) => buildCell(id, { knows: [newFields, serviceAddresses, volumeRecords] })),
     });
     const leader = put(leaderKey, { v: 1, server: 'host-a', raftTerm: 1, since: 0 });
     await scene.api.seed({

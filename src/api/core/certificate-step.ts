@@ -2,6 +2,7 @@
 import {
   type Attempt,
   dayMs,
+  type HeldCertificate,
   type HttpsSettings,
   type RouteCertificate,
   renewsAt,
@@ -33,8 +34,24 @@ export function certificateStep(
 /** From when on Skep needs the next certificate. */
 export function dueAt({ name, held, renew, isKeyLost }: RouteCertificate, settings: HttpsSettings): number {
   const hasOldRoot = held?.source === 'internal' && (!settings.root || held.issuer !== settings.rootName);
-  const isGood = held?.source === sourceFor(name, settings) && !hasOldRoot && !renew && !isKeyLost;
-  return isGood ? renewsAt(held) : 0;
+  const hasSource = held?.source === 'imported' || held?.source === sourceFor(name, settings);
+  return held && hasSource && !hasOldRoot && !renew && !isKeyLost ? renewsAt(held) : 0;
+}
+
+/** Whether an imported certificate may take the place of this one. */
+export const yieldsTo = ({ held, isKeyLost }: RouteCertificate, { notAfter }: HeldCertificate): boolean =>
+  held === undefined || (held.source !== 'own' && (isKeyLost === true || held.notAfter < notAfter));
+
+/**
+ * Whether a host gets a copy of an imported wildcard. The copy is renewed for that host alone, which needs no proof
+ * over DNS.
+ */
+export function borrows(certificate: RouteCertificate, wildcard: RouteCertificate, now: number): boolean {
+  const { held: lent } = wildcard;
+  if (lent?.source !== 'imported' || wildcard.isKeyLost || lent.notAfter <= now) return false;
+  const { held, isKeyLost } = certificate;
+  const isServed = held !== undefined && !isKeyLost && held.source !== 'imported' && now < held.notAfter;
+  return !isServed && yieldsTo(certificate, lent);
 }
 
 export function attemptOf({ attempt }: RouteCertificate, { changedAt }: HttpsSettings): Attempt {

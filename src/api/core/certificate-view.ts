@@ -14,7 +14,7 @@ export const routeCertificateViewSchema = z.object({
   /** The hosts of routes that use it. */
   hosts: z.array(z.string()),
   state: z.enum(['unused', 'pending', 'failed', 'valid', 'expiring', 'expired']),
-  /** `own`, `internal`, or the URL of an ACME directory. */
+  /** `own`, `imported`, `internal`, or the URL of an ACME directory. */
   source: z.string(),
   issuer: z.string().optional(),
   notAfter: z.number().optional(),

@@ -29,12 +29,16 @@ export const httpsRoutes = {
       key: pem,
       /** `true`: also if it lacks a host that the old one serves. */
       force: z.boolean().default(false),
+      /** `true`: it comes from another ACME client. Skep saves it for each host that has no newer one, and renews it. */
+      imported: z.boolean().optional(),
     }),
     response: written.extend({
       name: z.string(),
       hosts: z.array(z.string()),
       notAfter: z.number(),
       lacksIssuer: z.boolean(),
+      /** With `imported`: the hosts that keep the certificate that they have. */
+      kept: z.array(z.string()).optional(),
     }),
   },
   /** Asks for a new certificate now. The old one serves meanwhile. */

@@ -8,10 +8,11 @@ import {
   sourceFor,
 } from '../../model/route-certificate.ts';
 import { httpsSettingsKey, routeCertificateKey, sealedKey } from '../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
+import { refuseHostsWithoutVolumes, refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { certificateUses, httpsSettingsOf } from '../../store/core/route-certificates.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { readCertificates, readChain } from '../https/chain.ts';
+import { importCertificate } from '../https/import.ts';
 import { choiceOfCertificates, sealedPut } from '../https/sealed.ts';
 import { certificateViews } from '../https/views.ts';
 import { journal, nounOf, put, write } from '../write.ts';
@@ -29,6 +30,10 @@ export const listRouteCertificates: Handler<'listRouteCertificates'> = async (co
 export const addRouteCertificate: Handler<'addRouteCertificate'> = async (context, { body }, call) => {
   const state = await currentState(context, call.signal);
   refuseOlderHosts(state, 'the certificates of routes');
+  if (body.imported) {
+    refuseHostsWithoutVolumes(state, 'imported certificates');
+    return await importCertificate(context, call, body);
+  }
   const { held, pem, lacksIssuer } = readChain(body, 'own', context.clock.now());
   const { hosts, notAfter } = held;
   const [name = ''] = hosts;

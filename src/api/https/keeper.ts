@@ -8,6 +8,7 @@ import { type Loop, startLoop } from '../../base/loop.ts';
 import type { EventType } from '../../model/event.ts';
 import {
   type HttpsSettings,
+  namesFor,
   type RouteCertificate,
   renewsAt,
   sourceFor,
@@ -17,6 +18,7 @@ import { certificateUses, httpsSettingsOf } from '../../store/core/route-certifi
 import type { Call } from '../context.ts';
 import {
   attemptOf,
+  borrows,
   type CertificateStep,
   certificateStep,
   type Failure,
@@ -96,6 +98,7 @@ class Keeper {
       if (this.#orders.has(domainOf(name)) || state.corrupt.has(routeCertificateKey(name))) continue;
       const job = new Job(this.#context, this.#call, name);
       if (!this.#readable.has(job.certificate) && (await job.checkKey())) this.#readable.add(job.certificate);
+      if (hosts.length > 0) await job.borrow();
       const step = certificateStep(job.certificate, hosts.length > 0, httpsSettingsOf(state));
       if (step === undefined) continue;
       if (step.at > clock.now()) nextAt = Math.min(nextAt, step.at);
@@ -152,6 +155,19 @@ class Job {
     const isKeyLost = (await openSealed(this.#context, this.#sealedKey, this.#call.signal)) === undefined;
     if (isKeyLost !== wasLost) await this.#save({ ...this.certificate, isKeyLost });
     return !isKeyLost;
+  }
+
+  async borrow(): Promise<void> {
+    const { clock, replica } = this.#context;
+    const { name } = this.certificate;
+    const wildcard = replica.state.edge.certificates.get(namesFor(name)[1] ?? '')?.value;
+    if (!wildcard || wildcard.name === name || !borrows(this.certificate, wildcard, clock.now())) return;
+    const pem = await openSealed(this.#context, sealedKey('certificate', wildcard.name), this.#call.signal);
+    if (pem === undefined) return;
+    // The replica may be behind the key, so the facts come from the chain itself.
+    const { held } = readChain({ certificate: pem, key: pem }, 'imported', clock.now());
+    const message = `uses the imported certificate ${wildcard.name}`;
+    await this.#save({ v: 1, name, held }, ['certificate.changed', message], pem);
   }
 
   async delete(): Promise<void> {
@@ -243,7 +259,8 @@ class Job {
       more.push(journal(context, call, { type: line[0], subject: name, message: line[1] }));
     const { revision } = await write(context, call, [key, leaderKey], ([record, leader]) => {
       // A new certificate is too dear to drop because an operator has asked for one meanwhile.
-      const isWelcome = pem !== undefined && nounOf('routeCertificate', record)?.held?.source !== 'own';
+      const isNew = pem !== undefined && next?.held?.source !== 'imported';
+      const isWelcome = isNew && nounOf('routeCertificate', record)?.held?.source !== 'own';
       if (
         nounOf('leader', leader)?.server !== context.server ||
         (record?.revision !== this.#revision && !isWelcome)

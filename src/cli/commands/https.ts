@@ -6,6 +6,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { withGlobals } from '../flags.ts';
+import { importCommand } from '../https/import.ts';
 import { readPemFile } from '../https/pem-file.ts';
 import { asciiName, rootCommand, setCommand } from '../https/settings.ts';
 import type { Host } from '../io.ts';
@@ -18,6 +19,7 @@ Let's Encrypt, whose terms you accept by that. Skep signs names such as wiki.int
 Examples:
   $ skep https ls
   $ skep https add fullchain.pem privkey.pem
+  $ skep https import acme.json
   $ skep https root > skep-root.crt`;
 
 export function httpsCommand(host: Host): Command {
@@ -51,7 +53,7 @@ export function httpsCommand(host: Host): Command {
     .usage('COMMAND [OPTIONS]')
     .addHelpText('after', manual);
   for (const each of [ls, add, renew, rm]) command.addCommand(withGlobals(each));
-  return command.addCommand(setCommand(host)).addCommand(rootCommand(host));
+  return command.addCommand(importCommand(host)).addCommand(setCommand(host)).addCommand(rootCommand(host));
 }
 
 const rowsOf = async ({ client, signal }: Cli): Promise<RouteCertificateView[]> =>
