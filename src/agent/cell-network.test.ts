@@ -1,5 +1,5 @@
 /** What a cell does with the router of its host. The engine, the servers and the router are in memory. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { type CellWorldOptions, cellWorld } from '../../test/kit/cell-world.ts';
 import { fakeRouter } from '../../test/kit/fake-router.ts';
 import { SkepError } from '../base/core/errors.ts';
@@ -244,5 +244,27 @@ test('the presence says whether there are service addresses, and what keeps them
   router.changed();
   await until(() => servers.presence?.troubles !== undefined);
   expect(servers.presence).toMatchObject({ knows: ['definitions'], troubles: router.troubles });
+  await stopAgent();
+});
+
+test('a container on inner networks asks for a compartment, and has the rights of these networks', async () => {
+  const { router, servers, run, stopAgent } = await routedWorld();
+  const place = vi.spyOn(router, 'place');
+  const networks = [{ name: 'Proxy' }];
+  servers.desire({ guid: 'web', domain: 'shop', image: 'app', innerNetworks: ['front', 'back'], networks });
+  await run('web', 0);
+  const rights = { application: 'shop', mayReach: ['_proxy', 'shop/front', 'shop/back'] };
+  expect(place.mock.calls[0]?.[0]).toMatchObject({ ...rights, compartment: 'shop/back+front/_proxy' });
+  expect(router.told.at(-1)).toMatchObject([rights]);
+  await stopAgent();
+});
+
+test('a cell without service addresses starts no container that must be kept apart', async () => {
+  const { runtime, servers, until, stopAgent } = await cellWorld();
+  servers.desire({ guid: 'web', image: 'app', innerNetworks: [] });
+  servers.claim('web');
+  await until(() => servers.actual('web').crashCount === 1);
+  expect(servers.actual('web').crashReason).toContain('cannot limit where containers connect to');
+  expect(runtime.containers.size).toBe(0);
   await stopAgent();
 });

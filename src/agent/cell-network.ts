@@ -9,7 +9,7 @@ import { intBetween, type Rng } from '../base/core/rng.ts';
 import type { Log } from '../base/log.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
 import { imageToRun } from '../model/image-name.ts';
-import { type ExposedPort, networkZone } from '../model/service.ts';
+import { type ExposedPort, innerGroup, networkZone } from '../model/service.ts';
 import type { Task } from '../model/task.ts';
 import type { LocalContainer, LocalPort, Newcomer, Router } from '../router/ports.ts';
 import type { Container, ContainerSpec } from './core/container.ts';
@@ -99,7 +99,7 @@ export class CellNetwork {
     }
     const { application, exposed, instanceGuid } = newcomer;
     const { network, address } = place;
-    const { resolver: _names, isOnHost: _where, ...lasting } = newcomer;
+    const { resolver: _names, isOnHost: _where, compartment: _apart, ...lasting } = newcomer;
     const local = { ...lasting, ...instanceOf(spec), network, address, ports: spec.ports };
     this.#coming.set(instanceGuid, { local, since: clock.monotonic() });
     this.look();
@@ -154,6 +154,7 @@ export class CellNetwork {
     return {
       instanceGuid: spec.identity.instanceGuid,
       application: work.domain,
+      ...(work.innerNetworks && { compartment: compartmentOf(work) }),
       ...rightsOf(work),
       exposed,
       ...((networks ?? dns ?? dnsSearch ?? dnsOptions) && {
@@ -235,11 +236,13 @@ export class CellNetwork {
 
   /** Without rules for its address, the container could connect to everything. */
   #refuseLimits(work: DesiredLrp | Task, why: string): void {
-    if (!isLrp(work) || work.service?.egress === undefined) return;
+    const hasEgress = isLrp(work) && work.service?.egress !== undefined;
+    if (!hasEgress && work.innerNetworks === undefined) return;
+    const limit = hasEgress ? 'egress rules' : 'networks that keep services apart';
     throw new SkepError(
       'InvalidRequest',
       `cell ${this.#options.config.cellId} cannot limit where containers connect to, because ${why}`,
-      { hint: 'see why: skep doctor. Or run the LRP on other cells, or without egress rules' },
+      { hint: `see why: skep doctor. Or run the LRP on other cells, or without ${limit}` },
     );
   }
 }
@@ -250,12 +253,17 @@ type Rights = Pick<Newcomer, 'egress' | 'mayReach'>;
 
 function rightsOf(work: DesiredLrp | Task): Rights {
   const own: Rights = isLrp(work) ? { egress: work.service?.egress, mayReach: work.service?.mayReach } : {};
-  if (work.networks === undefined) return own;
-  return {
-    ...own,
-    mayReach: [...(own.mayReach ?? []), ...work.networks.map(({ name }) => networkZone(name))],
-  };
+  if ((work.networks ?? work.innerNetworks) === undefined) return own;
+  const inner = (work.innerNetworks ?? []).map((name) => innerGroup(work.domain, name));
+  return { ...own, mayReach: [...(own.mayReach ?? []), ...zonesOf(work), ...inner] };
 }
+
+const zonesOf = ({ networks = [] }: DesiredLrp | Task): string[] =>
+  networks.map(({ name }) => networkZone(name));
+
+/** No rule stands between neighbours on a bridge. So only containers with the very same networks share one. */
+const compartmentOf = (work: DesiredLrp | Task): string =>
+  [work.domain, (work.innerNetworks ?? []).toSorted().join('+'), zonesOf(work).sort().join('+')].join('/');
 
 /** A container that no server assigns keeps its last rights. If a new agent does not know its limits, it reaches nothing outside. */
 function rightsLeft({ identity }: Container, last: Rights | undefined): Rights {

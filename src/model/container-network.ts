@@ -31,6 +31,11 @@ export const containerNetworkShape = {
     // Old resolvers search six domains, and the application is one.
     .max(5)
     .optional(),
+  /** Networks inside its application. With this field, it reaches only the LRPs of the application that are on one of them. */
+  innerNetworks: z
+    .array(z.string().regex(/^[\w.-]{1,128}$/, 'may only hold up to 128 letters, digits, ".", "_" and "-"'))
+    .max(32)
+    .optional(),
   /** The domain of its host name. */
   domainname: hostName.max(64).optional(),
   /** Lines for its `/etc/hosts`. */

@@ -164,6 +164,9 @@ export const applicationZone = (domain: string): string => domain.toLowerCase();
 /** The same for a shared network. No application begins with `_`. */
 export const networkZone = (name: string): string => `_${name.toLowerCase()}`;
 
+/** Stands for a network inside an application, where rights name applications. No application has a `/`. */
+export const innerGroup = (application: string, network: string): string => `${application}/${network}`;
+
 /** What the addresses of an LRP depend on. */
 interface Reached {
   readonly ports: readonly unknown[];

@@ -59,6 +59,24 @@ const container = (instanceGuid: string, network: string, address: string): Loca
   ports: [],
 });
 
+test('a compartment is a network of its own, also for the next agent', async () => {
+  const compartment = 'shop/back+front/';
+  const newcomer = { instanceGuid: 'b', application: 'shop', compartment, exposed: [] };
+  const first = world();
+  first.places.holds([]);
+  const chosen = Promise.all([first.choose('a'), first.places.choose(newcomer, range, stop)]);
+  await first.clock.advance(1_000);
+  const [plain, apart] = (await chosen).map(({ network }) => network);
+  expect([plain?.name, apart]).toMatchObject([
+    'skep-shop',
+    { name: 'skep-shop.back.front', application: compartment, bridge: 'skep-2' },
+  ]);
+  stop.abort();
+  const next = world({ ours: [...first.networks.values()] });
+  next.places.holds([]);
+  expect((await next.places.choose(newcomer, range, stop)).network).toEqual(apart);
+});
+
 test('newcomers of one application get one network, which is made once', async () => {
   const { clock, calls, places, choose } = world();
   places.holds([]);

@@ -103,9 +103,9 @@ class EnginePlaces implements RunningPlaces {
   }
 
   #enter(newcomer: Newcomer, range: string, isGood: (room: Room) => boolean): Spot | undefined {
-    const { instanceGuid, application } = newcomer;
+    const { instanceGuid, application, compartment = application } = newcomer;
     for (const room of this.#rooms) {
-      if (room.network.application !== application || !isInRange(room, range) || !isGood(room)) continue;
+      if (room.network.application !== compartment || !isInRange(room, range) || !isGood(room)) continue;
       const next = enter(room, instanceGuid, this.#options.clock.monotonic());
       if (next === undefined) continue;
       this.#rooms = this.#rooms.map((one) => (one === room ? next : one));
@@ -134,18 +134,18 @@ class EnginePlaces implements RunningPlaces {
   }
 
   async #plan(
-    { application }: Newcomer,
+    { application, compartment = application }: Newcomer,
     range: string,
     refused: readonly AppNetwork[],
     signal: AbortSignal,
   ): Promise<AppNetwork> {
     const { containers } = this.#options;
     const taken = () => [...this.#others, ...[...refused, ...(this.#networks ?? [])].map(asOther)];
-    const plan = planNetwork(application, range, containers, taken());
+    const plan = planNetwork(compartment, range, containers, taken());
     if (plan !== undefined) return plan;
     // All subnets are taken. The empty ones make room.
     await this.#remove(({ emptySince }) => emptySince !== undefined, signal);
-    const second = planNetwork(application, range, containers, taken());
+    const second = planNetwork(compartment, range, containers, taken());
     if (second !== undefined) return second;
     throw new SkepError(
       'InsufficientResources',

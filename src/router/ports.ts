@@ -16,9 +16,14 @@ export interface Newcomer {
   readonly instanceGuid: string;
   /** The domain of its LRP or task. */
   readonly application: string;
+  /**
+   * It goes to a network of this name and not to that of its application. Such a network has no right of its own, so
+   * the container reaches only its neighbours there, and what `mayReach` names.
+   */
+  readonly compartment?: string | undefined;
   /** Absent: it may connect to everything outside the cluster. */
   readonly egress?: readonly EgressRule[] | undefined;
-  /** Other applications, and the zones of shared networks, whose services it may reach. */
+  /** Other applications, shared networks and inner networks whose services it may reach. */
   readonly mayReach?: readonly string[] | undefined;
   /** Chosen before the container is made, so that the way to it can be in force before it runs. */
   readonly exposed: readonly LocalPort[];

@@ -11,7 +11,7 @@ import type { Check } from '../../src/api/core/doctor-shapes.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import { systemRng } from '../../src/base/node/system-rng.ts';
 import type { CellId } from '../../src/model/ids.ts';
-import type { EgressRule } from '../../src/model/service.ts';
+import { type EgressRule, innerGroup } from '../../src/model/service.ts';
 import type { Kernel } from '../../src/router/kernel-port.ts';
 import type { LocalContainer, Router } from '../../src/router/ports.ts';
 import { startRouter } from '../../src/router/router.ts';
@@ -62,7 +62,7 @@ async function host(cell: string): Promise<Host> {
     iptables -A INPUT -i lo -j ACCEPT
     for chain in INPUT FORWARD; do iptables -A $chain -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT; done
     iptables -A FORWARD -i skep-+ -o eth0 -j ACCEPT
-    for n in 1 2; do
+    for n in 1 2 3 4 5; do
       ip link add skep-$n type bridge; ip address add 198.19.$((127 + n)).1/24 dev skep-$n; ip link set skep-$n up
     done`);
   const world = new RouterWorld();
@@ -85,7 +85,7 @@ async function host(cell: string): Promise<Host> {
 async function container({ space }: Host, name: string, address: string): Promise<Namespace> {
   const inside = await open();
   await space.connect(name, inside, 'eth0');
-  await space.sh(`ip link set ${name} master ${address.startsWith('198.19.128') ? 'skep-1' : 'skep-2'} up`);
+  await space.sh(`ip link set ${name} master skep-${Number(address.split('.')[2]) - 127} up`);
   await inside.sh(`ip address add ${address}/24 dev eth0; ip link set eth0 up
     ip route add default via ${address.replace(/\d+$/, '1')}`);
   return inside;
@@ -266,6 +266,57 @@ describe.skipIf(missing !== undefined)(`the rules of the kernel (${missing ?? 'i
     expect(await bank.udp('10.0.0.9', 9000)).not.toMatch(/hears/);
     a.router.holds(onA());
   });
+
+  test('services of one application reach each other only on the networks that they share', async () => {
+    const kinds = { front: ['front'], both: ['back', 'front'], back: ['back'] };
+    const all = Object.entries(kinds).map(([name, innerNetworks], at) => {
+      const exposed = [{ containerPort: 80, hostPort: 30_010 + at, protocol: 'tcp' as const }];
+      const [own, address, named] = [`198.19.${130 + at}.2`, `198.19.1.2${at}`, `198.19.1.3${at}`];
+      const mayReach = innerNetworks.map((network) => innerGroup('vote', network));
+      const instance = listedInstance(0, 'a', { instanceGuid: name, ports: exposed, address: named });
+      return {
+        local: localContainer(name, own, { application: 'vote', network: `skep-vote.${name}`, mayReach, exposed }),
+        service: listedService([instance], { guid: name, application: 'vote', address, innerNetworks }),
+      };
+    });
+    const inside: Namespace[] = [];
+    for (const { local } of all) {
+      const space = await container(a, `v-${local.instanceGuid}`, local.address);
+      await space.serve(local.instanceGuid, 80);
+      inside.push(space);
+    }
+    const [front, both, back] = inside as [Namespace, Namespace, Namespace];
+    const far = listedService([listedInstance(0, 'b', { ports })], {
+      guid: 'far',
+      application: 'vote',
+      address: '198.19.1.29',
+      innerNetworks: ['back'],
+    });
+    a.router.holds([...onA(), ...all.map(({ local }) => local)]);
+    a.world.tells(7, cells, [...services, far, ...all.map(({ service }) => service)]);
+    await eventually('the shared network is open', 30_000, async () => {
+      expect(await front.tcp('198.19.1.21', 80)).toMatch(/^both hears/);
+    });
+    expect(await both.tcp('198.19.1.20', 80)).toMatch(/^front hears/);
+    expect(await both.tcp('198.19.1.32', 80)).toMatch(/^back hears/);
+    expect(await back.tcp('198.19.1.29', 5432)).toMatch(/^db hears/);
+    // The service, its instance, its container and its port on the host; then a service on another host.
+    const closed = [
+      ['198.19.1.22', 80],
+      ['198.19.1.32', 80],
+      ['198.19.132.2', 80],
+      ['10.0.0.1', 30_012],
+      ['198.19.1.29', 5432],
+      ['10.0.0.2', 30_002],
+    ] as const;
+    for (const [address, port] of closed) expect(await front.tcp(address, port), address).toBe('refused');
+    expect(await back.tcp('198.19.1.20', 80)).toBe('refused');
+    a.router.holds(onA());
+    await eventually('a container that nobody knows has no right', 30_000, async () => {
+      expect(await back.tcp('198.19.1.29', 5432)).toBe('refused');
+    });
+    a.world.tells(7, cells, services);
+  }, 120_000);
 
   test('the kernel takes all of a change or nothing, and says why', async () => {
     const { signal } = stop;

@@ -53,6 +53,9 @@ export const localContainer = (
 const networks: readonly EngineNetwork[] = [
   { name: 'skep-shop', application: 'shop', bridge: 'skep-1', subnet: '198.19.128.0/24' },
   { name: 'skep-bank', application: 'bank', bridge: 'skep-2', subnet: '198.19.129.0/24' },
+  { name: 'skep-vote.front', application: 'vote/front/', bridge: 'skep-3', subnet: '198.19.130.0/24' },
+  { name: 'skep-vote.both', application: 'vote/back+front/', bridge: 'skep-4', subnet: '198.19.131.0/24' },
+  { name: 'skep-vote.back', application: 'vote/back/', bridge: 'skep-5', subnet: '198.19.132.0/24' },
 ];
 const done = Promise.resolve();
 const nothing = (): void => undefined;

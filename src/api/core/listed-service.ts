@@ -20,6 +20,7 @@ export function listedHead(lrp: DesiredLrp, { address }: Service): ServiceHead {
     ...(service?.name === undefined ? {} : { named: true }),
     ...(service?.dnsrr === true && { dnsrr: true }),
     ...(lrp.networks && !isRemoved && { networks: lrp.networks, since: lrp.createdAt }),
+    ...(lrp.innerNetworks && { innerNetworks: lrp.innerNetworks }),
     ...(publish.length === 0 ? {} : { publish }),
   };
 }

@@ -49,6 +49,7 @@ export function optionFacts(work: ContainerOptions & AsksDevices): readonly Fact
       'json-file',
     ],
     ['network', work.networkMode, "its application's"],
+    ['inner networks', work.innerNetworks && (work.innerNetworks.join(', ') || 'none'), 'all'],
     list(
       'shared networks',
       networks.map(({ name, aliases = [] }) =>

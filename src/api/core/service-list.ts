@@ -36,6 +36,8 @@ export const listedServiceSchema = z.object({
   networks: z.array(z.object({ name: z.string(), aliases: z.array(z.string()).optional() })).optional(),
   /** With `networks`: when its LRP was created. There the oldest service gets a name that several have. */
   since: z.number().optional(),
+  /** The networks inside its application that it is on. */
+  innerNetworks: z.array(z.string()).optional(),
   publish: z.array(publishedPortSchema).optional(),
   /** Those that run, by index. */
   instances: z.array(listedInstanceSchema),

@@ -137,6 +137,11 @@ function unknownName(name: string, { services, portless, from }: TraceFacts): Tr
 
 function reachStep(service: ServiceView, { services, from, mayReach }: TraceFacts): TraceStep {
   const { application, publish = [] } = service;
+  if (application === from && service.innerNetworks !== undefined) {
+    const names = [...service.innerNetworks, ...(service.networks ?? []).map(({ name }) => name)];
+    const text = `the services of ${from} are kept apart: only those that share a network with it may reach it (${names.join(', ') || 'it has none'})`;
+    return { ok: true, text };
+  }
   if (application === from || mayReach.has(application)) {
     return { ok: true, text: `containers of application ${from} may reach it` };
   }

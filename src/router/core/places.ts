@@ -15,6 +15,7 @@ import {
 /** A network that Skep has made for one application. */
 export interface AppNetwork {
   readonly name: string;
+  /** Or a compartment of it, such as `shop/backend+frontend/`. */
   readonly application: string;
   /** Such as 198.19.128.0/24. The gateway has its first address. */
   readonly subnet: string;
@@ -139,8 +140,9 @@ export function planNetwork(
   // An application may have a name such as `shop-2`. So only what the network is labelled with says whose it is.
   const names = new Set(present.map(({ name }) => name));
   const bridges = new Set(present.map(({ bridge }) => bridge));
+  const name = `skep-${application.split(/[/+]/).filter(Boolean).join('.')}`;
   return {
-    name: firstFree((n) => (n === 1 ? `skep-${application}` : `skep-${application}-${n}`), names),
+    name: firstFree((n) => (n === 1 ? name : `${name}-${n}`), names),
     application,
     subnet: ipv4RangeText(subnet),
     bridge: firstFree((n) => `skep-${n}`, bridges),

@@ -1,7 +1,7 @@
 /** What the kernel needs to know about a service, a published port, a container and a network. */
 import type { ListedCell, ListedInstance, ListedService } from '../../api/core/service-list.ts';
 import type { CellId } from '../../model/ids.ts';
-import { type EgressRule, networkZone, type Protocol, type PublishedPort } from '../../model/service.ts';
+import { type EgressRule, innerGroup, networkZone, type Protocol, type PublishedPort } from '../../model/service.ts';
 import { egressChain } from './egress.ts';
 import type { Elements } from './elements.ts';
 import { addressRange, addressText, isAddress, mergeRanges } from './ranges.ts';
@@ -19,7 +19,7 @@ export interface HostContainer {
     readonly protocol: Protocol;
   }[];
   readonly egress?: readonly EgressRule[] | undefined;
-  /** Other applications, and the zones of shared networks, whose services it may reach. */
+  /** Other applications, shared networks and inner networks whose services it may reach. */
   readonly mayReach?: readonly string[] | undefined;
 }
 
@@ -50,8 +50,9 @@ export const containerCaller = (bridge: string, address: string): string =>
   `may-also-reach "${bridge}" . ${address}`;
 
 /** Who may reach one of these may reach the service. */
-export const groupsOf = ({ application, networks = [] }: ListedService): string[] => [
+export const groupsOf = ({ application, networks = [], innerNetworks = [] }: ListedService): string[] => [
   application,
+  ...innerNetworks.map((name) => innerGroup(application, name)),
   ...networks.map(({ name }) => networkZone(name)),
 ];
 

@@ -129,9 +129,10 @@ function fileOf(
     },
     services: Object.fromEntries(services),
     volumes: volumesOf(spec),
-    networks: Object.fromEntries(
-      networks.map((name) => [name, { name, external: spec.externalNetworks.includes(name) || undefined }]),
-    ),
+    networks: Object.fromEntries([
+      ...lrps.flatMap(({ innerNetworks = [] }) => innerNetworks.map((name) => [name, null])),
+      ...networks.map((name) => [name, { name, external: spec.externalNetworks.includes(name) || undefined }]),
+    ]),
     secrets: contentsOf(spec, 'secret'),
     configs: contentsOf(spec, 'file'),
   });

@@ -113,6 +113,8 @@ function networkKeys(name: string, lrp: DesiredLrpSpec): Record<string, unknown>
     : lrp.expose;
   const joined = networks.map((one) => [one.name, one.aliases ? { aliases: one.aliases } : null]);
   const usual = own.length > 0 ? { aliases: own } : null;
+  const inner = lrp.innerNetworks ?? (usual !== null || joined.length > 0 ? ['default'] : []);
+  const all = [...inner.map((key, at) => [key, at === 0 ? usual : null]), ...joined];
   return {
     ports: [
       ...lrp.ports.map(String),
@@ -128,11 +130,10 @@ function networkKeys(name: string, lrp: DesiredLrpSpec): Record<string, unknown>
       })),
     ],
     expose: open?.map(({ port, protocol }) => `${port}${suffix(protocol)}`),
-    network_mode: networkMode,
-    networks:
-      networkMode === undefined && (usual !== null || joined.length > 0)
-        ? Object.fromEntries([['default', usual], ...joined])
-        : undefined,
+    network_mode: networkMode ?? (lrp.innerNetworks && all.length === 0 ? 'bridge' : undefined),
+    networks: networkMode === undefined && all.length > 0 ? Object.fromEntries(all) : undefined,
+    // Without an inner network, only this gives a name in the application.
+    container_name: inner.length === 0 ? own[0] : undefined,
     hostname: lrp.hostname,
     domainname: lrp.domainname,
     extra_hosts: lrp.extraHosts

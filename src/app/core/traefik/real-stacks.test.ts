@@ -137,9 +137,7 @@ describe.skipIf(!hasSharedCompose)('the stacks of ../shared/compose', () => {
         external: names.external.toSorted(),
       });
     }
-    const extension = { ...(reading.project['x-skep'] as object), oneNetwork: true };
-    const agreed = { ...reading, project: { ...reading.project, 'x-skep': extension } };
-    const { spec, findings: more } = translate(agreed, await loadDisk(agreed, new AbortController().signal));
+    const { spec, findings: more } = translate(reading, await loadDisk(reading, new AbortController().signal));
     const refusals = [...findings, ...more].filter(({ severity }) => severity === 'refused');
     if (expected.refused?.length === 0) expect(refusals).toEqual([]);
     expect(more.filter(({ severity }) => severity === 'refused')).toEqual([]);

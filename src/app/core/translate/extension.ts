@@ -17,8 +17,6 @@ export const projectExtensionSchema = z.strictObject({
   plain: variables,
   /** Variables whose values the cluster has. If one is not set, its secret stays as it is. */
   stored: variables,
-  /** `true`: all services may reach each other, although their networks keep them apart. */
-  oneNetwork: z.boolean().optional(),
   middlewares: applicationShape.middlewares,
 });
 export type ProjectExtension = z.infer<typeof projectExtensionSchema>;

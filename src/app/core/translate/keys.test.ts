@@ -152,7 +152,6 @@ networks: {own: {attachable: true}, outer: {name: other, external: true}, inner:
 volumes: {v: {name: w, driver: odd, driver_opts: {a: b}}, old: {external: true}}
 secrets: {s: {file: s.txt, name: other}, e: {environment: E}, x: {external: true}}
 configs: {c: {content: text, name: other}, e: {environment: E}, x: {external: true}, f: {file: s.txt}}
-x-skep: {oneNetwork: true}
 `;
 
 test('each key that counts as translated changes the result, or what Skep says', () => {

@@ -60,22 +60,19 @@ export const isInternal = ({ project }: Job, { service }: Member): boolean =>
   networksOf(service).length > 0 &&
   networksOf(service).every((key) => project.networks?.[key]?.internal === true);
 
-/** All services of an application reach each other, so a file that keeps two apart would lose that protection. */
-export function refuseSeparation({ members, extension }: Job): void {
-  if (extension.oneNetwork) return;
-  const connected = members.filter(({ service }) => networksOf(service).length > 0);
-  for (const [at, one] of connected.entries()) {
-    const own = networksOf(one.service);
-    const other = connected
-      .slice(0, at)
-      .find(({ service }) => !networksOf(service).some((key) => own.includes(key)));
-    if (other === undefined) continue;
-    return one.spot
-      .at('networks')
-      .refuse(
-        `${one.name} and ${other.name} share no network, but all services of an application reach each other. If that is all right, add at the top: x-skep: {oneNetwork: true}`,
-      );
-  }
+/** Whether other applications can be on the network. */
+function isShared({ project }: Job, key: string): boolean {
+  const { name, external, attachable } = project.networks?.[key] ?? {};
+  return Boolean(external || attachable) || name !== `${project.name}_${key}`;
+}
+
+/** Undefined: every two services share a network, so one network for the whole application is enough. */
+function innerNetworksOf(job: Job, { service }: Member): string[] | undefined {
+  const all = job.members.map((one) => networksOf(one.service)).filter((keys) => keys.length > 0);
+  if (all.every((one) => all.every((other) => other.some((key) => one.includes(key))))) return undefined;
+  return networksOf(service)
+    .filter((key) => !isShared(job, key))
+    .sort();
 }
 
 export function externalNetworksOf({ project, members }: Job): string[] {
@@ -86,11 +83,11 @@ export function externalNetworksOf({ project, members }: Job): string[] {
 }
 
 /** The networks of a service on which other applications can be. */
-function sharedNetworksOf({ project }: Job, { service }: Member): Fields['networks'] {
+function sharedNetworksOf(job: Job, { service }: Member): Fields['networks'] {
   return some(
     Object.entries(service.networks ?? {}).flatMap(([key, use]) => {
-      const { name = '', external, attachable } = project.networks?.[key] ?? {};
-      if (!external && !attachable && name === `${project.name}_${key}`) return [];
+      if (!isShared(job, key)) return [];
+      const { name = '' } = job.project.networks?.[key] ?? {};
       return { name, aliases: some(use?.aliases?.map((alias) => alias.toLowerCase())) };
     }),
   );
@@ -124,6 +121,7 @@ export function networkFields(job: Job, member: Member, dialsDotted: boolean): F
   return {
     networkMode,
     networks: sharedNetworksOf(job, member),
+    innerNetworks: networkMode === undefined ? innerNetworksOf(job, member) : undefined,
     hostname: service.hostname || undefined,
     domainname: service.domainname || undefined,
     extraHosts: some([...distinct(hosts), ...(knowsItself ? [{ name, address: 'self' }] : [])]),

@@ -101,7 +101,7 @@ describe.skipIf(!hasSharedCompose)('real files', () => {
 
   test('of the stacks, only those are refused that would lose a protection or a path', () => {
     const refused = stacks.filter(({ spec }) => spec === undefined).map(({ file }) => file.split('/')[0]);
-    // A path in the home folder, an encrypted network, and services that share no network.
-    expect(refused).toEqual(['platform', 'shop', 'voting']);
+    // A path in the home folder, and an encrypted network.
+    expect(refused).toEqual(['platform', 'shop']);
   });
 });

@@ -17,6 +17,24 @@ const lrpOf = (keys: string, rest = '', more: More = {}) => serviceOf(keys, rest
 const said = (keys: string, rest = '', more: More = {}): string =>
   translated(fileWith(keys, rest), more).findings.map(lineOf).join('\n');
 
+test('services get inner networks only if the file keeps two of them apart', () => {
+  const innerOf = (rest: string) =>
+    specOf(
+      translated(fileWith('networks: [front, back]', `${rest}networks: {front: , back: , out: {name: o}}`)),
+    ).services.map(({ lrp }) => lrp.innerNetworks);
+  const db = '  b: {image: b, networks: [back]}\n';
+  expect(innerOf(db)).toEqual([undefined, undefined]);
+  const others = ['networks: [front, out]', 'init: true', 'network_mode: bridge', 'network_mode: none'];
+  expect(innerOf(db + others.map((keys, at) => `  c${at}: {image: c, ${keys}}\n`).join(''))).toEqual([
+    ['back', 'front'],
+    ['back'],
+    ['front'],
+    ['default'],
+    [],
+    undefined,
+  ]);
+});
+
 test('a service without limits gets none', () => {
   expect(lrpOf('')).toMatchObject({
     guid: 'shop_a',
@@ -111,11 +129,6 @@ test.each([
     'ports: ["80:80"]',
     '  b: {image: b, ports: ["80:81"]}',
     '3 refused services.b.ports[0]: Service a has port 80 too',
-  ],
-  [
-    'networks: [x]',
-    '  b: {image: b}\nnetworks: {x: }',
-    '3 refused services.b.networks: b and a share no network',
   ],
   ['network_mode: "service:b"', '  b: {image: b}', '2 refused services.a.network_mode'],
   ['', '  A: {image: b}', '3 refused services.A: The name is too close'],

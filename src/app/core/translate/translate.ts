@@ -20,7 +20,6 @@ import {
   isInternal,
   networkFields,
   ownersOf,
-  refuseSeparation,
   warnOfOwnAddress,
 } from './networks.ts';
 import { Passwords } from './passwords.ts';
@@ -67,7 +66,6 @@ export function translate({ project, sources }: Reading, disk: Disk): Translatio
   const extension = extensionOf(projectExtensionSchema, project, top);
   const job: Job = { project, top, extension, disk, members, contents: new Contents(project.name) };
   reportKeys(job);
-  refuseSeparation(job);
   const passwords = new Passwords(job);
   const volumes = new Volumes(job);
   const taken: Taken = new Map();
