@@ -1,5 +1,5 @@
 /** What a cell says of itself for placement, and what it makes of the rules of what it was given. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { cellWorld } from '../../test/kit/cell-world.ts';
 
 test('[diego 297] the presence lists labels, tags, and the runtimes and volume drivers of the engine', async () => {
@@ -27,6 +27,21 @@ test('the presence says what each container costs the host beside its limit, unl
   await world.until(() => world.servers.presence !== undefined);
   expect(world.servers.presence?.overheadMemoryMb).toBe(12);
   await world.stopAgent();
+});
+
+test("the cell offers only the memory that Swarm's containers leave, until its host leaves the Swarm", async () => {
+  const { servers, runtime, until, stopAgent } = await cellWorld();
+  await until(() => servers.presence !== undefined);
+  const whole = servers.presence?.capacity.memoryMb ?? 0;
+  const info = runtime.info.bind(runtime);
+  const spy = vi.spyOn(runtime, 'info');
+  spy.mockImplementation(async (how) => ({ ...(await info(how)), swarm: { memoryMb: 128 } }));
+  await until(() => servers.presence?.swarm?.memoryMb === 128);
+  expect(servers.presence?.capacity.memoryMb).toBe(whole - 128);
+  spy.mockRestore();
+  await until(() => servers.presence?.swarm === undefined);
+  expect(servers.presence?.capacity.memoryMb).toBe(whole);
+  await stopAgent();
 });
 
 test('an instance gets the host ports that it insists on, others are picked, and its OCI runtime is passed on', async () => {

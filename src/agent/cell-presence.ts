@@ -17,7 +17,8 @@ export function presenceOf(
   const { config, lacks, router, addresses } = options;
   const { capacity, reserveMemoryMb } = config;
   const serving = options.serverRole?.capability();
-  const { ok, name, reason, volumeDrivers = [], runtimes = [] } = cell.engine.status;
+  const { ok, name, reason, volumeDrivers = [], runtimes = [], swarm } = cell.engine.status;
+  const whole = capacityOf(facts, { ...capacity, reserveMemoryMb });
   const troubles = [...(lacks?.troubles ?? []), ...(router?.troubles ?? [])];
   return {
     v: 1,
@@ -25,7 +26,8 @@ export function presenceOf(
     bootId: boot.bootId,
     volumeDrivers: [...volumeDrivers],
     runtimes: [...runtimes],
-    capacity: capacityOf(facts, { ...capacity, reserveMemoryMb }),
+    capacity: { ...whole, memoryMb: Math.max(0, whole.memoryMb - (swarm?.memoryMb ?? 0)) },
+    ...(swarm && { swarm }),
     ...cell.devices.counted,
     os: facts.os,
     arch: facts.arch,

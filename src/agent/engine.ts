@@ -5,7 +5,7 @@
 import { type Clock, pause, withDeadline } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import type { Log } from '../base/log.ts';
-import type { Runtime } from './runtime.ts';
+import type { Runtime, RuntimeInfo } from './runtime.ts';
 
 const probeMs = 15_000;
 const probeAwayMs = 5_000;
@@ -20,6 +20,7 @@ export interface EngineStatus {
   readonly reason?: string;
   readonly volumeDrivers?: readonly string[];
   readonly runtimes?: readonly string[];
+  readonly swarm?: RuntimeInfo['swarm'];
 }
 
 export interface Engine {
@@ -59,20 +60,10 @@ export function watchEngine(options: EngineOptions): Engine {
 
   async function ask(): Promise<boolean> {
     try {
-      const { name, containersPath, runtimes, volumeDrivers } = await withDeadline(
-        clock,
-        probeDeadlineMs,
-        signal,
-        tooLate,
-        (inner) => runtime.info({ signal: inner }),
+      const info = await withDeadline(clock, probeDeadlineMs, signal, tooLate, (inner) =>
+        runtime.info({ signal: inner }),
       );
-      change({
-        ok: true,
-        name,
-        containersPath,
-        ...(runtimes && { runtimes }),
-        ...(volumeDrivers && { volumeDrivers }),
-      });
+      change(statusOf(info));
     } catch (error) {
       if (!signal.aborted) change({ ...status, ok: false, reason: messageOf(error) });
     } finally {
@@ -120,6 +111,15 @@ export function watchEngine(options: EngineOptions): Engine {
     done: run(),
   };
 }
+
+const statusOf = ({ name, containersPath, runtimes, volumeDrivers, swarm }: RuntimeInfo): EngineStatus => ({
+  ok: true,
+  name,
+  containersPath,
+  ...(runtimes && { runtimes }),
+  ...(volumeDrivers && { volumeDrivers }),
+  ...(swarm && { swarm }),
+});
 
 const tooLate = (): SkepError =>
   new SkepError('Unavailable', `the container engine does not answer within ${probeDeadlineMs / 1000}s`, {

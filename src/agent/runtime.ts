@@ -10,6 +10,7 @@ import type { Container, ContainerIdentity, ContainerSpec } from './core/contain
 import type { ImageHealthcheck } from './core/healthcheck.ts';
 import type { StoredImage } from './core/old-images.ts';
 import type { PullProgress } from './core/pull-progress.ts';
+import type { SwarmPort } from './core/swarm.ts';
 
 export type {
   Container,
@@ -39,6 +40,8 @@ export interface RuntimeInfo {
   /** What placement rules can ask for. */
   readonly runtimes?: readonly string[];
   readonly volumeDrivers?: readonly string[];
+  /** Present while the host is in a Docker Swarm: what its containers take. */
+  readonly swarm?: { readonly memoryMb: number } | undefined;
 }
 
 export interface LogOptions {
@@ -98,6 +101,8 @@ export interface ProcessStream {
 
 export interface Runtime {
   info(options: { readonly signal: AbortSignal }): Promise<RuntimeInfo>;
+  /** The ports that Docker Swarm publishes on this host now. */
+  swarmPorts?(options: { readonly signal: AbortSignal }): Promise<SwarmPort[]>;
   /** All containers of this cell, running or not. */
   list(owner: {
     readonly clusterId: string;

@@ -1,5 +1,6 @@
 /** Looks at the names and ports that an LRP is to have, before anything is written. */
 
+import { SkepError } from '../base/core/errors.ts';
 import { serviceAddresses } from '../model/cell.ts';
 import { takenNames } from '../store/core/networks.ts';
 import { type ApiContext, currentState } from './context.ts';
@@ -10,7 +11,7 @@ import { type Reached, refuseReached } from './service-refusals.ts';
 const noAddresses =
   'no host has service addresses, so names, exposed ports and published ports do not answer. A host needs Docker and an IPv4 address other than 127.0.0.1. To see what it lacks, run there: skep doctor';
 
-/** Throws what speaks against them. Hosts are asked about new published ports only. || @param before the LRP so far */
+/** Throws what speaks against them. Hosts are asked about new ports only. || @param before the LRP so far */
 export async function admitService(
   context: ApiContext,
   lrp: Reached,
@@ -34,6 +35,34 @@ export async function admitService(
     ...takenNames(state, lrp),
     ...refuseRoutedPorts(state, lrp),
     ...(await refuseListeners(context, ids, fresh, signal)),
+    ...(await refuseSwarmPorts(context, lrp.fixedPorts, before, signal)),
   ];
   return notes.length === 0 ? {} : { notes };
+}
+
+/** Another program has its port on one host, but Swarm may put a service on any of its hosts. */
+export function refuseSwarmPorts(
+  context: ApiContext,
+  fixedPorts: Reached['fixedPorts'],
+  before: Reached | undefined,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const fresh = fixedPorts
+    .filter(
+      (one) =>
+        !before?.fixedPorts.some((old) => old.hostPort === one.hostPort && old.protocol === one.protocol),
+    )
+    .map(({ hostPort, protocol }) => ({ hostPort, protocol: protocol ?? ('tcp' as const) }));
+  if (fresh.length === 0) return Promise.resolve([]);
+  const inSwarm = [...context.replica.state.cells.values()].flatMap(({ value }) =>
+    value.swarm && value.knows?.includes(serviceAddresses) ? value.cellId : [],
+  );
+  return refuseListeners(context, inSwarm, fresh, signal, {
+    onlySwarm: true,
+    refusal: (port, who) =>
+      new SkepError('ResourceExists', `host port ${port} is taken: ${who} has it`, {
+        field: 'fixedPorts',
+        hint: 'stop that service, or choose another port',
+      }),
+  });
 }

@@ -7,6 +7,7 @@ import { listenersAnswerSchema } from './core/listener-shapes.ts';
 
 const deadlineMs = 3_000;
 const namedMax = 3;
+const portsAtOnce = 64;
 
 interface Listener {
   readonly cellId: CellId;
@@ -26,7 +27,12 @@ export async function refuseListeners(
   {
     refusal = notPublished,
     except,
-  }: { readonly refusal?: typeof notPublished; readonly except?: string | undefined } = {},
+    onlySwarm = false,
+  }: {
+    readonly refusal?: typeof notPublished;
+    readonly except?: string | undefined;
+    readonly onlySwarm?: boolean;
+  } = {},
 ): Promise<string[]> {
   if (publish.length === 0) return [];
   const ports = publish.map(({ hostPort: port, protocol, hostOnly }) => ({
@@ -38,10 +44,13 @@ export async function refuseListeners(
   const silent: CellId[] = [];
   const ask = async (cellId: CellId): Promise<void> => {
     try {
-      const request = { kind: 'listeners', ports } as const;
-      const answer = await askCell(asking, cellId, request, listenersAnswerSchema, signal, deadlineMs);
-      const others = answer.taken.filter(({ program }) => program.split(' ')[0] !== except);
-      taken.push(...others.map(({ port, program }) => ({ cellId, port, program })));
+      for (let at = 0; at < ports.length; at += portsAtOnce) {
+        const request = { kind: 'listeners', ports: ports.slice(at, at + portsAtOnce) } as const;
+        const answer = await askCell(asking, cellId, request, listenersAnswerSchema, signal, deadlineMs);
+        for (const { port, program, isSwarm } of answer.taken)
+          if (isSwarm || !(onlySwarm || program.split(' ')[0] === except))
+            taken.push({ cellId, port, program });
+      }
     } catch {
       silent.push(cellId);
     }

@@ -15,6 +15,8 @@ export interface AuctionCell {
   readonly cellId: CellId;
   readonly zone: string;
   readonly capacity: Resources;
+  /** MiB of memory that are left to Docker Swarm, and so are not in `capacity`. */
+  readonly swarmMb?: number | undefined;
   /** MiB of memory that each container needs here on top of its own limit. Absent: none. */
   readonly overheadMemoryMb?: number | undefined;
   /** What all claims on the cell take, with that overhead. */

@@ -30,6 +30,8 @@ export const cellPresenceSchema = z.object({
   zone: z.string().min(1).max(128).default(defaultZone),
   /** What workloads may use: all that the host has, less its reserve. */
   capacity: resourcesSchema,
+  /** Present while the host is in a Docker Swarm. `capacity` is without the memory of Swarm's containers. */
+  swarm: z.object({ memoryMb: z.number().int().min(0) }).optional(),
   /** MiB of memory that each container needs on top of its own limit. Absent: none. */
   overheadMemoryMb: z.number().int().min(0).optional(),
   /** Set by the host's operator: `rack: r7`. */

@@ -275,7 +275,12 @@ describe.skipIf(missing !== undefined)(`the rules of the kernel (${missing ?? 'i
       const mayReach = innerNetworks.map((network) => innerGroup('vote', network));
       const instance = listedInstance(0, 'a', { instanceGuid: name, ports: exposed, address: named });
       return {
-        local: localContainer(name, own, { application: 'vote', network: `skep-vote.${name}`, mayReach, exposed }),
+        local: localContainer(name, own, {
+          application: 'vote',
+          network: `skep-vote.${name}`,
+          mayReach,
+          exposed,
+        }),
         service: listedService([instance], { guid: name, application: 'vote', address, innerNetworks }),
       };
     });

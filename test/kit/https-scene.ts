@@ -40,7 +40,9 @@ export function httpsScene(acme: () => Acme) {
 
   beforeEach(async () => {
     await scene.seed({
-      cells: ['edge', 'inner'].map((id) => buildCell(id, { knows: [newFields, serviceAddresses, volumeRecords] })),
+      cells: ['edge', 'inner'].map((id) =>
+        buildCell(id, { knows: [newFields, serviceAddresses, volumeRecords] }),
+      ),
     });
     const leader = put(leaderKey, { v: 1, server: 'host-a', raftTerm: 1, since: 0 });
     await scene.api.seed({

@@ -53,6 +53,16 @@ test.each<[string, Partial<HostProbe>, Record<string, string>]>([
     { 'engine.live-restore': 'warn' },
   ],
   [
+    'a Swarm without live-restore',
+    { engine: { found: { ...engine, liveRestore: false, isInSwarm: true } } },
+    {},
+  ],
+  [
+    'a Swarm with live-restore',
+    { engine: { found: { ...engine, isInSwarm: true } } },
+    { 'engine.live-restore': 'bad' },
+  ],
+  [
     'podman has no daemon to restart',
     { engine: { found: { ...engine, name: 'podman 4.3.1', liveRestore: false } } },
     {},

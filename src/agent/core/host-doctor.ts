@@ -10,6 +10,7 @@ export interface EngineFacts {
   readonly name: string;
   readonly driver: string;
   readonly liveRestore: boolean;
+  readonly isInSwarm?: boolean;
   /** `1` or `2`. */
   readonly cgroupVersion: string;
   /** Warnings of the engine itself, about limits that this kernel cannot set. */
@@ -107,7 +108,7 @@ function engineChecks(engine: Found<EngineFacts>): Check[] {
       ),
     ];
   }
-  const { name, driver, liveRestore, cgroupVersion, warnings } = engine.found;
+  const { name, driver, cgroupVersion, warnings } = engine.found;
   const podman = name.startsWith('podman');
   const driverVerdict = goodDrivers.includes(driver) ? 'ok' : 'warn';
   const checks = [
@@ -134,16 +135,7 @@ function engineChecks(engine: Found<EngineFacts>): Check[] {
         )
       : check('engine.cgroups', 'ok', `version ${cgroupVersion}`),
   ];
-  if (!podman) {
-    checks.push(
-      check(
-        'engine.live-restore',
-        liveRestore ? 'ok' : 'warn',
-        liveRestore ? 'on' : 'off: a restart of the engine stops every container of this host',
-        'set "live-restore": true in /etc/docker/daemon.json, then: systemctl reload docker',
-      ),
-    );
-  }
+  if (!podman) checks.push(liveRestoreCheck(engine.found));
   const limits = warnings.filter((text) => /No (memory|pids|cpu)/i.test(text));
   if (limits.length > 0) {
     const remedy =
@@ -277,4 +269,21 @@ function unitCheck(unit: HostProbe['unit']): Check {
       );
     return check('unit', restarts > 3 ? 'warn' : 'ok', value, 'journalctl -u skep -p warning -n 100');
   });
+}
+
+function liveRestoreCheck({ liveRestore, isInSwarm }: EngineFacts): Check {
+  const id = 'engine.live-restore';
+  if (isInSwarm)
+    return check(
+      id,
+      liveRestore ? 'bad' : 'ok',
+      `${liveRestore ? 'on' : 'off'}. This host is in a Swarm, and there Docker does not start with live-restore`,
+      'remove "live-restore" from /etc/docker/daemon.json, then: systemctl reload docker',
+    );
+  return check(
+    id,
+    liveRestore ? 'ok' : 'warn',
+    liveRestore ? 'on' : 'off: a restart of the engine stops every container of this host',
+    'set "live-restore": true in /etc/docker/daemon.json, then: systemctl reload docker',
+  );
 }

@@ -31,6 +31,7 @@ import { ensureImage } from './images.ts';
 import { KnownContainers } from './known-containers.ts';
 import { fillFolders, keepAdopted } from './mounts.ts';
 import { testSource } from './registry-sources.ts';
+import { besideSwarm } from './swarm-share.ts';
 
 /** On a busy disk, the engine needs long to create a container. */
 const createDeadlineMs = 120_000;
@@ -55,7 +56,7 @@ export function dockerRuntime(options: DockerRuntimeOptions): Runtime {
   const known = new KnownContainers();
   const ports = new ExposedPorts(engine);
   return {
-    info: ({ signal }) => readEngineInfo(engine, signal),
+    ...besideSwarm(engine),
     list: (owner) => listContainers(engine, known, owner),
     inspect: (id, { signal }) => {
       known.forget(id);

@@ -4,6 +4,7 @@ import { readFile, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf } from '../../base/core/errors.ts';
 import { isLoopback } from '../../model/address.ts';
+import { isInSwarm } from '../core/swarm.ts';
 import type { RuntimeInfo } from '../runtime.ts';
 import { addressText, type Engine } from './engine.ts';
 
@@ -26,6 +27,7 @@ interface InfoAnswer {
   /** Since Docker 28. */
   readonly FirewallBackend?: { readonly Driver?: string } | null;
   readonly SecurityOptions?: readonly string[] | null;
+  readonly Swarm?: { readonly LocalNodeState?: string; readonly ControlAvailable?: boolean } | null;
   readonly Plugins?: { readonly Volume?: readonly string[] | null } | null;
 }
 
@@ -36,6 +38,8 @@ interface VersionAnswer {
 
 export interface EngineInfo extends RuntimeInfo {
   readonly cpus: number;
+  /** Absent: the host is in no Swarm. */
+  readonly swarmRole?: 'manager' | 'worker';
 }
 
 /** @throws Unavailable when the engine does not answer */
@@ -54,6 +58,9 @@ export async function readEngineInfo(engine: Engine, signal: AbortSignal): Promi
     diskMb: await diskMb(engine, root),
     canLimitDisk: await canLimitDisk(engine, info.Driver ?? '', root),
     ...placementFacts(info),
+    ...(isInSwarm(info.Swarm?.LocalNodeState) && {
+      swarmRole: info.Swarm?.ControlAvailable ? 'manager' : 'worker',
+    }),
   };
 }
 

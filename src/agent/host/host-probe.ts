@@ -15,6 +15,7 @@ import { withDeadline } from '../../base/clock.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type EngineFacts, type HostProbe, volumePrograms } from '../core/host-doctor.ts';
+import { isInSwarm } from '../core/swarm.ts';
 import type { VolumeFolderFacts } from '../core/volume-doctor.ts';
 import { volumeFolders } from './volume-folders.ts';
 
@@ -94,6 +95,7 @@ interface InfoAnswer {
   readonly ServerVersion?: string;
   readonly Driver?: string;
   readonly LiveRestoreEnabled?: boolean;
+  readonly Swarm?: { readonly LocalNodeState?: string } | null;
   readonly CgroupVersion?: string;
   readonly Warnings?: readonly string[] | null;
   /** Only Podman sends this. */
@@ -107,6 +109,7 @@ async function askEngine(engine: HostProbeOptions['engine'], signal: AbortSignal
     name: `${kind} ${info.ServerVersion ?? 'unknown'}`,
     driver: info.Driver ?? 'unknown',
     liveRestore: info.LiveRestoreEnabled === true,
+    isInSwarm: isInSwarm(info.Swarm?.LocalNodeState),
     cgroupVersion: info.CgroupVersion ?? '1',
     warnings: info.Warnings ?? [],
   };

@@ -6,6 +6,7 @@
 import { cellStreamPath, type StreamRequest } from '../../api/core/cell-protocol.ts';
 import type { CellDoctor, Check } from '../../api/core/doctor-shapes.ts';
 import type { InstanceDoing } from '../../api/core/instance-doing.ts';
+import type { WantedPort } from '../../api/core/listener-shapes.ts';
 import type { LogEnd } from '../../api/core/log-end.ts';
 import { controlSchema, packFrame, unpackFrame } from '../../api/core/stream-frames.ts';
 import type { VolumeAsk } from '../../api/core/volume-asks.ts';
@@ -17,6 +18,7 @@ import type { Addresses } from '../../router/addresses.ts';
 import type { Router } from '../../router/ports.ts';
 import type { Container } from '../core/container.ts';
 import type { Hide } from '../core/hide-secrets.ts';
+import { takenBesideSwarm } from '../core/swarm.ts';
 import type { Witness } from '../host.ts';
 import type { ProcessStream, Runtime } from '../runtime.ts';
 import { type ServerRole, serveOrder } from '../server-role.ts';
@@ -154,7 +156,7 @@ async function serveKind(
     case 'image':
       return await serveImage(options.runtime, socket, request, signal);
     case 'listeners':
-      return await sendData(socket, await routerOf(options).listeners(request.ports, { signal }));
+      return await sendData(socket, await takenPorts(options, request.ports, signal));
     case 'address':
       return await sendData(socket, {
         obstacle: await options.addresses?.obstacle(request.wanted, { signal }),
@@ -369,4 +371,9 @@ async function hangUp(options: StreamsOptions, process: ProcessStream): Promise<
 function aborted(signal: AbortSignal): Promise<void> {
   if (signal.aborted) return Promise.resolve();
   return new Promise((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }));
+}
+
+async function takenPorts(options: StreamsOptions, ports: readonly WantedPort[], signal: AbortSignal) {
+  const swarm = (await options.runtime.swarmPorts?.({ signal })) ?? [];
+  return takenBesideSwarm(ports, swarm, await routerOf(options).listeners(ports, { signal }));
 }

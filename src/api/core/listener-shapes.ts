@@ -22,6 +22,8 @@ export const listenersAnswerSchema = z.object({
         protocol: protocolSchema,
         /** Such as `nginx (pid 812)`. Empty: nobody can tell. */
         program: z.string().max(200),
+        /** `true`: a service of Docker Swarm publishes it. */
+        isSwarm: z.boolean().optional(),
       }),
     )
     .max(64),

@@ -101,7 +101,7 @@ const usersMax = 8;
 
 /** The devices of a cell, and the rights that it allows. */
 export function offerFacts({
-  presence: { devices = [], allowed },
+  presence: { devices = [], allowed, swarm },
   usedDevices = [],
 }: CellView): { readonly key: string; readonly text: string }[] {
   const facts = [...new Set([...devices, ...usedDevices].map(({ name }) => name))].map((name) => {
@@ -117,6 +117,10 @@ export function offerFacts({
     const text = `${used} used${by}, ${Math.max(0, count - used)} free${problem === undefined ? '' : `; ${problem}`}`;
     return name === gpu ? { key: 'GPUs', text } : { key: 'device', text: `${name}: ${text}` };
   });
+  if (swarm !== undefined) {
+    const text = `this host is in a Swarm, whose containers take ${swarm.memoryMb} MiB of memory. Skep offers only the rest`;
+    facts.push({ key: 'Swarm', text });
+  }
   const { allowPrivileged, allowCapabilities = [], allowSysctls = [], allowUlimits = [] } = allowed ?? {};
   const rights = allowPrivileged
     ? ['privileged containers, and so all other rights']

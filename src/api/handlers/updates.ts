@@ -6,7 +6,7 @@ import type { Rollout, RolloutChange } from '../../model/rollout.ts';
 import { newNumber } from '../../store/core/definitions.ts';
 import { definitionKey, desiredKey, rolloutKey, taskKey } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
-import { admitService } from '../admit-service.ts';
+import { admitService, refuseSwarmPorts } from '../admit-service.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { autoscaleChanges } from '../core/autoscale-text.ts';
 import type { RouteOutput } from '../core/routes.ts';
@@ -50,6 +50,7 @@ export async function beginUpdate(
   const withoutImage = await cellsWithout(context, state, shown, body, imageDigest, call.signal);
   const service = body.service ?? undefined;
   const notes = service && (await admitService(context, { ...shown, service }, shown, call.signal));
+  await refuseSwarmPorts(context, body.change?.fixedPorts ?? [], shown, call.signal);
   const number = newNumber(state, shown);
   const task = taskName(state, guid, body.to ?? number);
   const keys = [desiredKey(guid), rolloutKey(guid), definitionKey(guid, number), taskKey(task)];

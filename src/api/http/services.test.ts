@@ -94,6 +94,18 @@ describe('refuses', () => {
     await run({ ports: [80] });
   });
 
+  test('a fixed port that Swarm publishes, and asks only the hosts of the Swarm', async () => {
+    const knows = [newFields, serviceAddresses];
+    await seed({ cells: [buildCell('a', { knows }), buildCell('b', { knows, swarm: { memoryMb: 0 } })] });
+    const fixedPorts = [79, 80].map((port) => ({ hostPort: port, containerPort: port }));
+    const refused = refusal(run({ fixedPorts }));
+    await answer('b', [
+      { port: 79, protocol: 'tcp', program: 'nginx (pid 812)' },
+      { port: 80, protocol: 'tcp', program: 'the Swarm service web', isSwarm: true },
+    ]);
+    expect((await refused).message).toBe('host port 80 is taken: the Swarm service web on b has it');
+  });
+
   test('a port on which a program listens, and names it', async () => {
     await seed({ cells: ['a', 'b'].map((id) => buildCell(id, { knows: [newFields, serviceAddresses] })) });
     const refused = refusal(run({ service: { publish: [tcp(80)] } }));

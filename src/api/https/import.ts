@@ -16,9 +16,15 @@ export async function importCertificate(context: ApiContext, call: Call, pair: K
   const { hosts, issuer, notAfter } = held;
   // The issuer tells, not the account: a file keeps such certificates after a switch to the real directory.
   if (/\(STAGING\)|^Fake LE /.test(issuer))
-    throw new SkepError('InvalidRequest', `it is a staging certificate from ${issuer}, which no browser trusts`);
+    throw new SkepError(
+      'InvalidRequest',
+      `it is a staging certificate from ${issuer}, which no browser trusts`,
+    );
   if (hosts.length > hostsMax)
-    throw new SkepError('InvalidRequest', `it names ${hosts.length} hosts, and Skep imports up to ${hostsMax}`);
+    throw new SkepError(
+      'InvalidRequest',
+      `it names ${hosts.length} hosts, and Skep imports up to ${hostsMax}`,
+    );
   const kept: string[] = [];
   let revision = 0;
   for (const name of hosts) {

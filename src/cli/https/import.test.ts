@@ -49,7 +49,10 @@ const old = { Main: 'skep.org', SANs: null };
 const windows = `\ufeff${fileOf(entry(leaf)).replaceAll('\n', '\r\n')}`;
 test.each([
   ['versions 2 and 3', fileOf(entry(leaf))],
-  ['version 1.7', JSON.stringify({ Certificates: [{ Domain: old, Certificate: btoa(leaf), Key: btoa(key) }] })],
+  [
+    'version 1.7',
+    JSON.stringify({ Certificates: [{ Domain: old, Certificate: btoa(leaf), Key: btoa(key) }] }),
+  ],
   [
     'version 1.5',
     JSON.stringify({

@@ -1,7 +1,13 @@
 /** What the kernel needs to know about a service, a published port, a container and a network. */
 import type { ListedCell, ListedInstance, ListedService } from '../../api/core/service-list.ts';
 import type { CellId } from '../../model/ids.ts';
-import { type EgressRule, innerGroup, networkZone, type Protocol, type PublishedPort } from '../../model/service.ts';
+import {
+  type EgressRule,
+  innerGroup,
+  networkZone,
+  type Protocol,
+  type PublishedPort,
+} from '../../model/service.ts';
 import { egressChain } from './egress.ts';
 import type { Elements } from './elements.ts';
 import { addressRange, addressText, isAddress, mergeRanges } from './ranges.ts';

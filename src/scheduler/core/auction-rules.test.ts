@@ -322,6 +322,13 @@ describe('settings', () => {
   });
 });
 
+test("a refusal for memory names what Swarm's containers take", () => {
+  const cell = buildAuctionCell('a', { used: { memoryMb: 95, diskMb: 0, containers: 0 }, swarmMb: 512 });
+  expect(refusals(auction([cell], [lrp('web', 0, {})]))[0]?.change).toBe(
+    "free 5 MiB memory on a, or ask for that much less. Swarm's containers take 512 MiB memory on a",
+  );
+});
+
 describe('cells out of use', () => {
   test('the smallest change is to take back what an operator did', () => {
     const full = buildAuctionCell('a', { used: { memoryMb: 95, diskMb: 0, containers: 0 } });

@@ -203,9 +203,8 @@ function changeText({ seat, obstacles }: Near, work: Work): string {
   if (beyond.length > 0) {
     // The work is larger than the whole cell, so freeing room there cannot help.
     const all = beyond.map(([name]) => amountText([name, seat.cell.capacity[name]])).join(', ');
-    return [...parts, `ask for less (${seat.cell.cellId} has ${all} in all), or add a larger cell`].join(
-      '; and ',
-    );
+    const change = `ask for less (${seat.cell.cellId} has ${all} in all), or add a larger cell`;
+    return [...parts, change].join('; and ') + swarmText(seat.cell, shortage);
   }
   const amounts = shortage.map(amountText).join(', ');
   const canAskLess = shortage.length > 0 && shortage.every(([name]) => name !== 'containers');
@@ -213,7 +212,12 @@ function changeText({ seat, obstacles }: Near, work: Work): string {
     parts.push(`free ${amounts} on ${seat.cell.cellId}${canAskLess ? ', or ask for that much less' : ''}`);
   }
   if (parts.length === 0 && startsTooMany) parts.push('wait until others have started');
-  return parts.join('; and ');
+  return parts.join('; and ') + swarmText(seat.cell, shortage);
+}
+
+function swarmText({ cellId, swarmMb }: AuctionCell, shortage: Shortage): string {
+  if (!swarmMb || !shortage.some(([name]) => name === 'memoryMb')) return '';
+  return `. Swarm's containers take ${amountText(['memoryMb', swarmMb])} on ${cellId}`;
 }
 
 /** A cell that could take the work if an operator undid a cordon or a drain. */

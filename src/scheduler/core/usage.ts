@@ -57,6 +57,7 @@ export function plainCell(
     cellId,
     zone,
     capacity,
+    swarmMb: presence.swarm?.memoryMb,
     overheadMemoryMb,
     // Each container takes one slot, so the number of slots is also the number of overheads.
     used: withOverhead({ memoryMb, diskMb, containers }, overheadMemoryMb),

@@ -131,7 +131,10 @@ function fileOf(
     volumes: volumesOf(spec),
     networks: Object.fromEntries([
       ...lrps.flatMap(({ innerNetworks = [] }) => innerNetworks.map((name) => [name, null])),
-      ...networks.map((name) => [name, { name, external: spec.externalNetworks.includes(name) || undefined }]),
+      ...networks.map((name) => [
+        name,
+        { name, external: spec.externalNetworks.includes(name) || undefined },
+      ]),
     ]),
     secrets: contentsOf(spec, 'secret'),
     configs: contentsOf(spec, 'file'),

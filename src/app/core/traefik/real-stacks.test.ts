@@ -137,7 +137,10 @@ describe.skipIf(!hasSharedCompose)('the stacks of ../shared/compose', () => {
         external: names.external.toSorted(),
       });
     }
-    const { spec, findings: more } = translate(reading, await loadDisk(reading, new AbortController().signal));
+    const { spec, findings: more } = translate(
+      reading,
+      await loadDisk(reading, new AbortController().signal),
+    );
     const refusals = [...findings, ...more].filter(({ severity }) => severity === 'refused');
     if (expected.refused?.length === 0) expect(refusals).toEqual([]);
     expect(more.filter(({ severity }) => severity === 'refused')).toEqual([]);

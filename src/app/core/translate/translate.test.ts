@@ -108,7 +108,7 @@ test.each([
 
 test('update_config and x-skep become the policy of updates', () => {
   const keys =
-    'deploy: {update_config: {parallelism: 0, delay: 3s, monitor: 1m, order: start-first}}, x-skep: {canary: 1}';
+    'deploy: {replicas: 2, update_config: {parallelism: 0, delay: 3s, monitor: 1m, order: start-first}}, x-skep: {canary: 1}';
   expect(serviceOf(keys)?.update).toEqual({
     atOnce: 50,
     steadyMs: 3_000,

@@ -15,13 +15,7 @@ import { type Carried, namedFilesOf } from './files.ts';
 import type { Fields, Job, Member } from './job.ts';
 import { reportKeys } from './keys.ts';
 import { type Mounted, mountsOf } from './mounts.ts';
-import {
-  externalNetworksOf,
-  isInternal,
-  networkFields,
-  ownersOf,
-  warnOfOwnAddress,
-} from './networks.ts';
+import { externalNetworksOf, isInternal, networkFields, ownersOf, warnOfOwnAddress } from './networks.ts';
 import { Passwords } from './passwords.ts';
 import { type Ports, portsOf, type Taken } from './ports.ts';
 import { routesOf } from './routes.ts';

@@ -1,0 +1,32 @@
+import { expect, test } from 'vitest';
+import { isInSwarm, steadyMb, takenBesideSwarm } from './swarm.ts';
+
+test('the figure is never too low, and stays while the use wavers', () => {
+  let last = 0;
+  const figures = [1, 130, 120, 135, 125, 60, 2_000, 1_850, 1_000, 0].map((mb) => {
+    last = steadyMb(mb * 2 ** 20, last);
+    return last;
+  });
+  expect(figures).toEqual([64, 192, 192, 192, 192, 64, 2_048, 2_048, 1_024, 0]);
+});
+
+test('a locked node is in a Swarm, and an engine that does not know Swarm is not', () => {
+  const states = ['active', 'locked', 'pending', 'inactive', '', undefined];
+  expect(states.filter(isInSwarm)).toEqual(['active', 'locked', 'pending']);
+});
+
+test('a port of Swarm has the name of its service, and others that of their program', () => {
+  const tcp = (port: number) => ({ port, protocol: 'tcp' as const });
+  const swarm = [
+    { ...tcp(80), service: 'web' },
+    { port: 53, protocol: 'udp', service: 'dns' },
+  ];
+  const taken = [
+    { ...tcp(80), program: 'dockerd' },
+    { ...tcp(22), program: 'sshd' },
+  ];
+  expect(takenBesideSwarm([80, 53, 22].map(tcp), swarm, { taken }).taken).toEqual([
+    { ...tcp(80), program: 'the Swarm service web', isSwarm: true },
+    { ...tcp(22), program: 'sshd' },
+  ]);
+});
