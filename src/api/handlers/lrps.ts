@@ -35,7 +35,7 @@ import { inOrder, pageOf } from '../paging.ts';
 import { pinSecrets } from '../secrets/pin.ts';
 import { refuseReached, uniquesOf } from '../service-refusals.ts';
 import { lrpView } from '../views.ts';
-import { admitMounts } from '../volumes/admit.ts';
+import { admitMounts, storageUniques } from '../volumes/admit.ts';
 import { mountNotes } from '../volumes/notes.ts';
 import { journal, nounOf, put, write } from '../write.ts';
 
@@ -88,7 +88,8 @@ export async function createLrp(
   const { state } = context.replica;
   if (body.pull !== undefined) refuseOlderHosts(state, 'a pull policy');
   const imageDigest = state.desired.has(body.guid) ? undefined : await pin();
-  const written = await write(context, call, [key, ...uniquesOf(body)], ([record]) => {
+  const uniques = [...uniquesOf(body), ...storageUniques(state, body)];
+  const written = await write(context, call, [key, ...uniques], ([record]) => {
     refuseExisting(body.guid, record);
     refuseReached(context.replica.state, body);
     const fresh = freshLrp(

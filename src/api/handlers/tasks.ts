@@ -24,7 +24,7 @@ import { noSuchTask } from '../lookup.ts';
 import { inOrder, pageOf } from '../paging.ts';
 import { taskWithPull } from '../pulls.ts';
 import { pinSecrets, refuseSignals } from '../secrets/pin.ts';
-import { admitTaskMounts } from '../volumes/admit.ts';
+import { admitTaskMounts, storageUniques } from '../volumes/admit.ts';
 import { journal, nounOf, put, write } from '../write.ts';
 
 export const listTasks: Handler<'listTasks'> = async (context, { query }, call) => {
@@ -63,7 +63,9 @@ export const desireTask: Handler<'desireTask'> = async (context, { body }, call)
   const known = tasks.get(body.guid)?.value;
   const aside = known && givesUpName(known, now) ? secondName(known, (guid) => tasks.has(guid)) : undefined;
   const keys = aside === undefined ? [key] : [key, taskKey(aside)];
-  const { revision, result } = await write(context, call, keys, ([record, taken]) => {
+  const uniques = storageUniques(context.replica.state, body);
+  const { revision, result } = await write(context, call, [...keys, ...uniques], (records) => {
+    const [record, taken] = records.slice(0, keys.length);
     const failed = aside === undefined ? undefined : nounOf('task', record);
     const isFree = record === undefined || (failed !== undefined && givesUpName(failed, now));
     if (!isFree || taken !== undefined) throw taskExists(body.guid);

@@ -3,7 +3,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { Rollout, RolloutChange } from '../../model/rollout.ts';
-import { newNumber } from '../../store/core/definitions.ts';
+import { lrpAt, newNumber } from '../../store/core/definitions.ts';
 import { definitionKey, desiredKey, rolloutKey, taskKey } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { admitService, refuseSwarmPorts } from '../admit-service.ts';
@@ -17,6 +17,7 @@ import { noSuchLrp } from '../lookup.ts';
 import { uniquesOf } from '../service-refusals.ts';
 import { taskBefore, taskName, unfinishedTask } from '../update-task.ts';
 import { goingOn, type PinnedWish, type Wished, wishedOf } from '../update-wish.ts';
+import { storageUniques } from '../volumes/admit.ts';
 import { journal, nounOf, put, write } from '../write.ts';
 import { firstDefinition, newDefinition } from './definitions.ts';
 import { livingLrp } from './lrps.ts';
@@ -54,7 +55,11 @@ export async function beginUpdate(
   const number = newNumber(state, shown);
   const task = taskName(state, guid, body.to ?? number);
   const keys = [desiredKey(guid), rolloutKey(guid), definitionKey(guid, number), taskKey(task)];
-  const uniques = uniquesOf({ service, fixedPorts: body.change?.fixedPorts });
+  const mounts = body.change?.mounts ?? lrpAt(state, shown, body.to ?? shown.generation)?.mounts;
+  const uniques = [
+    ...uniquesOf({ service, fixedPorts: body.change?.fixedPorts }),
+    ...storageUniques(state, { domain: shown.domain, mounts }),
+  ];
   const { revision, result } = await write<Begun>(context, call, [...keys, ...uniques], (records) => {
     const [record, rolloutRecord, definitionRecord, taskRecord] = records;
     const desired = livingLrp(state, guid, record);

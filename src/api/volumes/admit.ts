@@ -8,6 +8,7 @@ import { type Mounting, type VolumeId, volumeMounts, volumeText } from '../../mo
 import { refuseHostsWithoutVolumes } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf, volumeOf } from '../../store/core/volumes.ts';
+import type { Unique } from '../write.ts';
 
 /** The name of a cell, with a dot before it, must still fit behind the name. */
 const eachNameMax = 126;
@@ -70,6 +71,14 @@ function deviceOf({ driver }: Volume): string | undefined {
   const [, host, path = ''] = /^(?:([^/]*):)?(.*)$/s.exec(device) ?? [];
   return `${(host || (path.startsWith('//') ? '' : address)).toLowerCase()}:${path.replace(/\/+$/, '')}`;
 }
+
+/** For `write`: two servers must not give one storage to two applications at the same moment. */
+export const storageUniques = (state: ClusterState, work: Pick<Mounting, 'domain' | 'mounts'>): Unique[] =>
+  volumeMounts(work).flatMap(({ volume: name, readOnly }) => {
+    const volume = readOnly === true ? undefined : volumeOf(state, { domain: work.domain, name });
+    const device = volume && deviceOf(volume);
+    return device === undefined ? [] : { unique: device };
+  });
 
 function refuseOtherWriter(state: ClusterState, volume: Volume): void {
   const device = deviceOf(volume);
