@@ -2,8 +2,10 @@ import { expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired, clusterRecords } from '../../../test/kit/builders.ts';
 import { dumpPages, loadDump } from '../../../test/kit/load-dump.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
+import { buildVolume } from '../../../test/kit/volume-play.ts';
+import { backupDefaults } from '../../model/volume-backup.ts';
 import { MutableState } from '../../store/core/fold.ts';
-import { rebalanceKey } from '../../store/core/keys.ts';
+import { applicationKey, rebalanceKey, volumeKey } from '../../store/core/keys.ts';
 import { MemoryStore } from '../../store/memory/memory-store.ts';
 import type { ApiContext } from '../context.ts';
 import { debugState } from './debug-state.ts';
@@ -42,6 +44,35 @@ test('a rebalance that is under way is told too', async () => {
   const text = await dump(stateOf([...records, [rebalanceKey, JSON.stringify(rebalance)]]), 2);
   const rows = dumpPages(text).flatMap((page) => page.rows);
   expect(rows.find(({ key }) => key === rebalanceKey)?.value).toEqual(rebalance);
+});
+
+test('volumes and applications are told, without what may hold a password', async () => {
+  const backup = { ...backupDefaults, target: '/backups', since: 1, before: 'dump -p hunter2' };
+  const driver = { name: 'local', options: { type: 'cifs', o: 'password=hunter2' } };
+  const facts = { at: 1, by: 'ann' };
+  const application = {
+    v: 1,
+    name: 'shop',
+    services: [],
+    routes: [],
+    secrets: [],
+    filled: {},
+    middlewares: [],
+    history: [{ ...facts, number: 1, message: '', changes: [] }],
+    apply: { ...facts, id: 'a', kind: 'up', steps: [] },
+  };
+  const volumes = [buildVolume('data', 'a', { backup }), buildVolume('media', undefined, { driver })];
+  const stored = [
+    [applicationKey('shop'), JSON.stringify(application)] as const,
+    ...volumes.map((volume) => [volumeKey(volume), JSON.stringify(volume)] as const),
+  ];
+  const text = await dump(stateOf(stored), 2);
+  expect(dumpPages(text).flatMap(({ rows }) => rows.map(({ value }) => value))).toMatchObject([
+    application,
+    { home: 'a', backup: { target: '/backups' } },
+    { driver: { name: 'local' } },
+  ]);
+  expect(text).not.toContain('hunter2');
 });
 
 test.each([1, 2, 100])('pages of %i: what was dumped can be loaded, and is the same', async (limit) => {

@@ -15,6 +15,7 @@ import {
 } from '../../store/core/keys.ts';
 import type { ClusterState, Versioned } from '../../store/core/state.ts';
 import { currentState, type Handler } from '../context.ts';
+import { withoutValues } from '../core/hidden-values.ts';
 import { keysInOrder, pageOf } from '../paging.ts';
 
 /**
@@ -52,6 +53,9 @@ function* keysOf(state: ClusterState): Generator<string> {
     state.revoked,
     state.strays,
     state.strayEnds,
+    state.applications,
+    state.volumes.all,
+    ...state.volumes.discards.values(),
   ]) {
     for (const { key } of map.values()) yield key;
   }
@@ -73,6 +77,8 @@ function* keysOf(state: ClusterState): Generator<string> {
 function valueAt(state: ClusterState, text: string): unknown {
   const key = parseKey(text);
   if (key?.kind === 'event') return state.events.get(key.id);
+  // Nobody needs the options of a driver or the commands of a backup here, and both may hold a password.
+  if (key?.kind === 'volume') return withoutValues(state.volumes.all.get(text)?.value);
   return key === undefined ? undefined : recordAt(state, key)?.value;
 }
 
@@ -95,6 +101,10 @@ function recordAt(
       return state.cellSpecs.get(key.cellId);
     case 'domain':
       return state.domains.get(key.name);
+    case 'application':
+      return state.applications.get(key.name);
+    case 'discard':
+      return state.volumes.discards.get(key.cellId)?.get(key.id);
     case 'server':
       return state.servers.get(key.server);
     case 'revoked':

@@ -8,9 +8,10 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 
 const stateManual = `
-Writes everything that the server knows: LRPs, instances, tasks, cells, the journal. Each
-line is one JSON object: one page of the answers of GET /v1/debug/state. The file also
-holds the environment of every LRP, and so maybe secrets. Only its owner can read it. Look
+Writes the LRPs, instances, tasks, cells, volumes and applications, and the journal. Each
+line is one JSON object: one page of the answers of GET /v1/debug/state. Stored secrets,
+the options of volume drivers and the commands of backups are left out. But the file holds
+the environment of every LRP, and so maybe secrets. Only its owner can read it. Look
 through it before you send it to anybody. The command changes nothing.
 
 Examples:
