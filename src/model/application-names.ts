@@ -4,6 +4,20 @@
 export const lrpNameOf = (application: string, service: string): string =>
   `${application}_${service.replaceAll('.', '-')}`;
 
+/** A name for a volume or a file out of a path: `./conf/my app` gives `conf-my-app`. */
+export function slugOf(path: string): string {
+  const slug = path
+    .split(/[^\w.]+/)
+    .filter((word) => !/^\.*$/.test(word))
+    .join('-')
+    .replace(/^[._]+/, '');
+  return slug.slice(-56).replace(/^[._-]+/, '') || 'folder';
+}
+
+/** It depends only on the service and the path, so that the next `skep up` finds the volume again. */
+export const unnamedVolumeOf = (service: string, path: string): string =>
+  `${slugOf(service)}-${slugOf(path)}`;
+
 export const applicationLimits = {
   services: 200,
   volumes: 200,

@@ -7,8 +7,10 @@ import { applyApplications } from '../../src/api/applications/applier.ts';
 import { reportCrashed, reportStarted, reportStopped } from '../../src/api/cell-instances.ts';
 import type { ApiContext, Dispatcher } from '../../src/api/context.ts';
 import type { ApplicationPlan, ApplicationView } from '../../src/api/core/application-shapes.ts';
+import type { HeldImage } from '../../src/api/core/image-shapes.ts';
 import { type RouteInput, type RouteName, type RouteOutput, routes } from '../../src/api/core/routes.ts';
 import { packFrame } from '../../src/api/core/stream-frames.ts';
+import { ImageDesk } from '../../src/api/images.ts';
 import { operations } from '../../src/api/operations.ts';
 import { updateForSecrets } from '../../src/api/secrets/updater.ts';
 import { seededRng } from '../../src/base/core/rng.ts';
@@ -69,8 +71,8 @@ export class ApplicationWorld {
   /** `db/0 2` for each container that a cell has started: the instance and its definition. */
   readonly started: string[] = [];
   readonly stopped: string[] = [];
-  /** The `VOLUME`s of every image. */
-  imageVolumes: readonly string[] = [];
+  /** The `VOLUME`s of images. Undefined: no cell has it. The cells have all other images, and those declare none. */
+  readonly imageVolumes = new Map<string, string[] | undefined>();
   readonly #seen = new Set<string>();
   readonly #context: ApiContext;
   #term = new AbortController();
@@ -81,19 +83,11 @@ export class ApplicationWorld {
       serve: async () => undefined,
       isConnected: () => true,
       lateCells: () => [],
-      // Nobody listens on any port, and only `imageVolumes` keep data.
-      openStream: async (_cellId, { kind }) => {
+      // Nobody listens on any port.
+      openStream: async (_cellId, request) => {
         const { left, right } = socketPair();
-        const held = {
-          id: 'sha256:1',
-          isFromRegistry: true,
-          entrypoint: [],
-          volumes: this.imageVolumes,
-          platform: { os: 'linux', arch: 'x64' },
-        };
-        await right.send(
-          packFrame('stdout', Buffer.from(JSON.stringify(kind === 'image' ? { held } : { taken: [] }))),
-        );
+        const answer = request.kind === 'image' ? { held: this.#held(request.image) } : { taken: [] };
+        await right.send(packFrame('stdout', Buffer.from(JSON.stringify(answer))));
         return left;
       },
       acceptStream: () => undefined,
@@ -101,7 +95,7 @@ export class ApplicationWorld {
     };
     const names = { clusterId: 'test', server: 'host-a', version: 'test' };
     const tools = { clock, rng: seededRng(3), log: silentLog };
-    this.#context = {
+    const context = {
       bbs,
       replica,
       dispatcher,
@@ -110,6 +104,13 @@ export class ApplicationWorld {
       ...names,
       ...tools,
     };
+    this.#context = { ...context, images: new ImageDesk(context) };
+  }
+
+  #held(image: string): HeldImage | undefined {
+    const volumes = this.imageVolumes.has(image) ? this.imageVolumes.get(image) : [];
+    const platform = { os: 'linux', arch: 'x64' };
+    return volumes && { id: 'sha256:1', isFromRegistry: false, entrypoint: [], volumes, platform };
   }
 
   static async begin(): Promise<ApplicationWorld> {

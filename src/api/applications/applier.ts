@@ -123,7 +123,7 @@ async function advance(
     }));
 }
 
-/** Docker Compose keeps the `VOLUME`s of an image, and Skep does not. Only a cell that has the image knows them. */
+/** A `VOLUME` of the image has got no volume if no cell had the image when the plan was made. */
 async function withDataWarning(
   context: ApiContext,
   application: Application,

@@ -198,14 +198,17 @@ test('volumes that a later service mounts together get one home', async () => {
 
 test('a new service says where its image keeps data that no volume holds', async () => {
   const world = await ApplicationWorld.begin();
-  world.imageVolumes = ['/data'];
-  const { apply } = await world.up(
+  const images = ['bare:1', 'cache:1', 'db:1'];
+  for (const image of images) world.imageVolumes.set(image, undefined);
+  await world.apply(
     buildShop([
       buildService('bare'),
       buildService('cache', { tmpfs: [{ path: '/data' }] }),
       buildService('db', { mounts: [{ kind: 'volume', volume: 'data', path: '/data' }] }),
     ]),
   );
+  for (const image of images) world.imageVolumes.set(image, ['/data']);
+  const { apply } = await world.ended();
   expect(apply.steps.map(({ state, text }) => `${state}: ${text}`)).toEqual([
     'done: its data in /data is lost with each container: mount a volume or a tmpfs there',
     'done: 1 of 1 ready',

@@ -36,7 +36,7 @@ export interface ServiceChange
   };
 }
 
-interface Comparing {
+export interface Comparing {
   /** What runs. */
   readonly state: ClusterState;
   /** The same with the secrets and routes after the apply. `desired` has only the LRPs of others that may clash. */

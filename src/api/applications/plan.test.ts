@@ -188,3 +188,10 @@ test('it refuses what does not fit together, and what others own', async () => {
     'cell old runs an older release, which does not know applications',
   );
 });
+
+test('an application without services says what it stores', async () => {
+  const world = await ApplicationWorld.begin();
+  const middlewares = { auth: { 'basicauth.users': 'ann:x' } };
+  expect(await linesOf(world, buildShop([], { middlewares }))).toBe('shop is new:\n  + middleware auth');
+  expect(await linesOf(world, buildShop([]))).toContain('Skep stores only its name');
+});

@@ -1,6 +1,5 @@
 /** The answer of a plan: the comparison, with where the instances would go and what to know about their images. */
 import { routeName } from '../../model/route.ts';
-import { unmounted } from '../../model/volume-use.ts';
 import type { ApiContext, Call } from '../context.ts';
 import type { ApplicationPlan, ServicePlan } from '../core/application-shapes.ts';
 import type { ImageOutlook } from '../core/image-outlook.ts';
@@ -9,6 +8,7 @@ import { planOf } from '../handlers/questions.ts';
 import { imageOutlook } from '../images.ts';
 import { snapshotOutlook } from '../volumes/undo-plan.ts';
 import type { ServiceChange } from './compare-services.ts';
+import { unkept } from './image-volumes.ts';
 import type { Prepared } from './prepare.ts';
 
 export async function planAnswer(
@@ -81,7 +81,7 @@ async function outlookOf(
   const { warnings, deletes } = await imageOutlook(context, context.replica.state, next, next, signal);
   if (before === undefined) return { warnings, deletes: [] };
   const ofData = snapshotOutlook(context.replica.state, before, next).warnings;
-  return { warnings: [...warnings, ...ofData], deletes: unmounted(deletes, before) };
+  return { warnings: [...warnings, ...ofData], deletes: unkept(deletes, before) };
 }
 
 function portWarnings({ replica }: ApiContext, { target }: Prepared): string[] {

@@ -22,7 +22,8 @@ import { mountNotes } from '../volumes/notes.ts';
 import { readBeforeWrite } from '../write.ts';
 import { findAdoptions, withAdopted } from './adopt.ts';
 import { checkedRoute, compareRoutes, goneRoutes, type RouteChange } from './compare-routes.ts';
-import { compareServices, refusalOf, type ServiceChange } from './compare-services.ts';
+import { refusalOf, type ServiceChange } from './compare-services.ts';
+import { compareKeepingData } from './image-volumes.ts';
 import { existingApplication, ownLrp, readRevision } from './records.ts';
 import {
   refuseForm,
@@ -80,14 +81,15 @@ export async function prepare(
   const secrets = await compareSecrets(context, spec, [...running.values()], earlier, signal);
   refuseOwnedSecrets(state, name, secrets);
   const digests = earlier?.digests ?? (await digestsOf(context, spec, running, wish.pull, signal));
-  const target = revisionOf(spec, (current?.number ?? 0) + 1, { running, secrets, digests });
-  const adoptions = await findAdoptions(context, target, wish, signal);
+  const asked = revisionOf(spec, (current?.number ?? 0) + 1, { running, secrets, digests });
+  const adoptions = await findAdoptions(context, asked, wish, signal);
   const withVolumes = withParts(state, {
-    volumes: withAdopted(volumesAfter(state, target), name, adoptions),
+    volumes: withAdopted(volumesAfter(state, asked), name, adoptions),
   });
-  const after = stateAfter(withVolumes, application, target, secrets);
+  const after = stateAfter(withVolumes, application, asked, secrets);
   const now = context.clock.now();
-  const services = compareServices({ state, after, application, current, target, now });
+  const comparing = { state, after, application, current, target: asked, now };
+  const { target, services, dataWarnings } = await compareKeepingData(context, comparing, signal);
   const routes = compareRoutes(state, application, target);
   const volumes = compareVolumes(state, application, target, {
     services,
@@ -96,7 +98,7 @@ export async function prepare(
     now,
   });
   const differences = ownDifferences(application, current, target);
-  const warnings = await admitPorts(context, after, target, services, signal);
+  const warnings = [...dataWarnings, ...(await admitPorts(context, after, target, services, signal))];
   const hasChanges =
     application === undefined ||
     services.some((one) => one.action !== 'keep' || one.differences.length > 0) ||

@@ -40,10 +40,17 @@ export function planEntries(plan: ApplicationPlan): { entries: Entry[]; unchange
         `${kind} ${own}${action === 'update' ? ' changed' : ''}`,
       ],
     ),
-    ...plan.differences.map((one): Entry => ['~', changeText(one)]),
+    ...plan.differences.map(ownEntry),
   ];
+  if (plan.revision === undefined && entries.length === 0)
+    entries.push(['+', 'nothing to run: Skep stores only its name and its history']);
   const same = services.filter((one) => !isChanged(one)).map((one) => one.name);
   return { entries, unchanged: listed(same) };
+}
+
+function ownEntry(difference: Difference): Entry {
+  const { field, after } = difference;
+  return after === undefined ? ['-', field] : after === 'new' ? ['+', field] : ['~', changeText(difference)];
 }
 
 /** Values of variables may be secret, and many people read the output of a build. */

@@ -3,7 +3,7 @@ import type { ApplicationPlan } from '../../api/core/application-shapes.ts';
 import type { RouteInput } from '../../api/core/routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData } from '../cli.ts';
-import { applicationPlanLines, planQuestion } from '../core/application-prose.ts';
+import { applicationPlanLines, planQuestion, warningLines } from '../core/application-prose.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { whileAnswering } from '../feeds.ts';
@@ -50,7 +50,7 @@ export async function planAndApply(
   const plan = (await besides?.amend(first)) ?? first;
   const lines = plan.hasChanges
     ? applicationPlanLines(plan, cli.paint)
-    : [`${name} runs this already: there is nothing to do.`];
+    : [`${name} runs this already: there is nothing to do.`, ...warningLines(plan, cli.paint)];
   if (flags.plan === true) {
     if (isData(cli)) await printData(cli, plan);
     else for (const line of lines) cli.print(line);

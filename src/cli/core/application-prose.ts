@@ -20,9 +20,12 @@ export function applicationPlanLines(plan: ApplicationPlan, paint: Paint): strin
       ...details.map((detail) => `      ${escapeText(detail)}`),
     ]),
     ...(unchanged === '' ? [] : [`  unchanged: ${unchanged}`]),
-    ...plan.warnings.map((text) => paint('yellow', `Warning: ${escapeText(text)}`)),
+    ...warningLines(plan, paint),
   ];
 }
+
+export const warningLines = ({ warnings }: ApplicationPlan, paint: Paint): string[] =>
+  warnings.map((text) => paint('yellow', `Warning: ${escapeText(text)}`));
 
 /** One line for each step, in their order. */
 export function stepLines(steps: readonly Step[], maxWidth?: number): string[] {

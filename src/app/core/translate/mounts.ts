@@ -1,4 +1,6 @@
 /** What a service mounts: volumes, folders of the hosts, files and folders of the project, and memory. */
+
+import { slugOf } from '../../../model/application-names.ts';
 import { hostMountRefusal } from '../../../model/host-mounts.ts';
 import type { Mount as LrpMount } from '../../../model/mount.ts';
 import { cleanPath } from '../read/paths.ts';
@@ -6,7 +8,7 @@ import type { Mount } from '../read/project.ts';
 import { localPathOf } from './disk.ts';
 import { type Carried, carry } from './files.ts';
 import { isGlobal, type Job, type Member, replicasOf } from './job.ts';
-import { cut, type Spot, slugOf } from './spot.ts';
+import { cut, type Spot } from './spot.ts';
 import type { Volumes } from './volumes.ts';
 
 export interface Mounted {

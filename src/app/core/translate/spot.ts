@@ -80,13 +80,3 @@ export function cut(text: string, separator: string | RegExp): [string, string |
   const at = typeof separator === 'string' ? text.indexOf(separator) : text.search(separator);
   return at < 0 ? [text, undefined] : [text.slice(0, at), text.slice(at + 1)];
 }
-
-/** A name for a volume or a file out of a path: `./conf/my app` gives `conf-my-app`. */
-export function slugOf(path: string): string {
-  const slug = path
-    .split(/[^\w.]+/)
-    .filter((word) => !/^\.*$/.test(word))
-    .join('-')
-    .replace(/^[._]+/, '');
-  return slug.slice(-56).replace(/^[._-]+/, '') || 'folder';
-}

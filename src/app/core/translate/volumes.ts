@@ -1,13 +1,14 @@
 /** The volumes of an application: those that the file declares, and those that its writable folders become. */
 
 import type { ApplicationVolume } from '../../../model/application.ts';
+import { slugOf, unnamedVolumeOf } from '../../../model/application-names.ts';
 import { dockerVolumePatternSchema } from '../../../model/docker-volume.ts';
 import { fillTemplates } from '../../../model/templates.ts';
 import type { Volume } from '../read/project.ts';
 import { localPathOf } from './disk.ts';
 import { type BackupWish, extensionOf, volumeExtensionSchema } from './extension.ts';
 import type { Job, Member } from './job.ts';
-import { type Spot, slugOf } from './spot.ts';
+import type { Spot } from './spot.ts';
 
 /** How services mount a declared volume. */
 export type Declared =
@@ -102,9 +103,8 @@ export class Volumes {
     return volume.name;
   }
 
-  /** Its name depends only on the service and the path, so that the next `skep up` finds it again. */
   unnamed({ name }: Member, target: string, spot: Spot): string {
-    const own = `${slugOf(name)}-${slugOf(target)}`;
+    const own = unnamedVolumeOf(name, target);
     if ((this.#all.get(own)?.spot ?? spot).place.key !== spot.place.key)
       spot.refuse(`Skep would name this volume ${own}, but another one has that name. Give it a name.`);
     return this.#add({ name: own }, spot);

@@ -1,0 +1,69 @@
+/** An image declares a `VOLUME` that the file does not mount. */
+import { expect, test } from 'vitest';
+import { ApplicationWorld, buildService, buildShop } from '../../../test/kit/application-world.ts';
+import { planEntries } from '../core/application-text.ts';
+
+const own = { kind: 'volume', volume: 'db-data', each: true, path: '/data' } as const;
+const shopOf = (lrp: Parameters<typeof buildService>[1] = {}) => buildShop([buildService('db', lrp)]);
+
+async function worldWith(volumes: string[] | undefined): Promise<ApplicationWorld> {
+  const world = await ApplicationWorld.begin();
+  world.imageVolumes.set('db:1', volumes);
+  return world;
+}
+
+test('it gets a volume that stays through an update, also when nobody can ask the image any more', async () => {
+  const world = await worldWith(['/data/']);
+  expect(planEntries(await world.plan(shopOf())).entries.flat()).toContain(
+    'mount /data: volume db-data, because the image keeps data there',
+  );
+  await world.up(shopOf());
+  expect(world.lrp('db')?.mounts).toEqual([own]);
+  const { spec } = await world.call('getApplicationSpec', { params: { name: 'shop' } });
+  for (const same of [shopOf(), spec, shopOf({ mounts: [own] })])
+    expect(await world.plan(same)).toMatchObject({ hasChanges: false, warnings: [] });
+
+  world.imageVolumes.set('db:2', undefined);
+  expect((await world.plan(shopOf({ image: 'db:2' }))).services[0]?.deletes).toEqual([]);
+  await world.apply(shopOf({ image: 'db:2' }));
+  world.imageVolumes.set('db:2', []);
+  expect((await world.ended()).apply.steps).toMatchObject([{ state: 'done' }]);
+  expect(world.lrp('db')).toMatchObject({ image: 'db:2', mounts: [own] });
+  expect((await world.plan(shopOf({ image: 'db:2' }))).hasChanges).toBe(false);
+});
+
+test('an image that no cell has: the plan says what is at stake, and only an update adds the volume', async () => {
+  const world = await worldWith(undefined);
+  expect((await world.plan(shopOf())).warnings.join()).toContain('no cell has the image of db yet');
+  await world.up(shopOf());
+  world.imageVolumes.set('db:1', ['/data']);
+  expect(await world.plan(shopOf())).toMatchObject({
+    hasChanges: false,
+    warnings: [expect.stringContaining('db keeps data in /data without a volume')],
+  });
+  expect((await world.plan(shopOf({ memoryMb: 64 }))).services[0]?.deletes).toEqual(['/data']);
+  await world.up(shopOf({ memoryMb: 64 }));
+  expect(world.lrp('db')?.mounts).toEqual([own]);
+});
+
+test('a tmpfs at the path does without a volume, and an update has nothing to delete', async () => {
+  const world = await worldWith(['/data']);
+  const tmpfs = [{ path: '/data' }];
+  await world.up(shopOf({ tmpfs }));
+  expect(world.lrp('db')?.mounts).toBeUndefined();
+  expect((await world.plan(shopOf({ tmpfs, memoryMb: 64 }))).services[0]?.deletes).toEqual([]);
+});
+
+test('it does not take the name of another volume', async () => {
+  const world = await worldWith(['/data']);
+  const shop = shopOf({ mounts: [{ kind: 'volume', volume: 'db-data', path: '/other' }] });
+  await world.up(shop);
+  expect(world.lrp('db')?.mounts?.[1]).toEqual({ ...own, volume: 'db-data-2' });
+  expect((await world.plan(shop)).hasChanges).toBe(false);
+});
+
+test('a volume without a name that leaves the file is no longer mounted', async () => {
+  const world = await worldWith([]);
+  await world.up({ ...shopOf({ mounts: [own] }), volumes: [{ name: own.volume }] });
+  expect((await world.plan(shopOf())).volumes).toMatchObject([{ name: own.volume, action: 'leave' }]);
+});

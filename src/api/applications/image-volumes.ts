@@ -1,0 +1,150 @@
+/**
+ * Compose keeps the data in a `VOLUME` of the image, also when the file mounts nothing there. So each such folder gets
+ * the volume that it would get if the file listed it without a name.
+ */
+import type { ApplicationService } from '../../model/application.ts';
+import { unnamedVolumeOf } from '../../model/application-names.ts';
+import type { Revision } from '../../model/application-record.ts';
+import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
+import { imageToRun } from '../../model/image-name.ts';
+import { mountsSchema } from '../../model/mount.ts';
+import { pathOf, usesOf } from '../../model/secret-use.ts';
+import { unmounted, volumeMounts } from '../../model/volume-use.ts';
+import type { ApiContext } from '../context.ts';
+import { askable, runningImages } from '../images.ts';
+import { type Comparing, compareServices, type ServiceChange } from './compare-services.ts';
+import { ownLrp } from './records.ts';
+
+type VolumeMount = ReturnType<typeof volumeMounts>[number];
+/** The `VOLUME`s of an image. Undefined: no cell has it. */
+type Declared = readonly string[] | undefined;
+
+interface Compared {
+  /** With the mounts that the images ask for. */
+  readonly target: Revision;
+  readonly services: readonly ServiceChange[];
+  readonly dataWarnings: readonly string[];
+}
+
+/** A new mount would delete what a container has there. So only a service whose instances start anew gets one. */
+export async function compareKeepingData(
+  context: ApiContext,
+  comparing: Comparing,
+  signal: AbortSignal,
+): Promise<Compared> {
+  const { target: wished } = comparing;
+  const declared = await Promise.all(wished.services.map((one) => askImage(context, wished, one, signal)));
+  const kept = wished.services.map((service, at) => keptMounts(comparing, service, declared[at]));
+  const first = compareServices({ ...comparing, target: withMounts(wished, kept) });
+  const isAnew = first.map(({ action, update }) => action === 'create' || update !== undefined);
+  const taken = new Set(
+    [...wished.services.flatMap(({ lrp }) => volumeMounts(lrp)), ...kept.flat()].map(({ volume }) => volume),
+  );
+  for (const { name } of wished.volumes) taken.add(name);
+  const mounts = wished.services.map((service, at) => {
+    const [folders, had = []] = [declared[at], kept[at]];
+    return folders && isAnew[at] ? mountsFor(service, folders, had, taken) : had;
+  });
+  const target = withMounts(wished, mounts);
+  const isSame = JSON.stringify(mounts) === JSON.stringify(kept);
+  const services = (isSame ? first : compareServices({ ...comparing, target })).map((change, at) => {
+    const told = (change.action === 'create' ? (mounts[at] ?? []) : []).map(({ path, volume }) => ({
+      field: `mount ${path}`,
+      after: `volume ${volume}, because the image keeps data there`,
+    }));
+    return { ...change, differences: [...change.differences, ...told] };
+  });
+  return { target, services, dataWarnings: warningsOf(target, declared, isAnew) };
+}
+
+/** Those of the folders whose data goes with the container. */
+export function unkept(folders: readonly string[], lrp: DesiredLrpSpec): string[] {
+  const carried = usesOf(lrp).map(pathOf);
+  const paths = unmounted(folders, lrp).map((folder) => folder.replace(/\/+$/, ''));
+  return [...new Set(paths)].filter((path) => !carried.includes(path)).sort();
+}
+
+async function askImage(
+  context: ApiContext,
+  { digests }: Revision,
+  { lrp }: ApplicationService,
+  signal: AbortSignal,
+): Promise<Declared> {
+  // Nothing reads what a job leaves there, and a volume would tie it to one cell.
+  if (context.images === undefined || lrp.completes === 'must') return [];
+  const { state } = context.replica;
+  const image = imageToRun({ image: lrp.image, imageDigest: digests[lrp.guid] });
+  const runner = runningImages(state, lrp).find(([, running]) => running === image)?.[0];
+  const held = await context.images.held(runner ? [runner] : askable(context, state), image, signal);
+  const found = [...held.values()].filter((one) => one !== undefined);
+  return found.length === 0 ? undefined : found.flatMap(({ volumes }) => volumes);
+}
+
+/** The mounts that the service has for its image so far. They stay, even if no cell can be asked now. */
+function keptMounts(
+  { state, current, target }: Comparing,
+  { name, lrp }: ApplicationService,
+  declared: Declared,
+): VolumeMount[] {
+  const before =
+    ownLrp(state, target.name, lrp.guid) ?? current?.services.find((one) => one.name === name)?.lrp;
+  return (before ? volumeMounts(before) : []).filter(({ volume, path, each }) => {
+    const isNamedSo = [volume, volume.replace(/-\d+$/, '')].includes(unnamedVolumeOf(name, path));
+    const isMoved = volumeMounts(lrp).some((mount) => mount.volume === volume && mount.each);
+    const wasInFile = current?.volumes.some((one) => one.name === volume) === true;
+    const wanted = unkept(wasInFile && declared ? declared : [path], lrp);
+    return each === true && isNamedSo && !isMoved && wanted.includes(path);
+  });
+}
+
+/** @param taken the names of the application's volumes. It gets the new ones */
+function mountsFor(
+  { name, lrp }: ApplicationService,
+  declared: readonly string[],
+  kept: readonly VolumeMount[],
+  taken: Set<string>,
+): VolumeMount[] {
+  const mounts: VolumeMount[] = [];
+  for (const path of unkept(declared, lrp)) {
+    let volume = unnamedVolumeOf(name, path);
+    for (let number = 2; taken.has(volume); number++) volume = `${unnamedVolumeOf(name, path)}-${number}`;
+    const mount = kept.find((one) => one.path === path) ?? { kind: 'volume', volume, each: true, path };
+    // An image may name a path that cannot be mounted, or too many.
+    if (!mountsSchema.safeParse([...(lrp.mounts ?? []), ...mounts, mount]).success) continue;
+    taken.add(mount.volume);
+    mounts.push(mount);
+  }
+  return mounts;
+}
+
+const withMounts = (revision: Revision, mounts: readonly (readonly VolumeMount[])[]): Revision => ({
+  ...revision,
+  services: revision.services.map((service, at) => {
+    const { lrp } = service;
+    const more = mounts[at] ?? [];
+    return more.length === 0
+      ? service
+      : { ...service, lrp: { ...lrp, mounts: [...(lrp.mounts ?? []), ...more] } };
+  }),
+});
+
+function warningsOf(
+  { services }: Revision,
+  declared: readonly Declared[],
+  isAnew: readonly boolean[],
+): string[] {
+  const unknown = services
+    .filter((_, at) => isAnew[at] && declared[at] === undefined)
+    .map(({ name }) => name);
+  const atStake = services.flatMap(({ name, lrp }, at) => {
+    const folders = unkept(declared[at] ?? [], lrp);
+    return folders.length === 0
+      ? []
+      : `${name} keeps data in ${folders.join(', ')} without a volume, and loses it when an instance is replaced. Save that data, then list the folder under \`volumes\``;
+  });
+  if (unknown.length === 0) return atStake;
+  return [
+    `no cell has the image of ${unknown.join(', ')} yet, so Skep cannot see its VOLUMEs. Data in one that the file does not list under \`volumes\` is lost when an instance is replaced`,
+    ...atStake,
+  ];
+}
