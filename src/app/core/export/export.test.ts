@@ -11,6 +11,7 @@ services:
     restart: always
     environment: {PRICE: $$5, DB_PASSWORD: hunter-2, ANSWER: "no"}
     volumes: [data:/data]
+    deploy: {replicas: 2}
     x-skep: {routes: [{name: shop.example.com, port: 80}], canary: 1}
 volumes: {data: }`;
 const spec = specOf(translated(file));
@@ -32,6 +33,9 @@ services:
       - "80"
     volumes:
       - data:/data
+    deploy:
+      mode: replicated
+      replicas: 2
     x-skep:
       routes:
         - name: shop.example.com
@@ -52,7 +56,7 @@ test.each<Partial<DesiredLrpInput>>([
     ],
   },
   { secrets: [{ name: 'shop_other', env: 'X' }], files: [{ name: 'conf', signal: 'SIGHUP' }] },
-  { everyCell: true, placement: { tags: ['edge'], sticky: true } },
+  { everyCell: true, instances: 1, placement: { tags: ['edge'], sticky: true } },
   {
     service: { publish: [{ hostPort: 1, containerPort: 2, allowFrom: ['10.0.0.0/8'] }], mayReach: ['mail'] },
   },
@@ -91,4 +95,17 @@ test('an LRP that no file made becomes a service with its name, limits and secre
     service: { name: 'cache' },
   });
   expect(back.secrets).toEqual([{ kind: 'secret', name: 'pw', external: true }]);
+});
+
+test('the versions of secrets that run do not get into the file', () => {
+  const services = spec.services.map(({ lrp, ...service }) => ({
+    ...service,
+    lrp: { ...lrp, secrets: lrp.secrets?.map((use) => ({ ...use, version: 4 })) },
+  }));
+  expect(exportApplication({ ...spec, services })).toBe(exportApplication(spec));
+});
+
+test('a service that was scaled down below its canary has a file', () => {
+  const services = spec.services.map((service) => ({ ...service, lrp: { ...service.lrp, instances: 1 } }));
+  expect(exportApplication({ ...spec, services })).not.toContain('canary');
 });

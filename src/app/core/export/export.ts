@@ -25,7 +25,8 @@ import { composeService, Interpolated, isMountedAsFile, variablesOf } from './se
 type Data = Record<string, unknown>;
 
 /** The file holds the names of secrets and files, and never their content. */
-export function exportApplication(spec: ApplicationSpec): string {
+export function exportApplication(running: ApplicationSpec): string {
+  const spec = { ...running, services: running.services.map(withoutVersions).map(withoutLargeCanary) };
   let problem = '';
   // Compose has no valid keys for some LRPs that were changed by hand. Then `x-skep` says all but the image.
   for (const keysOf of [composeService, bareService]) {
@@ -42,6 +43,21 @@ export function exportApplication(spec: ApplicationSpec): string {
   throw new SkepError('Internal', `Skep cannot write ${spec.name} as a Compose file. ${problem}`);
 }
 
+/** The server chooses the versions. Under `x-skep`, the list would override every password that somebody adds to the file. */
+function withoutVersions(service: ApplicationService): ApplicationService {
+  const { secrets, files } = service.lrp;
+  const newest = (uses: NonNullable<typeof secrets>) => uses.map(({ version: _version, ...use }) => use);
+  const lists = { ...(secrets && { secrets: newest(secrets) }), ...(files && { files: newest(files) }) };
+  return { ...service, lrp: { ...service.lrp, ...lists } };
+}
+
+/** After somebody scaled a service down by hand, `skep up` would refuse its canary. */
+function withoutLargeCanary(service: ApplicationService): ApplicationService {
+  const { canary = -1, ...update } = service.update;
+  const { instances, everyCell, autoscale } = service.lrp;
+  return canary < instances || everyCell || autoscale ? service : { ...service, update };
+}
+
 /** LRPs that no file made, as the services that `skep up` would make in their place. */
 export function exportLrps(name: string, lrps: readonly DesiredLrp[]): string {
   const services = lrps.map((desired) => {
@@ -49,13 +65,11 @@ export function exportLrps(name: string, lrps: readonly DesiredLrp[]): string {
       Object.hasOwn(desiredLrpSpecSchema.shape, field),
     );
     const own = desired.guid.startsWith(`${name}_`) ? desired.guid.slice(name.length + 1) : desired.guid;
-    const newest = (uses: DesiredLrp['secrets']) => uses?.map(({ version: _version, ...use }) => use);
+
     const lrp = {
       ...Object.fromEntries(asked),
       guid: lrpNameOf(name, own),
       service: { name: serviceNames(desired)[0], ...desired.service },
-      secrets: newest(desired.secrets),
-      files: newest(desired.files),
     };
     return { name: own, lrp, update: { stopFirst: true } };
   });
@@ -82,7 +96,9 @@ function yamlOf(data: unknown): string {
 
 function bareService(service: ApplicationService): Data {
   const { image, depends_on, secrets, configs } = composeService(service);
-  return { image, depends_on, secrets, configs };
+  // A canary is refused without more instances than it takes.
+  const { canary } = service.update;
+  return { image, depends_on, secrets, configs, deploy: canary && { replicas: canary + 1 } };
 }
 
 function readBack(text: string): Pick<ReturnType<typeof translate>, 'spec' | 'findings'> {
