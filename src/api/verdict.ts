@@ -6,12 +6,11 @@ import { parseKey } from '../store/core/keys.ts';
 import type { ClusterState } from '../store/core/state.ts';
 import type { ApiContext } from './context.ts';
 import { isAsleep } from './core/autoscale-text.ts';
-import { standbyCopyOf } from './core/standby.ts';
 import type { Status, Verdict } from './core/status-shapes.ts';
 import { type VerdictFacts, verdictOf } from './core/verdict.ts';
 import { addressViews } from './edge/addresses.ts';
 import { certificateVerdict } from './https/views.ts';
-import { isOutOfReach, volumeProblems } from './volumes/problems.ts';
+import { volumeProblems } from './volumes/problems.ts';
 
 type Known = Pick<VerdictFacts, 'storms' | 'hasLeader' | 'survives' | 'rollouts'> & {
   readonly lost: VerdictFacts['cells']['lost'];
@@ -94,9 +93,9 @@ function lrpFacts({ figures }: ApiContext, state: ClusterState, now: Millis): Ve
 function volumeFacts(state: ClusterState, now: Millis): NonNullable<VerdictFacts['volumes']> {
   const [lost, broken]: [string[], string[]] = [[], []];
   for (const { value: volume } of state.volumes.all.values()) {
-    if (!volumeProblems(state, volume, now).some(({ severity }) => severity === 'error')) continue;
-    const copy = isOutOfReach(state, volume) ? standbyCopyOf(volume) : undefined;
-    (copy !== undefined && state.cells.has(copy.cellId) ? lost : broken).push(`volume ${volumeText(volume)}`);
+    const errors = volumeProblems(state, volume, now).filter(({ severity }) => severity === 'error');
+    if (errors.length === 0) continue;
+    (errors.some(({ canTakeOver }) => canTakeOver) ? lost : broken).push(`volume ${volumeText(volume)}`);
   }
   return { lost: { count: lost.length, first: lost[0] }, broken: { count: broken.length, first: broken[0] } };
 }

@@ -8,7 +8,15 @@ export interface Storage {
   /** Its volumes that lie on the disk of one cell, or will. */
   readonly volumes: readonly VolumeId[];
   /** The only cell that it may go to, the volume that says so, and what an operator can do while that cell is away. */
-  readonly home?: { readonly cellId: CellId; readonly volume: string; readonly remedy: string } | undefined;
+  readonly home?:
+    | {
+        readonly cellId: CellId;
+        readonly volume: string;
+        readonly remedy: string;
+        /** How many standby copies it has. */
+        readonly copies?: number;
+      }
+    | undefined;
   /** Volumes without a home. They get the cell that takes the work. */
   readonly fresh: readonly VolumeId[];
   /** The keys of `fresh`, and of other volumes without a home that something mounts together with them. */

@@ -144,6 +144,11 @@ describe('a home that is away', () => {
         /volume data is on cell a, which is away; bring cell a back; or take over the copy on b from 2023-11-14 22:13 UTC: skep volume takeover data; or give up/,
       ),
     ]);
+    const [slots] = play.state.actual.values();
+    expect(slots?.get(0)?.ordinary?.value.placementError?.cause).toMatchObject({
+      code: 'volume-home',
+      count: 1,
+    });
     expect(events(play.state, 'instance.suspect')).toEqual([
       'web/0: cell a is lost; its replacement waits for volume data',
     ]);

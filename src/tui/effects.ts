@@ -87,12 +87,22 @@ export function runPageEffect(options: EffectsOptions, { page, effect }: PageEff
   }
 }
 
+/** The server answers these only after it has asked registries or a repository of backups. */
+const slowRoutes: ReadonlySet<RouteName> = new Set<RouteName>([
+  'planApplication',
+  'applyApplication',
+  'listVolumeBackups',
+  'restoreVolume',
+]);
+const slowDeadlineMs = 120_000;
+
 function call(
   { connection, signal }: EffectsOptions,
   { route, input }: Extract<Effect, { do: 'call' }>,
 ): Promise<unknown> {
+  const limits = slowRoutes.has(route) ? { signal, deadlineMs: slowDeadlineMs } : { signal };
   // The page made the input with the route's own type: core/page.ts `call`.
-  return connection.client.call(route, input as RouteInput<RouteName>, { signal });
+  return connection.client.call(route, input as RouteInput<RouteName>, limits);
 }
 
 function answer(options: EffectsOptions, page: PageKey, id: string, work: () => Promise<unknown>): void {

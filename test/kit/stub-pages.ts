@@ -42,6 +42,7 @@ export const stubPages: PageFactories = {
   logs: factory('logs'),
   images: factory('images'),
   routes: factory('routes'),
+  application: factory('application'),
   consoles: factory('consoles'),
   scaleDialog: factory('scaleDialog'),
   restartDialog: factory('restartDialog'),

@@ -20,6 +20,7 @@ import { asciiGlyphs, type Theme, themeOf, unicodeGlyphs } from '../../src/tui/c
 import type { PaneScreen } from '../../src/tui/core/workspace.ts';
 import { keyOf } from '../kit/page-driver.ts';
 import { driveTui, type TuiApp } from '../kit/tui-app.ts';
+import { applicationAnswers, applicationData } from '../kit/tui-applications.ts';
 import { clusterStatus, now, viewData } from '../kit/tui-data.ts';
 import { detailData, planThatDoesNot, planThatFits } from '../kit/tui-details-data.ts';
 import { virtualClock } from '../kit/virtual-clock.ts';
@@ -155,7 +156,7 @@ class World {
     else if (chance < 0.9) this.#tick();
     else if (chance < 0.92) this.#break();
     else if (chance < 0.95) this.#leave();
-    else if (chance < 0.955) this.#rarePage();
+    else if (chance < 0.965) this.#rarePage();
     else if (chance < 0.98) this.#mouse();
     else this.#feed();
     this.#answer();
@@ -192,9 +193,22 @@ class World {
   /** Pages that chance alone seldom opens. */
   #rarePage(): void {
     this.#leave();
-    const [line, ...then] = pick(this.rng, [[':cell host-05', 'R'], [':messages'], [':brain']] as const);
+    const [line, ...then] = pick(this.rng, [
+      [':cell host-05', 'R'],
+      [':messages'],
+      [':brain'],
+      [':secrets'],
+      [':volumes'],
+      [':volumes shop/db'],
+      [':apps shop'],
+      [':apps big', 'x'],
+      [':apps shop', 'H'],
+    ] as const);
     this.#type(line);
-    for (const name of ['enter', ...then]) this.#key(name);
+    for (const name of ['enter', ...then]) {
+      this.#key(name);
+      this.#feed();
+    }
   }
 
   #tick(): void {
@@ -218,7 +232,7 @@ class World {
     this.#steps.push('feed');
     this.app.feed();
     for (const { page, want } of wantsOf(this.app.model))
-      for (const data of detailData(want).slice(-20))
+      for (const data of [...detailData(want).slice(-20), ...applicationData(want)])
         this.app.send({ kind: 'data', page, want: want.id, data });
   }
 
@@ -239,6 +253,8 @@ class World {
       else if (effect.do === 'save') this.app.send({ kind: 'answer', page, id, value: '/dumps/x.txt' });
       else if (effect.do === 'call' && effect.route === 'plan')
         this.app.send({ kind: 'answer', page, id, value: pick(this.rng, [planThatFits, planThatDoesNot]) });
+      else if (effect.do === 'call' && effect.route in applicationAnswers)
+        this.app.send({ kind: 'answer', page, id, value: applicationAnswers[effect.route] });
       else this.app.send({ kind: 'failed', page, id, error });
     }
   }

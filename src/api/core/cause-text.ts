@@ -41,6 +41,7 @@ export type LostWith = (tags: readonly string[]) => readonly CellId[];
 export function refusalShort(refusal: Refusal, need: Need | undefined, lostWith: LostWith): string {
   const { code, wanted = [], cellId, count, said } = refusal.cause ?? { code: '' };
   const known = code as RefusalCode;
+  if (known === 'volume-home' && count) return `${cellId} is away: skep volume takeover ${wanted[0]}`;
   if (isOfMounts(known)) return refusal.message;
   switch (known) {
     case 'no-room':

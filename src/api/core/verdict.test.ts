@@ -160,3 +160,13 @@ test('a loss and a failure say since when', () => {
     { level: 'bad', text: 'task backup failed', list: 'tasks', since: 7 },
   ]);
 });
+
+test('a volume that can be taken over comes before the LRP that waits for it', () => {
+  const volumes = { lost: { count: 1, first: 'volume data' }, broken: { count: 2, first: 'volume a' } };
+  const { items } = verdictOf({ ...fine, lrps: { ...lrps, down: { count: 1, first: 'db' } }, volumes });
+  expect(items.map(({ text }) => text)).toEqual([
+    'volume data can be taken over',
+    'db is down',
+    '2 volumes have problems',
+  ]);
+});

@@ -3,7 +3,7 @@ import type { Millis } from '../../model/ids.ts';
 import { jobNouns, type VolumeJob } from '../../model/volume-job.ts';
 import { refreshAt, secondsText, standbyCopyOf } from './standby.ts';
 import type { VolumeView } from './volume-routes.ts';
-import { roughSpan, sizeOf, spanOf } from './words.ts';
+import { calmSpan, roughSpan, sizeOf, spanOf } from './words.ts';
 
 export function progressText({ progress, tries, cancelledBy }: VolumeJob): string {
   if (cancelledBy !== undefined) return 'being cancelled';
@@ -20,10 +20,10 @@ export function jobText({ job }: VolumeView): string {
 /** The job that runs, or else the last move. Copies and backups have lines of their own. */
 export function jobAtLength(volume: VolumeView, now: Millis): string {
   const { job, ended } = volume;
-  if (job !== undefined) return `${jobText(volume)}, for ${spanOf(now - job.since)}: ${progressText(job)}`;
+  if (job !== undefined) return `${jobText(volume)}, for ${calmSpan(now - job.since)}: ${progressText(job)}`;
   const move = ended?.['move'];
   if (move === undefined) return '';
-  return `none. ${spanOf(now - move.at)} ago: ${move.outcome === 'done' ? '' : 'a move did not end well: '}${move.text}`;
+  return `none. ${calmSpan(now - move.at)} ago: ${move.outcome === 'done' ? '' : 'a move did not end well: '}${move.text}`;
 }
 
 export function copyAge(volume: VolumeView, now: Millis): string {
@@ -37,9 +37,9 @@ export function copyAtLength(volume: VolumeView, now: Millis): string {
   if (!standby) return '';
   const copy = standbyCopyOf(volume);
   const { everyMs, pauseLimitMs, pause } = standby;
-  const stands = copy === undefined ? 'none yet' : `on ${copy.cellId}, ${spanOf(now - copy.at)} old`;
+  const stands = copy === undefined ? 'none yet' : `on ${copy.cellId}, ${calmSpan(now - copy.at)} old`;
   const inMs = refreshAt(volume, standby, copy?.epoch === volume.epoch) - now;
-  const next = inMs > 0 && volume.homeState !== 'away' ? `, next in ${spanOf(inMs)}` : '';
+  const next = inMs > 0 && volume.homeState !== 'away' ? `, next in ${calmSpan(inMs)}` : '';
   const paused = pause === undefined ? '' : `Last pause ${secondsText(pause.ms)}, limit`;
   return `${stands}. Every ${spanOf(everyMs)}${next}. ${paused || 'Pause limit'} ${secondsText(pauseLimitMs)}`;
 }

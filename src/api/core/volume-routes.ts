@@ -11,6 +11,8 @@ const problemSchema = z.object({
   severity: z.enum(['error', 'warning']),
   text: z.string(),
   hint: z.string(),
+  /** `true`: a takeover of the standby copy would help. */
+  canTakeOver: z.boolean().optional(),
 });
 export type VolumeProblem = z.infer<typeof problemSchema>;
 

@@ -59,11 +59,15 @@ export function setName(volume: Volume, set: DataSet): string {
   return `${volumeText(volume)}@${set.kind === 'aside' && alike.length === 1 ? set.epoch : set.id}`;
 }
 
-export function setText({ kind, cellId, at, bytes, before }: DataSet, now: Millis): string {
+export function setPlace({ kind, cellId, before }: DataSet): string {
   const snapshot = before ? `snapshot from before definition ${before.to} of ${before.lrp}` : 'snapshot';
   const what = { standby: 'standby copy', snapshot, aside: 'data that was kept aside' }[kind];
-  const size = bytes === undefined ? '' : `, ${sizeText(bytes)}`;
-  return `${what}, on ${cellId}${size}, with the writes until ${spanOf(now - at)} ago`;
+  return `${what}, on ${cellId}`;
+}
+
+export function setText(set: DataSet, now: Millis): string {
+  const size = set.bytes === undefined ? '' : `, ${sizeText(set.bytes)}`;
+  return `${setPlace(set)}${size}, with the writes until ${spanOf(now - set.at)} ago`;
 }
 
 /** Why a volume may not be removed. || @param isAway nothing can reach its data now */

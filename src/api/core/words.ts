@@ -12,6 +12,9 @@ export function spanOf(ms: number): string {
   return `${Math.max(0, Math.floor(ms / size))} ${word}`;
 }
 
+/** For sentences that stay on a screen, which does not count seconds: `<1 min`, `5 min`. */
+export const calmSpan = (ms: number): string => (ms < 60_000 ? '<1 min' : spanOf(ms));
+
 /** `once`, `3 times`. */
 export function times(count: number): string {
   return count === 1 ? 'once' : `${count} times`;

@@ -7,15 +7,16 @@ import { volumeText, waysWithoutHome } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf } from '../../store/core/volumes.ts';
 import { backupProblems } from '../core/backup-text.ts';
+import { standbyCopyOf } from '../core/standby.ts';
 import type { VolumeProblem } from '../core/volume-routes.ts';
 import { setName } from '../core/volume-text.ts';
-import { sizeOf, spanOf } from '../core/words.ts';
+import { calmSpan, sizeOf } from '../core/words.ts';
 import { type Found, foundSets, laterSet } from './found.ts';
 import { standbyProblems } from './standby.ts';
 import { changedByUpdate } from './undo-plan.ts';
 
 export const waysText = (volume: Volume, now: Millis): string =>
-  waysWithoutHome(volume, (at) => `from ${spanOf(now - at)} ago`).join('; or ');
+  waysWithoutHome(volume, (at) => `from ${calmSpan(now - at)} ago`).join('; or ');
 
 /** Whether no instance can reach the data that counts: its home is away, or has lost it. */
 export function isOutOfReach({ cells }: ClusterState, { home, data }: Volume): boolean {
@@ -28,18 +29,20 @@ function homeProblems(state: ClusterState, volume: Volume, now: Millis): VolumeP
   if (home === undefined) return [];
   const name = volumeText(volume);
   const disk = state.cells.get(home)?.value.volumeDisk;
+  const copy = standbyCopyOf(volume);
+  const offer = copy !== undefined && state.cells.has(copy.cellId) && { canTakeOver: true };
   if (!state.cells.has(home)) {
     const severity = usersOf(state, volume).length > 0 ? 'error' : 'warning';
-    return [{ severity, text: `its home ${home} is away`, hint: waysText(volume, now) }];
+    return [{ severity, text: `its home ${home} is away`, hint: waysText(volume, now), ...offer }];
   }
   if (disk?.problem !== undefined) {
     const text = `${home} cannot read ${disk.folder}: ${disk.problem}`;
     return [{ severity: 'error', text, hint: `repair or mount that disk on ${home}` }];
   }
   if (isOutOfReach(state, volume)) {
-    const others = waysWithoutHome(volume, (at) => `from ${spanOf(now - at)} ago`).slice(1);
+    const others = waysWithoutHome(volume, (at) => `from ${calmSpan(now - at)} ago`).slice(1);
     const hint = [`mount the disk that has it at ${disk?.folder}`, ...others].join('; or ');
-    return [{ severity: 'error', text: `its data is missing on ${home}`, hint }];
+    return [{ severity: 'error', text: `its data is missing on ${home}`, hint, ...offer }];
   }
   if (!isFull(disk)) return [];
   const text = `the disk of its home ${home} is full: ${sizeOf(disk?.freeMb ?? 0)} free`;

@@ -11,7 +11,7 @@ import { atText } from '../core/moments.ts';
 import { rankCells, refreshAt, refreshed, secondsText, standbyCopyOf, withStandby } from '../core/standby.ts';
 import type { VolumeView } from '../core/volume-routes.ts';
 import { setName } from '../core/volume-text.ts';
-import { spanOf } from '../core/words.ts';
+import { calmSpan } from '../core/words.ts';
 import type { JobKind } from './jobs.ts';
 import type { RunningJob } from './running-job.ts';
 import { hasSet, togetherWith, whyNoTarget } from './targets.ts';
@@ -178,7 +178,7 @@ export function standbyProblems(state: ClusterState, volume: Volume, now: Millis
   const copy = standbyCopyOf(volume);
   const warn = (text: string, hint: string) => [{ severity: 'warning' as const, text, hint }];
   const stands =
-    copy === undefined ? 'it has no standby copy yet' : `its standby copy is ${spanOf(now - copy.at)} old`;
+    copy === undefined ? 'it has no standby copy yet' : `its standby copy is ${calmSpan(now - copy.at)} old`;
   const command = `skep volume standby ${volumeText(volume)}`;
   const again = standby.pause?.ranOut ? `or do without it: ${command} --off` : `try again: ${command} --now`;
   if (copy?.cellId === home && !hasTarget(state, volume))

@@ -124,6 +124,11 @@ export function storageRefusal(cells: readonly AuctionCell[], { storage }: Work)
   const cause = { code: 'volume-home', wanted: [home.volume], cellId: home.cellId, said } as const;
   const move = `move the volume: skep volume move ${home.volume} CELL`;
   const change = cell === undefined ? home.remedy : `${cell.undo ?? `repair ${cell.cellId}`}; or ${move}`;
-  const kept = { ...cause, wanted: [...cause.wanted] };
+  // `count` tells a row that it may offer a takeover.
+  const kept = {
+    ...cause,
+    wanted: [...cause.wanted],
+    ...(cell === undefined && home.copies ? { count: home.copies } : {}),
+  };
   return { message: refusalText(kept), cause: kept, cells: 1, counts: { unusable: 1 }, change };
 }

@@ -50,7 +50,12 @@ function storageOf(state: ClusterState, work: Mounting, place: Place): Storage {
   const first = records.find(isHomed) ?? kin.map((id) => volumeOf(state, id)).find(isHomed);
   const needs = {
     volumes,
-    home: first && { cellId: first.home, volume: volumeText(first), remedy: remedyOf(first) },
+    home: first && {
+      cellId: first.home,
+      volume: volumeText(first),
+      remedy: remedyOf(first),
+      copies: first.sets.filter(({ kind }) => kind === 'standby').length,
+    },
     fresh,
     kin: kin.filter((id) => !isHomed(volumeOf(state, id))).map(volumeKey),
     drivers: [...new Set(records.flatMap(({ driver }) => driver?.name ?? []))],

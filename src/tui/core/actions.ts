@@ -3,12 +3,27 @@
  * completion, docs/reference/terminal-ui.md and the check of keys.yaml come from this table. The keys are those of k9s
  * where k9s has them.
  */
+import { applicationActions } from './applications/application-actions.ts';
 import { logActions } from './log-actions.ts';
+import {
+  cells,
+  instances,
+  lists,
+  lrps,
+  measured,
+  objects,
+  scrolled,
+  tasks,
+  texts,
+  views,
+  workloads,
+} from './page-groups.ts';
 import { routeActions } from './pages/route-actions.ts';
 import { secretActions } from './secrets/secret-actions.ts';
 import { paneActions } from './split/pane-actions.ts';
 import type { PageKind } from './subject.ts';
 import { updateActions } from './updates/update-actions.ts';
+import { volumeActions } from './volumes/volume-actions.ts';
 
 export interface Action {
   /** One or two words, for the line of keys. */
@@ -27,32 +42,6 @@ export interface Action {
   /** The word that does the same when typed after `:`. */
   readonly command?: string;
 }
-
-const views: readonly PageKind[] = ['cells', 'lrps', 'instances', 'tasks', 'routes', 'services', 'events'];
-const lists: readonly PageKind[] = [
-  ...views,
-  'edge',
-  'images',
-  'messages',
-  'consoles',
-  'help',
-  'tree',
-  'brain',
-  'drain',
-  'update',
-  'history',
-  'secrets',
-];
-const scrolled: readonly PageKind[] = [...lists, 'text', 'logs', 'cell', 'instance', 'task', 'pulses'];
-/** Lists whose rows have CPU and memory. */
-const measured: readonly PageKind[] = ['cells', 'lrps', 'instances', 'tasks'];
-const cells: readonly PageKind[] = ['cells', 'cell'];
-const lrps: readonly PageKind[] = ['lrps'];
-const instances: readonly PageKind[] = ['instances', 'instance'];
-const tasks: readonly PageKind[] = ['tasks', 'task'];
-const workloads: readonly PageKind[] = [...lrps, ...instances, ...tasks, 'tree'];
-const objects: readonly PageKind[] = [...cells, ...workloads, 'services'];
-const texts: readonly PageKind[] = ['text', 'task', 'drain', 'logs'];
 
 const table = {
   // Everywhere.
@@ -222,7 +211,7 @@ const table = {
     hint: 'why',
     help: 'Explain why it does not run, or why it runs there',
     keys: ['W'],
-    pages: [...objects, 'text', 'update'],
+    pages: [...objects, 'text', 'update', 'apps'],
   },
   tree: {
     hint: 'tree',
@@ -235,7 +224,7 @@ const table = {
     hint: 'owner',
     help: 'Go to its LRP',
     keys: ['J'],
-    pages: [...instances, 'events', 'edge'],
+    pages: [...instances, 'events', 'edge', 'volumes'],
   },
   cellOf: {
     hint: 'cell',
@@ -248,7 +237,7 @@ const table = {
     hint: 'logs',
     help: 'Show its output; for an LRP that of all instances',
     keys: ['l'],
-    pages: [...workloads, 'update'],
+    pages: [...workloads, 'update', 'apps'],
   },
   previousLogs: {
     hint: 'previous logs',
@@ -308,11 +297,13 @@ const table = {
   ...updateActions,
   ...secretActions,
   ...routeActions,
+  ...volumeActions,
+  ...applicationActions,
   delete: {
     hint: 'remove',
     help: 'Remove it; asks first',
     keys: ['ctrl-d'],
-    pages: [...lrps, ...instances, ...tasks, 'images', 'consoles', 'secrets', 'edge'],
+    pages: [...lrps, ...instances, ...tasks, 'images', 'consoles', 'secrets', 'edge', 'volumes'],
     changes: true,
   },
   drain: {

@@ -1,5 +1,6 @@
 /** Makes the table of pages. Each page gets the whole table, so any page can open any other. */
 import type { CompileLinear } from '../../api/core/expression.ts';
+import { applicationPage } from './applications/application-pages.ts';
 import { consolesPage } from './consoles-page.ts';
 import { cellPage } from './details/cell-page.ts';
 import { describePage, describeText, rawPage, rawText, whyPage, whyText } from './details/describe-page.ts';
@@ -48,6 +49,7 @@ export function allPages({ yaml, linear }: PageParts): PageFactories {
     brain: brainPage,
     images: (cell) => imagesPage(cell, pages),
     routes: (guids, filter = '') => routesPage(guids, filter, pages),
+    application: (name) => applicationPage(name, pages),
     pulses: () => pulsesPage(pages),
     cell: (id) => cellPage(id, pages),
     instance: (subject) => instancePage(subject, pages),

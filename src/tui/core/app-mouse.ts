@@ -1,6 +1,6 @@
 /** What the mouse does on pages and in consoles. It is off until the operator switches it on. */
 import { type AppMessage, type AppModel, type AppParts, type AppStep, bodyOf, topOf } from './app-model.ts';
-import { type Tab, tabName, tabs } from './app-stack.ts';
+import { hasSign, shownTabs, type Tab, tabName } from './app-stack.ts';
 import type { Mouse } from './mouse.ts';
 import type { PageContext, PageEvent } from './page.ts';
 import { widthOf } from './text.ts';
@@ -16,15 +16,11 @@ const tabEdges = 2;
 const tabSign = 2;
 
 /** The tab that was clicked; undefined for other places, and while a dialog is open. */
-export function clickedTab(
-  { dialogs }: AppModel,
-  { kind, x, y }: Mouse,
-  { keysOf }: AppParts,
-): Tab | undefined {
-  if (kind !== 'press' || y !== 1 || dialogs.length > 0) return undefined;
+export function clickedTab(model: AppModel, { kind, x, y }: Mouse, { keysOf }: AppParts): Tab | undefined {
+  if (kind !== 'press' || y !== 1 || model.dialogs.length > 0) return undefined;
   let end = 0;
-  for (const tab of tabs) {
-    end += tabEdges + widthOf(tabName(tab, keysOf)) + (tab.kind === 'events' ? 0 : tabSign);
+  for (const tab of shownTabs(model)) {
+    end += tabEdges + widthOf(tabName(tab, keysOf)) + (hasSign(tab.kind) ? tabSign : 0);
     if (x < end) return tab;
   }
   return undefined;

@@ -5,7 +5,7 @@ import { keyName } from './key.ts';
 import type { Page } from './page.ts';
 
 export interface Tab {
-  readonly kind: 'lrps' | 'cells' | 'tasks' | 'events';
+  readonly kind: 'lrps' | 'cells' | 'tasks' | 'events' | 'apps';
   readonly title: string;
   readonly action: ActionId;
 }
@@ -15,7 +15,18 @@ export const tabs: readonly Tab[] = [
   { kind: 'cells', title: 'cells', action: 'openCells' },
   { kind: 'tasks', title: 'tasks', action: 'openTasks' },
   { kind: 'events', title: 'events', action: 'openEvents' },
+  { kind: 'apps', title: 'apps', action: 'openApps' },
 ];
+
+/** The tab of applications comes last, so the others do not move when it appears. */
+export const shownTabs = (model: AppModel): readonly Tab[] =>
+  tabs.filter(
+    ({ kind }) => kind !== 'apps' || model.status?.applications !== undefined || openTab(model) === kind,
+  );
+
+/** The lists whose tab shows their worst state. */
+export const hasSign = (kind: Tab['kind']): kind is 'lrps' | 'cells' | 'tasks' =>
+  kind !== 'events' && kind !== 'apps';
 
 /** `2:cells`. */
 export function tabName({ title, action }: Tab, keysOf: AppParts['keysOf']): string {

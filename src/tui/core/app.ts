@@ -91,7 +91,7 @@ export function updateApp(model: AppModel, message: AppMessage, parts: AppParts)
     case 'failed':
       return toEntry(model, message.page, { kind: 'failed', id: message.id, error: message.error }, parts);
     case 'status':
-      return { model: withStatus(model, message), effects: [] };
+      return { model: withStatus(model, message, parts), effects: [] };
     case 'connection':
       return { model: { ...model, connection: message.connection }, effects: [] };
     case 'flash':

@@ -31,12 +31,16 @@ export function valueText(
   if (id === 'message' && typeof value === 'string') return String(values['why'] || briefly(value));
   const whole = of === undefined ? undefined : values[of];
   if (typeof value === 'number' && typeof whole === 'number')
-    return whole === 0 ? '' : `${formatCount(value)}/${formatCount(whole)}`;
+    // What has completed is not missing.
+    return whole === 0 || values['state'] === 'completed'
+      ? ''
+      : `${formatCount(value)}/${formatCount(whole)}`;
   return format === 'count' && value === 0 ? '' : formatValue(value, format, time);
 }
 
 /** `shop/web:2.8.1@sha256:…` becomes `web:2.8.1`, because versions differ at the end. */
-const imageName = (image: string): string => image.slice(image.lastIndexOf('/') + 1).replace(/@.*$/, '');
+export const imageName = (image: string): string =>
+  image.slice(image.lastIndexOf('/') + 1).replace(/@.*$/, '');
 
 /** The text of a value. An unknown value is a dash, so that nobody takes it for zero or for empty. */
 export function formatValue(value: Scalar | undefined, format: ColumnFormat, time: TimeWriting): string {

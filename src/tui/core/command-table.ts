@@ -5,6 +5,7 @@
 import type { ViewKind } from '../../api/core/view-shapes.ts';
 import { type ActionId, actionIds, actions } from './actions.ts';
 import type { AppModel } from './app-model.ts';
+import { applicationsCommand } from './applications/application-pages.ts';
 import type { Command } from './command-settings.ts';
 import { settingCommands } from './command-settings.ts';
 import type { LogRequest } from './log-request.ts';
@@ -13,6 +14,7 @@ import type { ListRequest, PageFactories } from './pages.ts';
 import { secretsCommand } from './secrets/secrets-page.ts';
 import { instanceNamed, type Subject, subjectName, type Target } from './subject.ts';
 import { updateCommands } from './updates/update-commands.ts';
+import { volumesCommand } from './volumes/volume-pages.ts';
 import { focusedPane } from './workspace-model.ts';
 
 const open = (page: Page): readonly Effect[] => [{ do: 'open', page }];
@@ -349,6 +351,8 @@ export const commands: readonly Command[] = [
   changeCommand('edit', ['edit'], 'lrp', (targets, pages) => pages.editDialog(only(targets))),
   ...updateCommands,
   secretsCommand,
+  applicationsCommand,
+  volumesCommand,
   changeCommand('drain', ['drain', 'cell drain'], 'cell', (targets, pages) => pages.drainDialog(targets)),
   changeCommand('cordon', ['cordon', 'cell cordon'], 'cell', (targets, pages) => pages.cordonDialog(targets)),
   changeCommand(

@@ -54,10 +54,12 @@ function factsOf(model: AppModel): readonly Fact[] {
     facts.push({ level: 'bad', text: `NO SERVER since ${formatClock(connection.since, settings.times)}` });
   if (status === undefined)
     return facts.length > 0 ? facts : [{ text: `connecting to ${connection.server}` }];
-  for (const [at, { level, text, since }] of verdictOf(status).items.entries()) {
+  for (const [at, { level, text, since, list }] of verdictOf(status).items.entries()) {
     const age = since === undefined ? '' : ` ${roughSpan(now + skewMs - since)}`;
+    // This list has no tab.
+    const where = list === 'volumes' ? ' (:volumes)' : '';
     // Only the first fact gets the sign for "all is well". The rest is advice.
-    facts.push({ level: level === 'ok' && at > 0 ? undefined : level, text: text + age });
+    facts.push({ level: level === 'ok' && at > 0 ? undefined : level, text: text + age + where });
   }
   return facts;
 }

@@ -59,6 +59,8 @@ export interface PageFactories {
   images(cell?: string): Page;
   /** The routes to these LRPs. None: all routes. */
   routes(guids: readonly string[], filter?: string): Page;
+  /** The services, instances and volumes of an application. */
+  application(name: string): Page;
 
   // Logs and consoles.
   logs(request: LogRequest): Page;

@@ -32,6 +32,8 @@ export const pageKinds = [
   'update',
   'history',
   'secrets',
+  'volumes',
+  'apps',
   'dialog',
 ] as const;
 export type PageKind = (typeof pageKinds)[number];

@@ -4,7 +4,7 @@
  */
 import { contextOf } from './app.ts';
 import { type AppModel, type AppParts, pageOf } from './app-model.ts';
-import { isTabPage, openTab, type Tab, tabName, tabs } from './app-stack.ts';
+import { hasSign, isTabPage, openTab, shownTabs, type Tab, tabName } from './app-stack.ts';
 import { formatClock } from './columns-format.ts';
 import type { Canvas } from './frame.ts';
 import { clip, widthOf } from './text.ts';
@@ -23,12 +23,12 @@ export function drawTabs(
 ): void {
   const open = openTab(model);
   let x = 0;
-  for (const tab of tabs) {
+  for (const tab of shownTabs(model)) {
     const { kind } = tab;
     const isOpen = kind === open;
     const look = theme.attr(isOpen ? 'strong' : 'text');
     x = canvas.text(x, 0, `${isOpen ? '[' : ' '}${tabName(tab, keysOf)}`, look);
-    if (kind !== 'events') x = drawSign(model, canvas, x, kind, theme);
+    if (hasSign(kind)) x = drawSign(model, canvas, x, kind, theme);
     x = canvas.text(x, 0, isOpen ? ']' : ' ', look);
   }
   drawAside(model, canvas.within({ x: x + 1, y: 0, columns: canvas.columns - x - 1, rows: 1 }), theme);
@@ -39,7 +39,7 @@ function drawSign(
   { status }: AppModel,
   canvas: Canvas,
   x: number,
-  kind: Exclude<Tab['kind'], 'events'>,
+  kind: Exclude<Tab['kind'], 'events' | 'apps'>,
   theme: Theme,
 ): number {
   if (status === undefined) return x + 2;

@@ -14,6 +14,8 @@ export interface Finding extends Place {
   readonly key: string;
   /** What is wrong, and what happens instead. It never holds a secret value. */
   readonly text: string;
+  /** It is about a variable that nobody has set. */
+  readonly isUnset?: true;
 }
 
 /** The way from the top of a project to one value: `['services', 'web', 'ports', 0]`. */

@@ -100,7 +100,7 @@ function valueOf(name: string, isBraced: boolean, { lookup, report, place, path 
     isBraced || /^[A-Z][A-Z_]+$/.test(name)
       ? `The variable ${name} is not set, so it is empty. Set it in .env or in the shell.`
       : `A "$" here starts a variable that is not set, so that piece is left out. ${literalDollar}`;
-  report.say('warning', place, path, text);
+  report.say('warning', place, path, text, { isUnset: true });
   return partOf(name, { text: '', from: 'unset' });
 }
 

@@ -23,11 +23,17 @@ export class Report {
   }
 
   /** A line that aliases repeat is reported once. */
-  say(severity: Finding['severity'], { file, line }: Place, path: Path, text: string): void {
+  say(
+    severity: Finding['severity'],
+    { file, line }: Place,
+    path: Path,
+    text: string,
+    more: Pick<Finding, 'isUnset'> = {},
+  ): void {
     const identity = `${file}:${line}:${text}`;
     if (this.#said.has(identity) || (severity !== 'refused' && this.findings.length >= maxFindings)) return;
     this.#said.add(identity);
-    this.findings.push({ severity, file, line, key: keyOf(path), text });
+    this.findings.push({ severity, file, line, key: keyOf(path), text, ...more });
   }
 
   giveUp(place: Place, text: string): never {

@@ -20,14 +20,18 @@ import { gap, heading, timeText } from './lines.ts';
 /** The lines about one LRP. Facts that are missing are left out. */
 export function lrpLines({ desired, counts }: LrpView, context: PageContext): readonly TextLine[] {
   const { instances, everyCell, removedAt, domain, generation, createdAt, updatedAt, memoryMb } = desired;
-  const isWhole = counts.ready >= instances && counts.crashed + counts.unclaimed === 0;
+  const wanted = instances - (counts.completed ?? 0);
+  const isWhole = counts.ready >= wanted && counts.crashed + counts.unclaimed === 0;
   return present([
     removedAt === undefined
       ? undefined
       : { key: 'being removed', text: `since ${timeText(removedAt, context)}`, role: 'warn' },
     {
       key: 'instances',
-      text: `${grouped(counts.ready)} of ${grouped(instances)} ready${everyCell === true ? ', one on every cell that fits' : ''}`,
+      text:
+        wanted <= 0 && instances > 0
+          ? 'all have completed'
+          : `${grouped(counts.ready)} of ${grouped(wanted)} ready${everyCell === true ? ', one on every cell that fits' : ''}`,
       role: isWhole ? 'ok' : 'bad',
     },
     countsLine(counts),

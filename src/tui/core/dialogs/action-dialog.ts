@@ -179,8 +179,17 @@ function answered(
   const isNews = before !== undefined && outcomeOf(before) !== outcomeOf(read.data);
   const news = { text: 'the cluster has changed: this is the new plan', at: context.now };
   const next = { ...over, planProblem: '', seen: { ...state.seen, plan: read.data } };
+  const wider = spec.becomes?.(read.data);
+  if (wider !== undefined) return planned(wider, withLastField(wider, next), context);
   const focus = focusAfter(spec, state, next);
   return planned(spec, { ...next, focus, ...(isNews ? { news } : {}) }, context);
+}
+
+/** An operator who is past the fields gets to the new one, so that no Enter agrees to it unseen. */
+function withLastField({ fields }: ActionSpec, state: ActionState): ActionState {
+  const { id = '', initial = '' } = fields.at(-1) ?? {};
+  const editors = { ...state.editors, [id]: lineEditor(initial) };
+  return { ...state, editors, fresh: [...state.fresh, id], focus: Math.min(state.focus, fields.length - 1) };
 }
 
 /** A plan may ask for a name that nobody had to type before. Then the cursor goes there, and not to Cancel. */
@@ -257,7 +266,7 @@ function finished(spec: ActionSpec, state: ActionState): Turn {
     effects: [
       { do: 'close' },
       ...(text === '' ? [] : [{ do: 'flash', level: 'info', text } as const]),
-      ...(spec.after?.() ?? []),
+      ...(spec.after?.(valuesOf(state), state.seen) ?? []),
     ],
   };
 }

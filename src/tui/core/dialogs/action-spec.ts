@@ -58,7 +58,9 @@ export interface ActionSpec {
   /** The message when all calls have succeeded. */
   done(values: Values): string;
   /** What follows then. */
-  after?(): readonly Effect[];
+  after?(values: Values, seen: Seen): readonly Effect[];
+  /** The change that it becomes, because the plan needs one more field at the end. Undefined: it stays. */
+  becomes?(plan: Plan): ActionSpec | undefined;
   /** Where the operator returns who does not want the change after all. Absent: to the page below. */
   back?(): Page;
 }

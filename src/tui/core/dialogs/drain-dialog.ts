@@ -1,11 +1,13 @@
 /** The plan that drains cells. It first shows which instances would find no place elsewhere. */
 import type { Plan } from '../../../api/core/plan-shapes.ts';
 import type { CellId } from '../../../model/ids.ts';
+import { instanceName } from '../../../model/instance-name.ts';
 import { call, type Page } from '../page.ts';
 import type { Target } from '../subject.ts';
 import { actionDialog } from './action-dialog.ts';
-import type { Values } from './action-spec.ts';
+import type { ActionSpec, Seen, Values } from './action-spec.ts';
 import { namesOf, targetLines, titleOf, typedFor } from './box.ts';
+import { movable, movesFirstDialog, volumeLines } from './drain-volumes.ts';
 import { planLines, say, survivesLines } from './plan-lines.ts';
 
 const secondsOf: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3_600, d: 86_400 };
@@ -13,7 +15,7 @@ const secondsOf: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3_600, d: 
 export function drainDialog(targets: readonly Target[]): Page {
   const cells = namesOf(targets) as readonly CellId[];
   const title = titleOf(targets, 'cells');
-  return actionDialog({
+  const spec: ActionSpec = {
     title: `Drain ${title}`,
     verb: 'Drain',
     verbAnyway: 'Drain anyway',
@@ -39,8 +41,12 @@ export function drainDialog(targets: readonly Target[]): Page {
       },
     ],
     typed: () => (cells.length > 1 ? typedFor(targets) : undefined),
-    parts: ({ deadline = '' }, { plan, status }) => ({
-      changes: [...targetLines(targets), ...say('Skep places nothing new there')],
+    parts: ({ deadline = '', volumes = '' }, { plan, status }) => ({
+      changes: [
+        ...targetLines(targets),
+        ...say('Skep places nothing new there'),
+        ...volumeLines(plan, isMoved({ volumes })),
+      ],
       replaces: plan === undefined ? [] : [{ text: plan.summary, role: roleOf(plan) }, ...planLines(plan)],
       keeps: say(
         'an old instance stops when its replacement is healthy',
@@ -64,7 +70,53 @@ export function drainDialog(targets: readonly Target[]): Page {
       ),
     command: (values, { plan }) => commandOf(cells, values, plan),
     done: () => `${title}: the drain has begun; press R to see its progress`,
+  };
+  return actionDialog({
+    ...spec,
+    becomes: (plan) => (movable(plan).length === 0 ? undefined : withMoves(spec, plan)),
   });
+}
+
+const isMoved = ({ volumes }: Values): boolean => volumes === 'move';
+
+/** The plan when the volumes have moved: their instances have a place then. */
+function afterMoves(plan: Plan): Plan {
+  const helped = new Set(movable(plan).flatMap(({ instances }) => instances));
+  const unplaced = plan.unplaced.filter(({ guid, index }) => !helped.has(instanceName(guid, index)));
+  return {
+    ...plan,
+    unplaced,
+    summary: unplaced.length === 0 ? 'every instance finds a place' : 'not every instance finds a place',
+  };
+}
+
+/** The same drain, with the offer to move the volumes first. */
+function withMoves(spec: ActionSpec, first: Plan): ActionSpec {
+  const problem = (text: string) => (text === 'move' || text === 'stay' ? undefined : 'move, or stay');
+  const seenWith = (values: Values, seen: Seen): Seen =>
+    isMoved(values) && seen.plan ? { ...seen, plan: afterMoves(seen.plan) } : seen;
+  return {
+    ...spec,
+    verbAnyway: afterMoves(first).unplaced.length === 0 ? spec.verb : spec.verbAnyway,
+    fields: [...spec.fields, { id: 'volumes', label: 'volumes (move, stay)', initial: 'move', problem }],
+    ready: (_, { plan }) => (plan === undefined ? 'the plan is not there yet' : ''),
+    parts: (values, seen) => spec.parts(values, seenWith(values, seen)),
+    act: (values, seen) => (isMoved(values) ? [] : spec.act(values, seen)),
+    command: (values, seen) =>
+      spec.command(values, seenWith(values, seen)) + (isMoved(values) ? ' --move-volumes' : ''),
+    done: (values) => (isMoved(values) ? '' : spec.done(values)),
+    after(values, seen) {
+      if (!isMoved(values)) return [];
+      const drains = spec.act(values, seenWith(values, seen));
+      const dialog = movesFirstDialog({
+        title: spec.title,
+        moves: movable(seen.plan),
+        drains,
+        done: spec.done(values),
+      });
+      return [{ do: 'dialog', dialog }];
+    },
+  };
 }
 
 const roleOf = ({ unplaced }: Plan): 'bad' | 'ok' => (unplaced.length > 0 ? 'bad' : 'ok');

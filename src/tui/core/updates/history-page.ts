@@ -24,6 +24,7 @@ import {
 } from '../table-local.ts';
 import { clip } from '../text.ts';
 import type { TextLine } from '../text-page.ts';
+import { undoDialog } from '../volumes/volume-dialogs.ts';
 import { differenceLines, sidesOf, titleLine } from './side-by-side.ts';
 import { definitionsWant } from './update-facts.ts';
 
@@ -61,6 +62,7 @@ function pageOf(state: State): Page {
     typing: false,
     wants: [definitionsWant(guid)],
     actions: () => actions,
+    quiet: state.definitions.some(({ mounts = [] }) => mounts.length > 0) ? [] : ['undoData'],
     hintWords: { rollback: 'back to this one', enter: 'all of it' },
     on: (event, context) => turnOf(state, event, context, page),
     draw: (canvas, context) => drawHistory(state, canvas, context),
@@ -71,7 +73,7 @@ function pageOf(state: State): Page {
   return page;
 }
 
-const actions: readonly ActionId[] = ['rollback', 'enter', 'copy', 'escape', ...moving];
+const actions: readonly ActionId[] = ['rollback', 'undoData', 'enter', 'copy', 'escape', ...moving];
 
 function lineOf(definition: DefinitionView, context: PageContext): string {
   const { values } = rowOf(definition);
@@ -150,6 +152,8 @@ function effectsOf(state: State, action: ActionId): readonly Effect[] {
           },
         ];
       return [{ do: 'dialog', dialog: pages.rollbackDialog(guid, number) }];
+    case 'undoData':
+      return [{ do: 'dialog', dialog: undoDialog(guid, number) }];
     case 'enter':
       return [{ do: 'open', page: pages.definition(guid, chosen, beforeOf(state, chosen)) }];
     case 'copy':

@@ -19,7 +19,7 @@ export const updateActions = {
     hint: 'history',
     help: 'Show its definitions, and what each one changed',
     keys: ['H'],
-    pages: ['lrps', 'instances', 'instance', 'update'],
+    pages: ['lrps', 'instances', 'instance', 'update', 'apps'],
   },
   pauseUpdate: {
     hint: 'pause',
@@ -32,7 +32,14 @@ export const updateActions = {
     hint: 'go back',
     help: 'Go back to the old definition, or to the selected one; shows the plan first',
     keys: ['B'],
-    pages: ['update', 'history'],
+    pages: ['update', 'history', 'apps'],
+    changes: true,
+  },
+  undoData: {
+    hint: 'back with data',
+    help: 'Go back to the selected definition, and to the data of that time; asks first',
+    keys: ['D'],
+    pages: ['history'],
     changes: true,
   },
   nextUpdate: {

@@ -1,0 +1,167 @@
+/** Changes an application: by its edited file, to an earlier revision, or down. */
+import type { ApplicationPlan, ApplicationRow } from '../../../api/core/application-shapes.ts';
+import { planEntries, planQuestion } from '../../../api/core/application-text.ts';
+import type { RouteInput } from '../../../api/core/routes.ts';
+import type { Finding } from '../../../app/core/read/finding.ts';
+import { errorBodyOf } from '../../../base/core/errors.ts';
+import type { RevisionFacts } from '../../../model/application-record.ts';
+import { actionDialog } from '../dialogs/action-dialog.ts';
+import { type Asking, askFirst, askNow, refusalPage } from '../dialogs/ask-first.ts';
+import { startEditing } from '../dialogs/editing.ts';
+import { type Line, say } from '../dialogs/plan-lines.ts';
+import { call, type Page } from '../page.ts';
+import type { PageFactories } from '../pages.ts';
+import { problemText } from '../subject.ts';
+import type { Role } from '../theme.ts';
+import { fileOf, readFile } from './edited-file.ts';
+
+const warn = (text: string): Line => ({ text, role: 'warn' });
+const roles: Readonly<Record<string, Role>> = { '+': 'ok', '-': 'bad' };
+
+function planLines(plan: ApplicationPlan): Line[] {
+  if (!plan.hasChanges) return [warn(`${plan.name} runs this already: there is nothing to do`)];
+  return [
+    ...plan.services.flatMap(({ name, deletes }): Line[] =>
+      deletes.length === 0
+        ? []
+        : [{ text: `This deletes the data of ${name} in ${deletes.join(', ')}`, role: 'bad' }],
+    ),
+    ...planEntries(plan).entries.flatMap(([sign, title, ...details]): Line[] => [
+      { text: `${sign} ${title}`, role: roles[sign] ?? 'strong' },
+      ...say(...details.map((text) => `    ${text}`)),
+    ]),
+    ...plan.warnings.map(warn),
+  ];
+}
+
+interface Change {
+  readonly name: string;
+  readonly title: string;
+  readonly wish: NonNullable<RouteInput<'planApplication'>['body']>;
+  readonly command: string;
+  /** What the operator must know besides the plan. */
+  notes(plan: ApplicationPlan): readonly Line[];
+  /** Returns to the edited text. */
+  readonly back?: (said?: string) => Page;
+}
+
+/** The server refuses the plan if the application has changed since it was made. */
+function planning(
+  { name, title, wish, command, notes, back }: Change,
+  pages: PageFactories,
+): Asking<'planApplication'> {
+  const params = { name };
+  return {
+    title,
+    route: 'planApplication',
+    input: { params, body: wish },
+    ...(back && { back, failed: (error) => ({ page: back(problemText(error)) }) }),
+    answered: (plan) => ({
+      page: actionDialog({
+        title: planQuestion(plan).slice(0, -1),
+        verb: 'Apply',
+        danger: plan.services.some(({ action, deletes }) => action === 'remove' || deletes.length > 0),
+        fields: [],
+        typed: () => (plan.services.some(({ deletes }) => deletes.length > 0) ? name : undefined),
+        ready: () => (plan.hasChanges ? '' : 'this changes nothing'),
+        parts: () => ({
+          changes: [...notes(plan), ...planLines(plan)],
+          keeps: say(planEntries(plan).unchanged),
+          undo: say(
+            'a service that fails returns to its old version',
+            `later: skep rollback --app ${name} ${plan.revision ?? ''}`,
+          ),
+        }),
+        act: () => [
+          call('apply', 'applyApplication', { params, body: { ...wish, basis: plan.basis } }, true),
+        ],
+        command: () => command,
+        done: () => `the change of ${name} has begun`,
+        after: () => [{ do: 'open', page: pages.application(name) }],
+        ...(back && { back }),
+      }),
+    }),
+  };
+}
+
+const findingText = ({ key, text }: Finding): string => (key === '' ? text : `${key}: ${text}`);
+
+export function editApplicationDialog(name: string, pages: PageFactories): Page {
+  const title = `Edit ${name}`;
+  const read = (began: number) => (text: string, back: (said?: string) => Page) => {
+    const { spec, findings } = readFile(name, text);
+    if (spec === undefined)
+      return findings
+        .filter(({ severity }) => severity === 'refused')
+        .map((one) => ({ problem: findingText(one).replaceAll('\n', ' '), line: Math.max(0, one.line - 1) }));
+    const notes = ({ revision = began }: ApplicationPlan): Line[] => [
+      ...(revision === began
+        ? []
+        : [
+            warn(
+              `Your text is that of revision ${began}, but somebody has applied revision ${revision} since. This plan takes that back.`,
+            ),
+          ]),
+      ...findings.map(
+        (one): Line => ({
+          text: `line ${one.line}: ${findingText(one)}`,
+          role: one.severity === 'note' ? 'dim' : 'warn',
+        }),
+      ),
+    ];
+    return askNow(
+      planning({ name, title, wish: { spec }, command: `skep up -f FILE ${name}`, notes, back }, pages),
+    );
+  };
+  return askFirst({
+    title,
+    route: 'getApplicationSpec',
+    input: { params: { name }, query: {} },
+    answered({ revision, spec }) {
+      try {
+        return startEditing({
+          title,
+          command: `skep export ${name}`,
+          original: fileOf(spec),
+          read: read(revision),
+        });
+      } catch (error) {
+        return { page: refusalPage(title, problemText(errorBodyOf(error))) };
+      }
+    },
+  });
+}
+
+export function revisionDialog(name: string, { number, text }: RevisionFacts, pages: PageFactories): Page {
+  const notes = (): Line[] => [
+    ...say(`${name} goes back to revision ${number}. Its volumes keep their data`),
+    ...(text === undefined ? [] : [warn(`It failed before: ${text}`)]),
+  ];
+  const title = `Go back to revision ${number} of ${name}`;
+  return askFirst(
+    planning(
+      { name, title, wish: { to: number }, command: `skep rollback --app ${name} ${number}`, notes },
+      pages,
+    ),
+  );
+}
+
+export const downDialog = ({ name, versions, wanted, addresses, revision }: ApplicationRow): Page =>
+  actionDialog({
+    title: `Take ${name} down`,
+    verb: 'Take down',
+    danger: true,
+    fields: [],
+    typed: () => name,
+    parts: () => ({
+      changes: say(
+        addresses.length === 0 ? '' : `no longer reached at ${addresses.join(', ')}`,
+        `its services are removed, with ${wanted} instance${wanted === 1 ? '' : 's'}: ${versions.map(({ service }) => service).join(', ')}`,
+      ),
+      keeps: say('its volumes, secrets and history'),
+      undo: say(`skep rollback --app ${name} ${revision}`),
+    }),
+    act: () => [call('down', 'removeApplication', { params: { name }, query: {} }, true)],
+    command: () => `skep down ${name}`,
+    done: () => `${name} goes down`,
+  });

@@ -1,0 +1,150 @@
+/** The drawing of an application: its routes and services, who uses whom, and what runs on which cell. */
+import type { ApplicationServiceView, ApplicationView } from '../../../api/core/application-shapes.ts';
+import type { ViewColumn } from '../../../api/core/view-columns.ts';
+import type { Content, Keys, Row, RowsContext } from '../rows-page.ts';
+import { localColumn } from '../table-local.ts';
+import { widthOf } from '../text.ts';
+import type { TextLine } from '../text-page.ts';
+import type { Glyphs } from '../theme.ts';
+import { instanceSeverity, readyText, volumesOf } from './service-facts.ts';
+import { type Link, usersFirst, wiring } from './wiring.ts';
+
+/** No service has a name with a blank. */
+const routesTo = (service: string): string => `routes ${service}`;
+const distinct = <T>(all: readonly T[]): T[] => [...new Set(all)];
+
+/** All routes to one service share a row. */
+function linksOf({ connections, services }: ApplicationView): Link[] {
+  const names = new Set(services.map(({ name }) => name));
+  return connections
+    .filter(({ kind, from, to }) => names.has(to) && (kind === 'route' || (names.has(from) && from !== to)))
+    .map(({ kind, from, to }) => ({ from: kind === 'route' ? routesTo(to) : from, to }));
+}
+
+/** `db:5432, cache`. */
+function usesText({ connections }: ApplicationView, name: string): string {
+  const own = connections.filter(({ kind, from }) => kind !== 'route' && from === name);
+  const texts = [...Map.groupBy(own, ({ to }) => to)].map(([to, all]) =>
+    [to, ...distinct(all.flatMap(({ port }) => port ?? []))].join(':'),
+  );
+  return texts.join(', ');
+}
+
+/** A sign for each instance, or their number with the worst sign. `#`: a volume of it has its home there. */
+function cellText(
+  view: ApplicationView,
+  service: ApplicationServiceView,
+  cells: readonly string[],
+  { severity }: Glyphs,
+): string {
+  const all = service.instances
+    .filter(({ cellId }) => cellId && cells.includes(cellId))
+    .map(instanceSeverity);
+  const worst = (['bad', 'warn', 'ok'] as const).find((one) => all.includes(one)) ?? 'idle';
+  const signs = all.length > 2 ? `${all.length}${severity[worst]}` : all.map((one) => severity[one]).join('');
+  return signs + (volumesOf(view, service).some(({ home }) => home && cells.includes(home)) ? '#' : '');
+}
+
+const numberColumns = 5;
+
+/** Cells get numbers if their names do not fit, and share the last column if the numbers do not. */
+function cellColumns(view: ApplicationView, room: number): { title: string; cells: string[] }[] {
+  const homes = view.services.flatMap((service) =>
+    volumesOf(view, service).flatMap(({ home }) => home ?? []),
+  );
+  const running = view.services.flatMap(({ instances }) => instances.flatMap(({ cellId }) => cellId ?? []));
+  const cells = distinct([...running, ...homes]).sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
+  if (cells.reduce((sum, cell) => sum + Math.max(3, cell.length) + 2, 0) <= room)
+    return cells.map((cell) => ({ title: cell, cells: [cell] }));
+  const most = Math.max(1, Math.floor(room / numberColumns));
+  const own = cells.length <= most ? cells.length : most - 1;
+  const numbered = cells.slice(0, own).map((cell, at) => ({ title: String(at + 1), cells: [cell] }));
+  return own === cells.length
+    ? numbered
+    : [...numbered, { title: `+${cells.length - own}`, cells: cells.slice(own) }];
+}
+
+function details(view: ApplicationView, service: ApplicationServiceView): TextLine[] {
+  const { name, instances, why, health } = service;
+  const users = distinct(view.connections.filter(({ to }) => to === name).map(({ from }) => from));
+  const places = [
+    ...Map.groupBy(
+      instances.flatMap(({ cellId }) => cellId ?? []),
+      String,
+    ),
+  ].map(([cell, { length }]) => (length === 1 ? cell : `${cell} (${length})`));
+  const volumes = volumesOf(view, service).map((one) => `${one.name} on ${one.home ?? 'no cell'}`);
+  const parts = {
+    uses: usesText(view, name),
+    'used by': users.join(', '),
+    on: places.join(', '),
+    volumes: volumes.join(', '),
+  };
+  const text = Object.entries(parts).flatMap(([key, value]) => (value === '' ? [] : `${key} ${value}`));
+  return [
+    ...(health === 'bad' || health === 'warn' ? [{ text: why, role: health }] : []),
+    { text: `${name}: ${text.join('; ')}` },
+  ];
+}
+
+export function drawing(
+  view: ApplicationView,
+  { size, glyphs }: RowsContext,
+  keysOf: (service: ApplicationServiceView) => Keys,
+): Omit<Content, 'none'> {
+  const links = linksOf(view);
+  const entries = distinct(links.map(({ from }) => from)).filter((from) => from.includes(' '));
+  const order = usersFirst([...entries, ...view.services.map(({ name }) => name)], links);
+  const wires = wiring(order, links, Math.min(60, Math.floor(size.columns / 4)), glyphs);
+  const routesOf = (key: string): string[] =>
+    view.connections
+      .filter(({ kind, to }) => kind === 'route' && routesTo(to) === key)
+      .map(({ from }) => from);
+  const labels = order.map((key) => {
+    const [first = key, ...more] = routesOf(key);
+    return more.length === 0 ? first : `${first} +${more.length}`;
+  });
+  const widest = (texts: readonly string[], least: number): number => Math.max(least, ...texts.map(widthOf));
+  const nameWidth = Math.min(widest(labels, 7), 40, Math.floor(size.columns / 4));
+  const wireWidth = widest(wires.rows, 4);
+  const places = cellColumns(view, size.columns - 4 - nameWidth - wireWidth - 10);
+  const columns: ViewColumn[] = [
+    localColumn('name', 'SERVICE', 1, [nameWidth, nameWidth]),
+    localColumn('wires', '', 1, [wireWidth, wireWidth]),
+    localColumn('ready', 'READY', 2, [5, 7], 'count'),
+    ...places.map(({ title }, at) => localColumn(`cell ${at}`, title, 3, [3, 4])),
+    localColumn('uses', 'USES', 4, [10, 200]),
+  ];
+  const rows = order.map((key, y): Row => {
+    const service = view.services.find(({ name }) => name === key);
+    const cells = places.map((place, at) => [
+      `cell ${at}`,
+      service ? cellText(view, service, place.cells, glyphs) : '',
+    ]);
+    const values = { name: labels[y] ?? key, wires: wires.rows[y] ?? '', ...Object.fromEntries(cells) };
+    if (service === undefined)
+      return {
+        key,
+        values: { ...values, ready: '', uses: '' },
+        details: () => [{ text: `routes: ${routesOf(key).join(', ')}` }],
+      };
+    return {
+      key,
+      values: { ...values, ready: readyText(service), uses: usesText(view, key) },
+      severity: service.health,
+      details: () => details(view, service),
+      keys: keysOf(service),
+    };
+  });
+  const numbers = places.flatMap(({ title, cells }) =>
+    title === cells[0] ? [] : `${title}=${cells.length > 1 ? 'others' : cells[0]}`,
+  );
+  const above = [
+    `o: uses the service at the end of this line   ${glyphs.severity.ok}: an instance   #: a volume`,
+    numbers.length === 0 ? '' : `cells: ${numbers.join(' ')}`,
+    wires.hidden === 0
+      ? ''
+      : `${wires.hidden} lines have no room. The text below the list names all connections.`,
+  ];
+  return { above: above.filter(Boolean).map((text) => ({ text, role: 'dim' })), columns, rows };
+}

@@ -1,0 +1,139 @@
+/**
+ * Changes a text in the operator's editor, or in the built-in one where that cannot be started. What was typed is never
+ * lost: a text that cannot be read comes back into the editor, and so does one whose plan the operator has left.
+ */
+import type { Effect, Page, PageEvent, Turn } from '../page.ts';
+import { wrap } from '../text.ts';
+import { drawBox, drawButtons } from './box.ts';
+import { type EditProblem, withoutProblem, withProblem } from './edit-text.ts';
+import { textAreaPage } from './text-area-page.ts';
+
+export interface Editing {
+  readonly title: string;
+  readonly command: string;
+  readonly original: string;
+  /**
+   * The problems of the text, or else the page that goes on with it. Undefined: it changes nothing.
+   * @param back returns to the text, with a reason
+   */
+  read(text: string, back: (said?: string) => Page): readonly EditProblem[] | Turn | undefined;
+}
+
+interface State {
+  readonly editing: Editing;
+  /** The text that was last in the editor. */
+  readonly text: string;
+  /** Why the operator is asked whether to go on. */
+  readonly said: string;
+  /** The last problem with the text. The same problem a second time does not open the editor by itself. */
+  readonly problem: string;
+}
+
+export const startEditing = (editing: Editing): Turn =>
+  openEditor({ editing, text: editing.original, said: '', problem: '' });
+
+function pageOf(state: State): Page {
+  const { editing, said, text } = state;
+  const { title } = editing;
+  return {
+    kind: 'dialog',
+    crumb: title,
+    title,
+    filter: '',
+    typing: true,
+    wants: [],
+    actions: () => [],
+    on: (event) => turnOf(state, event),
+    draw: (canvas, { theme }) => {
+      const shown = said === '' ? 'open in the editor' : said;
+      const lines = wrap(shown, Math.min(80, canvas.columns - 6));
+      const box = drawBox(canvas, theme, { title, rows: lines.length + 2, danger: false });
+      for (const [at, line] of lines.entries())
+        box.text(0, at, line, theme.attr(said === '' ? 'dim' : 'text'));
+      if (said !== '') drawButtons(box, box.rows - 1, ['Enter: edit again', 'Esc: give up'], 0, theme);
+    },
+    command: () => editing.command,
+    lines: () => [text],
+  };
+}
+
+function turnOf(state: State, event: PageEvent): Turn {
+  const page = pageOf(state);
+  switch (event.kind) {
+    case 'answer':
+    case 'failed':
+      // A plan that the operator did not wait for may still answer.
+      return event.id === 'edit' ? editorEnded(state, event) : { page };
+    case 'action':
+    case 'key': {
+      const name = event.kind === 'key' ? event.key.name : event.action;
+      if (name === 'escape') return { page, effects: [{ do: 'close' }] };
+      return name === 'enter' && state.said !== '' ? openEditor(state) : { page };
+    }
+    default:
+      return { page };
+  }
+}
+
+function editorEnded(state: State, event: Extract<PageEvent, { kind: 'answer' | 'failed' }>): Turn {
+  if (event.kind === 'answer')
+    return typeof event.value === 'string' ? edited(state, event.value) : unchanged(state);
+  const { code, message } = event.error;
+  if (code === 'Cancelled') return left(state, message);
+  return code === 'InvalidConfig' ? builtIn(state, message) : { page: pageOf({ ...state, said: message }) };
+}
+
+const closed = (text: string): readonly Effect[] => [{ do: 'close' }, { do: 'flash', level: 'info', text }];
+
+const stillHere = 'Nothing was changed. Your text is still here';
+
+/** The operator left the editor without saving (`:cq`). An earlier edit is dropped only after a question. */
+const left = (state: State, message: string): Turn =>
+  state.text === state.editing.original
+    ? { page: pageOf(state), effects: closed(message) }
+    : { page: pageOf({ ...state, said: stillHere }) };
+
+function openEditor(state: State): Turn {
+  return {
+    page: pageOf({ ...state, said: '' }),
+    effects: [{ do: 'edit', id: 'edit', text: state.text, suffix: '.yaml' }],
+  };
+}
+
+/** No editor can be started here, so this one takes its place. */
+function builtIn(state: State, reason: string): Turn {
+  const page = textAreaPage({
+    title: state.editing.title,
+    text: state.text,
+    saved: (next) => edited(state, next),
+    left: () => left(state, 'nothing was changed'),
+  });
+  const hint = 'Ctrl-S shows the plan, Esc leaves';
+  return { page, effects: [{ do: 'flash', level: 'warn', text: reason, hint }] };
+}
+
+/** The editor has saved nothing new. An earlier edit gets its plan again, or the operator is asked about its problem. */
+function unchanged(state: State): Turn {
+  if (state.problem !== '') return { page: pageOf({ ...state, said: state.problem }) };
+  return state.text === state.editing.original
+    ? left(state, 'nothing was changed')
+    : edited(state, state.text);
+}
+
+function edited(state: State, saved: string): Turn {
+  const text = withoutProblem(saved);
+  const read = state.editing.read(text, (said) =>
+    pageOf({ ...state, text, said: said === undefined ? stillHere : `${said}\n${stillHere}`, problem: '' }),
+  );
+  if (read === undefined) return { page: pageOf(state), effects: closed('nothing was changed') };
+  if ('page' in read) return read;
+  const problem = read[0]?.problem ?? '';
+  // From the last line up, so that the numbers of the others stay right.
+  const marked = read
+    .toReversed()
+    .toSorted((a, b) => b.line - a.line)
+    .reduce(withProblem, text);
+  const next = { ...state, text: marked, problem };
+  // A program that takes the place of an editor would make the same mistake again and again.
+  return problem === state.problem ? { page: pageOf({ ...next, said: problem }) } : openEditor(next);
+}

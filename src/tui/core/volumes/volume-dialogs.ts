@@ -1,0 +1,333 @@
+/** The questions before a volume changes. They say what `skep volume` says. */
+import { asideText, chosenBackup, imageWarnings } from '../../../api/core/backup-text.ts';
+import type { CellView, RouteInput, RouteOutput } from '../../../api/core/routes.ts';
+import { standbyCopyOf } from '../../../api/core/standby.ts';
+import { takeoverLines } from '../../../api/core/takeover-text.ts';
+import { undoLines } from '../../../api/core/undo-text.ts';
+import { jobText } from '../../../api/core/volume-copy-text.ts';
+import type { VolumeView } from '../../../api/core/volume-routes.ts';
+import { removalLines, setName, setText } from '../../../api/core/volume-text.ts';
+import { sizeOf } from '../../../api/core/words.ts';
+import { errorBodyOf } from '../../../base/core/errors.ts';
+import type { Millis, ProcessGuid } from '../../../model/ids.ts';
+import type { DataSet } from '../../../model/volume.ts';
+import { type VolumeId, volumeText } from '../../../model/volume-use.ts';
+import { formatTime } from '../columns-format.ts';
+import { spoken, timeText } from '../details/lines.ts';
+import { actionDialog } from '../dialogs/action-dialog.ts';
+import type { ActionSpec, Field } from '../dialogs/action-spec.ts';
+import { askFirst, refusalPage } from '../dialogs/ask-first.ts';
+import { deadlineOf } from '../dialogs/drain-dialog.ts';
+import { type Line, type PlanParts, say } from '../dialogs/plan-lines.ts';
+import { type CallEffect, call, type Page, type PageContext } from '../page.ts';
+import { problemText } from '../subject.ts';
+
+const idOf = ({ domain, name }: VolumeId) => ({ domain, name });
+const warnings = (texts: readonly string[]): Line[] => texts.map((text) => ({ text, role: 'warn' }));
+
+interface Question extends Pick<ActionSpec, 'title' | 'verb' | 'typed'> {
+  readonly parts: PlanParts;
+  readonly call: CallEffect;
+  readonly command: string;
+  readonly done: string;
+  readonly danger?: true;
+}
+
+/** A question without fields. */
+const question = ({ parts, call: made, command, done, danger, ...more }: Question): Page =>
+  actionDialog({
+    ...more,
+    danger: danger ?? false,
+    fields: [],
+    parts: () => parts,
+    act: () => [made],
+    command: () => command,
+    done: () => done,
+  });
+
+const cellsShown = 8;
+
+/** Asks for a cell other than the home. It proposes the one with the standby copy, or else with the most free space. */
+function withCell(
+  title: string,
+  volume: VolumeView,
+  specOf: (field: Field, choice: readonly Line[]) => Omit<ActionSpec, 'title'>,
+): Page {
+  const freeOf = ({ presence }: CellView): number => presence.volumeDisk?.freeMb ?? 0;
+  return askFirst({
+    title,
+    route: 'listCells',
+    input: { query: {} },
+    answered({ rows }) {
+      const cells = rows
+        .filter(({ presence, spec }) => presence.cellId !== volume.home && !spec?.cordon && !spec?.drain)
+        .toSorted((a, b) => freeOf(b) - freeOf(a));
+      const best =
+        cells.find(({ presence }) => presence.cellId === standbyCopyOf(volume)?.cellId) ?? cells[0];
+      const names = cells
+        .slice(0, cellsShown)
+        .map((cell) => `${cell.presence.cellId} (${sizeOf(freeOf(cell))} free)`);
+      const problem = (text: string) => (/^\S+$/.test(text) ? undefined : 'write the name of a cell');
+      const field = { id: 'cell', label: 'to cell', initial: best?.presence.cellId ?? '', problem };
+      const choice = best ? say(`cells: ${names.join(', ')}`) : warnings(['no other cell takes new work']);
+      return { page: actionDialog({ title, ...specOf(field, choice) }) };
+    },
+  });
+}
+
+export function moveDialog(volume: VolumeView): Page {
+  const { text, home, epoch, mountedBy } = volume;
+  return withCell(`Move ${text}`, volume, (field, choice) => ({
+    verb: 'Move',
+    danger: false,
+    fields: [field],
+    parts: () => ({
+      changes: [
+        ...choice,
+        ...say(
+          'Skep copies the volume while it is in use. Volumes that something mounts together move together',
+        ),
+      ],
+      replaces: say(
+        mountedBy.length === 0 ? '' : `${mountedBy.join(', ')}: away while the last changes are copied`,
+      ),
+      keeps: say(`the old data on ${home} as ${text}@${epoch}, until you remove it`),
+      undo: say(`by itself, if a step fails; later: skep volume move ${text} ${home}`),
+    }),
+    act: ({ cell = '' }) => [call('move', 'moveVolume', { params: idOf(volume), body: { cell } }, true)],
+    command: ({ cell }) => `skep volume move ${text} ${cell || 'CELL'}`,
+    done: ({ cell }) => `the move of ${text} to ${cell} has begun`,
+  }));
+}
+
+export function standbyDialog(volume: VolumeView): Page {
+  const { text } = volume;
+  const { everyMs = 300_000, cell: chosen = 'any' } = volume.standby || {};
+  const initial = everyMs % 60_000 === 0 ? `${everyMs / 60_000}m` : `${Math.round(everyMs / 1_000)}s`;
+  return actionDialog({
+    title: `Keep a standby copy of ${text}`,
+    verb: 'Keep a copy',
+    danger: false,
+    fields: [
+      {
+        id: 'every',
+        label: 'every',
+        initial,
+        problem: (typed) =>
+          (deadlineOf(typed) ?? 0) >= 10_000 ? undefined : 'such as 5m or 2h; at least 10s',
+      },
+      {
+        id: 'cell',
+        label: 'on cell',
+        initial: chosen,
+        problem: (typed) => (/^\S+$/.test(typed) ? undefined : 'a cell, or any'),
+      },
+    ],
+    parts: () => ({
+      changes: say(
+        'Each refresh pauses the containers of the volume for a moment. The other cell needs room for the volume twice',
+      ),
+      survives: say('the loss of its home, without the writes since the last refresh'),
+      undo: say(`skep volume standby ${text} --off`),
+    }),
+    act: ({ every = '', cell = '' }) => {
+      const body = { everyMs: deadlineOf(every) ?? everyMs, cell: cell === 'any' ? null : cell };
+      return [call('standby', 'setStandby', { params: idOf(volume), body }, true)];
+    },
+    command: ({ every, cell }) =>
+      `skep volume standby ${text} --every ${every} ${cell === 'any' ? '--any-cell' : `--cell ${cell}`}`,
+    done: () => `Skep keeps a standby copy of ${text}`,
+  });
+}
+
+export function standbyOffDialog(volume: VolumeView): Page {
+  const { text, homeState, home } = volume;
+  const copy = standbyCopyOf(volume);
+  const isLast = copy !== undefined && homeState === 'away';
+  return question({
+    title: `Keep no standby copy of ${text}`,
+    verb: 'Turn off',
+    danger: true,
+    typed: () => (isLast ? text : undefined),
+    parts: {
+      changes: [
+        ...say(copy ? `This deletes the standby copy of ${text} on ${copy.cellId}` : 'Skep makes no copy'),
+        ...warnings(isLast ? [`Its home ${home} is away. This copy may be all that is left`] : []),
+      ],
+      undo: say(`for a new copy: skep volume standby ${text}`),
+    },
+    call: call('off', 'removeStandby', { params: idOf(volume) }, true),
+    command: `skep volume standby ${text} --off`,
+    done: `Skep keeps no standby copy of ${text}`,
+  });
+}
+
+export const refreshDialog = (volume: VolumeView): Page =>
+  question({
+    title: `Refresh the standby copy of ${volume.text}`,
+    verb: 'Refresh',
+    parts: { changes: say('The containers of the volume pause for a moment') },
+    call: call('refresh', 'setStandby', { params: idOf(volume), body: { now: true } }, true),
+    command: `skep volume standby ${volume.text} --now`,
+    done: `the refresh of ${volume.text} has begun`,
+  });
+
+export const backUpDialog = (volume: VolumeView): Page =>
+  question({
+    title: `Back up ${volume.text}`,
+    verb: 'Back up',
+    parts: {
+      changes: say(
+        `The backup goes to ${volume.backup?.target}`,
+        'The containers are paused for the last pass',
+      ),
+    },
+    call: call('backup', 'startVolumeBackup', { params: idOf(volume), body: {} }, true),
+    command: `skep volume backup ${volume.text}`,
+    done: `the backup of ${volume.text} has begun`,
+  });
+
+export const cancelDialog = (volume: VolumeView): Page =>
+  question({
+    title: `End the job of ${volume.text}`,
+    verb: 'End it',
+    parts: {
+      changes: say(`the ${jobText(volume)} ends`),
+      keeps: say('Its data stays where it was, and its instances run again'),
+    },
+    call: call('cancel', 'cancelVolumeJob', { params: idOf(volume) }, true),
+    command: `skep volume cancel ${volume.text}`,
+    done: `the ${jobText(volume)} of ${volume.text} is being cancelled`,
+  });
+
+/** The ages in a question must not depend on the clock of this machine. */
+const clusterNow = ({ status, now }: PageContext): Millis => status?.now ?? now;
+
+export const takeoverDialog = (id: VolumeId): Page =>
+  askFirst({
+    title: `Take over ${volumeText(id)}`,
+    route: 'getTakeover',
+    input: { params: idOf(id) },
+    answered(plan, context) {
+      const names = plan.copies.map(({ volume }) => volume).join(', ');
+      const timeOf = (at: Millis) => formatTime(at, context.settings.times === 'utc' ? 'utc' : 'local');
+      const body = { copies: plan.copies.map((copy) => copy.id) };
+      const page = question({
+        title: `Take over the copy of ${names}`,
+        verb: 'Take over',
+        danger: true,
+        parts: { changes: say(...takeoverLines(plan, clusterNow(context), timeOf)) },
+        call: call('takeover', 'takeOverVolume', { params: idOf(id), body }, true),
+        command: `skep volume takeover ${volumeText(id)}`,
+        done: `${plan.to} is now the home of ${names}`,
+      });
+      return { page };
+    },
+  });
+
+/** @param backupId absent: the newest */
+export function restoreDialog(volume: VolumeView, backupId?: string): Page {
+  const title = `Restore ${volume.text}`;
+  const from = (body: RouteInput<'listVolumeBackups'>['body']): Page =>
+    askFirst({
+      title,
+      route: 'listVolumeBackups',
+      input: { params: idOf(volume), body },
+      answered(listing, context) {
+        try {
+          return { page: restoreQuestion(volume, listing, backupId, context) };
+        } catch (error) {
+          return { page: refusalPage(title, problemText(errorBodyOf(error))) };
+        }
+      },
+    });
+  if (volume.homeState !== 'away') return from({});
+  return withCell(title, volume, (field, choice) => ({
+    verb: 'Read the backups',
+    danger: false,
+    fields: [field],
+    parts: () => ({
+      changes: [
+        ...choice,
+        ...say(
+          `Its home ${volume.home} is away, so this cell gets the data. Skep asks again before anything changes`,
+        ),
+      ],
+    }),
+    act: () => [],
+    command: ({ cell }) => `skep volume restore ${volume.text} --cell ${cell || 'CELL'}`,
+    done: () => '',
+    after: ({ cell = '' }) => [{ do: 'dialog', dialog: from({ cell }) }],
+  }));
+}
+
+function restoreQuestion(
+  volume: VolumeView,
+  { cell, rows, writers }: RouteOutput<'listVolumeBackups'>,
+  id: string | undefined,
+  context: PageContext,
+): Page {
+  const { text } = volume;
+  const backup = chosenBackup(rows, text, id);
+  const made = `Backup ${backup.id} of ${backup.volume} was made ${timeText(backup.at, context)}. It goes to ${cell}.`;
+  return question({
+    title: `Restore ${text}`,
+    verb: 'Restore',
+    danger: true,
+    parts: {
+      changes: [
+        ...say(made, spoken(asideText(volume, backup), context)),
+        ...warnings(imageWarnings(backup, writers)),
+      ],
+      undo: say(`to return to the data from before: skep volume use ${text}`),
+    },
+    call: call('restore', 'restoreVolume', { params: idOf(volume), body: { cell, backup: backup.id } }, true),
+    command: `skep volume restore ${text} ${backup.id} --cell ${cell}`,
+    done: `the restore of ${text} has begun`,
+  });
+}
+
+/** @param set only this older data. Absent: the whole volume */
+export function removeDialog(volume: VolumeView, now: Millis, set?: DataSet): Page {
+  const name = set === undefined ? volume.text : setName(volume, set);
+  const query = { ifId: volume.id, ...(set && { set: set.id }) };
+  return question({
+    title: `Remove ${name}`,
+    verb: 'Remove',
+    danger: true,
+    typed: () => volume.text,
+    parts: {
+      changes: say(
+        ...(set ? [`This deletes ${name}: ${setText(set, now)}.`] : removalLines(volume, false, now)),
+      ),
+      undo: say('not possible'),
+    },
+    call: call('remove', 'removeVolume', { params: idOf(volume), query }, true),
+    command: `skep volume rm ${name}`,
+    done: `${name} is removed`,
+  });
+}
+
+/** Returns an LRP to an earlier definition, and its volumes to the data of that time. */
+export function undoDialog(name: string, to: number): Page {
+  const params = { guid: name as ProcessGuid };
+  const title = `Go back to definition ${to} of ${name} with its data`;
+  return askFirst({
+    title,
+    route: 'planUndo',
+    input: { params, query: { to } },
+    answered(plan, context) {
+      const snapshots = plan.volumes.flatMap(({ snapshot }) => snapshot?.id ?? []);
+      const page = question({
+        title,
+        verb: 'Go back',
+        danger: true,
+        parts: { changes: say(...undoLines(plan, clusterNow(context))) },
+        call: call('undo', 'startUndo', { params, body: { from: plan.from, to, snapshots } }, true),
+        command: `skep rollback --data ${name} ${to}`,
+        done: `${name} goes back with its data; :volumes shows how far it is`,
+      });
+      return { page };
+    },
+  });
+}

@@ -1,0 +1,274 @@
+/** The pages of applications and volumes in the whole UI. After a change: `npm run golden -- -u`, then read the difference. */
+import { describe, expect, test } from 'vitest';
+import type { RouteName } from '../../src/api/core/routes.ts';
+import type { ErrorBody } from '../../src/base/core/errors.ts';
+import { frameText } from '../../src/tui/core/frame.ts';
+import type { Size } from '../../src/tui/core/key.ts';
+import { asciiGlyphs, unicodeGlyphs } from '../../src/tui/core/theme.ts';
+import { undoDialog } from '../../src/tui/core/volumes/volume-dialogs.ts';
+import { roleTheme, screenText } from '../kit/screen-text.ts';
+import { driveTui, type TuiAppOptions } from '../kit/tui-app.ts';
+import { applicationAnswers, applicationData } from '../kit/tui-applications.ts';
+import { clusterNow, clusterRows } from '../kit/tui-cluster.ts';
+import { planThatFits } from '../kit/tui-details-data.ts';
+import { updatingStatus } from '../kit/tui-update.ts';
+
+const small: Size = { columns: 80, rows: 24 };
+const base = updatingStatus({ phase: 'ended' });
+const items = [{ level: 'bad', text: 'volume shop/uploads can be taken over', list: 'volumes' }] as const;
+const verdict = { level: 'bad', items, lists: { lrps: 'bad', cells: 'bad', tasks: 'ok' } } as const;
+const status = { ...base, now: clusterNow, changes: [], applications: 3, verdict };
+
+/** @param line a command, and after `|` keys */
+function open(line: string, options: Partial<TuiAppOptions> = {}, answers = applicationAnswers) {
+  const rows = clusterRows('healthy');
+  const app = driveTui({
+    size: small,
+    now: clusterNow,
+    rows: (kind) => rows[kind],
+    home: (pages) => pages.list({ kind: 'lrps' }),
+    data: applicationData,
+    ...options,
+  });
+  const asked = () => app.effects.flatMap((one) => ('effect' in one ? [one] : []));
+  const reply = (news: { value: unknown } | { error: ErrorBody }): void => {
+    const { page = '', effect } = asked().findLast((one) => 'id' in one.effect) ?? {};
+    const id = effect && 'id' in effect ? effect.id : '';
+    app.send('value' in news ? { kind: 'answer', page, id, ...news } : { kind: 'failed', page, id, ...news });
+  };
+  let answered = 0;
+  const settle = (): void => {
+    for (; answered < asked().length; answered += 1) {
+      const one = asked()[answered];
+      if (one?.effect.do === 'call' && one.effect.route in answers)
+        app.send({ kind: 'answer', page: one.page, id: one.effect.id, value: answers[one.effect.route] });
+    }
+  };
+  const press = (keys: string): void => {
+    for (const key of keys.split(' ').filter(Boolean)) {
+      app.press(key);
+      settle();
+    }
+  };
+  app.send({ kind: 'status', status, skewMs: 0 });
+  app.feed();
+  const [command = '', keys = ''] = line.split('|');
+  if (command !== '') app.type(`:${command}`);
+  press(`${command && 'enter'} ${keys}`);
+  return {
+    app,
+    press,
+    reply,
+    screen: () => frameText(app.draw()),
+    changes: () =>
+      asked().flatMap(({ effect }) =>
+        effect.do === 'call' && effect.changes ? [[effect.route, effect.input]] : [],
+      ),
+    edited: () =>
+      asked()
+        .flatMap(({ effect }) => (effect.do === 'edit' ? effect.text : []))
+        .at(-1) ?? '',
+    save(value: string | undefined): void {
+      reply({ value });
+      settle();
+    },
+  };
+}
+
+describe.each([small, { columns: 200, rows: 50 }])('at $columns by $rows', (size) => {
+  test.each([
+    ['apps', ''],
+    ['app', 'apps shop'],
+    ['app-history', 'apps shop|H'],
+    ['app-plan', 'apps shop|H j B'],
+    ['app-drawing', 'apps shop|x j j j'],
+    ['app-drawing-30', 'apps big|x j'],
+    ['app-drawing-ascii', 'apps shop|x'],
+    ['volumes', 'volumes'],
+    ['volume', 'volumes shop/db'],
+    ['volume-takeover', 'volumes|t'],
+    ['volume-restore', 'volumes shop/db|G B'],
+  ])('%s', async (name, line) => {
+    const theme = roleTheme(name.endsWith('ascii') ? asciiGlyphs : unicodeGlyphs);
+    const text = screenText(open(line, { size }).app.draw(theme), theme);
+    await expect(text).toMatchFileSnapshot(`screens/${name}-${size.columns}x${size.rows}.txt`);
+  });
+});
+
+test('a cluster without applications begins with the LRPs, and so does an operator who has typed already', () => {
+  const start = () =>
+    driveTui({ size: small, now: clusterNow, rows: () => [], home: (pages) => pages.list({ kind: 'lrps' }) });
+  const [without, typing] = [start(), start()];
+  without.send({ kind: 'status', status: base, skewMs: 0 });
+  without.send({ kind: 'status', status, skewMs: 0 });
+  typing.press(':');
+  typing.send({ kind: 'status', status, skewMs: 0 });
+  expect([without, typing].map(({ model }) => model.stack.map(({ page }) => page.kind))).toEqual([
+    ['lrps'],
+    ['lrps'],
+  ]);
+});
+
+test.each(['apps', 'volumes'])('%s says that the server is older', (command) => {
+  const error = { code: 'ResourceNotFound', message: 'no such path' } as const;
+  expect(open(command, { data: () => [{ kind: 'broken', error }] }).screen()).toContain('an older release');
+});
+
+test.each(['volumes|G', 'volumes|G k', 'volumes shop/db', 'apps shop'])('%s counts no seconds', (line) => {
+  const { app, screen } = open(line);
+  const later = (ms: number): string => {
+    app.send({ kind: 'tick', now: clusterNow + ms });
+    return screen();
+  };
+  expect(later(1_000)).toBe(later(9_000));
+});
+
+const db = { domain: 'shop', name: 'db' };
+const uploads = { domain: 'shop', name: 'uploads' };
+const typed = (text: string): string => `${text.split('').join(' ')} enter`;
+
+test.each<[string, RouteName, object]>([
+  ['volumes|t tab enter', 'takeOverVolume', { params: uploads, body: { copies: ['c1'] } }],
+  ['volumes|B enter enter tab enter', 'restoreVolume', { params: uploads, body: { backup: '4f2a91c0' } }],
+  [`volumes|S ${typed('shop/uploads')}`, 'removeStandby', { params: uploads }],
+  ['volumes shop/db|m enter enter', 'moveVolume', { params: db, body: { cell: 'host-b' } }],
+  [
+    'volumes shop/db|s 1 h enter enter enter',
+    'setStandby',
+    { params: db, body: { everyMs: 3_600_000, cell: null } },
+  ],
+  ['volumes shop/db|r tab enter', 'setStandby', { params: db, body: { now: true } }],
+  ['volumes shop/db|b tab enter', 'startVolumeBackup', { params: db }],
+  ['volumes shop/db|G B tab enter', 'restoreVolume', { params: db, body: { backup: '77b0e2d1' } }],
+  [
+    `volumes shop/db|j j j ctrl-d ${typed('shop/db')}`,
+    'removeVolume',
+    { query: { ifId: 'id-db', set: 'a1' } },
+  ],
+  [`volumes shop/old|ctrl-d ${typed('shop/old')}`, 'removeVolume', { query: { ifId: 'id-old' } }],
+  ['volumes shop/cache|x tab enter', 'cancelVolumeJob', { params: { name: 'cache' } }],
+  ['apps shop|H G B tab enter', 'applyApplication', { body: { to: 1, basis: 'seen' } }],
+  [`|z ${typed('shop')}`, 'removeApplication', { params: { name: 'shop' } }],
+])('%s calls %s, but not before its last key, and not in read-only mode', (line, route, input) => {
+  const ui = open(line.replace(/ enter$/, ''));
+  expect(ui.changes()).toEqual([]);
+  ui.press('enter');
+  expect(ui.changes()).toMatchObject([[route, input]]);
+  const viewer = open(line, { settings: { readOnly: true } });
+  expect([viewer.changes(), viewer.app.model.messages[0]?.text]).toEqual([
+    [],
+    'read-only mode: nothing was changed',
+  ]);
+});
+
+test.each([
+  ['volumes shop/db|ctrl-d', 'is used by shop_db'],
+  ['volumes shop/db|G ctrl-d', 'only the rule of retention'],
+  ['volumes shop/db|t', 'a takeover is for a lost home'],
+  ['volumes', 'shop_search; the restore'],
+  ['volumes shop/search', 'Last restore: failed 4m ago: host-a is full'],
+  ['volumes|m', 'its home host-c is away'],
+  ['volumes shop/old|b', ':volume backup shop/old --to'],
+])('%s says: %s', (line, text) => {
+  expect(open(line).screen()).toContain(text);
+});
+
+test('a viewer reads why the server refuses', () => {
+  const ui = open('|e', {}, {});
+  ui.reply({ error: { code: 'Unauthorized', message: 'vera may only look', hint: 'ask an operator' } });
+  expect(ui.screen()).toContain('vera may only look: ask an operator');
+});
+
+test('an undo states the period, and names the snapshots that it has shown', () => {
+  const ui = open('', { home: () => undoDialog('shop_db', 2) });
+  ui.press('f5');
+  expect(ui.screen()).toMatch(/writes of\s+the 1 h since then are set aside/);
+  ui.press('tab enter');
+  expect(ui.changes()).toMatchObject([['startUndo', { body: { from: 3, to: 2, snapshots: ['s1'] } }]]);
+});
+
+describe('the edited file', () => {
+  const edit = (answers = applicationAnswers) => open('|e', {}, answers);
+
+  test('is planned and applied', () => {
+    const ui = edit();
+    ui.save(ui.edited().replace('web:1', 'web:2'));
+    expect(ui.screen()).toMatch(/~ service web\n.*image.*web:1.*web:2/);
+    ui.press('tab enter');
+    const spec = { name: 'shop', services: [{ lrp: { image: 'web:2' } }] };
+    expect(ui.changes()).toMatchObject([['applyApplication', { body: { spec, basis: 'seen' } }]]);
+  });
+
+  test.each([
+    [`user: \${HOME}`, 'has no value here'],
+    ['env_file: .env', 'env'],
+    ['env_file: /etc/environment', 'reads no file of this machine'],
+    ['volumes: ["./conf:/conf:ro"]', 'reads no file of this machine'],
+    ['build: .', 'builds no image'],
+    ['imagee: x', 'imagee'],
+  ])('comes back with the problem above %s', (line, problem) => {
+    const ui = edit();
+    ui.save(ui.edited().replace('  web:\n', `  web:\n    ${line}\n`));
+    const lines = ui.edited().split('\n');
+    expect(lines[lines.indexOf(`    ${line}`) - 1]).toMatch(new RegExp(`^# PROBLEM: .*${problem}`));
+  });
+
+  test('survives a refused plan, a refused apply, an editor that saves nothing, and one that fails', () => {
+    const { planApplication: plan, ...answers } = applicationAnswers;
+    const ui = edit(answers);
+    const text = ui.edited().replace('web:1', 'web:2');
+    const error = { code: 'ResourceConflict', message: 'shop has changed' } as const;
+    ui.save(text);
+    ui.reply({ error });
+    expect(ui.screen()).toMatch(/shop has changed[^]*Your text is still here/);
+    ui.press('enter');
+    ui.save(undefined);
+    ui.reply({ value: { ...(plan as object), revision: 4 } });
+    expect(ui.screen()).toMatch(/somebody has applied revision\s+4/);
+    ui.press('tab enter');
+    ui.reply({ error });
+    ui.press('enter enter');
+    ui.reply({ error: { code: 'Cancelled', message: 'the editor ended with status 1' } });
+    ui.press('enter');
+    expect(ui.app.effects.at(-1)).toMatchObject({ effect: { do: 'edit', text } });
+  });
+});
+
+describe('a drain', () => {
+  const volumes = [{ volume: 'shop/db', from: 'host-a', to: 'host-b', instances: ['shop_db/0'] }];
+  const answers = { plan: { ...planThatFits, volumes }, moveVolume: { job: 'j7' } };
+
+  function moved(outcome: string) {
+    const ui = open('drain host-a', {}, answers);
+    expect(ui.screen()).toContain('volume shop/db moves to host-b first');
+    ui.press('enter enter enter enter enter');
+    for (const id of ['an earlier move', 'j7']) {
+      expect(ui.changes()).toEqual([['moveVolume', { params: db, body: { cell: 'host-b' } }]]);
+      const value = { rows: [{ text: 'shop/db', ended: { move: { id, outcome, text: 'host-b is full' } } }] };
+      ui.app.send({
+        kind: 'data',
+        page: ui.app.model.dialogs.at(-1)?.key ?? '',
+        want: 'volumes',
+        data: { kind: 'answer', value },
+      });
+    }
+    return ui;
+  }
+
+  test('begins when its volumes have moved', () => {
+    expect(moved('done').changes()[1]).toMatchObject(['drainCell', { params: { id: 'host-a' } }]);
+  });
+
+  test('does not begin after a move that failed', () => {
+    const ui = moved('failed');
+    expect([ui.changes().length, ui.screen()]).toEqual([
+      1,
+      expect.stringContaining('The drain has not begun'),
+    ]);
+  });
+
+  test('can leave the volumes where they are', () => {
+    const ui = open(`drain host-a|enter enter enter ${typed('stay')} enter`, {}, answers);
+    expect(ui.changes().map(([route]) => route)).toEqual(['drainCell']);
+  });
+});
