@@ -5,6 +5,7 @@ import type { Step } from '../../model/application-record.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { routeName } from '../../model/route.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
+import { historyOf } from '../../store/core/definitions.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { targetsText } from '../core/route-text.ts';
 import { retireInstance } from '../handlers/instances.ts';
@@ -87,8 +88,12 @@ async function changeService(
       throw new SkepError('Busy', 'its old instances still stop');
     return (await createLrp(context, lrp, async () => imageDigest, call)).desired.generation;
   }
-  if (action === 'repeat') await repeat(context, desired, call);
+  if (action === 'repeat') await repeat(context, desired, application.apply.at, call);
   if (action === 'repeat' || action === 'keep') return desired.generation;
+  const message = `revision ${revision.number} of ${application.name}`;
+  // An earlier leader may have begun the update. It must not begin again after it has failed.
+  const begun = historyOf(state, desired).find((one) => one.message === message);
+  if (begun !== undefined) return begun.number;
   if (hasOtherNotes(desired, lrp))
     await updateLrp(
       context,
@@ -96,14 +101,20 @@ async function changeService(
       call,
     );
   const wish = updateFor(state, desired, { service, imageDigest, ownRoutes: application.routes }, now);
-  const message = `revision ${revision.number} of ${application.name}`;
   const { definition, id } = await beginUpdate(context, desired, { ...wish, message }, call);
-  if (id === undefined) await repeat(context, desired, call);
+  if (id === undefined) await repeat(context, desired, application.apply.at, call);
   return definition;
 }
 
-async function repeat(context: ApiContext, desired: DesiredLrp, call: Call): Promise<void> {
-  for (const index of stuckIndexes(context.replica.state, desired))
+/** Nobody has agreed to repeat a one-shot service that began or failed after the apply was stored. */
+async function repeat(
+  context: ApiContext,
+  desired: DesiredLrp,
+  appliedAt: number,
+  call: Call,
+): Promise<void> {
+  const until = desired.completes === 'must' ? appliedAt : Infinity;
+  for (const index of stuckIndexes(context.replica.state, desired, until))
     await retireInstance(context, { params: { guid: desired.guid, index } }, call);
 }
 

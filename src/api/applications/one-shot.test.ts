@@ -96,3 +96,20 @@ test('a server without a restart policy is replaced as usual, and not by a versi
     [],
   ]);
 });
+
+test.each([
+  ['its first run', [], ['job/0 1']],
+  ['a repeat', ['exit 4'], ['job/0 1', 'job/0 1']],
+  ['an update', ['exit 0'], ['job/0 1', 'job/0 2']],
+])('it does not run twice when the leader has begun %s and died before noting that', async (_, runs, all) => {
+  const world = await ApplicationWorld.begin();
+  for (const run of runs) await world.up(job(run));
+  await world.apply(job('exit 4'));
+  const unnoted = world.state.applications.get('shop');
+  expect(unnoted?.value.apply.steps).toMatchObject([{ state: 'waiting' }]);
+  await world.ended();
+  await world.server.put(unnoted?.key ?? '', JSON.stringify(unnoted?.value));
+  await world.elect();
+  expect((await world.ended()).state).toBe('failed');
+  expect(world.started).toEqual(all);
+});

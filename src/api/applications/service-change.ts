@@ -72,9 +72,13 @@ export function isPaused(state: ClusterState, { guid }: DesiredLrp): boolean {
   return rollout !== undefined && phaseOf(rollout) === 'paused';
 }
 
-/** Instances that do not start again by themselves, or only after a long wait. */
-export function stuckIndexes(state: ClusterState, { guid }: DesiredLrp): number[] {
+/**
+ * Instances that do not start again by themselves, or only after a long wait.
+ * @param until leaves out those whose state is newer than this time
+ */
+export function stuckIndexes(state: ClusterState, { guid }: DesiredLrp, until = Infinity): number[] {
   return [...(state.actual.get(guid) ?? [])].flatMap(([index, { ordinary, suspect }]) => {
+    if (((ordinary ?? suspect)?.value.since ?? 0) > until) return [];
     const isLost = ordinary === undefined && suspect !== undefined && runsOnce(state, suspect.value);
     return isLost || ordinary?.value.state === 'CRASHED' ? [index] : [];
   });
