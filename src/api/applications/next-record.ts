@@ -75,6 +75,8 @@ export function afterApply(
   const digests = target.volumes.flatMap(({ name, fill }) =>
     fill === undefined ? [] : [[name, fill.digest] as const],
   );
+  // An empty folder has no digest. Its first files are a change, too.
+  const empty = Object.fromEntries(target.volumes.map(({ name }) => [name, '']));
   return {
     v: 1,
     name: target.name,
@@ -95,7 +97,7 @@ export function afterApply(
       ...routes.flatMap(({ name, action }) => (action === 'remove' ? [name] : [])),
     ],
     secrets: [...owned.values()],
-    filled: { ...application?.filled, ...Object.fromEntries(digests) },
+    filled: { ...empty, ...application?.filled, ...Object.fromEntries(digests) },
     middlewares: Object.keys(target.middlewares),
     apply: {
       ...author,

@@ -16,12 +16,13 @@ import type { ApiContext, Call } from '../context.ts';
 import { storeSecret } from '../handlers/secrets.ts';
 import { noSuchSecret } from '../secrets/pin.ts';
 import { readValue } from '../secrets/values.ts';
+import { existingApplication } from './records.ts';
 
 export interface ComparedSecret extends SecretId {
   readonly external: boolean;
   /** The client sent its value, so the application owns it. */
   readonly isGiven: boolean;
-  /** The newest version after the apply. */
+  /** The version with the wanted value, after the apply. */
   readonly version: number;
   /** Versions that run now and have the wanted value. */
   readonly equal: ReadonlySet<number>;
@@ -34,22 +35,41 @@ const readsAtOnce = 16;
 /** @param earlier the revision whose values are wanted again */
 export async function compareSecrets(
   context: ApiContext,
-  { secrets }: ApplicationSpec,
+  { name, secrets }: ApplicationSpec,
   running: readonly DesiredLrp[],
   earlier: Revision | undefined,
   signal: AbortSignal,
 ): Promise<ComparedSecret[]> {
   refuseLarge(secrets);
-  const wanted = new Map(earlier?.secrets.map((one) => [secretKey(one), one.version]));
+  const wanted = earlier && versionsOf(context.replica.state, name, earlier);
   const compared: ComparedSecret[] = [];
   for (let at = 0; at < secrets.length; at += readsAtOnce) {
     const some = secrets.slice(at, at + readsAtOnce);
-    const from = (one: ApplicationSecret) => (one.external ? undefined : wanted.get(secretKey(one)));
+    const from = (one: ApplicationSecret) => wanted?.get(secretKey(one));
     compared.push(
       ...(await Promise.all(some.map((one) => compareOne(context, one, running, from(one), signal)))),
     );
   }
   return compared;
+}
+
+/** The versions that a rollback returns to. What somebody else has stored stays as it is. */
+function versionsOf(state: ClusterState, name: string, { number, secrets }: Revision): Map<string, number> {
+  const application = existingApplication(state, name);
+  const owned = new Set(application.secrets.map(secretKey));
+  const appliedAt = application.history.find((one) => one.number === number)?.at ?? Infinity;
+  const own = secrets.filter((one) => !one.external && owned.has(secretKey(one)));
+  for (const secret of own) {
+    const stored = secretOf(state, secret)?.versions.find((one) => one.number === secret.version);
+    // A secret that was removed and stored again counts its versions from 1.
+    if (stored !== undefined && stored.at <= appliedAt) continue;
+    throw new SkepError(
+      'ResourceNotFound',
+      `revision ${number} needs version ${secret.version} of ${secretText(secret)}, which has been deleted`,
+      { hint: 'choose another revision, or run `skep up` with the old files' },
+    );
+  }
+  return new Map(own.map((one) => [secretKey(one), one.version]));
 }
 
 function refuseLarge(secrets: readonly ApplicationSecret[]): void {
@@ -89,8 +109,10 @@ async function compareOne(
       change: { isFirst: true, value: given },
     };
   }
-  const value = given ?? (await readValue(context, id, from ?? newest, signal));
   const versions = running.flatMap((lrp) => usesOfOne(lrp, id).flatMap(({ version }) => version ?? []));
+  // A file without the value means what runs. The newest version may be one whose update has failed.
+  const kept = external || versions.length === 0 ? newest : Math.max(...versions);
+  const value = given ?? (await readValue(context, id, from ?? kept, signal));
   const equal = new Set<number>();
   for (const version of new Set([newest, ...versions])) {
     const stored = await readValue(context, id, version, signal).catch((error: unknown) => {
@@ -101,6 +123,7 @@ async function compareOne(
     if (stored?.equals(value)) equal.add(version);
   }
   if (equal.has(newest)) return { ...known, version: newest, equal };
+  if (given === undefined && from === undefined) return { ...known, version: kept, equal };
   return { ...known, version: newest + 1, equal, change: { isFirst: false, value, from } };
 }
 

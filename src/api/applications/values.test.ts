@@ -1,0 +1,66 @@
+/** Which values of secrets, images and folders an application gets when its file does not say it. */
+import { expect, test } from 'vitest';
+import {
+  ApplicationWorld,
+  buildSecret,
+  buildService,
+  buildShop,
+} from '../../../test/kit/application-world.ts';
+
+const params = { name: 'shop' };
+const name = 'shop_password';
+const password = { params: { name }, query: { kind: 'secret' } } as const;
+
+/** Without a value it is an export, which keeps the stored one. */
+const shop = (value?: string, run = 'serve') =>
+  buildShop([buildService('db', { run, secrets: [{ name, env: 'PASSWORD' }] })], {
+    secrets: [value === undefined ? { kind: 'secret', name } : buildSecret(name, value)],
+  });
+
+async function down(world: ApplicationWorld): Promise<void> {
+  await world.call('removeApplication', { params });
+  await world.ended();
+}
+
+test('after a password has failed, the export keeps the one that runs', async () => {
+  const world = await ApplicationWorld.begin();
+  await world.up(shop('good'));
+  await world.up(shop('bad', 'exit 3'));
+  await world.up((await world.call('getApplicationSpec', { params })).spec);
+  expect(world.lrp('db')).toMatchObject({ generation: 1, secrets: [{ version: 1 }] });
+  expect((await world.plan({ to: 3 })).services).toMatchObject([{ action: 'keep' }]);
+});
+
+test('a rollback does not change a secret that somebody else has stored', async () => {
+  const world = await ApplicationWorld.begin();
+  const set = (value: string) =>
+    world.call('setSecret', { ...password, body: { base64: buildSecret(name, value).base64 } });
+  await set('old');
+  await world.up(shop());
+  await set('new');
+  expect((await world.plan({ to: 1 })).secrets).toEqual([]);
+});
+
+test('a rollback is refused when the value is gone, also if its number has been used again', async () => {
+  const world = await ApplicationWorld.begin();
+  await world.up(shop('first'));
+  await down(world);
+  await world.call('removeSecret', password);
+  const refusal = 'revision 1 needs version 1 of secret shop_password, which has been deleted';
+  await expect(world.plan({ to: 1 })).rejects.toThrow(refusal);
+  await world.up(shop('second'));
+  await expect(world.plan({ to: 1 })).rejects.toThrow(refusal);
+});
+
+test('the plan tells when a folder has got its first files', async () => {
+  const world = await ApplicationWorld.begin();
+  const name = 'plugins.folder';
+  const services = [buildService('web', { mounts: [{ kind: 'volume', volume: name, path: '/plugins' }] })];
+  await world.up(buildShop(services, { volumes: [{ name }] }));
+  const [record] = world.state.volumes.all.values();
+  await world.server.put(record?.key ?? '', JSON.stringify({ ...record?.value, isNew: undefined }));
+  const plan = await world.plan(
+    buildShop(services, { volumes: [{ name, fill: { folder: 'plugins', digest: '1' } }] }),
+  );
+  expect(plan.volumes).toMatchObject([{ name, action: 'outdated' }]);
+});
