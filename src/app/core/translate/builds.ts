@@ -2,6 +2,7 @@
 import { splitImage } from '../../../model/image-name.ts';
 import { isRemote } from '../read/paths.ts';
 import type { Job, Member } from './job.ts';
+import { holdsPassword } from './passwords.ts';
 
 export interface Build {
   readonly service: string;
@@ -41,6 +42,12 @@ export function buildOf({ project }: Job, { name, service, spot }: Member): Buil
     env[`SKEP_BUILD_SECRET_${at}`] = content;
     return `${id},env=SKEP_BUILD_SECRET_${at}`;
   });
+  // For a name without a value, Docker looks into its environment.
+  const buildArgs = Object.entries(build.args ?? {}).map(([key, value]) => {
+    if (!holdsPassword(key, value)) return `${key}=${value}`;
+    env[key] = value;
+    return key;
+  });
   const pairs = (map: Readonly<Record<string, string>> = {}) =>
     Object.entries(map).map(([key, value]) => `${key}=${value}`);
   const options = {
@@ -54,7 +61,7 @@ export function buildOf({ project }: Job, { name, service, spot }: Member): Buil
     target: build.target,
     platform: platform ?? platforms[0],
     network: build.network,
-    'build-arg': pairs(build.args),
+    'build-arg': buildArgs,
     label: pairs(build.labels),
     'build-context': pairs(build.additional_contexts),
     ssh: pairs(build.ssh).map((pair) => pair.replace(/=$/, '')),

@@ -118,3 +118,31 @@ test('the container gets what Compose would give it, and the export keeps that',
     }),
   );
 });
+
+test.each([
+  'environment: {BROKERS: "amqp://a:one-pw@x,amqp://a:two-pw@y"}',
+  'environment: {DB: "Server=db;User Id=sa;Password=one-pw;Encrypt=false"}',
+  'environment: {DB: "jdbc:mysql://db/x?user=me&password=one-pw"}',
+  'environment: {JAVA_OPTS: "-Xmx1g -Ddb.password=one-pw"}',
+  'environment: {PAPERLESS_DBPASS: one-pw, REDISCLI_AUTH: two-pw}',
+  'environment: {MINIO_SECRETKEY: one-pw, ADMINPW: two-pw}',
+  'command: celery --broker redis://:one-pw@redis/0',
+  'healthcheck: {test: mysqladmin ping --password=one-pw}',
+])('no password stays in %s', (line) => {
+  const spec = specOf(translated(`services: {a: {image: a, ${line}}}`));
+  expect(JSON.stringify(spec.services)).not.toContain('-pw');
+  expect(Object.values(valuesOf(spec))).toEqual(line.match(/\w+-pw/g));
+  expect(whatRuns(specOf(translated(exportApplication(spec))))).toEqual(whatRuns(spec));
+});
+
+test('what the shell of the container fills in is no password', () => {
+  const test = 'ping --password="$$(cat /run/x)" --password=$$PW mysql://me:$$PW@db';
+  expect(specOf(translated(`services: {a: {image: a, healthcheck: {test: '${test}'}}}`)).secrets).toEqual([]);
+});
+
+test('a password for a build is not on the command line of docker', () => {
+  const file = 'services: {a: {build: {context: ., args: {NPM_TOKEN: "${T}", LEVEL: "2"}}}}';
+  const [build] = translated(file, { shell: { T: 'tok-123' } }).builds;
+  expect(build?.args).toEqual(expect.arrayContaining(['--build-arg=NPM_TOKEN', '--build-arg=LEVEL=2']));
+  expect(build?.env).toEqual({ NPM_TOKEN: 'tok-123' });
+});

@@ -8,21 +8,26 @@ import { type Spot, walk } from './spot.ts';
 
 const passwordWord =
   /PASS(WORD|WD|PHRASE)|(SECRET|TOKEN|APIKEY)S?(_|$)|(^|_)(PASS|PW|KEYS?|SALT|CREDENTIALS?)(_|$)|._PWD$/;
+/** Names without a separator, such as `DBPASS`, and the variable of redis-cli. */
+const joinedWord =
+  /((DB|SQL|ROOT|ADMIN|USER|SMTP)(PASS|PWD?)|(SECRET|ACCESS|PRIVATE|MASTER|LICENSE)KEY)(_|$)|CLI_AUTH$/;
 /** `DB_PASSWORD_FILE` and `TOKEN_TTL` say something about a password, and hold none. */
 const aboutWord =
   /PUBLIC_KEY|_(FILE|PATH|DIR|URL|URI|HOST|PORT|DOMAIN|NAME|TYPE|MODE|METHOD|ALGORITHM|VERSION|TAG|HEADER|PREFIX|(EN|DIS)ABLED?|REQUIRED|LENGTH|SIZE|TTL|EXPIRY|EXPIRATION|LIFETIME|TIMEOUT|SECONDS|MINUTES|HOURS|DAYS)$/;
-const urlPassword = /(?<=:\/\/[^\s:/@]{0,256}:)[^\s/@]+(?=@)/;
+/** In a URL, or as `password=…` in an option or a connection string. The container's shell fills in `$NAME`. */
+const innerPassword =
+  /(?<=:\/\/[^\s:/@]{0,256}:)(?!\$\{?\w+\}?@)[^\s/@]+(?=@)|(?<=password=["']?)[^\s;&"'$`][^\s;&"']*/gi;
 
 function isPasswordName(name: string): boolean {
   const words = name.replace(/(?<=[a-z])(?=[A-Z])|[.-]/g, '_').toUpperCase();
-  return passwordWord.test(words) && !aboutWord.test(words);
+  return (passwordWord.test(words) || joinedWord.test(words)) && !aboutWord.test(words);
 }
 
 const isPassword = (name: string, value: string): boolean =>
   isPasswordName(name) && !/^(|true|false|yes|no|on|off|0|1)$/i.test(value);
 
 export const holdsPassword = (name: string, value: string): boolean =>
-  isPassword(name, value) || urlPassword.test(value);
+  isPassword(name, value) || value.search(innerPassword) >= 0;
 
 /** Where the cell fills secrets in, or where the text does not go into a definition. */
 function mayHoldSecrets(path: Path): boolean {
@@ -107,20 +112,24 @@ export class Passwords {
     const [, service, , key] = spot.path;
     if (this.#job.extension.plain.includes(`${key}`)) return this.#partsOf(spot, (text) => [text]);
     if (this.#isSpelledPassword(spot, value)) return [this.#store(`${service}_${key}`, value, true)];
-    return this.#partsOf(spot, (text) =>
-      this.#withoutSpelled(text).flatMap((piece) => {
-        const found = typeof piece === 'string' ? urlPassword.exec(piece) : null;
-        if (found === null) return [piece];
-        const { input, index, 0: password } = found;
-        const secret = this.#store(`${service}_${key}`, password, true);
-        return [input.slice(0, index), secret, input.slice(index + password.length)];
-      }),
-    );
+    return this.#partsOf(spot, (text) => this.#withoutPasswords(text, `${service}_${key}`));
   }
 
   /** A word of a command or a check. */
   ofWord(spot: Spot): TextPart[] {
-    return this.#partsOf(spot, (text) => this.#withoutSpelled(text));
+    const [, service, key] = spot.path;
+    return this.#partsOf(spot, (text) => this.#withoutPasswords(text, `${service}_${key}`));
+  }
+
+  #withoutPasswords(text: string, wish: string): TextPart[] {
+    return this.#withoutSpelled(text).flatMap((piece): TextPart[] => {
+      if (typeof piece !== 'string') return [piece];
+      const passwords = piece.match(innerPassword) ?? [];
+      return piece.split(innerPassword).flatMap((plain, at) => {
+        const password = passwords[at];
+        return password === undefined ? [plain] : [plain, this.#store(wish, password, true)];
+      });
+    });
   }
 
   #partsOf(spot: Spot, ofText: (text: string) => TextPart[]): TextPart[] {
