@@ -4,7 +4,7 @@ import type { Build } from '../../app/core/translate/builds.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
-import { splitImage } from '../../model/image-name.ts';
+import { fullImageName, splitImage } from '../../model/image-name.ts';
 import type { Cli } from '../cli.ts';
 import { escapeLines, escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
@@ -30,6 +30,8 @@ export async function buildImages(
   // A build takes long, so it begins only when the cluster answers.
   if (!isPlan && builds.length > 0) await cli.client.call('version', {}, { signal: cli.signal });
   const names = new Map<string, string>();
+  // A service without `build` may name the image of one that has it.
+  const built = new Map<string, string>();
   for (const build of builds) {
     const { service, image } = build;
     if (isPlan)
@@ -47,10 +49,14 @@ export async function buildImages(
     if (!isSent && (await pushAll(aside, { image }, { as: name })) !== exitCodes.done)
       throw new SkepError('Unavailable', `some cells did not get ${name}, so the application stays as it is`);
     names.set(service, name);
+    built.set(fullImageName(image), name);
   }
   const services = spec.services.map((one) => ({
     ...one,
-    lrp: { ...one.lrp, image: names.get(one.name) ?? one.lrp.image },
+    lrp: {
+      ...one.lrp,
+      image: names.get(one.name) ?? built.get(fullImageName(one.lrp.image)) ?? one.lrp.image,
+    },
   }));
   return { ...spec, services };
 }

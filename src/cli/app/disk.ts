@@ -9,7 +9,6 @@ import type { Reading } from '../../app/core/read/reading.ts';
 import { type Disk, type DiskItem, pathsOf } from '../../app/core/translate/disk.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf } from '../../base/core/errors.ts';
-import { packFolder } from '../../base/folder-archive.ts';
 import { secretMaxBytes } from '../../model/secret-use.ts';
 
 export async function loadDisk(reading: Reading, signal: AbortSignal): Promise<Disk> {
@@ -65,6 +64,8 @@ async function folderAt(folder: string, signal: AbortSignal): Promise<DiskItem> 
     }
   };
   await visit('');
+  // Most files mount no folder, and are read faster without tar.
+  const { packFolder } = await import('../../base/folder-archive.ts');
   const packed = await packFolder(folder).then(
     (bytes) => ({ base64: bytes.toString('base64') }),
     (error: unknown) => ({ why: messageOf(error) }),

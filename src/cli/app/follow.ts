@@ -65,8 +65,16 @@ function progressPrinter(cli: Cli): { show(view: ApplicationView): void; clear()
   };
 }
 
-/** Returns the exit status. */
-export async function followApply(cli: Cli, name: string, id: string, flags: WaitFlags): Promise<number> {
+const removedMeanwhile = (name: string): SkepError =>
+  new SkepError('ResourceNotFound', `somebody has just removed ${name}`);
+
+/** Returns the exit status. Only `skep down` expects that the application may be gone at the end. */
+export async function followApply(
+  cli: Cli,
+  name: string,
+  id: string,
+  flags: WaitFlags & { readonly isDown?: boolean },
+): Promise<number> {
   if (flags.detach === true) {
     if (isData(cli)) await printData(cli, { name, id });
     cli.note(`The cluster goes on with ${name}. To see how far it is: skep apps ${name}`);
@@ -85,6 +93,7 @@ export async function followApply(cli: Cli, name: string, id: string, flags: Wai
     }
     progress.clear();
     if (view !== undefined) return await tellEnd(cli, view);
+    if (flags.isDown !== true) throw removedMeanwhile(name);
     cli.note(`${name} is down and forgotten.`);
     return exitCodes.done;
   }
@@ -122,7 +131,7 @@ async function tellEnd(cli: Cli, view: ApplicationView): Promise<number> {
 export async function untilHealthy(cli: Cli, name: string, { detach, timeout }: WaitFlags): Promise<number> {
   let told = '';
   for await (const view of views(cli, name, timeout)) {
-    if (view === undefined) throw new SkepError('ResourceNotFound', `somebody has just removed ${name}`);
+    if (view === undefined) throw removedMeanwhile(name);
     const open = view.services.filter(({ wanted, ready, completed }) => ready + completed < wanted);
     const why = escapeText(open.map((one) => `${one.name}: ${one.why || 'starts'}`).join('; '));
     const isBroken = open.some(({ health }) => health !== 'ok');

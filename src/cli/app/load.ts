@@ -48,6 +48,7 @@ export const withFileOptions = (command: Command): Command =>
     .option('--profile <name>', 'also run the services of this profile; may be repeated', collect);
 
 export async function loadApplication(cli: Surroundings, options: FileOptions): Promise<Loaded> {
+  refuseOddName(options.name);
   const { env } = cli.io;
   const files = options.file ?? (env['COMPOSE_FILE'] ? env['COMPOSE_FILE'].split(':') : defaultFiles());
   const input = files.includes('-') ? (options.input ?? (await readInput(cli))) : undefined;
@@ -84,6 +85,16 @@ export async function loadApplication(cli: Surroundings, options: FileOptions): 
     fill === undefined ? [] : { volume: name, path: resolve(reading.folder, fill.folder) },
   );
   return { ...rest, reading, findings, fills, ...(spec && !isRefused(findings) && { spec }) };
+}
+
+/** The name of a folder is made to fit. A name that somebody has typed may be a mistake, such as a file without -f. */
+function refuseOddName(name: string | undefined): void {
+  if (name === undefined || /^[a-z\d][\w-]*$/i.test(name)) return;
+  throw new SkepError('InvalidRequest', `${JSON.stringify(name)} cannot be the name of an application`, {
+    hint: /\.(ya?ml|json)$/i.test(name)
+      ? `to name a file: skep up -f ${name}`
+      : 'use letters, digits, "_" and "-", and begin with a letter or digit',
+  });
 }
 
 /** The middlewares and entry points of the other applications. */

@@ -1,8 +1,12 @@
 /** `skep up` and its neighbours against an API in memory. No leader applies anything, so they only plan and ask. */
-import { beforeEach, expect, test } from 'vitest';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { knowingCell } from '../../../test/kit/application-world.ts';
 import { buildDesired } from '../../../test/kit/builders.ts';
 import { cliScene } from '../../../test/kit/cli-scene.ts';
+import { applicationKey } from '../../store/core/keys.ts';
 
 const scene = cliScene();
 beforeEach(() => scene.seed({ cells: [knowingCell('c-1')] }));
@@ -10,8 +14,8 @@ beforeEach(() => scene.seed({ cells: [knowingCell('c-1')] }));
 const file =
   'services: { web: { image: "web:1", restart: always, environment: { API_TOKEN: never-shown } } }';
 
-async function up(flags: string, text = file) {
-  const run = scene.start(['up', '-f', '-', 'shop', ...flags.split(' ').filter(Boolean)]);
+async function up(flags: string, text = file, env = {}) {
+  const run = scene.start(['up', '-f', '-', 'shop', ...flags.split(' ').filter(Boolean)], { env });
   run.stdin.type(text);
   run.stdin.type(undefined);
   return { code: await run.code, out: run.out.text, err: run.err.text };
@@ -61,4 +65,45 @@ test('a name of an application and of an LRP needs --app or --lrp', async () => 
     code: 3,
     err: expect.stringContaining('no revision of shop before 1 has worked'),
   });
+});
+
+test('a file in the place of the name is refused, so that no second application begins', async () => {
+  expect(await scene.skep(['up', 'stack.yml', '--yes'])).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('skep up -f stack.yml'),
+  });
+});
+
+test('services may have dots, capitals and underscores in their names', async () => {
+  const text = 'services: { Web.App: { image: a, depends_on: [my_DB] }, my_DB: { image: b } }';
+  const { code, out } = await up('--plan -o json', text);
+  expect([code, out]).toEqual([11, expect.stringMatching(/"shop_my_DB".*"shop_Web-App"/s)]);
+});
+
+test('a service that names the image of a build gets what was built', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'skep-docker-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  writeFileSync(join(folder, 'docker'), '#!/bin/sh\necho sha256:0123456789ab\n', { mode: 0o755 });
+  const text =
+    'services: { web: { build: ., image: app }, worker: { image: "app:latest" }, db: { image: db } }';
+  const { out } = await up('--plan', text, { PATH: folder });
+  expect(out.match(/(?<=image: ).*/g)).toEqual(['app:built-0123456789ab', 'app:built-0123456789ab', 'db']);
+});
+
+test('it does not end well when somebody forgets the application meanwhile', async () => {
+  const run = scene.start(['up', '-f', '-', 'shop', '--yes']);
+  run.stdin.type(file);
+  run.stdin.type(undefined);
+  await expect.poll(() => run.err.text, { timeout: 60_000 }).toContain('waiting');
+  const { signal } = new AbortController();
+  await scene.api.bbs.commit([{ compare: [], puts: [], deletes: [applicationKey('shop')] }], { signal });
+  expect([await run.code, run.err.text]).toEqual([
+    3,
+    expect.stringContaining('somebody has just removed shop'),
+  ]);
+});
+
+test('it says that pull_policy always does not replace what runs', async () => {
+  const { err } = await up('--plan', 'services: { web: { image: web, pull_policy: always } }');
+  expect(err).toMatch(/note: services.web.pull_policy: .*skep restart/);
 });

@@ -49,7 +49,8 @@ async function down(
   const request = { params: { name }, query: { forget: String(forget) } };
   const { id } = await cli.client.call('removeApplication', request, { signal: cli.signal });
   if (id === undefined) cli.note(`${name} is down already.`);
-  const code = id === undefined ? exitCodes.done : await followApply(cli, name, id, { detach, timeout });
+  const code =
+    id === undefined ? exitCodes.done : await followApply(cli, name, id, { detach, timeout, isDown: true });
   const names = volumes.map((volume) => volumeText({ domain: name, name: volume.name }));
   if (code === exitCodes.done && names.length > 0)
     cli.note(`Its volumes stay: ${names.join(', ')}. To delete their data: skep volume rm VOLUME…`);

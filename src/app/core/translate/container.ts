@@ -177,6 +177,12 @@ function securityOptionOf(option: string): string[] {
 }
 
 function pullOf({ pull_policy: policy = 'missing', build }: Service, spot: Spot): Fields['pull'] {
+  if (policy === 'always')
+    spot
+      .at('pull_policy')
+      .note(
+        'Each new instance pulls the image, but a newer image replaces no instance. For that: skep restart',
+      );
   if (policy === 'always' || policy === 'never')
     return build === undefined || policy === 'always' ? policy : undefined;
   if (!['missing', 'if_not_present', 'build'].includes(policy))
