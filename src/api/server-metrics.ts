@@ -49,9 +49,11 @@ export function readServer(metrics: Metrics, options: ServerMetricsOptions): voi
     ),
   );
   metrics.read('skep_volume_free_bytes', () =>
-    [...replica.state.volumes.byCell.keys()].flatMap((cell) => {
-      const freeMb = replica.state.cells.get(cell)?.value.volumeDisk?.freeMb;
-      return freeMb === undefined ? [] : [{ labels: { cell }, value: freeMb * 2 ** 20 }];
+    [...replica.state.volumes.all.values()].flatMap(({ value: volume }) => {
+      const freeMb = volume.home && replica.state.cells.get(volume.home)?.value.volumeDisk?.freeMb;
+      return typeof freeMb === 'number'
+        ? [{ labels: { volume: volumeText(volume) }, value: freeMb * 2 ** 20 }]
+        : [];
     }),
   );
   const ofBackups = (figure: (backup: VolumeBackup, volume: Volume) => number) => () =>

@@ -190,8 +190,8 @@ export const metricCatalogue = {
   skep_volume_free_bytes: {
     part: 'server',
     type: 'gauge',
-    labels: ['cell'],
-    help: 'Free space on the disk that holds the volumes of a cell.',
+    labels: ['volume'],
+    help: 'Free space on the disk that holds each volume.',
   },
   skep_server_sockets: {
     part: 'server',
