@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { SkepError } from '../../base/core/errors.ts';
 import { type ApplicationSpec, inDependencyOrder } from '../../model/application.ts';
 import type { Application, Revision } from '../../model/application-record.ts';
+import type { Defined } from '../../model/definition.ts';
 import type { DesiredLrp, DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { isExact } from '../../model/image-name.ts';
@@ -80,7 +81,8 @@ export async function prepare(
   );
   const secrets = await compareSecrets(context, spec, [...running.values()], earlier, signal);
   refuseOwnedSecrets(state, name, secrets);
-  const digests = earlier?.digests ?? (await digestsOf(context, spec, running, wish.pull, signal));
+  const digests =
+    earlier?.digests ?? (await digestsOf(context, spec, lastImages(current, running), wish.pull, signal));
   const asked = revisionOf(spec, (current?.number ?? 0) + 1, { running, secrets, digests });
   const adoptions = await findAdoptions(context, asked, wish, signal);
   const withVolumes = withParts(state, {
@@ -116,10 +118,7 @@ export async function prepare(
     differences,
     warnings,
     hasChanges,
-    basis:
-      adoptions.length === 0
-        ? seen
-        : `${seen}-${hashOf(adoptions.map((one) => [one.name, one.cellId])).slice(0, 12)}`,
+    basis: `${seen}-${plannedBasis(services, adoptions)}`,
   };
 }
 
@@ -164,6 +163,17 @@ function basisOf(state: ClusterState, application: Application | undefined, spec
   return `${runningBasis(state, application, spec)}-${hashOf(versions)}`;
 }
 
+/**
+ * The apply compares again, and must not do more than the plan said. An image that was pushed since would update a
+ * service, and a one-shot service that has failed since would run again.
+ */
+function plannedBasis(services: readonly ServiceChange[], adoptions: readonly Adoption[]): string {
+  const touched = services.map(
+    ({ action, next }) => action === 'update' || (action === 'repeat' && next?.completes === 'must'),
+  );
+  return hashOf([touched, adoptions.map((one) => [one.name, one.cellId])]).slice(0, 12);
+}
+
 /** The part of the basis that stays the same while an apply stores its secrets. */
 export function runningBasis(
   state: ClusterState,
@@ -182,16 +192,27 @@ export function runningBasis(
   return hashOf([application?.apply.id, lrps, routes]);
 }
 
+/** By LRP: what runs. After `skep down` it is what ran, so that a database does not meet its data in a newer version. */
+function lastImages(
+  current: Revision | undefined,
+  running: ReadonlyMap<string, Defined>,
+): Map<string, Defined> {
+  const ran = (current?.services ?? []).map(
+    ({ lrp }) => [lrp.guid, { ...lrp, imageDigest: current?.digests[lrp.guid] }] as const,
+  );
+  return new Map<string, Defined>([...ran, ...running]);
+}
+
 /** A service keeps its exact image until the file names another one, somebody pushes one, or `pull` says so. */
 async function digestsOf(
   context: ApiContext,
   { services }: ApplicationSpec,
-  running: ReadonlyMap<string, DesiredLrp>,
+  last: ReadonlyMap<string, Defined>,
   pull: boolean,
   signal: AbortSignal,
 ): Promise<Record<string, string>> {
   const digestOf = async (lrp: DesiredLrpSpec): Promise<string | undefined> => {
-    const before = running.get(lrp.guid);
+    const before = last.get(lrp.guid);
     if (pull || before?.image !== lrp.image || before.pull !== lrp.pull)
       return await pinImage(context, context.replica.state, before, lrp, signal);
     return (

@@ -6,6 +6,7 @@ import {
   buildService,
   buildShop,
 } from '../../../test/kit/application-world.ts';
+import { pushedImageKey } from '../../store/core/keys.ts';
 
 const params = { name: 'shop' };
 const name = 'shop_password';
@@ -50,6 +51,31 @@ test('a rollback is refused when the value is gone, also if its number has been 
   await expect(world.plan({ to: 1 })).rejects.toThrow(refusal);
   await world.up(shop('second'));
   await expect(world.plan({ to: 1 })).rejects.toThrow(refusal);
+});
+
+test('a plan is refused when somebody has pushed an image since', async () => {
+  const world = await ApplicationWorld.begin();
+  await world.up(shop('first'));
+  const spec = { ...shop('first'), services: [...shop('first').services, buildService('web')] };
+  const { basis } = await world.plan(spec);
+  const pushed = { v: 1, image: 'db:1', id: `sha256:${'a'.repeat(64)}`, platform: 'linux/x64', cells: [] };
+  await world.server.put(pushedImageKey('db:1'), JSON.stringify(pushed));
+  await expect(world.call('applyApplication', { params, body: { spec, basis } })).rejects.toThrow(
+    'has changed since the plan',
+  );
+});
+
+test('a service has the same image after down and up', async () => {
+  const world = await ApplicationWorld.begin();
+  const key = pushedImageKey('db:1');
+  const id = `sha256:${'a'.repeat(64)}`;
+  await world.server.put(key, JSON.stringify({ v: 1, image: 'db:1', id, platform: 'linux/x64', cells: [] }));
+  await world.up(shop('first'));
+  // Now the name means nothing any more, as when a registry has moved it.
+  await world.server.bbs.commit([{ compare: [], puts: [], deletes: [key] }], world.server.life);
+  await down(world);
+  await world.up(shop('first'));
+  expect(world.lrp('db')?.imageDigest).toBe(id);
 });
 
 test('the plan tells when a folder has got its first files', async () => {
