@@ -72,6 +72,7 @@ test('a volume is backed up, fails loudly, and comes back: also into an older im
   expect(said).toMatch(
     /db crashes on it.*was restored from backup.*skep update db --image skep-test\/busybox:1/s,
   );
+  expect(said).toContain('the data from before is kept on cell-2 as data@1');
   expect(said).toContain(`skep volume use data ${data}`);
 
   await skep('rm db --yes');

@@ -15,6 +15,7 @@ import { kinOf, mountersOf, volumeOf } from '../../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import { atText } from '../../core/moments.ts';
 import { copiesGivenUp, withJob } from '../../core/volume-jobs.ts';
+import { setName } from '../../core/volume-text.ts';
 import { noSuchCell } from '../../lookup.ts';
 import { journal, nounOf, put, write } from '../../write.ts';
 import type { JobKind } from '../jobs.ts';
@@ -187,8 +188,9 @@ async function makeItCount(running: Running, set: string): Promise<void> {
     const restored = { at, epoch: one.epoch + 1, backup, aside: one.isNew === true ? undefined : one.data };
     return { ...switchData(one, { id: set, cellId: job.to }, at), restored };
   };
-  const kept =
-    volume.isNew === true ? '' : `; the data from before is kept on ${volume.home} as set ${volume.data}`;
+  const after = switchData(volume, { id: set, cellId: job.to }, at);
+  const old = after.sets.find(({ id }) => id === volume.data);
+  const kept = old ? `; the data from before is kept on ${old.cellId} as ${setName(after, old)}` : '';
   await running.finish(change, `${sourceText(job)} counts now on ${job.to}${kept}`, 'volume.restored');
 }
 
