@@ -91,7 +91,12 @@ export class Ledger {
 
   async ask(sql: string): Promise<string> {
     const words = this.#words(this.#container());
-    const { code, stdout, stderr } = await run('docker', words, { input: `${sql}\n`, deadlineMs: 60_000 });
+    const { code, stdout, stderr } = await eventually('the container is not paused', patienceMs, async () => {
+      const result = await run('docker', words, { input: `${sql}\n`, deadlineMs: 60_000 });
+      // A refresh of the standby copy may come at any time.
+      if (result.code !== 0 && /paused/.test(result.stdout + result.stderr)) throw new Error(result.stderr);
+      return result;
+    });
     if (code !== 0) throw new Error(`${sql}: ${stderr.slice(-500)}`);
     return stdout;
   }

@@ -131,7 +131,7 @@ async function loseWebHost(shop: Shop): Promise<void> {
   row.time('the longest time without an answer', longestSilenceMs, 20_000);
   await start();
   await row.lab.cluster.whole();
-  await shop.isWhole('after that');
+  await shop.isWhole('after the loss of a host of web');
 }
 
 /** The database waits for its data. */
@@ -150,7 +150,7 @@ async function loseDatabaseHost(shop: Shop): Promise<void> {
     await shop.runs();
     row.time('the host of PostgreSQL has power again → all instances run', Date.now() - onAt, 60_000);
   });
-  await shop.isWhole('after that');
+  await shop.isWhole('after the host of PostgreSQL has returned');
 }
 
 async function downAndUp(shop: Shop): Promise<void> {

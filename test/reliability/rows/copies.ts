@@ -2,12 +2,14 @@
  * Rows 41 and 42: a database is taken over, moved and restored again and again while it keeps a ledger. One database
  * lies on XFS and one on ext4, and both go through their rounds at the same time.
  */
+import { messageOf } from '../../../src/base/core/errors.ts';
+import { eventually } from '../../kit/e2e-cluster.ts';
 import { outside, timeAfter } from '../checker/periods.ts';
 import { type Dialect, Ledger } from '../hosts/ledger.ts';
 import { clearAway, decides, types } from '../hosts/operator.ts';
 import { rig } from '../hosts/rig.ts';
 import { homes, imageOf, loadImage, mountDisks } from '../hosts/storage.ts';
-import type { Row, RowDefinition } from '../row.ts';
+import { call, type Row, type RowDefinition } from '../row.ts';
 
 interface Database extends Dialect {
   readonly image: string;
@@ -63,9 +65,17 @@ async function outcomeOf({ ledger }: Lane, from = Infinity): Promise<Outcome> {
   return { untold: outside(missing, { from }).length, missing: missing.length };
 }
 
+/** An old copy with an honest time would be no proof of the one that was asked for. */
+function timeOfCopy(words: string, question: string, askedAt: number): number {
+  const at = timeAfter(words, question);
+  if (at < askedAt - 1_000) throw new Error(`it offers an older copy: ${question}`);
+  return at;
+}
+
 /** The old home is only cut off, so the ledger goes on there until the copy runs. */
 async function takeOver(lane: Lane): Promise<Outcome> {
   const { row, db, volume, home, other } = lane;
+  const askedAt = Date.now();
   await types(row, `skep volume standby ${volume} --cell ${other} --now`);
   const back = row.lose(home);
   const cutAt = Date.now();
@@ -73,25 +83,29 @@ async function takeOver(lane: Lane): Promise<Outcome> {
   // Until then the command refuses, because the home does not count as lost.
   await row.wait(7_000);
   const question = await decides(row, `skep volume takeover ${volume}`);
+  if (!question.includes('may still be writing')) throw new Error(`no warning of later writes: ${question}`);
   await row.startedElsewhere(db, 0, cutAt, 60_000);
   await rig('heal', home);
   back();
-  return await outcomeOf(lane, timeAfter('Writes from', question));
+  return await outcomeOf(lane, timeOfCopy('Writes from', question, askedAt));
 }
 
 async function moveHome(lane: Lane): Promise<Outcome> {
   const { row, volume, home } = lane;
-  await row.took(`${home} is back`, Date.now(), 60_000, () =>
-    types(row, `skep volume move ${volume} ${home}`),
-  );
+  await eventually(`${home} is back`, 60_000, async () => {
+    const { rows } = await row.lab.cluster.client('h1').call('listCells', { query: {} }, call());
+    if (!rows.some(({ presence }) => presence.cellId === home)) throw new Error('it is away');
+  });
+  await types(row, `skep volume move ${volume} ${home}`);
   return await outcomeOf(lane);
 }
 
 async function restore(lane: Lane): Promise<Outcome> {
   const { row, volume } = lane;
+  const askedAt = Date.now();
   await types(row, `skep volume backup ${volume}`);
   const question = await decides(row, `skep volume restore ${volume}`);
-  return await outcomeOf(lane, timeAfter('All writes since', question));
+  return await outcomeOf(lane, timeOfCopy('All writes since', question, askedAt));
 }
 
 async function playLane(row: Row, database: Database, type: keyof typeof homes): Promise<void> {
@@ -115,6 +129,10 @@ async function playLane(row: Row, database: Database, type: keyof typeof homes):
       for (const [name, step] of Object.entries(steps)) outcomes.get(name)?.push(await step(lane));
       row.say(`${type}, round ${round}: ${JSON.stringify([...outcomes.values()].map((all) => all.at(-1)))}`);
     }
+  } catch (error) {
+    // The other lane may go on for minutes.
+    row.say(`${type} broke off: ${messageOf(error)}`);
+    throw error;
   } finally {
     await ledger.stop();
   }
