@@ -2,10 +2,12 @@
  * What a command gets from outside: streams, environment, signals, time and a way to connect. Tests pass their own
  * and run commands in the same process.
  */
+
 import type { Prove } from '../api/client.ts';
 import type { Clock } from '../base/clock.ts';
 import type { Dial } from '../base/socket.ts';
 import type { ImageArchive } from '../model/image-content.ts';
+import type { LocalEngine } from './local-engine.ts';
 
 /** An output stream. The optional parts exist only on a terminal. */
 export interface OutStream {
@@ -74,6 +76,8 @@ export interface Io {
   passNewlines(): void;
   /** Reads and checks images. The caller closes the archive. */
   openImages(from: ImageSource, signal: AbortSignal): Promise<ImageArchive>;
+  /** The Docker of this machine. Its calls end with the signal. */
+  localEngine(signal: AbortSignal): Promise<LocalEngine>;
   /** `Date.getTimezoneOffset` at a time. */
   offsetMinutes(at: number): number;
 }

@@ -185,6 +185,7 @@ function processIo(): Io {
       spawnSync('stty', ['-opost'], { stdio: ['inherit', 'ignore', 'ignore'] });
     },
     openImages: async (from, signal) => (await import('./run/open-images.ts')).openImages(from, signal),
+    localEngine: async (signal) => (await import('./run/local-engine.ts')).localEngine(signal),
     offsetMinutes: (at) => new Date(at).getTimezoneOffset(),
   };
 }

@@ -49,6 +49,13 @@ export const clusterVerbs: readonly Verb[] = [
     load: async () => (await import('./commands/export.ts')).exportCommand,
   },
   {
+    name: 'import',
+    summary: 'write Compose files for what Swarm or Docker runs',
+    group: applications,
+    commands: ['swarm', 'docker'],
+    load: async () => (await import('./commands/import.ts')).importCommand,
+  },
+  {
     name: 'down',
     summary: 'remove the services of an application; its volumes stay',
     group: applications,

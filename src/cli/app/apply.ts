@@ -22,7 +22,7 @@ export interface ApplyFlags {
 /** The server asks registries, and stores each secret by itself. */
 const applyDeadlineMs = 120_000;
 
-type Wish = NonNullable<RouteInput<'planApplication'>['body']>;
+export type Wish = NonNullable<RouteInput<'planApplication'>['body']>;
 
 /** What the client does besides the server. */
 export interface Besides {
@@ -32,6 +32,10 @@ export interface Besides {
   readonly agreed: (plan: ApplicationPlan) => Promise<void>;
   /** `true`: that changes the application, so the server must compare it again. */
   readonly isReplanned?: boolean;
+  /** What is applied then, if that allows more than the plan had. */
+  readonly applied?: (plan: ApplicationPlan) => Wish;
+  /** Printed after a plan with changes. */
+  readonly lines?: readonly string[];
 }
 
 /** Returns the exit status. */
@@ -44,12 +48,12 @@ export async function planAndApply(
 ): Promise<number> {
   const params = { name };
   const waiting = { detach: flags.detach === true, timeout: flags.timeout ?? applyTimeoutMs };
-  const planned = () =>
-    askPlan(cli, (limits) => cli.client.call('planApplication', { params, body: wish }, limits));
-  const first = await planned().catch((error: unknown) => refuseOlderServer(cli, error));
+  const planned = (body: Wish) =>
+    askPlan(cli, (limits) => cli.client.call('planApplication', { params, body }, limits));
+  const first = await planned(wish).catch((error: unknown) => refuseOlderServer(cli, error));
   const plan = (await besides?.amend(first)) ?? first;
   const lines = plan.hasChanges
-    ? applicationPlanLines(plan, cli.paint)
+    ? [...applicationPlanLines(plan, cli.paint), ...(besides?.lines ?? [])]
     : [`${name} runs this already: there is nothing to do.`, ...warningLines(plan, cli.paint)];
   if (flags.plan === true) {
     if (isData(cli)) await printData(cli, plan);
@@ -60,8 +64,9 @@ export async function planAndApply(
   if (!plan.hasChanges) return await untilHealthy(cli, name, waiting);
   await ask(cli, plan, flags);
   await besides?.agreed(plan);
-  const { basis } = besides?.isReplanned === true ? await planned() : plan;
-  const body = { ...wish, basis, message: flags.message };
+  const applied = besides?.applied?.(plan) ?? wish;
+  const { basis } = besides?.isReplanned === true ? await planned(applied) : plan;
+  const body = { ...applied, basis, message: flags.message };
   const { id } = await whileAnswering(cli, `Storing ${name}`, ({ signal }) =>
     cli.client.call('applyApplication', { params, body }, { signal, deadlineMs: applyDeadlineMs }),
   );

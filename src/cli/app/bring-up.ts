@@ -1,33 +1,71 @@
 /** Builds, plans and applies what `skep up` has read. */
+import type { Reading } from '../../app/core/read/reading.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import type { ApplicationSpec } from '../../model/application.ts';
+import type { CellId } from '../../model/ids.ts';
 import type { Cli } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { type ApplyFlags, planAndApply } from './apply.ts';
+import { type ApplyFlags, type Besides, planAndApply } from './apply.ts';
 import { dueBackups, setBackups, withBackups } from './backups.ts';
 import { buildImages } from './build.ts';
 import { printFindings } from './check.ts';
 import { fillVolumes, refuseUnknownRefill } from './fill.ts';
 import type { Loaded } from './load.ts';
+import { takeOver, warnOfOld } from './take-over.ts';
 
 export interface UpFlags extends ApplyFlags {
   readonly pull?: boolean;
+  readonly takeOver?: boolean;
+  readonly adopt?: readonly string[];
+  readonly empty?: readonly string[];
   readonly refill?: readonly string[];
 }
 
 /** Returns the exit status. */
 export async function bringUp(cli: Cli, loaded: Loaded, flags: UpFlags): Promise<number> {
   printFindings(cli, loaded.findings);
-  if (loaded.spec === undefined)
+  const { reading } = loaded;
+  if (loaded.spec === undefined || reading === undefined)
     throw new SkepError('InvalidRequest', 'nothing was changed, because of what is refused above');
   const filling = { spec: loaded.spec, fills: loaded.fills };
   const refill = [...(flags.refill ?? [])];
   refuseUnknownRefill(filling, refill);
   const spec = await buildImages(cli, loaded, { isPlan: flags.plan === true });
-  const wish = { spec, pull: flags.pull, refill };
+  const wish = { spec, pull: flags.pull, refill, adopt: choicesOf(flags.adopt), empty: flags.empty?.slice() };
   const backups = await dueBackups(cli, spec.name, loaded.backups);
-  const code = await planAndApply(cli, spec.name, wish, flags, {
+  const besides: Besides = {
     amend: (plan) => withBackups(plan, backups),
     agreed: (plan) => fillVolumes(cli, filling, plan),
+  };
+  const move = { project: reading.project, wish, flags, besides };
+  if (flags.takeOver !== true) await warnOfOld(cli, move);
+  const applying =
+    flags.takeOver === true ? takeOver(cli, move) : planAndApply(cli, spec.name, wish, flags, besides);
+  const code = await applying.catch((error: unknown) => {
+    throw withNetworkLine(error, reading, spec);
   });
   return code === exitCodes.done ? await setBackups(cli, spec.name, backups) : code;
+}
+
+function choicesOf(texts: readonly string[] | undefined): Record<string, CellId> | undefined {
+  const pairs = texts?.map((text) => {
+    const [, volume, cell] = /^([^=]+)=([^=]+)$/.exec(text) ?? [];
+    if (volume !== undefined) return [volume, cell as CellId] as const;
+    throw new SkepError('InvalidRequest', `--adopt: ${JSON.stringify(text)} is not VOLUME=CELL`, {
+      field: '--adopt',
+      hint: 'for example --adopt data=host-b',
+    });
+  });
+  return pairs && Object.fromEntries(pairs);
+}
+
+/** Only the cluster knows its networks, and only this side knows the line. */
+function withNetworkLine(error: unknown, { project, sources }: Reading, spec: ApplicationSpec): unknown {
+  if (!(error instanceof SkepError)) return error;
+  const name = spec.externalNetworks.find((_name, at) => error.field === `spec.externalNetworks.${at}`);
+  const [key] =
+    Object.entries(project.networks ?? {}).find(([, one]) => one.external && one.name === name) ?? [];
+  if (key === undefined) return error;
+  const { file, line } = sources.place(['networks', key]);
+  return new SkepError(error.code, `${file}:${line}: ${error.message}`, { hint: error.hint });
 }

@@ -107,3 +107,16 @@ test('it says that pull_policy always does not replace what runs', async () => {
   const { err } = await up('--plan', 'services: { web: { image: web, pull_policy: always } }');
   expect(err).toMatch(/note: services.web.pull_policy: .*skep restart/);
 });
+
+test('a network that nobody has is refused with its line, and the hint is a way out', async () => {
+  const stack =
+    'services:\n  web: {image: "web:1", networks: [front]}\nnetworks:\n  front: {external: true, name: public}\n';
+  const { code, err } = await up('--yes', stack);
+  expect([code, err]).toEqual([
+    3,
+    expect.stringMatching(/:4: the network public is external, but no application has it/),
+  ]);
+  const way = /skep (brain settings \S+)/.exec(err)?.[1] ?? '';
+  expect((await scene.skep(way.split(' '))).code).toBe(0);
+  expect((await up('--plan', stack)).code).toBe(11);
+});

@@ -16,13 +16,14 @@ interface Flags extends UpFlags, Omit<FileOptions, 'input'> {
 const manual = `
 It prints what would change, asks, and waits until every service is healthy. Services change
 in the order of their dependencies. One that fails returns to its old version, and those that
-depend on it are not touched. After Ctrl-C the cluster goes on. A second 'skep up' takes over.
+depend on it are not touched. After Ctrl-C the cluster goes on. A second 'skep up' replaces it.
 Service db of the application shop is the LRP shop_db in every command.
 
 Examples:
   $ skep up
   $ skep up -f compose.yml -f production.yml shop --yes
   $ skep up --plan
+  $ skep up -f docker-stack.yml shop --take-over
   $ skep up --check -f compose.yml -o json`;
 
 export function upCommand(host: Host): Command {
@@ -36,6 +37,17 @@ export function upCommand(host: Host): Command {
     .option('--pull', 'ask the registries for newer images with the same names')
     .option('--message <text>', 'a note for the history')
     .option('--refill <volume>', 'replace the data of this volume by its folder; may be repeated', collect)
+    .option('--take-over', 'stop what Swarm or Compose runs of this application, each service in its turn')
+    .option(
+      '--adopt <volume=cell>',
+      'take the Docker volume of this cell, where several have one; may be repeated',
+      collect,
+    )
+    .option(
+      '--empty <volume>',
+      'begin this new volume empty, and adopt no Docker volume; may be repeated',
+      collect,
+    )
     .option('--delete-data', 'agree that data goes which an image keeps outside of volumes; else Skep asks');
   withFollowFlags(command)
     .addHelpText('after', manual)

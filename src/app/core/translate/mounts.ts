@@ -150,7 +150,7 @@ function addBind(job: Job, volumes: Volumes, line: Line, path: string, mounted: 
 }
 
 /** Every host has these, and no application keeps its data there. */
-const systemPath = /^\/($|(proc|sys|dev|run|tmp|etc|lib|usr|var\/(run|log|lib\/docker))(\/|$))/;
+export const systemPath = /^\/($|(proc|sys|dev|run|tmp|etc|lib|usr|var\/(run|log|lib\/docker))(\/|$))/;
 
 function addHost(given: string, { owner, mount, spot }: Line, path: string, mounted: Mounted): void {
   if (given.startsWith('~'))

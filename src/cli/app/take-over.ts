@@ -1,0 +1,381 @@
+/**
+ * `skep up --take-over`. It keeps no progress of its own: the cluster and the engine show how far it is, so the same
+ * command goes on after an interruption.
+ */
+
+import type { ApplicationPlan } from '../../api/core/application-shapes.ts';
+import type { Project } from '../../app/core/read/project.ts';
+import type { Old } from '../../app/core/take-over/old.ts';
+import {
+  inOneStep,
+  serviceFor,
+  type Turn,
+  turnOf,
+  withOrder,
+  withoutPorts,
+} from '../../app/core/take-over/order.ts';
+import {
+  refuseTakeOver,
+  refuseUnseenData,
+  type Scene,
+  takeOverLines,
+  titleOf,
+  wayBack,
+} from '../../app/core/take-over/review.ts';
+import { pause, withDeadline } from '../../base/clock.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import type { ApplicationSpec } from '../../model/application.ts';
+import type { ProcessGuid } from '../../model/ids.ts';
+import { routeName } from '../../model/route.ts';
+import type { Cli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { exitCodes } from '../core/exit-codes.ts';
+import { whyLines } from '../core/prose.ts';
+import { settledRoutes } from '../route/outcome.ts';
+import { type ApplyFlags, type Besides, planAndApply, type Wish } from './apply.ts';
+import { applicationIfAny } from './find.ts';
+import { followApply } from './follow.ts';
+import { applyTimeoutMs } from './follow-flags.ts';
+import { OldServices } from './old-services.ts';
+
+const lookEveryMs = 300;
+/** `skep up` does not wait longer for an engine that it may not need. */
+const glanceMs = 3_000;
+const surveyDeadlineMs = 30_000;
+/** Requests that the old proxy has taken must end. */
+const drainMs = 3_000;
+const certificateMs = 120_000;
+/** Swarm's nodes give up a port some seconds after its service. */
+const portMs = 45_000;
+
+export interface Move {
+  readonly project: Project;
+  readonly wish: Wish & { readonly spec: ApplicationSpec };
+  readonly flags: ApplyFlags;
+  readonly besides: Besides;
+}
+
+function surveyOf({ client, signal }: Cli, { volumes }: ApplicationSpec) {
+  const body = { volumes: volumes.flatMap(({ adopt, driver }) => (driver ? [] : (adopt ?? []))) };
+  return client.call('surveyEngines', { body }, { signal, deadlineMs: surveyDeadlineMs });
+}
+
+async function sceneOf(cli: Cli, { wish, flags }: Move, found: Awaited<ReturnType<OldServices['look']>>) {
+  const { spec, empty = [] } = wish;
+  const { rows: volumes } = await cli.client.call(
+    'listVolumes',
+    { query: { domain: spec.name } },
+    { signal: cli.signal },
+  );
+  const view = await applicationIfAny(cli, spec.name);
+  const since =
+    view === undefined || view.state === 'down' ? cli.io.clock.now() : (view.history.at(-1)?.at ?? 0);
+  const survey = await surveyOf(cli, spec);
+  const scene: Scene = {
+    ...found,
+    spec,
+    survey,
+    volumes,
+    empty,
+    deletesData: flags.deleteData === true,
+    since,
+  };
+  refuseUnseenData(scene);
+  return {
+    scene,
+    hasWorked: view?.state !== 'down' && view?.history.some(({ outcome }) => outcome === 'done') === true,
+  };
+}
+
+/** For `skep up` without the flag. A machine without Docker has nothing to say. */
+export async function warnOfOld(cli: Cli, move: Move): Promise<void> {
+  const { spec } = move.wish;
+  const late = () => new SkepError('Timeout', 'the engine does not answer');
+  const found = await withDeadline(cli.io.clock, glanceMs, cli.signal, late, (signal) =>
+    new OldServices({ ...cli, signal }, move.project, spec).look(),
+  ).catch(() => undefined);
+  const names = found?.own.filter(({ isUp }) => isUp).map(titleOf) ?? [];
+  if (found === undefined || (names.length === 0 && found.elsewhere === undefined)) return;
+  cli.warn(
+    escapeText(
+      `Docker still runs ${names.join(', ') || `the stack ${spec.name}`}. Without --take-over both would run, and a new service waits while an old one has its volume.`,
+    ),
+  );
+  if (names.length > 0) await sceneOf(cli, move, found);
+}
+
+/** Returns the exit status. */
+export async function takeOver(cli: Cli, move: Move): Promise<number> {
+  const { project, wish, flags } = move;
+  const { name } = wish.spec;
+  if (flags.detach === true)
+    throw new SkepError(
+      'InvalidRequest',
+      '--take-over cannot return at once, because this command stops the old services',
+      { field: '--detach', hint: 'leave --detach out' },
+    );
+  const olds = new OldServices(cli, project, wish.spec);
+  const found = await olds.look();
+  if (found.elsewhere !== undefined) throw found.elsewhere;
+  if (found.own.length === 0)
+    throw new SkepError(
+      'ResourceNotFound',
+      `Docker has no stack, project or container ${name} with these services here`,
+      {
+        hint: 'type it on a manager of the Swarm or on the host of the project, with the name that it has there',
+      },
+    );
+  const { scene, hasWorked } = await sceneOf(cli, move, found);
+  const run = new TakeOver(cli, move, scene, olds);
+  const mayGoBack = !hasWorked || scene.own.some(({ isUp }) => isUp);
+  let code: number;
+  try {
+    code = await run.all();
+  } catch (error) {
+    const isFinal =
+      error instanceof SkepError &&
+      [
+        'InvalidRequest',
+        'InvalidStateTransition',
+        'ResourceExists',
+        'ResourceNotFound',
+        'InsufficientResources',
+        'TooLarge',
+      ].includes(error.code);
+    if (run.hasBegun && isFinal && mayGoBack && !cli.signal.aborted) await run.goBack();
+    else if (run.hasBegun) run.tellOpen();
+    throw error;
+  }
+  if (code === exitCodes.failed && run.hasBegun && mayGoBack && !cli.signal.aborted) await run.goBack();
+  else if (code !== exitCodes.done && run.hasBegun) run.tellOpen();
+  return code;
+}
+
+class TakeOver {
+  hasBegun = false;
+  readonly #cli: Cli;
+  readonly #move: Move;
+  readonly #scene: Scene;
+  readonly #olds: OldServices;
+  readonly #spec: ApplicationSpec;
+
+  constructor(cli: Cli, move: Move, scene: Scene, olds: OldServices) {
+    this.#cli = cli;
+    this.#move = move;
+    this.#scene = scene;
+    this.#olds = olds;
+    this.#spec = withOrder(scene.spec, move.project, scene.own);
+  }
+
+  #up(...turns: readonly Turn[]): Old[] {
+    return this.#scene.own.filter((old) => old.isUp && turns.includes(turnOf(this.#spec, old)));
+  }
+
+  async all(): Promise<number> {
+    const code = await this.#startNew();
+    if (code !== exitCodes.done || this.#move.flags.plan === true) return code;
+    if (!(await this.#hasVisitors())) return exitCodes.partial;
+    const withPorts = await this.#handOverPorts();
+    if (withPorts !== exitCodes.done) return withPorts;
+    const rest = this.#up('volume', 'last');
+    if (rest.length > 0) await this.#cli.io.clock.sleep(drainMs, this.#cli.signal);
+    await this.#olds.stop(rest);
+    this.#cli.note(
+      `Skep has taken ${this.#spec.name} over. Do not deploy the old one again: it would write to the same volumes.`,
+    );
+    this.#tellWayBack(this.#cli.note);
+    return exitCodes.done;
+  }
+
+  /** The plan lacks the ports that old services hold, because the cluster would refuse them. */
+  async #startNew(): Promise<number> {
+    const { wish, flags, besides } = this.#move;
+    const [cli, scene, spec] = [this.#cli, this.#scene, this.#spec];
+    // While an old service ran, its folder had the newest data.
+    const mounted = this.#up('first').flatMap((old) => serviceFor(spec, old)?.lrp.mounts ?? []);
+    const refill = spec.volumes.flatMap(({ name, fill }) =>
+      fill && mounted.some((one) => one.kind === 'volume' && one.volume === name) ? name : [],
+    );
+    const planned = { ...wish, refill: [...(wish.refill ?? []), ...refill] };
+    // Once the old container has stopped, nothing shows which of several Docker volumes it had.
+    const applied = ({ volumes }: ApplicationPlan): Wish => ({
+      ...planned,
+      spec: withoutPorts(spec, this.#up('port')),
+      adopt: Object.fromEntries(
+        volumes.flatMap(({ adopts = [] }) => adopts.map((one) => [one.name, one.cellId])),
+      ),
+    });
+    const ended = new AbortController();
+    let watching: Promise<void> = Promise.resolve();
+    const amend = async (plan: ApplicationPlan): Promise<ApplicationPlan> => {
+      refuseTakeOver(scene, plan);
+      const amended = await besides.amend(plan);
+      return { ...amended, hasChanges: amended.hasChanges || scene.own.some(({ isUp }) => isUp) };
+    };
+    const agreed = async (plan: ApplicationPlan): Promise<void> => {
+      this.hasBegun = true;
+      await this.#olds.stop(this.#up('first'));
+      await besides.agreed(plan);
+      await this.#untilFree(applied(plan), this.#up('first'));
+      watching = this.#stopAwaited(AbortSignal.any([cli.signal, ended.signal]));
+    };
+    const shown = { ...planned, spec: withoutPorts(spec, this.#up('first', 'port')) };
+    const lines = takeOverLines(scene).map(escapeText);
+    try {
+      return await planAndApply(cli, spec.name, shown, flags, {
+        amend,
+        agreed,
+        lines,
+        applied,
+        isReplanned: true,
+      });
+    } finally {
+      ended.abort();
+      await watching;
+    }
+  }
+
+  /** The cell starts the new container by itself when the old one has ended. */
+  async #stopAwaited(signal: AbortSignal): Promise<void> {
+    const cli = this.#cli;
+    let open = this.#up('volume');
+    let said = '';
+    while (open.length > 0 && (await pause(cli.io.clock, lookEveryMs, signal))) {
+      try {
+        const { cells } = await surveyOf({ ...cli, signal }, this.#spec);
+        const users = cells
+          .flatMap(({ volumes }) => volumes)
+          .flatMap((one) => (one.isAwaited ? one.users : []));
+        const due = open.filter(({ names }) =>
+          users.some((user) => names.includes(user.service ?? user.name)),
+        );
+        await this.#olds.stop(due);
+        open = open.filter((old) => !due.includes(old));
+      } catch (error) {
+        if (!signal.aborted && said !== messageOf(error))
+          cli.warn(escapeText(`Skep tries again: ${(said = messageOf(error))}`));
+      }
+    }
+  }
+
+  /** Plans until the cluster no longer refuses the ports of these stopped services. */
+  async #untilFree(body: Wish, stopped: readonly Old[], { client, io, signal } = this.#cli): Promise<void> {
+    const params = { name: this.#spec.name };
+    const until = io.clock.monotonic() + portMs;
+    while (stopped.some(({ ports }) => ports.length > 0)) {
+      try {
+        return void (await client.call(
+          'planApplication',
+          { params, body },
+          { signal, deadlineMs: surveyDeadlineMs },
+        ));
+      } catch (error) {
+        if (!(error instanceof SkepError) || error.code !== 'ResourceExists' || io.clock.monotonic() > until)
+          throw error;
+        await io.clock.sleep(lookEveryMs, signal);
+      }
+    }
+  }
+
+  /** The old proxy serves HTTPS for a name until Skep has its certificate. */
+  async #hasVisitors(): Promise<boolean> {
+    const cli = this.#cli;
+    const names = this.#spec.routes.map(routeName);
+    const until = cli.io.clock.monotonic() + certificateMs;
+    for (
+      let said = '';
+      names.length > 0 && this.#up('port', 'last').length > 0;
+      await cli.io.clock.sleep(1_000, cli.signal)
+    ) {
+      const { rows, edge } = await settledRoutes(cli);
+      const bare = rows.find(
+        ({ name, certificate }) => names.includes(name) && certificate && certificate.notAfter === undefined,
+      );
+      const host = edge.hosts.find(({ address, problem }) => address !== undefined && problem !== undefined);
+      const why = bare
+        ? `${bare.name} has no certificate yet: skep https ls`
+        : host && `edge host ${host.cellId}: ${host.problem}`;
+      if (why === undefined || (edge.front === undefined && host === undefined)) break;
+      if (why !== said) cli.warn(escapeText(`The old services run on, because ${(said = why)}`));
+      if (cli.io.clock.monotonic() > until) return false;
+    }
+    return true;
+  }
+
+  /** Nobody has the ports between the stop and the apply, so a lost terminal does not end that part. */
+  async #handOverPorts(): Promise<number> {
+    const holders = this.#up('port');
+    if (holders.length === 0) return exitCodes.done;
+    const { name } = this.#spec;
+    const { project, wish, flags } = this.#move;
+    const steady: Cli = { ...this.#cli, signal: new AbortController().signal };
+    const body = { ...wish, refill: [], pull: false, spec: inOneStep(this.#spec) };
+    const limits = { signal: steady.signal, deadlineMs: surveyDeadlineMs };
+    await new OldServices(steady, project, this.#spec).stop(holders);
+    await this.#untilFree(body, holders, steady);
+    const { basis } = await steady.client.call('planApplication', { params: { name }, body }, limits);
+    const applied = { ...body, basis, message: 'the ports of the old services' };
+    const { id } = await steady.client.call('applyApplication', { params: { name }, body: applied }, limits);
+    const waiting = { detach: false, timeout: flags.timeout ?? applyTimeoutMs };
+    return id === undefined ? exitCodes.done : await followApply(this.#aside, name, id, waiting);
+  }
+
+  /** Standard output has the result of the first apply. */
+  get #aside(): Cli {
+    return { ...this.#cli, format: 'table', print: this.#cli.note };
+  }
+
+  /** No old service with data starts before all containers of Skep have ended. */
+  async goBack(): Promise<void> {
+    const [cli, { own, since }, { name }] = [this.#cli, this.#scene, this.#spec];
+    try {
+      cli.warn(`Going back to the old ${name}.`);
+      await this.#olds.start(
+        own.filter((old) => turnOf(this.#spec, old) === 'last'),
+        since,
+      );
+      const view = await applicationIfAny(cli, name);
+      for (const step of view?.apply.steps.filter(
+        ({ state, kind }) => state === 'failed' && kind === 'service',
+      ) ?? [])
+        await this.#tellOutput(view?.services.find((one) => one.name === step.name)?.guid);
+      const { id } =
+        view === undefined
+          ? {}
+          : await cli.client.call(
+              'removeApplication',
+              { params: { name }, query: {} },
+              { signal: cli.signal },
+            );
+      const waiting = { detach: false, timeout: applyTimeoutMs };
+      if (id !== undefined && (await followApply(this.#aside, name, id, waiting)) !== exitCodes.done)
+        return this.tellOpen();
+      await this.#olds.start(own, since);
+      cli.warn(`Docker starts the old ${name} again. Mend the file, and repeat the command.`);
+    } catch (error) {
+      this.tellOpen();
+      throw error;
+    }
+  }
+
+  /** Its logs go with it. */
+  async #tellOutput(guid: ProcessGuid | undefined): Promise<void> {
+    if (guid !== undefined)
+      for (const line of await whyOf(this.#cli, guid).catch(() => [])) this.#cli.warn(line);
+  }
+
+  tellOpen(): void {
+    this.#cli.warn(`The move of ${this.#spec.name} is not finished. The same command goes on with it.`);
+    this.#tellWayBack(this.#cli.warn);
+  }
+
+  #tellWayBack(say: (line: string) => void): void {
+    say('To go back:');
+    for (const command of wayBack(this.#scene)) say(escapeText(`  ${command}`));
+  }
+}
+
+async function whyOf({ client, signal, io, paint }: Cli, guid: ProcessGuid): Promise<string[]> {
+  const why = await client.call('why', { params: { guid }, query: {} }, { signal });
+  return whyLines({ ...why, events: [] }, io.clock.now(), paint, io.offsetMinutes(io.clock.now()));
+}

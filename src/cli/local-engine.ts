@@ -1,0 +1,64 @@
+/** The Docker of the machine on which the command is typed. The adapter is run/local-engine.ts. */
+import {
+  type Container,
+  isPlainContainer,
+  type Labels,
+  type ServiceSpec,
+  type Swarm,
+  type SwarmService,
+} from '../app/core/import/engine.ts';
+import { SkepError } from '../base/core/errors.ts';
+
+export interface LocalEngine {
+  get<T>(path: string): Promise<T>;
+  /** Fails when the service has changed since it was read. */
+  updateService(service: SwarmService, spec: ServiceSpec): Promise<void>;
+  /** Returns when it has ended. `isForGood`: it also stays so when the engine starts again. */
+  stop(id: string, isForGood: boolean): Promise<void>;
+  start(id: string): Promise<void>;
+}
+
+export interface EngineInfo {
+  readonly Name?: string;
+  readonly Swarm?: { readonly ControlAvailable?: boolean; readonly LocalNodeState?: string };
+}
+
+export async function readSwarm(engine: LocalEngine): Promise<Swarm> {
+  const [services, tasks, nodes] = await Promise.all([
+    engine.get<Swarm['services']>('/services'),
+    engine.get<Swarm['tasks']>('/tasks'),
+    engine.get<Swarm['nodes']>('/nodes'),
+  ]);
+  return { services, tasks, nodes };
+}
+
+export const noManager = ({ Swarm }: EngineInfo): SkepError =>
+  new SkepError(
+    'InvalidRequest',
+    Swarm?.LocalNodeState === 'active' ? 'this host is no manager of its Swarm' : 'this host is in no Swarm',
+    { hint: 'type it on a manager: `docker node ls` works there' },
+  );
+
+export interface Listed {
+  readonly Id: string;
+  readonly Names?: readonly string[];
+  readonly State: string;
+  readonly Labels?: Labels | null;
+}
+
+export const listContainers = (engine: LocalEngine): Promise<Listed[]> =>
+  engine.get('/containers/json?all=1');
+
+/** The containers that belong neither to Swarm nor to Skep, also those that have ended. */
+export async function readContainers(engine: LocalEngine): Promise<Container[]> {
+  const containers: Container[] = [];
+  for (const { Id, Labels, State } of await listContainers(engine)) {
+    if (!isPlainContainer(Labels) || State === 'created') continue;
+    try {
+      containers.push(await engine.get<Container>(`/containers/${Id}/json`));
+    } catch (error) {
+      if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
+    }
+  }
+  return containers;
+}

@@ -1,0 +1,41 @@
+/** Connects to the Docker of this machine, for `skep import` and `skep up --take-over`. */
+import { engineStatus } from '../../agent/docker/docker-errors.ts';
+import { connectEngine, findEngine } from '../../agent/docker/engine.ts';
+import { silentLog } from '../../base/log.ts';
+import { systemClock } from '../../base/node/system-clock.ts';
+import type { LocalEngine } from '../local-engine.ts';
+
+/** The engine kills a container when its own time to stop is over. */
+const stopDeadlineMs = 900_000;
+
+function unlessDone(error: unknown): void {
+  if (engineStatus(error) !== 304) throw error;
+}
+
+export function localEngine(signal: AbortSignal): LocalEngine {
+  const engine = connectEngine({ address: findEngine(undefined), clock: systemClock, log: silentLog });
+  return {
+    get: (path) => engine.getJson({ what: `read ${path.split('?')[0]}`, signal }, path),
+    updateService: ({ ID, Version }, spec) =>
+      engine.call({ what: `update service ${spec.Name}`, signal }, async (docker, abortSignal) => {
+        // Sent separately. Otherwise docker-modem also puts the variables into the URL.
+        await docker.getService(ID).update({ _query: { version: Version.Index }, _body: spec, abortSignal });
+      }),
+    stop: (id, isForGood) =>
+      engine.call(
+        { what: `stop container ${id.slice(0, 12)}`, signal, deadlineMs: stopDeadlineMs },
+        async (docker, abortSignal) => {
+          const container = docker.getContainer(id);
+          if (isForGood) await container.update({ RestartPolicy: { Name: 'unless-stopped' }, abortSignal });
+          await container.stop({ abortSignal }).catch(unlessDone);
+        },
+      ),
+    start: (id) =>
+      engine.call({ what: `start container ${id.slice(0, 12)}`, signal }, (docker, abortSignal) =>
+        docker
+          .getContainer(id)
+          .start({ abortSignal })
+          .then(() => undefined, unlessDone),
+      ),
+  };
+}

@@ -1,0 +1,54 @@
+/** Three hosts with a Swarm that runs the stacks of this folder, and with Skep beside it. h2 and h3 are workers. */
+import { execFileSync } from 'node:child_process';
+import { cpSync, existsSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { eventually } from '../../kit/e2e-cluster.ts';
+import { foundCluster } from '../../kit/host-cluster.ts';
+import { buildProgram } from '../../kit/program.ts';
+import { rigOf } from '../../kit/rig.ts';
+
+const checkout = join(import.meta.dirname, '../../..');
+const built = join(checkout, 'node_modules/.cache/leave-swarm');
+export const hosts = ['h1', 'h2', 'h3'];
+// Swarm refuses live-restore.
+export const rig = rigOf({ name: 'swarm', env: { RIG_LIVE_RESTORE: 'false', RIG_SHARE: built } });
+
+export async function makeHosts(): Promise<void> {
+  await buildProgram(built);
+  await rig.attempt(['down']);
+  await rig.run(['up', String(hosts.length)]);
+  // All hosts together have the weight of one process unless told, and a busy machine would starve them.
+  const shares = `/sys/fs/cgroup/cpu/${rig.name}/cpu.shares`;
+  if (existsSync(shares)) writeFileSync(shares, String(hosts.length * 4 * 1_024));
+  for (const name of ['postgres', 'nginx']) {
+    const file = execFileSync('sh', [join(checkout, 'scripts/debian-image.sh'), name], { encoding: 'utf8' });
+    await rig.run(['load', file.trim()], 600_000);
+  }
+  await rig.must('h1', `docker swarm init --advertise-addr ${rig.addressOf('h1')}`);
+  const token = (await rig.must('h1', 'docker swarm join-token -q worker')).trim();
+  for (const host of hosts.slice(1))
+    await rig.must(host, `docker swarm join --token ${token} ${rig.addressOf('h1')}:2377`);
+  cpSync(import.meta.dirname, join(rig.rootOf('h1') ?? '', 'root/stacks'), { recursive: true });
+  await rig.must(
+    'h1',
+    'docker network create -d overlay public && printf %s "p4\\$s w0rd" | docker secret create db_password -',
+  );
+  for (const stack of ['proxy', 'shop', 'extra'])
+    await rig.must('h1', `docker stack deploy --resolve-image never -c stacks/${stack}.yml ${stack}`);
+  // What Swarm leaves behind when a task has once run on another node.
+  await rig.must('h3', 'docker volume create shop_data');
+  const program = [process.execPath, join(built, 'skep.mjs')];
+  await foundCluster({ rig, hosts, servers: 1, program });
+  for (const host of hosts)
+    await rig.must(
+      host,
+      `printf '#!/bin/sh\\nexec ${program.join(' ')} "$@"\\n' >/usr/local/bin/skep; chmod 755 /usr/local/bin/skep`,
+    );
+  await eventually('the old database answers', 180_000, () =>
+    sql('create table orders (id int primary key)'),
+  );
+}
+
+/** In the container that runs the database now, whoever has started it. */
+export const sql = (text: string): Promise<string> =>
+  rig.must('h2', `docker exec $(docker ps -q --filter volume=shop_data) psql -U postgres -Atc '${text}'`);

@@ -1,0 +1,120 @@
+/**
+ * `npm run leave-swarm`: moves a Swarm on three real hosts to Skep by the commands of docs/coming-from-swarm.md, under
+ * load, goes back, and moves again. It is no row of `npm run reliability`, because Swarm refuses live-restore.
+ * With `--keep` the hosts stay.
+ */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { eventually } from '../../kit/e2e-cluster.ts';
+import { hosts, makeHosts, rig, sql } from './hosts.ts';
+import { Visitors } from './visitors.ts';
+
+/** Types a command on the manager, and shows it with what it prints. */
+async function type(command: string, status = 0): Promise<string> {
+  const { code, stdout } = await rig.shell('h1', `{ ${command}; } 2>&1`, 900_000);
+  process.stdout.write(`h1# ${command}\n${stdout}\n`);
+  assert.equal(code, status, command);
+  return stdout;
+}
+
+async function goBack(output: string): Promise<void> {
+  const commands = output.slice(output.lastIndexOf('To go back:')).trim().split('\n').slice(1);
+  for (const command of commands) await type(command.trim());
+}
+
+const runs = (stack: string, count: number): Promise<void> =>
+  eventually(`Swarm runs ${count} containers of ${stack}`, 180_000, async () => {
+    const filter = `--filter label=com.docker.stack.namespace=${stack}`;
+    const lists = await Promise.all(hosts.map((host) => rig.must(host, `docker ps -q ${filter}`)));
+    assert.equal(lists.join('').split('\n').length - 1, count);
+  });
+
+async function moveShop(visitors: Visitors): Promise<void> {
+  await type('skep import swarm --yes');
+  await type('! grep -r w0rd *.yml *.configs /var/log/agent.log && skep audit | grep secret.imported');
+  await type('skep route front --yes');
+  await visitors.report('skep route front');
+  const output = await type('skep up -f shop.yml --take-over --yes');
+  await runs('shop', 0);
+  await visitors.report('the move', 'orders');
+  await type('skep up -f shop.yml --plan');
+  await goBack(output);
+  await runs('shop', 7);
+  await visitors.report('going back', 'orders');
+  // The line is lost just after the old database was told to stop.
+  await type(
+    'skep up -f shop.yml --take-over --yes >log 2>&1 & until grep -q "Stopping the old" log || ! kill -0 $!; do sleep 0.1; done; kill -HUP $!; wait $!; cat log',
+  );
+  await type('skep up -f shop.yml --take-over --yes');
+  await runs('shop', 0);
+  await visitors.report('the move, interrupted once', 'orders');
+}
+
+async function moveExtra(visitors: Visitors): Promise<void> {
+  await type(`sed 's/exec sleep 99999/exit 3/' extra.yml >bad.yml; skep up -f bad.yml --take-over --yes`, 1);
+  await runs('extra', 8);
+  await visitors.report('a move that fails');
+  await type('skep up -f extra.yml --take-over --yes');
+  await runs('extra', 0);
+  await visitors.report('a port of the host', 'port');
+  for (const instance of ['slot/0', 'slot/1', 'node/0', 'node/1', 'node/2'])
+    await type(`[ $(skep exec extra_${instance} -- cat /data/starts | wc -l) -gt 1 ]`);
+}
+
+async function moveContainer(): Promise<void> {
+  const program = `skep-test/busybox:1 sh -c 'echo $WORD >>/data/words; exec httpd -f -p 80 -h /data'`;
+  await type(
+    `docker run -d --pull=never --name notes --restart always --stop-signal KILL -p 8081:80 -v /data -e 'WORD=a$b' ${program}`,
+  );
+  await type('skep import docker && cat notes.yml');
+  const output = await type('skep up -f notes.yml --take-over --yes');
+  assert.equal(await rig.must('client', `curl -fsS ${rig.addressOf('h3')}:8081/words`), 'a$b\na$b\n');
+  await goBack(output);
+  await type('docker exec notes cat /data/words');
+}
+
+async function finish(visitors: Visitors): Promise<void> {
+  await type('docker stack rm shop extra');
+  await visitors.report('docker stack rm');
+  await visitors.stop();
+  await type('skep down shop --yes');
+  await rig.must('h2', 'docker volume prune -f');
+  await type('skep up -f shop.yml --yes && skep volume show shop/data');
+  await type('docker stack rm proxy');
+  await runs('proxy', 0);
+  await type('skep route front --off --yes');
+  const rows = await eventually('the database answers', 60_000, () => sql('select id from orders'));
+  const stored = new Set(rows.split('\n').map(Number));
+  assert.deepEqual(
+    visitors.orders.filter((id) => !stored.has(id)),
+    [],
+  );
+  await eventually('Skep has port 80', 60_000, () =>
+    rig.must('client', `curl -fsS -H 'Host: shop.test' ${rig.addressOf('h1')}`),
+  );
+  process.stdout.write(
+    `${visitors.table()}\nAll ${visitors.orders.length} confirmed orders are in the database.\n`,
+  );
+  assert.deepEqual(visitors.faults, []);
+}
+
+if (process.argv.includes('--inside')) {
+  const visitors = new Visitors();
+  try {
+    await visitors.report('before', 'orders', 'web', 'probe', 'stays', 'port');
+    await moveShop(visitors);
+    await moveExtra(visitors);
+    await moveContainer();
+    await finish(visitors);
+  } finally {
+    await visitors.stop();
+  }
+} else {
+  try {
+    await makeHosts();
+    const words = [`--net=${rig.networkOf('client')}`, process.execPath, import.meta.filename, '--inside'];
+    process.exitCode = spawnSync('nsenter', words, { stdio: 'inherit' }).status ?? 1;
+  } finally {
+    if (!process.argv.includes('--keep')) await rig.run(['down']);
+  }
+}
