@@ -71,7 +71,9 @@ async function sceneOf(cli: Cli, { wish, flags }: Move, found: Awaited<ReturnTyp
   const since =
     view === undefined || view.state === 'down' ? cli.io.clock.now() : (view.history.at(-1)?.at ?? 0);
   const survey = await surveyOf(cli, spec);
+  const { edge } = await cli.client.call('listRoutes', { query: {} }, { signal: cli.signal });
   const scene: Scene = {
+    edgeHosts: edge.hosts.map(({ cellId }) => cellId),
     ...found,
     spec,
     survey,

@@ -57,7 +57,7 @@ const nowhere = 'node.labels.skep.stopped==true';
 
 const constraintsOf = ({ TaskTemplate }: ServiceSpec): readonly string[] =>
   TaskTemplate.Placement?.Constraints ?? [];
-const isIngress = ({ PublishMode, PublishedPort }: SwarmPort): boolean =>
+export const isIngress = ({ PublishMode, PublishedPort }: SwarmPort): boolean =>
   PublishMode !== 'host' && !!PublishedPort;
 const isAlive = (state: string): boolean => ['preparing', 'ready', 'starting', 'running'].includes(state);
 

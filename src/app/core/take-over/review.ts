@@ -6,7 +6,7 @@ import type { ApplicationSpec } from '../../../model/application.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import { nameOf } from '../import/engine.ts';
-import { commandBack, type Engine, type Old, type OldMount, pinOf } from './old.ts';
+import { commandBack, type Engine, isIngress, type Old, type OldMount, pinOf } from './old.ts';
 import { entryOf, heldPorts, holdsData, mentions, serviceFor, turnOf } from './order.ts';
 
 export interface Scene {
@@ -17,6 +17,7 @@ export interface Scene {
   /** Those of `others` that belong to the same stack. */
   readonly left: readonly Old[];
   readonly survey: Survey;
+  readonly edgeHosts: readonly string[];
   /** Those that the application has. */
   readonly volumes: readonly Volume[];
   /** The operator wants these to begin empty. */
@@ -34,9 +35,12 @@ const refusal = (message: string, hint: string): SkepError =>
 const cellAt = ({ survey }: Scene, place: string) =>
   survey.cells.find(({ nodeId, hostname }) => nodeId === place || hostname === place);
 
+const hostAt = ({ engine }: Scene, place: string): string =>
+  engine.nodes.find(({ ID }) => ID === place)?.Description?.Hostname ?? place;
+
 /** Skep would take a volume for new, because it cannot see the host that has it. */
 export function refuseUnseenData(scene: Scene): void {
-  const { spec, own, engine, empty, volumes } = scene;
+  const { spec, own, empty, volumes } = scene;
   for (const old of own) {
     const entry = old.mounts
       .flatMap((mount) => entryOf(spec, mount) ?? [])
@@ -46,7 +50,7 @@ export function refuseUnseenData(scene: Scene): void {
       );
     const place = old.places.find((one) => cellAt(scene, one) === undefined);
     if (entry === undefined || place === undefined) continue;
-    const host = engine.nodes.find(({ ID }) => ID === place)?.Description?.Hostname ?? place;
+    const host = hostAt(scene, place);
     throw refusal(
       `${titleOf(old)} has the Docker volume ${entry.adopt} on ${host}, and no cell of Skep answers there`,
       `install Skep on ${host}, or bring its cell back. To begin without that data: --empty ${entry.name}`,
@@ -74,6 +78,8 @@ export function refuseTakeOver(scene: Scene, plan: ApplicationPlan): void {
       if (mount.isVolume) refuseVolume(scene, plan, old, mount);
       else refuseFolder(scene, plan, old, mount);
   }
+  const proxy = bypassOf(scene);
+  if (proxy !== undefined && !proxy.isMesh) throw refusal(proxy.text, proxy.hint);
   const ours = own.flatMap(({ names }) => names);
   for (const { cellId, volumes } of survey.cells) {
     for (const { name, users, set } of volumes) {
@@ -90,6 +96,25 @@ export function refuseTakeOver(scene: Scene, plan: ApplicationPlan): void {
         );
     }
   }
+}
+
+/** Visitors of a host that is no edge host would still get the old proxy, and that would find nothing behind it. */
+function bypassOf(scene: Scene) {
+  const { spec, others, engine, edgeHosts } = scene;
+  const proxies = spec.routes.length === 0 ? [] : others.filter(({ ports }) => ports.includes('80/tcp') || ports.includes('443/tcp'));
+  for (const proxy of proxies) {
+    const isMesh = proxy.service?.Spec.EndpointSpec?.Ports?.some(isIngress) === true;
+    const places = isMesh ? engine.nodes.map(({ ID }) => ID) : proxy.places;
+    const hosts = places.map((place) => cellAt(scene, place)?.cellId ?? hostAt(scene, place)).sort();
+    const missed = hosts.filter((host) => !edgeHosts.includes(host));
+    if (missed.length === 0) continue;
+    return {
+      isMesh,
+      text: `${titleOf(proxy)} takes visitors on ${missed.join(', ')}, where Skep serves no routes, so they would get errors`,
+      hint: `serve routes there too: skep route edge ${[...edgeHosts, ...missed].join(' ')}`,
+    };
+  }
+  return undefined;
 }
 
 function refuseVolume(scene: Scene, plan: ApplicationPlan, old: Old, mount: OldMount): void {
@@ -196,7 +221,10 @@ export function takeOverLines(scene: Scene): string[] {
   ];
 }
 
-function warningsOf({ spec, others }: Scene, up: readonly Old[]): string[] {
+function warningsOf(scene: Scene, up: readonly Old[]): string[] {
+  const { spec, others } = scene;
+  // The routing mesh answers on every node, and visitors may know only some of them.
+  const proxy = bypassOf(scene);
   const callers = up.flatMap((old) => {
     const names = others
       .filter(
@@ -223,5 +251,5 @@ function warningsOf({ spec, others }: Scene, up: readonly Old[]): string[] {
       ? `the folders of ${titleOf(old)} are copied. If you go back, it lacks what the new one has written.`
       : [],
   );
-  return [...callers, ...scattered, ...copied];
+  return [...(proxy ? [`${proxy.text}. If any come there, ${proxy.hint}`] : []), ...callers, ...scattered, ...copied];
 }

@@ -51,7 +51,7 @@ function sceneOf(
     spec.services.map(({ name }) => name),
   );
   const survey = { cells: [{ cellId, hostname: 'here', nodeId: 'n', volumes: [] }], silent: [] };
-  return { spec, engine, ...found, survey, volumes: [], empty: [], deletesData: false, since: 1_000 };
+  return { spec, engine, ...found, survey, edgeHosts: [], volumes: [], empty: [], deletesData: false, since: 1_000 };
 }
 
 const turns = ({ own }: Scene) => Object.fromEntries(own.map((old) => [old.key, turnOf(spec, old)]));
@@ -106,6 +106,10 @@ test('it refuses whatever would leave data behind, or let two write', () => {
   expect(refusing(sceneOf([files]), { services })).toThrow('the new one would run on b');
   const volume = { ...newVolume({ domain: 'shop', name: 'data' }, 0, () => 'x'), isNew: false };
   expect(refusing({ ...sceneOf([db]), volumes: [volume] })).toThrow('shop/data has other data');
+  const Ports = [{ TargetPort: 80, PublishedPort: 80, PublishMode: 'host' }];
+  const behindProxy = sceneOf([oldService('traefik', {}, { EndpointSpec: { Ports } })]);
+  expect(refusing(behindProxy)).toThrow('takes visitors on a, where Skep serves no routes');
+  expect(refusing({ ...behindProxy, edgeHosts: ['a'] })).not.toThrow();
   const set = { id: 's', volumeId: 'v', domain: 'shop', name: 'data' };
   const volumes = [{ name: 'shop_data', isPlain: true, isAwaited: false, set, users: [{ name: 'backup' }] }];
   const survey = { cells: [{ cellId, hostname: 'here', nodeId: 'n', volumes }], silent: [] };
