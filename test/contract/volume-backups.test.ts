@@ -151,6 +151,11 @@ const listed = async () =>
   );
 const snapshotCount = (): number => fs.readdirSync(join(repository.target, 'snapshots')).length;
 
+async function withTmpfs(folder: string, options: string, work: () => Promise<void>): Promise<void> {
+  execFileSync('mount', ['-t', 'tmpfs', '-o', options, 'tmpfs', folder]);
+  await work().finally(() => execFileSync('umount', [folder]));
+}
+
 describe('a backup', () => {
   test.each([false, true])(
     'holds the last write before the pause, and retention thins it out (snapshots: %s)',
@@ -176,6 +181,17 @@ describe('a backup', () => {
       expect((await folders().read(set.id))?.isComplete).toBe(false);
     },
   );
+
+  test('holds files on another device, as overlayfs and subvolumes of btrfs have them, and so does an export', async () => {
+    const inner = join(data, 'inner');
+    fs.mkdirSync(inner);
+    await withTmpfs(inner, 'rw', async () => {
+      write('inner/file', 'rows');
+      expect((await backUp()).backup.bytes).toBe('first'.length + 'rows'.length);
+      await files.mirror(data, join(root, 'mirror'), undefined, signal);
+      expect(fs.readFileSync(join(root, 'mirror/inner/file'), 'utf8')).toBe('rows');
+    });
+  });
 
   test('that reaches the limit of the pause offers no live pass, and runs the last command', async () => {
     const failing = backUp({
@@ -231,6 +247,12 @@ describe('a target', () => {
     fs.rmSync(repository.target, { recursive: true });
     await expect(backUp()).rejects.toThrow('holds no repository');
     expect(fs.existsSync(repository.target)).toBe(false);
+  });
+
+  test('that is read-only says why it may be', async () => {
+    await withTmpfs(join(root, 'backups'), 'ro', async () => {
+      await expect(backUp({ mayCreate: true })).rejects.toThrow('Under systemd');
+    });
   });
 
   test('that refuses the password says so', async () => {

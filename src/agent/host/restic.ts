@@ -169,11 +169,11 @@ class Restic implements OpenRepository {
 
   async pass(folder: string, { notes, parent, of, onProgress, signal }: PassOptions): Promise<Pass> {
     const time = (at: number): string => new Date(at).toISOString().slice(0, 23).replace('T', ' ');
+    // With --one-file-system, restic would skip all files on overlayfs, and every subvolume on btrfs.
     const args = [
       'backup',
       '--json',
       '--host=skep',
-      '--one-file-system',
       parent === undefined ? '--force' : `--parent=${parent}`,
       ...(typeof of === 'string' ? [] : ['--ignore-inode', '--ignore-ctime', `--time=${time(of.copy)}`]),
       ...tagsOf(notes).map((tag) => `--tag=${tag}`),

@@ -14,7 +14,7 @@ const tickMs = 20;
 const vanished = 24;
 const tarFlags = ['--numeric-owner', '--xattrs', '--xattrs-include=*', '--acls', '--file=-'];
 const rsyncFlags = [
-  '-aHAXSx',
+  '-aHAXS',
   '--numeric-ids',
   '--delete',
   '--inplace',
@@ -39,7 +39,7 @@ export function volumeFiles(clock: Clock): VolumeFiles {
       return at;
     },
     async markWritten(folder, since, signal) {
-      const find = [folder, '-ignore_readdir_race', '-xdev', '-type', 'f', '-newerct', after(since)];
+      const find = [folder, '-ignore_readdir_race', '-type', 'f', '-newerct', after(since)];
       const found: string[] = [];
       const split = inLines((line) => found.push(line), '\0');
       const onOutput = async (chunk: Buffer): Promise<void> => {
