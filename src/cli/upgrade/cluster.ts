@@ -145,7 +145,8 @@ function explain(cli: Cli, order: UpgradeOrder, { version, action }: ClusterUpgr
     });
   }
   if (order.done.length > 0) {
-    const how = action === 'rollback' ? 'does not run' : 'runs';
+    const [runs, does] = order.done.length === 1 ? ['runs', 'does'] : ['run', 'do'];
+    const how = action === 'rollback' ? `${does} not run` : runs;
     cli.note(`${plural(order.done.length, 'host')} ${how} ${version} already: nothing to do there`);
   }
   for (const server of order.unreachable) {
