@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
 import type { BackupTarget } from '../../model/backup-target.ts';
 import type { Backup, BackupKeys, Retention, Writer } from '../../model/volume-backup.ts';
+import { readOnlyPlaces } from './volume-doctor.ts';
 
 /**
  * Every pass is written as unfinished. It becomes a backup only when the cell knows that nothing wrote meanwhile. So
@@ -153,6 +154,7 @@ const failures = [
     'ResourceNotFound',
     'holds no repository. Is its disk mounted?',
   ],
+  [/create repository.*read-only file system/, 'InvalidRequest', `is read-only. ${readOnlyPlaces}`],
 ] as const;
 
 /** Why restic has failed, from the end of its standard error and from the log of ssh. */

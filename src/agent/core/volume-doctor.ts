@@ -2,6 +2,8 @@
 import { type Check, check, type Found } from '../../api/core/doctor-shapes.ts';
 import { sizeOf } from '../../api/core/words.ts';
 
+export const readOnlyPlaces = 'Under systemd the agent cannot write below /home, /root, /usr and /etc';
+
 export interface VolumeFolderFacts {
   readonly path: string;
   readonly isReadOnly: boolean;

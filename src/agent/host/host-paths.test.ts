@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -28,4 +28,9 @@ test('links are resolved, but a link that a container could plant allows nothing
     true,
     false,
   ]);
+});
+
+test('under systemd the agent sees the same /tmp and /var/tmp as the engine and the admin', () => {
+  const unit = readFileSync(new URL('../../../packaging/skep.service', import.meta.url), 'utf8');
+  expect(unit).not.toMatch(/^(PrivateTmp|DynamicUser|TemporaryFileSystem)=/m);
 });

@@ -3,6 +3,7 @@ import { chmod, mkdir, opendir, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve as tidy } from 'node:path';
 import { errnoOf } from '../../base/core/errno.ts';
 import { engineSockets, isWithin, timeFiles } from '../../model/host-mounts.ts';
+import { readOnlyPlaces } from '../core/volume-doctor.ts';
 import type { HostPaths, ResolvedPath } from '../volumes/host-paths.ts';
 
 interface Settings {
@@ -67,6 +68,11 @@ async function resolve(path: string): Promise<ResolvedPath> {
 /** With Docker's mode, whatever the umask of the agent is. A link that leads nowhere is not followed. */
 async function makeFolder(path: string): Promise<void> {
   if ((await resolve(dirname(path))).inode === undefined) await makeFolder(dirname(path));
-  await mkdir(path);
+  await mkdir(path).catch((error: unknown) => {
+    if (errnoOf(error) !== 'EROFS') throw error;
+    throw new Error(
+      `${path} does not exist on the host. Create it, because its place is read-only. ${readOnlyPlaces}`,
+    );
+  });
   await chmod(path, 0o755);
 }
