@@ -163,11 +163,13 @@ export class Ledger {
 
   /** What has counted stays as its containers left it, and its volume names it. */
   #checkKept(setId: string, { name, volumeId, cellId, rows }: Counted): void {
-    if (this.burnt.has(setId) || this.#doomed.has(setId) || this.#doomed.has(volumeId)) return;
+    if (this.#doomed.has(setId) || this.#doomed.has(volumeId)) return;
     const set = this.#setOn(cellId, setId);
     const volume = this.volumes.get(name);
     const what = `${setId} on ${cellId} has counted as ${name}, and`;
-    if (set?.label.isComplete !== true) this.#cluster.fail(`${what} is deleted without an operator`);
+    if (this.burnt.has(setId)) {
+      if (set !== undefined) this.#cluster.fail(`${what} is made again after the loss of its disk`);
+    } else if (set?.label.isComplete !== true) this.#cluster.fail(`${what} is deleted without an operator`);
     else if ((set.files.get(file) ?? '') !== rows) this.#cluster.fail(`${what} is overwritten`);
     else if (volume?.data !== setId && !volume?.sets.some(({ id, kind }) => id === setId && kind === 'aside'))
       this.#cluster.fail(`${what} is not kept aside`);
@@ -228,6 +230,8 @@ export class Ledger {
       .split(' ')
       .filter((row) => !has.has(row) && (this.#writtenAt[Number(row)] ?? 0) < at);
     if (this.#doomed.has(data)) this.#cluster.fail(`${data} counts as ${name}, but was removed`);
+    // The folder of a new volume may be made again, until it has counted.
+    if (set !== undefined && !this.#counted.has(data)) this.burnt.delete(data);
     if (!this.burnt.has(data)) {
       if (set?.label.isComplete !== true)
         this.#cluster.fail(`${data} counts as ${name}, but is not complete`);
