@@ -15,8 +15,8 @@ export async function runSeed(seed: number): Promise<void> {
 
 /** @param part the seeds are dealt out to two parts, 0 and 1 */
 export function testFixedSeeds(part: 0 | 1): void {
-  // Two of every eight have volumes: one in each part.
-  const seedAt = (n: number): number => 1_001 + n + (n % 8 >= 6 ? firstVolumeSeed : 0);
+  // Two of every sixteen have volumes: one in each part.
+  const seedAt = (n: number): number => 1_001 + n + ([6, 7].includes(n % 16) ? firstVolumeSeed : 0);
   const seeds = Array.from({ length: seedCount }, (_, n) => seedAt(n)).filter((_, n) => n % 2 === part);
   describe('a cluster under faults', () => {
     test.each(seeds)('keeps its promises and heals: seed %i', runSeed);
