@@ -73,6 +73,8 @@ export class ApplicationWorld {
   readonly stopped: string[] = [];
   /** The `VOLUME`s of images. Undefined: no cell has it. The cells have all other images, and those declare none. */
   readonly imageVolumes = new Map<string, string[] | undefined>();
+  /** So many of the next questions about an image get no answer. */
+  missedImageQuestions = 0;
   readonly #seen = new Set<string>();
   readonly #context: ApiContext;
   #term = new AbortController();
@@ -85,6 +87,7 @@ export class ApplicationWorld {
       lateCells: () => [],
       // Nobody listens on any port.
       openStream: async (_cellId, request) => {
+        if (request.kind === 'image' && this.missedImageQuestions-- > 0) throw new Error('the cell is busy');
         const { left, right } = socketPair();
         const answer = request.kind === 'image' ? { held: this.#held(request.image) } : { taken: [] };
         await right.send(packFrame('stdout', Buffer.from(JSON.stringify(answer))));

@@ -34,7 +34,7 @@ test('it gets a volume that stays through an update, also when nobody can ask th
 
 test('an image that no cell has: the plan says what is at stake, and only an update adds the volume', async () => {
   const world = await worldWith(undefined);
-  expect((await world.plan(shopOf())).warnings.join()).toContain('no cell has the image of db yet');
+  expect((await world.plan(shopOf())).warnings.join()).toContain('cannot see the VOLUMEs of the image of db');
   await world.up(shopOf());
   world.imageVolumes.set('db:1', ['/data']);
   expect(await world.plan(shopOf())).toMatchObject({
@@ -44,6 +44,13 @@ test('an image that no cell has: the plan says what is at stake, and only an upd
   expect((await world.plan(shopOf({ memoryMb: 64 }))).services[0]?.deletes).toEqual(['/data']);
   await world.up(shopOf({ memoryMb: 64 }));
   expect(world.lrp('db')?.mounts).toEqual([own]);
+});
+
+test('a cell that is busy for a moment is asked again', async () => {
+  const world = await worldWith(['/data']);
+  // Both cells miss the question about the digest, and the first one about the folders.
+  world.missedImageQuestions = 4;
+  expect((await world.plan(shopOf())).volumes).toMatchObject([{ name: own.volume, action: 'create' }]);
 });
 
 test('a tmpfs at the path does without a volume, and an update has nothing to delete', async () => {

@@ -16,8 +16,11 @@ import { type Comparing, compareServices, type ServiceChange } from './compare-s
 import { ownLrp } from './records.ts';
 
 type VolumeMount = ReturnType<typeof volumeMounts>[number];
-/** The `VOLUME`s of an image. Undefined: no cell has it. */
+/** The `VOLUME`s of an image. Undefined: no cell that answered has it. */
 type Declared = readonly string[] | undefined;
+
+/** A cell has only a second for its answer, and data depends on it. */
+const triesMax = 3;
 
 interface Compared {
   /** With the mounts that the images ask for. */
@@ -75,9 +78,14 @@ async function askImage(
   const { state } = context.replica;
   const image = imageToRun({ image: lrp.image, imageDigest: digests[lrp.guid] });
   const runner = runningImages(state, lrp).find(([, running]) => running === image)?.[0];
-  const held = await context.images.held(runner ? [runner] : askable(context, state), image, signal);
-  const found = [...held.values()].filter((one) => one !== undefined);
-  return found.length === 0 ? undefined : found.flatMap(({ volumes }) => volumes);
+  let silent = runner ? [runner] : askable(context, state);
+  for (let tries = 0; tries < triesMax && silent.length > 0; tries++) {
+    const held = await context.images.held(silent, image, signal);
+    const found = [...held.values()].filter((one) => one !== undefined);
+    if (found.length > 0) return found.flatMap(({ volumes }) => volumes);
+    silent = silent.filter((cellId) => !held.has(cellId));
+  }
+  return undefined;
 }
 
 /** The mounts that the service has for its image so far. They stay, even if no cell can be asked now. */
@@ -144,7 +152,7 @@ function warningsOf(
   });
   if (unknown.length === 0) return atStake;
   return [
-    `no cell has the image of ${unknown.join(', ')} yet, so Skep cannot see its VOLUMEs. Data in one that the file does not list under \`volumes\` is lost when an instance is replaced`,
+    `Skep cannot see the VOLUMEs of the image of ${unknown.join(', ')}: no cell that answered has it yet. Data in a VOLUME that the file does not list under \`volumes\` is lost when an instance is replaced`,
     ...atStake,
   ];
 }

@@ -43,6 +43,11 @@ test.each<[string, Partial<OutlookFacts>, string[]]>([
     ['no cell has image web:2, and its registry gave none: manifest unknown'],
   ],
   [
+    'no cell answers',
+    { held: held({}), found: { reason: 'silent' } },
+    ['no cell said whether it has image web:2, and its registry gave none: silent'],
+  ],
+  [
     'the registry is away, and a cell has it',
     { held: held({ a: has('1') }), found: { reason: 'silent' } },
     [],

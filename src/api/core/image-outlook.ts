@@ -95,7 +95,8 @@ function differing({ after, held }: OutlookFacts): string | undefined {
 function nowhere({ after, held, found }: OutlookFacts): string | undefined {
   const isSomewhere = [...held.values()].some((image) => image !== undefined);
   if (isSomewhere || found === undefined || 'digest' in found) return undefined;
-  return `no cell has image ${after.image}, and its registry gave none: ${found.reason}`;
+  const has = held.size === 0 ? 'said whether it has' : 'has';
+  return `no cell ${has} image ${after.image}, and its registry gave none: ${found.reason}`;
 }
 
 function unfit({ after, held, found, platforms }: OutlookFacts): string | undefined {
