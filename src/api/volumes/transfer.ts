@@ -37,6 +37,9 @@ export interface Arrival {
 type Job = Pick<RunningJob, 'context' | 'signal' | 'volumes' | 'save' | 'progress'>;
 
 const setIdLength = 16;
+/** A cell that returns is present as soon as one server hears it. Its link to this server may come seconds later. */
+const linkWaitMs = 10_000;
+const linkRetryMs = 250;
 
 /** The new sets are spares in the records from the beginning, so none is ever left unnamed on a disk. */
 export async function withTransfer<T>(
@@ -161,9 +164,17 @@ export class Transfer {
 
   async #ask(cellId: CellId, ask: SendAsk | ReceiveAsk): Promise<void> {
     const { context, signal } = this.#job;
-    const socket = await context.dispatcher.openStream(cellId, { kind: 'volume', ask }, { signal });
-    this.#wires.set(cellId, new CopyWire(socket, context.clock));
-    signal.throwIfAborted();
+    const { dispatcher, clock, replica } = context;
+    for (const giveUpAt = clock.monotonic() + linkWaitMs; ; await clock.sleep(linkRetryMs, signal)) {
+      try {
+        const socket = await dispatcher.openStream(cellId, { kind: 'volume', ask }, { signal });
+        this.#wires.set(cellId, new CopyWire(socket, clock));
+        return signal.throwIfAborted();
+      } catch (error) {
+        const mayPass = error instanceof SkepError && error.code === 'Unavailable';
+        if (!mayPass || !replica.state.cells.has(cellId) || clock.monotonic() >= giveUpAt) throw error;
+      }
+    }
   }
 
   async #with<T>(cellId: CellId, work: (wire: CopyWire) => Promise<T>): Promise<T> {

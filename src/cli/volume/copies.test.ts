@@ -4,6 +4,7 @@ import { buildDrained, buildTask } from '../../../test/kit/builders.ts';
 import { copyWorld } from '../../../test/kit/copy-world.ts';
 import { buildVolume, mountOf } from '../../../test/kit/volume-play.ts';
 import { standbyCopyOf } from '../../api/core/standby.ts';
+import { SkepError } from '../../base/core/errors.ts';
 import type { CellId, TaskGuid } from '../../model/ids.ts';
 import type { DataSet } from '../../model/volume.ts';
 import { cellSpecKey, rosterKey, taskKey, volumeKey } from '../../store/core/keys.ts';
@@ -285,4 +286,16 @@ describe('a takeover', () => {
     expect([await run.code, world.volume().home, world.volume('wal').home]).toEqual([4, 'a', 'a']);
     expect(run.err.text).toContain(said);
   });
+});
+
+test('a move waits for the link of a cell that has just returned', async () => {
+  const world = await copyWorld();
+  const { b } = world.cells;
+  const { openStream } = b;
+  b.openStream = () => {
+    b.openStream = openStream;
+    throw new SkepError('Unavailable', 'the link of cell b ended before it opened the stream');
+  };
+  await world.skep('volume move data b');
+  expect(world.volume().home).toBe('b');
 });
