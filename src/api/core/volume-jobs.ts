@@ -21,12 +21,15 @@ export function withoutJob(volume: Volume): Volume {
 /** Throws while the volume is busy. */
 export const withJob = (volume: Volume, job: VolumeJob): Volume => ({ ...withoutJob(volume), job });
 
-/** The hold goes with the job. */
+/** The hold goes with the job. It stays when the volume would begin empty in the place of its backup. */
 export function jobEnded(volume: Volume, end: Omit<JobEnd, 'id'>): Volume {
   const { job, hold: _lifted, ...rest } = volume;
   if (job === undefined) return volume;
+  const lacksData = job.kind === 'restore' && end.outcome === 'failed' && volume.isNew === true;
+  const text = `its restore failed. Restore it again, or let it begin empty: skep volume cancel ${volumeText(volume)}`;
   return {
     ...rest,
+    ...(lacksData && { hold: { text, since: end.at } }),
     ended: { ...volume.ended, [job.kind]: { ...end, id: job.id, text: clipReason(end.text) } },
   };
 }

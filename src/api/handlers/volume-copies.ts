@@ -82,7 +82,16 @@ export const cancelVolumeJob: Handler<'cancelVolumeJob'> = async (context, { par
   const text = volumeText(params);
   const [volume] = await changeVolumes(context, call, [params], {
     change(one) {
-      const { job } = one;
+      const { job, hold, ...idle } = one;
+      const failed = job === undefined && hold !== undefined ? one.ended?.['restore'] : undefined;
+      if (failed !== undefined) {
+        const restore = {
+          ...failed,
+          outcome: 'cancelled',
+          text: `${call.actor} let it begin empty`,
+        } as const;
+        return { ...idle, ended: { ...one.ended, restore } };
+      }
       if (job === undefined)
         throw refusal(
           `no job runs on volume ${text}`,
@@ -95,10 +104,12 @@ export const cancelVolumeJob: Handler<'cancelVolumeJob'> = async (context, { par
         );
       return job.cancelledBy === undefined ? { ...one, job: { ...job, cancelledBy: call.actor } } : one;
     },
-    line: ({ job }) =>
-      job && { type: 'volume.changed', message: `its ${jobNouns[job.kind]} is to be cancelled` },
+    line: ({ job }) => ({
+      type: 'volume.changed',
+      message: `its ${jobNouns[job?.kind ?? 'restore']} is to be cancelled`,
+    }),
   });
-  const { id = '', kind = 'move' } = volume?.job ?? {};
+  const { id = '', kind = 'restore' } = volume?.job ?? { id: volume?.ended?.['restore']?.id };
   return { job: id, text: jobNouns[kind] };
 };
 

@@ -4,9 +4,10 @@ import { buildDrained, buildTask } from '../../../test/kit/builders.ts';
 import { copyWorld } from '../../../test/kit/copy-world.ts';
 import { buildVolume, mountOf } from '../../../test/kit/volume-play.ts';
 import { standbyCopyOf } from '../../api/core/standby.ts';
+import { jobEnded } from '../../api/core/volume-jobs.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId, TaskGuid } from '../../model/ids.ts';
-import type { DataSet } from '../../model/volume.ts';
+import { type DataSet, newVolume, type Volume } from '../../model/volume.ts';
 import { cellSpecKey, rosterKey, taskKey, volumeKey } from '../../store/core/keys.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
@@ -298,4 +299,21 @@ test('a move waits for the link of a cell that has just returned', async () => {
   };
   await world.skep('volume move data b');
   expect(world.volume().home).toBe('b');
+});
+
+test('a new volume whose restore has failed starts nothing until an operator says so', async () => {
+  const backup = { id: 'a1b2c3d4', at: 0, volume: 'default/old', bytes: 1, writers: [] };
+  const job = { kind: 'restore', id: 'j1', since: 0, to: 'a' as CellId, backup, isForeign: true } as const;
+  const failed = (volume: Volume) => jobEnded({ ...volume, job }, { at: 1, outcome: 'failed', text: 'gone' });
+  const fresh = newVolume({ domain: 'default', name: 'fresh' }, 0, () => 'id1');
+  expect(failed({ ...fresh, isNew: undefined }).hold).toBeUndefined();
+  expect(failed(fresh).hold?.text).toContain('skep volume cancel fresh');
+
+  const world = await copyWorld();
+  await world.put(volumeKey(fresh), failed(fresh));
+  expect(await world.skep('volume cancel fresh')).toMatchObject({
+    code: 0,
+    text: expect.stringContaining('The restore of fresh is cancelled.'),
+  });
+  expect(world.volume('fresh')).not.toHaveProperty('hold');
 });
