@@ -34,7 +34,7 @@ export interface Besides {
   readonly isReplanned?: boolean;
   /** What is applied then, if that allows more than the plan had. */
   readonly applied?: (plan: ApplicationPlan) => Wish;
-  /** Printed after a plan with changes. */
+  /** Printed after the plan. */
   readonly lines?: readonly string[];
 }
 
@@ -54,7 +54,11 @@ export async function planAndApply(
   const plan = (await besides?.amend(first)) ?? first;
   const lines = plan.hasChanges
     ? [...applicationPlanLines(plan, cli.paint), ...(besides?.lines ?? [])]
-    : [`${name} runs this already: there is nothing to do.`, ...warningLines(plan, cli.paint)];
+    : [
+        `${name} runs this already: there is nothing to do.`,
+        ...warningLines(plan, cli.paint),
+        ...(besides?.lines ?? []),
+      ];
   if (flags.plan === true) {
     if (isData(cli)) await printData(cli, plan);
     else for (const line of lines) cli.print(line);

@@ -11,7 +11,8 @@ import { buildImages } from './build.ts';
 import { printFindings } from './check.ts';
 import { fillVolumes, refuseUnknownRefill } from './fill.ts';
 import type { Loaded } from './load.ts';
-import { takeOver, warnOfOld } from './take-over.ts';
+import { warnOfOld } from './old-scene.ts';
+import { takeOver } from './take-over.ts';
 
 export interface UpFlags extends ApplyFlags {
   readonly pull?: boolean;

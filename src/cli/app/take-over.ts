@@ -4,7 +4,6 @@
  */
 
 import type { ApplicationPlan } from '../../api/core/application-shapes.ts';
-import type { Project } from '../../app/core/read/project.ts';
 import type { Old } from '../../app/core/take-over/old.ts';
 import {
   inOneStep,
@@ -15,96 +14,35 @@ import {
   withoutPorts,
 } from '../../app/core/take-over/order.ts';
 import {
+  outgrown,
   refuseTakeOver,
-  refuseUnseenData,
   type Scene,
   takeOverLines,
-  titleOf,
   wayBack,
 } from '../../app/core/take-over/review.ts';
-import { pause, withDeadline } from '../../base/clock.ts';
+import { pause } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { routeName } from '../../model/route.ts';
 import type { Cli } from '../cli.ts';
+import { logs } from '../commands/logs.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { whyLines } from '../core/prose.ts';
 import { settledRoutes } from '../route/outcome.ts';
-import { type ApplyFlags, type Besides, planAndApply, type Wish } from './apply.ts';
+import { planAndApply, type Wish } from './apply.ts';
 import { applicationIfAny } from './find.ts';
 import { followApply } from './follow.ts';
 import { applyTimeoutMs } from './follow-flags.ts';
+import { type Move, sceneOf, surveyDeadlineMs, surveyOf } from './old-scene.ts';
 import { OldServices } from './old-services.ts';
 
 const lookEveryMs = 300;
-/** `skep up` does not wait longer for an engine that it may not need. */
-const glanceMs = 3_000;
-const surveyDeadlineMs = 30_000;
 /** Requests that the old proxy has taken must end. */
 const drainMs = 3_000;
 const certificateMs = 120_000;
 /** Swarm's nodes give up a port some seconds after its service. */
 const portMs = 45_000;
-
-export interface Move {
-  readonly project: Project;
-  readonly wish: Wish & { readonly spec: ApplicationSpec };
-  readonly flags: ApplyFlags;
-  readonly besides: Besides;
-}
-
-function surveyOf({ client, signal }: Cli, { volumes }: ApplicationSpec) {
-  const body = { volumes: volumes.flatMap(({ adopt, driver }) => (driver ? [] : (adopt ?? []))) };
-  return client.call('surveyEngines', { body }, { signal, deadlineMs: surveyDeadlineMs });
-}
-
-async function sceneOf(cli: Cli, { wish, flags }: Move, found: Awaited<ReturnType<OldServices['look']>>) {
-  const { spec, empty = [] } = wish;
-  const { rows: volumes } = await cli.client.call(
-    'listVolumes',
-    { query: { domain: spec.name } },
-    { signal: cli.signal },
-  );
-  const view = await applicationIfAny(cli, spec.name);
-  const since =
-    view === undefined || view.state === 'down' ? cli.io.clock.now() : (view.history.at(-1)?.at ?? 0);
-  const survey = await surveyOf(cli, spec);
-  const { edge } = await cli.client.call('listRoutes', { query: {} }, { signal: cli.signal });
-  const scene: Scene = {
-    edgeHosts: edge.hosts.map(({ cellId }) => cellId),
-    ...found,
-    spec,
-    survey,
-    volumes,
-    empty,
-    deletesData: flags.deleteData === true,
-    since,
-  };
-  refuseUnseenData(scene);
-  return {
-    scene,
-    hasWorked: view?.state !== 'down' && view?.history.some(({ outcome }) => outcome === 'done') === true,
-  };
-}
-
-/** For `skep up` without the flag. A machine without Docker has nothing to say. */
-export async function warnOfOld(cli: Cli, move: Move): Promise<void> {
-  const { spec } = move.wish;
-  const late = () => new SkepError('Timeout', 'the engine does not answer');
-  const found = await withDeadline(cli.io.clock, glanceMs, cli.signal, late, (signal) =>
-    new OldServices({ ...cli, signal }, move.project, spec).look(),
-  ).catch(() => undefined);
-  const names = found?.own.filter(({ isUp }) => isUp).map(titleOf) ?? [];
-  if (found === undefined || (names.length === 0 && found.elsewhere === undefined)) return;
-  cli.warn(
-    escapeText(
-      `Docker still runs ${names.join(', ') || `the stack ${spec.name}`}. Without --take-over both would run, and a new service waits while an old one has its volume.`,
-    ),
-  );
-  if (names.length > 0) await sceneOf(cli, move, found);
-}
 
 /** Returns the exit status. */
 export async function takeOver(cli: Cli, move: Move): Promise<number> {
@@ -129,7 +67,7 @@ export async function takeOver(cli: Cli, move: Move): Promise<number> {
     );
   const { scene, hasWorked } = await sceneOf(cli, move, found);
   const run = new TakeOver(cli, move, scene, olds);
-  const mayGoBack = !hasWorked || scene.own.some(({ isUp }) => isUp);
+  const mayGoBack = (!hasWorked || scene.own.some(({ isUp }) => isUp)) && outgrown(scene).length === 0;
   let code: number;
   try {
     code = await run.all();
@@ -153,6 +91,9 @@ export async function takeOver(cli: Cli, move: Move): Promise<number> {
   return code;
 }
 
+/** Standard output has the result of the first apply. */
+const asideOf = (cli: Cli): Cli => ({ ...cli, format: 'table', print: cli.note });
+
 class TakeOver {
   hasBegun = false;
   readonly #cli: Cli;
@@ -166,7 +107,7 @@ class TakeOver {
     this.#move = move;
     this.#scene = scene;
     this.#olds = olds;
-    this.#spec = withOrder(scene.spec, move.project, scene.own);
+    this.#spec = withOrder(scene.spec, move.project, scene.own.some(({ isUp }) => isUp) ? scene.own : []);
   }
 
   #up(...turns: readonly Turn[]): Old[] {
@@ -182,6 +123,10 @@ class TakeOver {
     const rest = this.#up('volume', 'last');
     if (rest.length > 0) await this.#cli.io.clock.sleep(drainMs, this.#cli.signal);
     await this.#olds.stop(rest);
+    // The order and the pace of the move are not in the file, so the next plan would show them as changes.
+    const quiet: Cli = { ...this.#cli, flags: { ...this.#cli.flags, quiet: true }, note: () => undefined };
+    if ((await this.#applyAgain(this.#scene.spec, 'the end of the move', [], quiet)) !== exitCodes.done)
+      return exitCodes.partial;
     this.#cli.note(
       `Skep has taken ${this.#spec.name} over. Do not deploy the old one again: it would write to the same volumes.`,
     );
@@ -308,23 +253,31 @@ class TakeOver {
   async #handOverPorts(): Promise<number> {
     const holders = this.#up('port');
     if (holders.length === 0) return exitCodes.done;
-    const { name } = this.#spec;
-    const { project, wish, flags } = this.#move;
     const steady: Cli = { ...this.#cli, signal: new AbortController().signal };
-    const body = { ...wish, refill: [], pull: false, spec: inOneStep(this.#spec) };
-    const limits = { signal: steady.signal, deadlineMs: surveyDeadlineMs };
-    await new OldServices(steady, project, this.#spec).stop(holders);
-    await this.#untilFree(body, holders, steady);
-    const { basis } = await steady.client.call('planApplication', { params: { name }, body }, limits);
-    const applied = { ...body, basis, message: 'the ports of the old services' };
-    const { id } = await steady.client.call('applyApplication', { params: { name }, body: applied }, limits);
-    const waiting = { detach: false, timeout: flags.timeout ?? applyTimeoutMs };
-    return id === undefined ? exitCodes.done : await followApply(this.#aside, name, id, waiting);
+    await new OldServices(steady, this.#move.project, this.#spec).stop(holders);
+    return await this.#applyAgain(inOneStep(this.#spec), 'the ports of the old services', holders, steady);
   }
 
-  /** Standard output has the result of the first apply. */
-  get #aside(): Cli {
-    return { ...this.#cli, format: 'table', print: this.#cli.note };
+  async #applyAgain(
+    spec: ApplicationSpec,
+    message: string,
+    stopped: readonly Old[],
+    cli: Cli,
+  ): Promise<number> {
+    const { wish, flags } = this.#move;
+    const [params, body] = [{ name: spec.name }, { ...wish, refill: [], pull: false, spec }];
+    const limits = { signal: cli.signal, deadlineMs: surveyDeadlineMs };
+    await this.#untilFree(body, stopped, cli);
+    const { basis } = await cli.client.call('planApplication', { params, body }, limits);
+    const { id } = await cli.client.call(
+      'applyApplication',
+      { params, body: { ...body, basis, message } },
+      limits,
+    );
+    const waiting = { detach: false, timeout: flags.timeout ?? applyTimeoutMs };
+    return id === undefined
+      ? exitCodes.done
+      : await followApply(asideOf({ ...cli, signal: this.#cli.signal }), spec.name, id, waiting);
   }
 
   /** No old service with data starts before all containers of Skep have ended. */
@@ -350,7 +303,7 @@ class TakeOver {
               { signal: cli.signal },
             );
       const waiting = { detach: false, timeout: applyTimeoutMs };
-      if (id !== undefined && (await followApply(this.#aside, name, id, waiting)) !== exitCodes.done)
+      if (id !== undefined && (await followApply(asideOf(cli), name, id, waiting)) !== exitCodes.done)
         return this.tellOpen();
       await this.#olds.start(own, since);
       cli.warn(`Docker starts the old ${name} again. Mend the file, and repeat the command.`);
@@ -362,8 +315,17 @@ class TakeOver {
 
   /** Its logs go with it. */
   async #tellOutput(guid: ProcessGuid | undefined): Promise<void> {
-    if (guid !== undefined)
-      for (const line of await whyOf(this.#cli, guid).catch(() => [])) this.#cli.warn(line);
+    if (guid === undefined) return;
+    const { io, warn } = this.#cli;
+    warn(`The last output of ${guid}:`);
+    const aside = { ...asideOf(this.#cli), io: { ...io, stdout: io.stderr } };
+    // One that never crashed has no previous container.
+    for (const previous of [true, false])
+      if (
+        (await logs(aside, [guid], { previous, lines: 10, prefix: true }).catch(() => undefined)) ===
+        exitCodes.done
+      )
+        return;
   }
 
   tellOpen(): void {
@@ -375,9 +337,4 @@ class TakeOver {
     say('To go back:');
     for (const command of wayBack(this.#scene)) say(escapeText(`  ${command}`));
   }
-}
-
-async function whyOf({ client, signal, io, paint }: Cli, guid: ProcessGuid): Promise<string[]> {
-  const why = await client.call('why', { params: { guid }, query: {} }, { signal });
-  return whyLines({ ...why, events: [] }, io.clock.now(), paint, io.offsetMinutes(io.clock.now()));
 }

@@ -58,7 +58,7 @@ export function logsCommand(host: Host): Command {
   return withGlobals(command, ['jsonl']);
 }
 
-async function logs(cli: Cli, names: readonly string[], flags: Flags): Promise<number> {
+export async function logs(cli: Cli, names: readonly string[], flags: Flags): Promise<number> {
   const printer = new LogPrinter(cli, await printerOptionsOf(cli, flags));
   const range = { tail: tailOf(flags), since: sinceOf(cli, flags) };
   const targets: Target[] = [];

@@ -54,7 +54,10 @@ async function moveShop(visitors: Visitors): Promise<void> {
 }
 
 async function moveExtra(visitors: Visitors): Promise<void> {
-  await type(`sed 's/exec sleep 99999/exit 3/' extra.yml >bad.yml; skep up -f bad.yml --take-over --yes`, 1);
+  await type(
+    `sed 's/exec sleep 99999/echo broken; exit 3/' extra.yml >bad.yml; skep up -f bad.yml --take-over --yes`,
+    1,
+  );
   await runs('extra', 8);
   await visitors.report('a move that fails');
   await type('skep up -f extra.yml --take-over --yes');

@@ -29,33 +29,41 @@ export class Visitors {
   readonly faults: string[] = [];
   readonly #rows: string[] = [];
   #visits: Visit[] = [];
+  readonly #open = new Set<Promise<unknown>>();
   #isOver = false;
   readonly #loops = names.map((site) => this.#visit(site));
 
+  /** A request that hangs holds up no other. */
   async #visit(site: Site): Promise<void> {
-    const { host, port, everyMs } = sites[site];
     for (let id = Date.now() % 1e9; !this.#isOver; id++) {
-      const path = site === 'orders' ? `/cgi-bin/order?${id}` : '/';
-      const to = { host: rig.addressOf(`h${1 + (id % 3)}`), port, path, headers: { host }, agent: false };
-      const at = Date.now();
-      const fault = await new Promise<string | undefined>((resolve) => {
-        get({ ...to, signal: AbortSignal.timeout(15_000) }, (answer) => {
-          answer.resume().on('error', () => undefined);
-          answer.on('close', () =>
-            resolve(answer.statusCode === 200 && answer.complete ? undefined : `${answer.statusCode}`),
-          );
-        }).on('error', (error) => resolve(error.message));
-      });
-      this.#visits.push({ site, at, fault: fault && `${to.host}: ${fault}` });
-      if (site === 'orders' && fault === undefined) this.orders.push(id);
-      await sleep(everyMs);
+      const asking: Promise<unknown> = this.#ask(site, id).then(() => this.#open.delete(asking));
+      this.#open.add(asking);
+      await sleep(sites[site].everyMs);
     }
+  }
+
+  async #ask(site: Site, id: number): Promise<void> {
+    const { host, port } = sites[site];
+    const path = site === 'orders' ? `/cgi-bin/order?${id}` : '/';
+    const to = { host: rig.addressOf(`h${1 + (id % 3)}`), port, path, headers: { host }, agent: false };
+    const at = Date.now();
+    const fault = await new Promise<string | undefined>((resolve) => {
+      get({ ...to, signal: AbortSignal.timeout(15_000) }, (answer) => {
+        answer.resume().on('error', () => undefined);
+        answer.on('close', () =>
+          resolve(answer.statusCode === 200 && answer.complete ? undefined : `${answer.statusCode}`),
+        );
+      }).on('error', (error) => resolve(error.message));
+    });
+    this.#visits.push({ site, at, fault: fault && `${to.host}: ${fault}` });
+    if (site === 'orders' && fault === undefined) this.orders.push(id);
   }
 
   /** Waits until all sites answer on every host, and ends a row of the table. */
   async report(step: string, ...mayFail: readonly Site[]): Promise<void> {
     const since = Date.now();
-    const of = (site: Site): Visit[] => this.#visits.filter((one) => one.site === site);
+    const of = (site: Site): Visit[] =>
+      this.#visits.filter((one) => one.site === site).sort((a, b) => a.at - b.at);
     await eventually(`all sites answer after ${step}`, 180_000, async () => {
       for (const site of names) {
         const last = of(site).slice(-9);
@@ -63,6 +71,7 @@ export class Visitors {
         if (bad !== undefined || last.length < 9) throw new Error(`${site}: ${bad?.fault}`);
       }
     });
+    await Promise.all(this.#open);
     const cells = names.map((site) => {
       const failed = of(site).filter(({ fault }) => fault !== undefined);
       if (!mayFail.includes(site))
@@ -87,5 +96,6 @@ export class Visitors {
   async stop(): Promise<void> {
     this.#isOver = true;
     await Promise.all(this.#loops);
+    await Promise.all(this.#open);
   }
 }

@@ -226,7 +226,7 @@ export const containersBack = ({ containers }: Old, since: number): Container[] 
   );
 
 /** The command that starts it again. Docker allows nothing in these names that a shell would read. */
-export function commandBack(old: Old, since: number): string | undefined {
+export function commandBack(old: Old, since: number, waits: boolean): string | undefined {
   const spec = old.service?.Spec;
   if (spec === undefined) {
     const names = containersBack(old, since).map(nameOf);
@@ -237,6 +237,11 @@ export function commandBack(old: Old, since: number): string | undefined {
     (one) =>
       `--publish-add published=${Number(one.PublishedPort)},target=${Number(one.TargetPort)}${one.Protocol === 'udp' ? ',protocol=udp' : ''}`,
   );
+  // Without the time limit it would wait for ever for a service that needs the database to be healthy.
+  const update = 'docker service update';
   const how = spec.Mode?.Global ? `--constraint-rm ${nowhere}` : `--replicas ${Number(had?.replicas)}`;
-  return ports && ['docker service update --detach', how, ...ports, spec.Name].join(' ');
+  return (
+    ports &&
+    [waits ? `timeout 60 ${update} --quiet` : `${update} --detach`, how, ...ports, spec.Name].join(' ')
+  );
 }

@@ -101,7 +101,10 @@ export function refuseTakeOver(scene: Scene, plan: ApplicationPlan): void {
 /** Visitors of a host that is no edge host would still get the old proxy, and that would find nothing behind it. */
 function bypassOf(scene: Scene) {
   const { spec, others, engine, edgeHosts } = scene;
-  const proxies = spec.routes.length === 0 ? [] : others.filter(({ ports }) => ports.includes('80/tcp') || ports.includes('443/tcp'));
+  const proxies =
+    spec.routes.length === 0
+      ? []
+      : others.filter(({ ports }) => ports.includes('80/tcp') || ports.includes('443/tcp'));
   for (const proxy of proxies) {
     const isMesh = proxy.service?.Spec.EndpointSpec?.Ports?.some(isIngress) === true;
     const places = isMesh ? engine.nodes.map(({ ID }) => ID) : proxy.places;
@@ -190,11 +193,16 @@ function whenText({ spec }: Scene, old: Old): string {
 
 /** Those that share nothing with Skep start first, so that visitors find them when the routes go. */
 export function wayBack({ spec, own, since }: Scene): string[] {
-  const commands = (olds: readonly Old[]) => olds.flatMap((old) => commandBack(old, since) ?? []);
+  const commands = (olds: readonly Old[]) =>
+    olds.flatMap((old) => commandBack(old, since, turnOf(spec, old) === 'last') ?? []);
   const early = own.filter((old) => turnOf(spec, old) === 'last');
   const late = commands(own.filter((old) => !early.includes(old)));
   return [...commands(early), [`skep down ${spec.name} --yes`, ...late].join(' && ')];
 }
+
+/** The volumes whose Docker volume no longer has the data that counts. An old service would run on older data. */
+export const outgrown = ({ volumes }: Scene): Volume[] =>
+  volumes.filter(({ adopted, data }) => adopted !== undefined && adopted.set !== data);
 
 export function takeOverLines(scene: Scene): string[] {
   const { spec, own, left } = scene;
@@ -243,6 +251,10 @@ function warningsOf(scene: Scene, up: readonly Old[]): string[] {
       ? `if you go back, Swarm may start the instances of ${titleOf(old)} on other nodes, with other or empty volumes.`
       : [],
   );
+  const older = outgrown(scene).map(
+    (one) =>
+      `if you go back, you get older data: ${volumeText(one)} has left the Docker volume ${one.adopted?.name}.`,
+  );
   const copied = up.flatMap((old) =>
     serviceFor(spec, old)?.lrp.mounts?.some(
       (mount) =>
@@ -251,5 +263,11 @@ function warningsOf(scene: Scene, up: readonly Old[]): string[] {
       ? `the folders of ${titleOf(old)} are copied. If you go back, it lacks what the new one has written.`
       : [],
   );
-  return [...(proxy ? [`${proxy.text}. If any come there, ${proxy.hint}`] : []), ...callers, ...scattered, ...copied];
+  return [
+    ...(proxy ? [`${proxy.text}. If any come there, ${proxy.hint}`] : []),
+    ...callers,
+    ...older,
+    ...scattered,
+    ...copied,
+  ];
 }

@@ -51,7 +51,17 @@ function sceneOf(
     spec.services.map(({ name }) => name),
   );
   const survey = { cells: [{ cellId, hostname: 'here', nodeId: 'n', volumes: [] }], silent: [] };
-  return { spec, engine, ...found, survey, edgeHosts: [], volumes: [], empty: [], deletesData: false, since: 1_000 };
+  return {
+    spec,
+    engine,
+    ...found,
+    survey,
+    edgeHosts: [],
+    volumes: [],
+    empty: [],
+    deletesData: false,
+    since: 1_000,
+  };
 }
 
 const turns = ({ own }: Scene) => Object.fromEntries(own.map((old) => [old.key, turnOf(spec, old)]));
@@ -77,7 +87,11 @@ test('a stopped service remembers the way back, and a database returns to its no
   const after = sceneOf(before.own.map(stopped), [], null);
   expect(after.own.filter((old) => old.isUp || stoppedSpec(old))).toEqual([]);
   expect(wayBack(after)).toEqual(wayBack(before));
-  expect(wayBack(after).join('\n').replaceAll('docker service update --detach ', '')).toBe(
+  expect(
+    wayBack(after)
+      .join('\n')
+      .replace(/(timeout 60 )?docker service update --\w+ /g, ''),
+  ).toBe(
     '--replicas 3 shop_web\n--constraint-rm node.labels.skep.stopped==true shop_agent\nskep down shop --yes && --replicas 1 shop_db && --replicas 1 shop_files && --replicas 1 --publish-add published=8080,target=80 shop_api',
   );
   const back = after.own.map(({ service }) => restartedSpec((service as SwarmService).Spec));
