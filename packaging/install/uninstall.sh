@@ -41,7 +41,10 @@ anything_here() {
   if [ -n "$PURGE" ]; then [ -e "$DATA" ] || [ -e "$STATE" ] || [ -e "$(dirname "$CONFIG")" ]; else return 1; fi
 }
 
-cluster_id() { sed -n 's/.*"clusterId": *"\([^"]*\)".*/\1/p' "$(data_folder)/cluster.json" 2>/dev/null | head -n 1; }
+# Only servers have cluster.json.
+cluster_id() {
+  sed -n 's/.*"clusterId": *"\([^"]*\)".*/\1/p' "$(data_folder)/cluster.json" "$(data_folder)/pki/host.json" 2>/dev/null | head -n 1
+}
 
 # This cluster's containers on this host.
 our_containers() {

@@ -45,15 +45,25 @@ delete_volumes() {
   rm -f "$VOLUMES/.skep-volumes"
 }
 
-# remove_but_volumes FOLDER
+is_mount_point() { [ ! -L "$1" ] && mountpoint -q "$1" 2>/dev/null; }
+
+has_mount_point() {
+  for entry in "$1" "$1"/*; do
+    if is_mount_point "$entry"; then return 0; fi
+  done
+  return 1
+}
+
+# remove_but_volumes FOLDER: a disk that is mounted in it stays too.
 remove_but_volumes() {
-  if [ -z "$(volume_sets)" ]; then
+  if [ -z "$(volume_sets)" ] && ! has_mount_point "$1"; then
     rm -rf "$1"
     return 0
   fi
   if [ -e "$1/.skep-volumes" ]; then return 0; fi
   for entry in "$1"/* "$1"/.[!.]*; do
-    if [ -z "$(find -H "$entry" -maxdepth 5 -name .skep-volumes -o -name set.json 2>/dev/null | head -n 1)" ]; then
+    if is_mount_point "$entry"; then continue; fi
+    if [ -z "$(volume_sets)" ] || [ -z "$(find -H "$entry" -maxdepth 5 -name .skep-volumes -o -name set.json 2>/dev/null | head -n 1)" ]; then
       rm -rf -- "$entry"
     fi
   done

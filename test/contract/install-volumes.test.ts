@@ -1,6 +1,6 @@
 /** What install.sh --purge does with the volumes of a host. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -48,4 +48,36 @@ test.each([
   expect(said).toContain(`shop/db  ${folders.pathOf('s1')}`);
   expect([existsSync(folders.pathOf('s1')), existsSync(at('data/pki'))]).toEqual([isKept, false]);
   expect(existsSync(at('disk/other'))).toBe(place === 'disk');
+});
+
+test.each([
+  ['a server', 'cluster.json'],
+  ['a host that is only a cell', 'pki/host.json'],
+])('the removal finds the containers of %s, which may write to its volumes', (_name, file) => {
+  const data = mkdtempSync(join(tmpdir(), 'skep-purge-'));
+  onTestFinished(() => rmSync(data, { recursive: true }));
+  mkdirSync(join(data, 'pki'));
+  writeFileSync(join(data, file), '{"v":1,"clusterId":"skep-1"}\n');
+  const find = `. "$PARTS/uninstall.sh"; data_folder() { printf '%s' "$DATA"; }; our_containers`;
+  const env = { PATH: process.env['PATH'], PARTS: parts, DATA: data, ENGINE: 'echo' };
+  expect(execFileSync('sh', ['-euc', find], { env }).toString()).toContain('label=skep.cluster=skep-1\n');
+});
+
+test('a disk of its own for the volumes stays mounted, with the files of others', async () => {
+  const root = mkdtempSync(join(tmpdir(), 'skep-purge-'));
+  const [data, disk] = [join(root, 'data'), join(root, 'data/volumes')];
+  for (const folder of [disk, join(data, 'pki')]) mkdirSync(folder, { recursive: true });
+  execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', disk]);
+  onTestFinished(() => {
+    execFileSync('umount', [disk]);
+    rmSync(root, { recursive: true });
+  });
+  const folders = volumeFolders({ dataDir: data, clock: systemClock });
+  await folders.begin({ id: 's1', volumeId: 'v1', domain: 'shop', name: 'db', epoch: 1 });
+  writeFileSync(join(disk, 'other'), '');
+  const paths = { CONFIG: `${root}/etc/a`, LOG: `${root}/log/a`, DOCKERD_PID: `${root}/pid` };
+  const flags = { PURGE: '1', YES: '1', DRY_RUN: '', DELETE_VOLUMES: '1' };
+  const env = { PATH: process.env['PATH'], PARTS: parts, DATA: data, ...paths, ...flags };
+  execFileSync('sh', ['-euc', script], { env, stdio: 'pipe' });
+  expect([readdirSync(data), readdirSync(disk)]).toEqual([['volumes'], ['other']]);
 });
