@@ -1,4 +1,5 @@
 /** An apply from the request to the last instance, with the real brain on a virtual clock. */
+
 import { expect, test } from 'vitest';
 import {
   ApplicationWorld,
@@ -8,6 +9,7 @@ import {
   stepsOf,
 } from '../../../test/kit/application-world.ts';
 import type { ApplicationInput } from '../../model/application.ts';
+import { defaults } from '../../model/defaults.ts';
 import { root } from '../../store/core/keys.ts';
 
 const params = { name: 'shop' };
@@ -170,6 +172,19 @@ test('down stops services in reverse order and keeps the secrets, until it is to
   await world.until(() => world.state.applications.size === 0);
   const { records } = await world.server.bbs.list(root, { signal: world.server.life.signal });
   expect(records.map(({ key }) => key).filter((key) => key.includes('shop'))).toEqual([]);
+});
+
+test('down leaves the edge hosts time to drop a route before its service stops', async () => {
+  const world = await running();
+  await world.call('removeApplication', { params });
+  await world.ended();
+  const { steps = [] } = world.state.applications.get('shop')?.value.apply ?? {};
+  const times = (of: string) =>
+    steps.filter(({ kind }) => kind === of).map(({ since = Number.NaN }) => since);
+  expect(times('route')).toHaveLength(1);
+  expect(Math.min(...times('service')) - Math.max(...times('route'))).toBeGreaterThanOrEqual(
+    defaults.turnAwayMs,
+  );
 });
 
 test('the history is bounded, and keeps the last revision that worked', async () => {

@@ -115,7 +115,7 @@ function beforeRoute({ state, application, revision }: Applying, steps: readonly
 }
 
 /** Old services may still need what left the file, so it goes last. Of these, each goes before those that it needs. */
-function beforeRemoval({ application }: Applying, steps: readonly Step[], step: Step) {
+function beforeRemoval({ application, now }: Applying, steps: readonly Step[], step: Step) {
   const changes = step.isFirst === true ? [] : steps.filter(({ action }) => action !== 'remove');
   const users =
     step.kind === 'route' ? [] : application.services.filter(({ needs }) => needs.includes(step.name));
@@ -127,7 +127,17 @@ function beforeRemoval({ application }: Applying, steps: readonly Step[], step: 
       other.kind === 'service' &&
       users.some(({ name }) => name === other.name),
   );
+  // The edge hosts still send visitors for a moment after a route is removed.
+  const routes = steps.filter(
+    (other) =>
+      step.kind === 'service' &&
+      other.kind === 'route' &&
+      other.action === 'remove' &&
+      (other.isFirst === true || step.isFirst !== true) &&
+      (!isOver(other) || Math.abs(now - (other.since ?? 0)) < defaults.turnAwayMs),
+  );
   return [
+    ...routes.map((other) => ({ isFinal: false, text: `waits until ${nameOf(other)} is gone` })),
     ...changes.map((other) => behind(other, 'is done')),
     ...earlier.map((other) => behind(other, 'has stopped')),
   ];

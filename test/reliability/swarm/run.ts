@@ -43,8 +43,7 @@ async function moveShop(visitors: Visitors): Promise<void> {
   await type('skep up -f shop.yml --plan');
   await goBack(output);
   await runs('shop', 7);
-  // Only the move promises that no request fails. The way back loses some for about a second.
-  await visitors.report('going back', 'orders', 'web', 'probe');
+  await visitors.report('going back', 'orders');
   // The line is lost just after the old database was told to stop.
   await type(
     'skep up -f shop.yml --take-over --yes >log 2>&1 & until grep -q "Stopping the old" log || ! kill -0 $!; do sleep 0.1; done; kill -HUP $!; wait $!; cat log',
