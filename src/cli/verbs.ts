@@ -350,7 +350,7 @@ export const clusterVerbs: readonly Verb[] = [
     name: 'https',
     summary: 'manage the certificates of routes',
     group: access,
-    commands: ['ls', 'add', 'renew', 'rm', 'set', 'root'],
+    commands: ['ls', 'add', 'renew', 'rm', 'import', 'set', 'root'],
     reads: ['ls'],
     load: async () => (await import('./commands/https.ts')).httpsCommand,
   },
