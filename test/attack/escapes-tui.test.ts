@@ -6,12 +6,15 @@ import { expect, test } from 'vitest';
 import type { DefinitionView } from '../../src/api/core/rollout-routes.ts';
 import { type ViewRow, viewKinds } from '../../src/api/core/view-shapes.ts';
 import { wantsOf } from '../../src/tui/core/app.ts';
+import { applicationsPage } from '../../src/tui/core/applications/application-pages.ts';
 import type { Data, Page, Want } from '../../src/tui/core/page.ts';
 import type { PageFactories } from '../../src/tui/core/pages.ts';
 import { secretsPage } from '../../src/tui/core/secrets/secrets-page.ts';
 import { pageKinds } from '../../src/tui/core/subject.ts';
+import { volumePage, volumesPage } from '../../src/tui/core/volumes/volume-pages.ts';
 import { keyOf } from '../kit/page-driver.ts';
 import { driveTui } from '../kit/tui-app.ts';
+import { applicationData } from '../kit/tui-applications.ts';
 import { clusterStatus, now, viewData } from '../kit/tui-data.ts';
 import { detailData } from '../kit/tui-details-data.ts';
 import { definitions, updateData } from '../kit/tui-update.ts';
@@ -69,6 +72,10 @@ const pagesOf = (pages: PageFactories): Page[] => [
   pages.routes([]),
   pages.images(),
   secretsPage(),
+  applicationsPage('', pages),
+  pages.application('shop'),
+  volumesPage('', pages),
+  volumePage({ domain: 'shop', name: 'db' }, pages),
   pages.pulses(),
   pages.cell('host-05'),
   pages.instance(instance),
@@ -104,7 +111,9 @@ const answers: Readonly<Record<string, unknown>> = {
 
 function dataOf(want: Want): readonly Data[] {
   if (want.id in answers) return [{ kind: 'answer', value: spoil(answers[want.id]) }];
-  return [...detailData(want).slice(-20), ...updateData(want)].map((data) => spoil(data));
+  return [...detailData(want).slice(-20), ...updateData(want), ...applicationData(want)].map((data) =>
+    spoil(data),
+  );
 }
 
 function framesOf(home: (pages: PageFactories) => Page): string {
@@ -152,7 +161,8 @@ test.each(Array.from({ length: targetsOf(kinds).length }, (_, i) => i))('dialog 
 
 test('the tricks are drawn, made visible', () => {
   expect([...drawn.values()].filter(Boolean).length).toBeGreaterThan(10);
-  expect([drawn.get('images'), drawn.get('secrets and files')]).toEqual([true, true]);
+  for (const title of ['images', 'secrets and files', 'volumes', 'applications'])
+    expect(drawn.get(title), title).toBe(true);
 });
 
 test('every kind of page was drawn', () => {

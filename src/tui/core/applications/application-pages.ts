@@ -103,7 +103,7 @@ function listRow(row: ApplicationRow, pages: PageFactories, context: PageContext
   };
 }
 
-const applicationsPage = (filter: string, pages: PageFactories): Page =>
+export const applicationsPage = (filter: string, pages: PageFactories): Page =>
   rowsPage<RouteOutput<'listApplications'>>(
     {
       kind: 'apps',

@@ -168,7 +168,7 @@ function rowOf(volume: VolumeView, pages: PageFactories, context: PageContext): 
   };
 }
 
-const volumesPage = (filter: string, pages: PageFactories): Page =>
+export const volumesPage = (filter: string, pages: PageFactories): Page =>
   rowsPage<RouteOutput<'listVolumes'>>(
     {
       kind: 'volumes',
