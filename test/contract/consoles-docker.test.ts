@@ -74,7 +74,7 @@ test('a login shell has the right size in its first command', async () => {
   newConsoles();
   const console = open([], { size: { columns: 101, rows: 31 } });
   await console.type('stty size; echo $TERM\r');
-  expect(await sees(console, /^31 101$/m)).toMatch(/xterm-256color/);
+  expect(await sees(console, /xterm-256color/)).toMatch(/^31 101$/m);
 });
 
 test('a command has the right size when it asks at once', async () => {

@@ -349,7 +349,10 @@ describe.skipIf(missing !== undefined)(`the rules of the kernel (${missing ?? 'i
 
   test('rules that a firewall flushes beside ours are missed, too', async () => {
     const { signal } = stop;
-    expect(await a.kernel.hasRules({ signal })).toBe(true);
+    // Connections work again before the router has brought back all that the last test flushed.
+    await eventually('all rules are back', 30_000, async () => {
+      expect(await a.kernel.hasRules({ signal })).toBe(true);
+    });
     await a.space.sh('iptables -F INPUT');
     expect(await a.kernel.hasRules({ signal })).toBe(false);
     await a.kernel.prepare('198.19.0.0/16', { signal });
