@@ -99,6 +99,14 @@ describe.each([
   });
 });
 
+test('rsync goes on when checksums arrive faster than it reads them', async () => {
+  const [from, to] = [folder(), folder()];
+  shell(from, 'head -c 8M /dev/urandom >0; for name in $(seq 60); do echo $name >$name; done');
+  shell(to, 'for name in $(seq 0 60); do truncate -s 4M $name; done');
+  await copy(rsync, from, to);
+  expect(shell(to, 'cat * | cksum')).toBe(shell(from, 'cat * | cksum'));
+});
+
 /** Passes as a sender makes them. */
 function passes(from: string, to: string) {
   let state: { since: number; known?: Survey['folders'] } = { since: 0 };

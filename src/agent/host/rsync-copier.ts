@@ -29,6 +29,8 @@ const always = [
   '--no-whole-file',
   '--modify-window=-1',
   '--timeout=1800',
+  // Otherwise `cat` fails as soon as checksums arrive faster than rsync reads them.
+  '--blocking-io',
 ];
 /** It costs far less than passing the same bytes through two agents and a server. */
 const compressed = ['--compress', '--compress-level=1'];
