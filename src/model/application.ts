@@ -5,7 +5,7 @@ import { applicationLimits as limits, lrpNameOf } from './application-names.ts';
 import { networkNameSchema } from './container-network.ts';
 import { desiredLrpSpecSchema } from './desired-lrp.ts';
 import { dockerVolumePatternSchema } from './docker-volume.ts';
-import { rolloutAtOnceMax } from './rollout.ts';
+import { backPaceSchema, rolloutAtOnceMax } from './rollout.ts';
 import { routeName, routeSpecSchema } from './route.ts';
 import { secretKindSchema, secretNameSchema } from './secret.ts';
 import { volumeDriverSchema, volumeNameSchema } from './volume.ts';
@@ -33,6 +33,7 @@ const updatePolicySchema = z.strictObject({
   watchMs: z.number().int().min(0).max(86_400_000).optional(),
   stopFirst: z.boolean().optional(),
   canary: z.number().int().min(1).optional(),
+  backPace: backPaceSchema.optional(),
 });
 
 const dependencySchema = z.strictObject({

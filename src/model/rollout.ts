@@ -41,6 +41,12 @@ export type RolloutProblemCode =
   | 'before'
   | 'canary';
 
+/** What is absent stays as it was on the way to the new definition. */
+export const backPaceSchema = z.strictObject({
+  atOnce: z.number().int().min(1).max(rolloutAtOnceMax).optional(),
+  steadyMs: z.number().int().min(0).max(3_600_000).optional(),
+});
+
 /** What an update or a rollback changes, and how carefully. */
 export const changeSchema = z.object({
   /** The definition that is known to work. The LRP returns to it when the new one fails. */
@@ -71,6 +77,8 @@ export const changeSchema = z.object({
    * any more.
    */
   round: z.number().int().optional(),
+  /** How fast the LRP returns to `from`. */
+  backPace: backPaceSchema.optional(),
   /** Set when the LRP returns to `from`. */
   back: z.object({ at: z.number(), by: z.string().optional(), problem: rolloutProblemSchema }).optional(),
 });

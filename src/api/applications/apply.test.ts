@@ -137,6 +137,15 @@ test('the old file takes over from an update that hangs, and keeps the instances
   expect(world.lrp('web')?.generation).toBe(1);
 });
 
+test('a service that fails returns at the pace that is set for it', async () => {
+  const update = { steadyMs: 1_000, watchMs: 1_000, backPace: { atOnce: 3, steadyMs: 0 } };
+  const only = (run: string) => buildShop([{ ...buildService('web', { run }), update }]);
+  const world = await running(only('serve'));
+  await world.up(only('exit 3'));
+  const [rollout] = world.state.rollouts.values();
+  expect(rollout?.value).toMatchObject({ atOnce: 3, change: { steadyMs: 0, back: expect.anything() } });
+});
+
 test('a new service that keeps crashing fails, and gets no route', async () => {
   const world = await ApplicationWorld.begin();
   const view = await world.up(shop({ web: 'exit 3' }));

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { defaults } from '../../model/defaults.ts';
 import { definitionNumberSchema } from '../../model/definition.ts';
 import { desiredLrpUpdateSchema, updatedFieldsSchema } from '../../model/desired-lrp.ts';
-import { rolloutAtOnceMax } from '../../model/rollout.ts';
+import { backPaceSchema, rolloutAtOnceMax } from '../../model/rollout.ts';
 
 export const updateShape = {
   /** The fields to change. Each one replaces the whole old value. */
@@ -34,6 +34,8 @@ export const updateShape = {
   watchMs: z.number().int().min(0).max(86_400_000).default(defaults.updateWatchMs),
   /** `true`: the only instance of an LRP may stop first when there is no room for two. */
   stopFirst: z.boolean().default(false),
+  /** `atOnce` and `steadyMs` for the way back, when the update fails. */
+  backPace: backPaceSchema.optional(),
   /** Replace so many instances, then wait for `continue` or `abort`. */
   canary: z.number().int().min(1).optional(),
   /**

@@ -107,11 +107,12 @@ function rolloutOf(
   { rng, clock }: ApiContext,
   { actor: by }: Call,
   { next, from, atOnce }: Wished,
-  { to, steadyMs, watchMs, timeoutMs, stopFirst, canary, before, withoutImage = [] }: Policy,
+  { to, steadyMs, watchMs, timeoutMs, stopFirst, canary, before, backPace, withoutImage = [] }: Policy,
 ): Rollout {
   const rest = {
     ...(canary === undefined ? {} : { canary }),
     ...(before === undefined ? {} : { before }),
+    ...(backPace === undefined ? {} : { backPace }),
     ...(withoutImage.length === 0 ? {} : { withoutImage }),
   };
   return {

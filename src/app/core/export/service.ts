@@ -193,5 +193,6 @@ function deployOf(lrp: DesiredLrpSpec, update: ApplicationService['update']): un
       monitor: span(update.watchMs),
       order: update.stopFirst ? undefined : 'start-first',
     },
+    rollback_config: { parallelism: update.backPace?.atOnce, delay: span(update.backPace?.steadyMs) },
   };
 }

@@ -85,9 +85,14 @@ function placementOf({ service, spot }: Member) {
   return { constraints: some(understood), spreadBy, maxPerCell: most || undefined };
 }
 
+const paceOf = ({ parallelism, delay }: { readonly parallelism?: number; readonly delay?: number }) => ({
+  atOnce: parallelism === undefined ? undefined : Math.min(parallelism || rolloutAtOnceMax, rolloutAtOnceMax),
+  steadyMs: delay === undefined ? undefined : Math.ceil(delay),
+});
+
 export function updateOf({ service, spot, extension }: Member): ApplicationService['update'] {
   const { update_config: update = {}, rollback_config: back = {} } = service.deploy ?? {};
-  const { parallelism, delay, monitor, order, failure_action: action = 'rollback' } = update;
+  const { monitor, order, failure_action: action = 'rollback' } = update;
   const place = spot.at('deploy', 'update_config');
   if (action !== 'rollback')
     place.at('failure_action').warn('When an update fails, Skep returns to the old version.');
@@ -95,13 +100,12 @@ export function updateOf({ service, spot, extension }: Member): ApplicationServi
     place
       .at('order')
       .warn('The new instance starts first, unless a volume, a port of the host or a full cell forbids it.');
-  for (const key of ['parallelism', 'delay', 'monitor', 'order'] as const)
+  for (const key of ['monitor', 'order'] as const)
     if (back[key] !== undefined && back[key] !== update[key])
-      spot.at('deploy', 'rollback_config', key).warn('A rollback follows update_config.');
+      spot.at('deploy', 'rollback_config', key).warn('In this, a rollback follows update_config.');
   return {
-    atOnce:
-      parallelism === undefined ? undefined : Math.min(parallelism || rolloutAtOnceMax, rolloutAtOnceMax),
-    steadyMs: delay === undefined ? undefined : Math.ceil(delay),
+    ...paceOf(update),
+    backPace: (back.parallelism ?? back.delay) === undefined ? undefined : paceOf(back),
     watchMs: monitor === undefined ? undefined : Math.ceil(monitor),
     stopFirst: order !== 'start-first',
     canary: extension.canary,

@@ -106,6 +106,11 @@ test.each([
   expect(lrpOf(keys, rest)?.completes).toBe(expected);
 });
 
+test('rollback_config sets the pace of the way back', () => {
+  const keys = 'deploy: {rollback_config: {parallelism: 3, delay: 2s}}';
+  expect(serviceOf(keys)?.update.backPace).toEqual({ atOnce: 3, steadyMs: 2_000 });
+});
+
 test('update_config and x-skep become the policy of updates', () => {
   const keys =
     'deploy: {replicas: 2, update_config: {parallelism: 0, delay: 3s, monitor: 1m, order: start-first}}, x-skep: {canary: 1}';
