@@ -197,7 +197,7 @@ export class HostProxy implements Edge, ProxyState {
     this.#changed();
   }
 
-  /** Without HAProxy the old proxy gets all visitors again, so that its sites stay up. */
+  /** The old proxy gets all visitors again when HAProxy is down, so its sites stay up. */
   async #keepFront(list: EdgeList | undefined, known: KnownServices | undefined): Promise<void> {
     if (list === undefined || known === undefined || (list.front === undefined && !this.#front.isOn)) return;
     const listens = (await this.#haproxy.stats()).has(frontendName(frontPorts[443]));

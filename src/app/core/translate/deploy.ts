@@ -102,7 +102,9 @@ export function updateOf({ service, spot, extension }: Member): ApplicationServi
       .warn('The new instance starts first, unless a volume, a port of the host or a full cell forbids it.');
   for (const key of ['monitor', 'order'] as const)
     if (back[key] !== undefined && back[key] !== update[key])
-      spot.at('deploy', 'rollback_config', key).warn('In this, a rollback follows update_config.');
+      spot
+        .at('deploy', 'rollback_config', key)
+        .warn('Skep ignores it. A rollback takes this setting from update_config.');
   return {
     ...paceOf(update),
     backPace: (back.parallelism ?? back.delay) === undefined ? undefined : paceOf(back),
