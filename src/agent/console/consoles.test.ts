@@ -171,6 +171,20 @@ test('the client that typed last decides the size, and others are told', async (
   expect(all.process().sizes.at(-1)).toEqual({ columns: 60, rows: 20 });
 });
 
+test('what is typed after a resize reaches the program after the new size', async () => {
+  const all = await scene();
+  const one = await all.open();
+  const sized = Promise.withResolvers<void>();
+  all.process().resize = () => sized.promise;
+  await one.resize(60, 20);
+  await one.type('stty size\r');
+  await settle(all);
+  expect(all.process().input).toEqual([]);
+  sized.resolve();
+  await settle(all);
+  expect(all.process().input).toEqual(['stty size\r']);
+});
+
 test('each question of the program is answered once', async () => {
   const all = await scene();
   const one = await all.open();

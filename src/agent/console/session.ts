@@ -63,6 +63,8 @@ export class ConsoleSession {
   #hasEnded = false;
   /** Work on the emulator and the clients runs in order. So a new client misses no output and sees none twice. */
   #turn: Promise<unknown> = Promise.resolve();
+  /** The last change of the size. The engine gets it on another connection, so input must not overtake it. */
+  #sized: Promise<void> = Promise.resolve();
   #closing: { readonly reason: string; readonly by: string | undefined } | undefined;
   #closed: Promise<void> | undefined;
   readonly #ended = Promise.withResolvers<ConsoleEnd>();
@@ -165,6 +167,7 @@ export class ConsoleSession {
       this.#lead = client;
       this.#sizeBy(client);
     }
+    await this.#sized;
     await this.#input.push(data);
   }
 
@@ -307,8 +310,7 @@ export class ConsoleSession {
 
   #sizeBy(client: ConsoleClient | undefined): void {
     if (client?.size === undefined) return;
-    const sized = this.#inTurn(() => this.#applySize(client));
-    sized.catch((error: unknown) =>
+    this.#sized = this.#inTurn(() => this.#applySize(client)).catch((error: unknown) =>
       this.#options.log.debug('console.resize_failed', {
         session: this.#options.id,
         reason: messageOf(error),
