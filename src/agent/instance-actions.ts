@@ -278,7 +278,7 @@ export class InstanceActions {
 
   #crashed(instance: Instance, reason: string, cause: KnownCause): void {
     const at = this.#cell.clock.monotonic();
-    const ending = endingOf(instance.desired?.completes, cause);
+    const ending = endingOf(instance.desired, cause);
     instance.crash = {
       reason,
       cause,

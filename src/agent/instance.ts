@@ -49,9 +49,12 @@ export function newInstance(names: Pick<InstanceView, 'instanceGuid' | 'guid' | 
 }
 
 /** The crash count if it crashed at this moment, by the monotonic clock. */
-export function crashCountAt({ crash, localRestart, assigned, healthySince }: Instance, at: number): number {
+export function crashCountAt(
+  { crash, localRestart, assigned, desired, healthySince }: Instance,
+  at: number,
+): number {
   const before = crash?.count ?? localRestart?.count ?? assigned?.actual.crashCount ?? 0;
-  return nextCrashCount(before, healthySince !== undefined, healthySince ?? at, at);
+  return nextCrashCount(before, healthySince !== undefined, healthySince ?? at, at, desired?.restart);
 }
 
 /** Notes what the engine has just said about the container. The checks stop when it does not run. */

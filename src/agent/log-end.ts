@@ -17,7 +17,7 @@ export function logEndOf(instance: Instance, monotonic: number, now: Millis): Lo
   const reason = unwanted ?? health?.verdict;
   const stopped = reason === undefined ? {} : { wasStopped: true, reason: clipReason(reason) };
   if (unwanted !== undefined || crash?.isLast === true) return stopped;
-  const waitMs = crashBackoffMs(crash?.count ?? crashCountAt(instance, monotonic));
+  const waitMs = crashBackoffMs(crash?.count ?? crashCountAt(instance, monotonic), instance.desired?.restart);
   const crashedAt = now - monotonic + (crash?.at ?? monotonic);
   return waitMs === undefined ? stopped : { ...stopped, nextTryAt: crashedAt + waitMs };
 }

@@ -1,10 +1,11 @@
 /** What a cell does with instances that may end for good. */
 import { expect, test } from 'vitest';
 import { cellWorld } from '../../test/kit/cell-world.ts';
+import type { RestartPolicy } from '../model/restart-policy.ts';
 
-async function running(completes: 'must' | 'may') {
+async function running(completes: 'must' | 'may', restart?: RestartPolicy) {
   const world = await cellWorld();
-  world.servers.desire({ guid: 'job', image: 'app', completes });
+  world.servers.desire({ guid: 'job', image: 'app', completes, restart });
   world.servers.claim('job');
   await world.until(() => world.servers.actual('job').state === 'RUNNING');
   return { world, id: world.runtime.running()[0]?.id ?? '' };
@@ -26,6 +27,20 @@ test.each([
     await world.stopAgent();
   },
 );
+
+test('without servers, the cell follows the restart policy', async () => {
+  const { world, id } = await running('may', { delayMs: 60_000, maxAttempts: 1 });
+  world.servers.mode('no-quorum');
+  world.runtime.exit(id, 1);
+  await world.clock.advance(50_000);
+  expect(world.runtime.running()).toEqual([]);
+  await world.clock.advance(20_000);
+  expect(world.runtime.running()).toHaveLength(1);
+  world.runtime.exit(world.runtime.running()[0]?.id ?? '', 1);
+  await world.clock.advance(120_000);
+  expect(world.runtime.running()).toEqual([]);
+  await world.stopAgent();
+});
 
 test('it says when it did not see the end, because the host may have shut the container down', async () => {
   const { world, id } = await running('may');

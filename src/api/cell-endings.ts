@@ -22,11 +22,11 @@ export function endingDecision(
   old: ActualLrp | undefined,
 ): Decision | undefined {
   const { guid, index, definition = 1, retire } = record.value;
-  const completes = lrpOf(context.replica.state, record.value)?.completes;
-  const ending = endingOf(completes, crashCause);
+  const lrp = lrpOf(context.replica.state, record.value);
+  const ending = endingOf(lrp, crashCause);
   if (ending === undefined || retire !== undefined) return undefined;
   // The old version keeps running, so it is a server. An update that ends at once must not replace it.
-  if (completes === 'may' && old !== undefined && (old.definition ?? 1) !== definition) return undefined;
+  if (lrp?.completes === 'may' && old !== undefined && (old.definition ?? 1) !== definition) return undefined;
   const { cellId } = context;
   const now = context.clock.now();
   const crashed = crash(

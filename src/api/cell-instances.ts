@@ -9,6 +9,7 @@ import { lastWords } from '../model/last-words.ts';
 import { isStray } from '../model/restored.ts';
 import type { Put } from '../store/bbs.ts';
 import { encode } from '../store/core/codec.ts';
+import { lrpOf } from '../store/core/definitions.ts';
 import { actualKey } from '../store/core/keys.ts';
 import type { Versioned } from '../store/core/state.ts';
 import { endingDecision } from './cell-endings.ts';
@@ -183,7 +184,8 @@ export function reportCrashed(context: CellContext, params: CellRequestParams<'c
       return refuse(new SkepError('ResourceNotFound', `there is no record of ${name}`));
     }
     const key = { instanceGuid: params.instanceGuid, cellId: context.cellId };
-    const move = crash(ordinary.value, key, params.reason, context.clock.now(), params.crashCause);
+    const policy = lrpOf(context.replica.state, ordinary.value)?.restart;
+    const move = crash(ordinary.value, key, params.reason, context.clock.now(), params.crashCause, policy);
     if (!move.ok) {
       const message = `${name} cannot be crashed: ${describe(ordinary.value)}`;
       return refuse(new SkepError('ActualLRPCannotBeCrashed', message));

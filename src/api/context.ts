@@ -104,27 +104,30 @@ export type Question =
   | Exclude<PlanRequest, { kind: 'update' }>
   /** Another number of instances, or one on every cell, but no other definition. */
   | { readonly kind: 'reshape'; readonly next: DesiredLrp }
-  | {
+  | (Replacing & {
       readonly kind: 'update';
       /** The LRP as it would be. */
       readonly next: DesiredLrp;
-      readonly atOnce: number;
-      readonly stopFirst: boolean;
-      readonly canary?: number | undefined;
       /** The task that runs before any instance is replaced. */
       readonly before?: Task | undefined;
-    }
+    })
   /** Several LRPs at once. With `update`, the instances are replaced. `isFirst`: it is removed before the others begin. */
   | {
       readonly kind: 'application';
       readonly lrps: readonly {
         readonly next: DesiredLrp;
-        readonly update?:
-          | { readonly atOnce: number; readonly stopFirst: boolean; readonly canary?: number | undefined }
-          | undefined;
+        readonly update?: Replacing | undefined;
       }[];
       readonly gone: readonly { readonly lrp: DesiredLrp; readonly isFirst: boolean }[];
     };
+
+/** How an update would replace the instances. */
+export interface Replacing {
+  readonly atOnce: number;
+  readonly stopFirst: boolean;
+  readonly noOverlap: boolean | undefined;
+  readonly canary: number | undefined;
+}
 
 interface Planner {
   /**

@@ -18,7 +18,7 @@ import {
 } from './ids.ts';
 import { type MoveCause, moveCauseSchema, moveText } from './move-cause.ts';
 import { refusalCauseSchema } from './refusal-cause.ts';
-import { nextCrashCount, restartsAtOnce } from './restart-policy.ts';
+import { crashBackoffMs, nextCrashCount, type RestartPolicy } from './restart-policy.ts';
 import { protocolSchema } from './service.ts';
 import { clipReason } from './workload.ts';
 
@@ -101,6 +101,8 @@ export const actualLrpSchema = z.object({
   crashes: crashHistorySchema.optional(),
   /** `true`: it is `CRASHED`, and runs again only when an operator says so, because it may have done a part of its work. */
   isFinal: z.boolean().optional(),
+  /** How long it stays `CRASHED` by the restart policy of its LRP, in ms. Null: Skep gave up. Absent: there is no policy. */
+  pauseMs: z.number().nullable().optional(),
   /** With which definition, when and where it completed last. */
   completed: z
     .object({ definition: definitionNumberSchema, at: z.number(), cellId: cellIdSchema })
@@ -291,8 +293,7 @@ function sameRecord(a: ActualLrp, b: ActualLrp): boolean {
 }
 
 /**
- * The claimed instance ended by itself, or never started. After crashes 1 and 2 it is UNCLAIMED at once; after later
- * ones it first waits in CRASHED.
+ * The claimed instance ended by itself, or never started. It is UNCLAIMED at once, or first waits in CRASHED.
  */
 export function crash(
   lrp: ActualLrp,
@@ -300,20 +301,23 @@ export function crash(
   reason: string,
   now: Millis,
   cause?: CrashCause,
+  policy?: RestartPolicy,
 ): ActualMove {
   const alive = lrp.state === 'CLAIMED' || lrp.state === 'RUNNING';
   if (!alive || !ownedBy(lrp, key)) return refused('ActualLRPCannotBeCrashed');
-  const crashCount = nextCrashCount(lrp.crashCount, lrp.state === 'RUNNING', lrp.since, now);
-  const state = restartsAtOnce(crashCount) ? 'UNCLAIMED' : 'CRASHED';
+  const crashCount = nextCrashCount(lrp.crashCount, lrp.state === 'RUNNING', lrp.since, now, policy);
+  const pauseMs = crashBackoffMs(crashCount, policy) ?? null;
+  const state = pauseMs === 0 ? 'UNCLAIMED' : 'CRASHED';
+  const pause = policy === undefined || pauseMs === 0 ? {} : { pauseMs };
   const crashes = withCrash(lrp.crashes, key.cellId, now);
   const told = withReason(withoutContainer(lrp), reason, cause);
-  return moved(told, { state, crashCount, crashes, since: now }, now);
+  return moved(told, { state, crashCount, crashes, ...pause, since: now }, now);
 }
 
 /** CLAIMED, RUNNING or CRASHED → UNCLAIMED: it needs a place again. */
 export function unclaim(lrp: ActualLrp, now: Millis): ActualMove {
   if (lrp.state === 'UNCLAIMED') return refused('ActualLRPCannotBeUnclaimed');
-  const { rollout: _old, ...rest } = withoutContainer(lrp);
+  const { rollout: _old, pauseMs: _over, ...rest } = withoutContainer(lrp);
   return moved(rest, { state: 'UNCLAIMED', since: now }, now);
 }
 

@@ -32,6 +32,7 @@ const updatePolicySchema = z.strictObject({
   timeoutMs: z.number().int().min(1_000).max(86_400_000).optional(),
   watchMs: z.number().int().min(0).max(86_400_000).optional(),
   stopFirst: z.boolean().optional(),
+  noOverlap: z.boolean().optional(),
   canary: z.number().int().min(1).optional(),
   backPace: backPaceSchema.optional(),
 });

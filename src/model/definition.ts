@@ -7,6 +7,7 @@ import { checkSchema, healthcheckSchema } from './check.ts';
 import { defaults } from './defaults.ts';
 import { processGuidSchema } from './ids.ts';
 import { fixedPortsSchema, placementSchema, prioritySchema } from './placement.ts';
+import { restartPolicySchema } from './restart-policy.ts';
 import { exposedPortsSchema } from './service.ts';
 import { workloadShape } from './workload.ts';
 
@@ -42,6 +43,8 @@ export const definitionShape = {
    * end, so it is not repeated without asking when its cell is lost. `may`: it is replaced as usual until it has ended.
    */
   completes: z.enum(['must', 'may']).optional(),
+  /** When a failed instance starts again. With `completes: must`, only an LRP that has this is repeated after a failure. */
+  restart: restartPolicySchema.optional(),
   placement: placementSchema,
   /** Higher is placed first. */
   priority: prioritySchema,

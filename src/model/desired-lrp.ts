@@ -79,6 +79,7 @@ export const updatedFieldsSchema = z.strictObject({
   stopGraceMs: shape.stopGraceMs.unwrap().optional(),
   // Null: it is restarted when it ends.
   completes: shape.completes.nullable(),
+  restart: shape.restart.nullable(),
   placement: shape.placement.unwrap().optional(),
   priority: shape.priority.unwrap().optional(),
   fixedPorts: shape.fixedPorts.unwrap().optional(),

@@ -4,13 +4,14 @@ import type { Defined } from './definition.ts';
 
 type Work = Parameters<typeof hasOptionsOrDevices>[0] &
   Pick<Defined, 'labels' | 'placement' | 'healthcheck'> &
-  Partial<Pick<Defined, 'fixedPorts' | 'completes'>>;
+  Partial<Pick<Defined, 'fixedPorts' | 'completes' | 'restart'>>;
 
 /** In words. Undefined: nothing. */
 export function laterOptionOf(work: Work): string | undefined {
   const { fixedPorts = [], labels } = work;
   if (hasOptionsOrDevices(work)) return 'container options and devices';
   if (work.completes !== undefined) return 'one-shot services';
+  if (work.restart !== undefined) return 'restart policies';
   if (work.healthcheck !== undefined) return "Docker's health checks";
   if (work.placement.constraints !== undefined) return 'placement constraints';
   if (fixedPorts.length > 64) return 'more than 64 host ports';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { crashBackoffMs, nextCrashCount, restartDueAt, restartsAtOnce } from './restart-policy.ts';
+import { crashBackoffMs, nextCrashCount, nextStartOf } from './restart-policy.ts';
 
 const minute = 60_000;
 
@@ -21,8 +21,22 @@ describe('the crash policy', () => {
     expect(crashBackoffMs(count)).toBe(expected);
   });
 
-  it('restarts only the first two crashes at once', () => {
-    expect([1, 2, 3].map(restartsAtOnce)).toEqual([true, true, false]);
+  it.each([
+    [{ delayMs: 5_000 }, 1, 5_000],
+    [{ delayMs: 5_000 }, 1_000, 5_000],
+    [{ delayMs: 5_000, maxAttempts: 3 }, 3, 5_000],
+    [{ delayMs: 5_000, maxAttempts: 3 }, 4, undefined],
+    [{ maxAttempts: 1 }, 1, 0],
+    [{ maxAttempts: 1 }, 2, undefined],
+    [{ maxAttempts: 500 }, 300, 16 * minute],
+  ])('with %o, after crash %d waits %s ms', (policy, count, expected) => {
+    expect(crashBackoffMs(count, policy)).toBe(expected);
+  });
+
+  it('begins to count again after the window of the policy', () => {
+    expect([9_000, 11_000].map((age) => nextCrashCount(2, true, 0, age, { windowMs: 10_000 }))).toEqual([
+      3, 1,
+    ]);
   });
 
   it.each([
@@ -35,7 +49,7 @@ describe('the crash policy', () => {
   });
 
   it('tells when a crashed instance is due, or that it never is', () => {
-    expect(restartDueAt(3, 500)).toBe(30_500);
-    expect(restartDueAt(200, 500)).toBeUndefined();
+    expect(nextStartOf({ crashCount: 3, since: 500 })).toBe(30_500);
+    expect(nextStartOf({ crashCount: 200, since: 500 })).toBeUndefined();
   });
 });

@@ -1,14 +1,41 @@
-/** When a crashed instance is started again. The rules are Diego's. */
+/** When a crashed instance is started again. The rules are Diego's, unless its LRP has a policy of its own. */
+import { z } from 'zod';
 import { defaults } from './defaults.ts';
 import type { Millis } from './ids.ts';
+
+export const restartPolicySchema = z.strictObject({
+  /** Time between each end and the next start, in ms. Absent: two restarts at once, then growing pauses. */
+  delayMs: z
+    .number()
+    .int()
+    .min(1_000)
+    .max(30 * 86_400_000)
+    .optional(),
+  /** Skep gives up when so many restarts in a row have failed. Absent: after 200 crashes, but never with `delayMs`. */
+  maxAttempts: z.number().int().min(1).max(1_000_000).optional(),
+  /** A restart has succeeded when the instance has run for so long, in ms. Absent: five minutes. */
+  windowMs: z
+    .number()
+    .int()
+    .min(1)
+    .max(30 * 86_400_000)
+    .optional(),
+});
+export type RestartPolicy = Readonly<z.infer<typeof restartPolicySchema>>;
 
 /**
  * The crash count after one more crash.
  * @param wasRunning whether the instance had become RUNNING; a crash while CLAIMED never resets the count
  * @param since when the instance entered its state
  */
-export function nextCrashCount(count: number, wasRunning: boolean, since: Millis, now: Millis): number {
-  return wasRunning && now - since > defaults.crashResetAfterMs ? 1 : count + 1;
+export function nextCrashCount(
+  count: number,
+  wasRunning: boolean,
+  since: Millis,
+  now: Millis,
+  { windowMs = defaults.crashResetAfterMs }: RestartPolicy = {},
+): number {
+  return wasRunning && now - since > windowMs ? 1 : count + 1;
 }
 
 /** Whether a running instance may be in a crash loop: it crashed at least twice, and has not run for long since. */
@@ -23,15 +50,15 @@ export function keepsCrashing(
   return state === 'RUNNING' && crashCount >= 2 && now - since <= defaults.crashResetAfterMs;
 }
 
-/** Crashes 1 and 2 restart at once. */
-export function restartsAtOnce(count: number): boolean {
-  return count < defaults.crashImmediateRestarts;
-}
-
 /** How long an instance waits after its crash number `count`, in ms. Undefined: Skep gives up. */
-export function crashBackoffMs(count: number): number | undefined {
-  if (count >= defaults.crashGiveUpCount) return undefined;
-  if (restartsAtOnce(count)) return 0;
+export function crashBackoffMs(
+  count: number,
+  { delayMs, maxAttempts }: RestartPolicy = {},
+): number | undefined {
+  if (count > (maxAttempts ?? (delayMs === undefined ? defaults.crashGiveUpCount - 1 : Infinity)))
+    return undefined;
+  if (delayMs !== undefined) return delayMs;
+  if (count < defaults.crashImmediateRestarts) return 0;
   const doublings = Math.min(count - defaults.crashImmediateRestarts, 30);
   return Math.min(defaults.crashBackoffMs * 2 ** doublings, defaults.crashBackoffMaxMs);
 }
@@ -40,14 +67,12 @@ interface Crashed {
   readonly crashCount: number;
   readonly since: Millis;
   readonly isFinal?: boolean | undefined;
+  readonly pauseMs?: number | null | undefined;
 }
 
 /** When the instance of a `CRASHED` record starts again. Undefined: never by itself. */
-export const nextStartOf = ({ crashCount, since, isFinal }: Crashed): Millis | undefined =>
-  isFinal === true ? undefined : restartDueAt(crashCount, since);
-
-/** When a crashed instance starts again. Undefined: never. */
-export function restartDueAt(count: number, since: Millis): Millis | undefined {
-  const wait = crashBackoffMs(count);
-  return wait === undefined ? undefined : since + wait;
+export function nextStartOf({ crashCount, since, isFinal, pauseMs }: Crashed): Millis | undefined {
+  if (isFinal === true || pauseMs === null) return undefined;
+  const waitMs = pauseMs ?? crashBackoffMs(crashCount);
+  return waitMs === undefined ? undefined : since + waitMs;
 }

@@ -45,6 +45,9 @@ export type RolloutProblemCode =
 export const backPaceSchema = z.strictObject({
   atOnce: z.number().int().min(1).max(rolloutAtOnceMax).optional(),
   steadyMs: z.number().int().min(0).max(3_600_000).optional(),
+  noOverlap: z.boolean().optional(),
+  /** Absent: the way back ends when the last instance is replaced. */
+  watchMs: z.number().int().min(0).max(86_400_000).optional(),
 });
 
 /** What an update or a rollback changes, and how carefully. */
@@ -58,6 +61,8 @@ export const changeSchema = z.object({
   watchMs: z.number().int().min(0),
   /** An old instance may stop first even when the LRP has only one. */
   stopFirst: z.boolean(),
+  /** Each old instance stops before its replacement starts. */
+  noOverlap: z.boolean().optional(),
   /** Cells that do not have the new image, when no registry gave it. There no old instance stops first. */
   withoutImage: z.array(cellIdSchema).optional(),
   /** So many instances are replaced first. Then the update waits for an operator. Absent: it does not wait. */

@@ -8,7 +8,7 @@ import type { CellSpec } from '../../src/model/cell-spec.ts';
 import { cellOfIndex, type DesiredLrp, isWanted, wantedIndexes } from '../../src/model/desired-lrp.ts';
 import type { CellId } from '../../src/model/ids.ts';
 import { resourceNames } from '../../src/model/resources.ts';
-import { restartDueAt } from '../../src/model/restart-policy.ts';
+import { nextStartOf } from '../../src/model/restart-policy.ts';
 import { cellSpecKey, domainKey, presenceKey, root } from '../../src/store/core/keys.ts';
 import type { ClusterState } from '../../src/store/core/state.ts';
 import type { MemoryStore } from '../../src/store/memory/memory-store.ts';
@@ -142,7 +142,7 @@ function instanceProblem(
       return record.placementError === undefined ? 'is UNCLAIMED without a reason' : undefined;
     }
     case 'CRASHED': {
-      const dueAt = restartDueAt(record.crashCount, record.since);
+      const dueAt = nextStartOf(record);
       if (dueAt === undefined) return undefined;
       if (dueAt < now - 5_000) return `is CRASHED and was due ${now - dueAt} ms ago`;
       waits.push(dueAt);

@@ -89,7 +89,12 @@ function phaseOf(seen: DoingView, around: DoingSurroundings): Phase {
   }
   if (deed !== undefined) return launching(seen, deed, around);
   if (crash !== undefined) {
-    return { phase: 'crashed', reason: crash.reason, ...sinceOf(crash.at), ...nextOf(localRestartAt(crash)) };
+    return {
+      phase: 'crashed',
+      reason: crash.reason,
+      ...sinceOf(crash.at),
+      ...nextOf(localRestartAt(seen, crash)),
+    };
   }
   switch (container?.state) {
     case undefined:

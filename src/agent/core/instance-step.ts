@@ -115,15 +115,15 @@ function remove(container: Container, keep: boolean): InstanceStep {
 
 function nextCrashed(seen: InstanceView, crash: Crash, now: number): InstanceStep {
   if (seen.container?.state === 'running') return stop(seen, seen.container, crash.reason);
-  const dueAt = localRestartAt(crash);
+  const dueAt = localRestartAt(seen, crash);
   if (dueAt === undefined) return none;
   if (now < dueAt) return { kind: 'none', waitMs: dueAt - now };
   return seen.container === undefined ? { kind: 'launch' } : remove(seen.container, false);
 }
 
-/** When the cell restarts it by itself, if no server has answered. Undefined: never, by Diego's rules. */
-export function localRestartAt(crash: Crash): number | undefined {
-  const waitMs = crash.isLast === true ? undefined : crashBackoffMs(crash.count);
+/** When the cell restarts it by itself, if no server has answered. Undefined: never. */
+export function localRestartAt({ desired }: Pick<InstanceView, 'desired'>, crash: Crash): number | undefined {
+  const waitMs = crash.isLast === true ? undefined : crashBackoffMs(crash.count, desired?.restart);
   return waitMs === undefined ? undefined : crash.at + Math.max(defaults.localRestartAfterMs, waitMs);
 }
 

@@ -146,6 +146,41 @@ test('a service that fails returns at the pace that is set for it', async () => 
   expect(rollout?.value).toMatchObject({ atOnce: 3, change: { steadyMs: 0, back: expect.anything() } });
 });
 
+test('with noOverlap each old instance stops before the new one starts, and the plan says so', async () => {
+  const update = { steadyMs: 1_000, watchMs: 1_000, noOverlap: true };
+  const only = (run: string) => buildShop([{ ...buildService('web', { run }), update }]);
+  const world = await running(only('serve'));
+  expect((await world.plan(only('serve anew'))).services[0]?.stopFirst).toMatchObject([{ code: 'order' }]);
+  await world.apply(only('serve anew'));
+  await world.until(() => world.started.length > 0);
+  expect(world.stopped).toEqual(['web/0 1']);
+  expect((await world.ended()).state).toBe('up');
+});
+
+test('with noOverlap an old instance keeps running when the new one would fit nowhere', async () => {
+  const update = { timeoutMs: 10_000, noOverlap: true };
+  const only = (memoryMb: number) =>
+    buildShop([{ ...buildService('web', { run: 'serve', memoryMb }), update }]);
+  const world = await running(only(64));
+  expect(stepsOf(await world.up(only(2 ** 24)))).toEqual(['web update failed']);
+  expect(world.stopped).toEqual([]);
+});
+
+test('the way back has its own order, and is watched for as long as it says', async () => {
+  const update = { noOverlap: true, steadyMs: 0, backPace: { noOverlap: false, watchMs: 40_000 } };
+  const only = (run: string) => buildShop([{ ...buildService('web', { run }), update }]);
+  const world = await running(only('serve'));
+  await world.apply(only('exit 3'));
+  const rollout = () => [...world.state.rollouts.values()][0]?.value;
+  await world.until(
+    () => rollout()?.change?.back !== undefined && rollout()?.change?.replacedAt !== undefined,
+  );
+  await world.pass(30_000);
+  expect([rollout()?.change?.noOverlap, rollout()?.ended]).toEqual([false, undefined]);
+  await world.pass(15_000);
+  expect(rollout()?.ended).toBeDefined();
+});
+
 test('a new service that keeps crashing fails, and gets no route', async () => {
   const world = await ApplicationWorld.begin();
   const view = await world.up(shop({ web: 'exit 3' }));

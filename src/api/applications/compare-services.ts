@@ -1,4 +1,5 @@
 /** Compares the services of an application with the LRPs that run. */
+
 import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationService } from '../../model/application.ts';
 import type { Application, Revision } from '../../model/application-record.ts';
@@ -10,6 +11,7 @@ import { volumeMounts } from '../../model/volume-use.ts';
 import { refuseAutoscale } from '../../store/core/autoscale.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import type { Replacing } from '../context.ts';
 import type { ServicePlan } from '../core/application-shapes.ts';
 import { autoscaleDifferences } from '../core/autoscale-text.ts';
 import { differencesOf } from '../core/definition-diff.ts';
@@ -29,11 +31,7 @@ export interface ServiceChange
   /** Absent: it is removed. */
   readonly next?: DesiredLrp;
   /** Present when its instances are replaced. */
-  readonly update?: {
-    readonly atOnce: number;
-    readonly stopFirst: boolean;
-    readonly canary: number | undefined;
-  };
+  readonly update?: Replacing;
 }
 
 export interface Comparing {
@@ -119,7 +117,8 @@ function compareService(
   const repeats = isReplaced ? [] : repeatsOf(state, before);
   differences.push(...policyDifferences(comparing.current, service), ...repeats);
   const action = isChanged ? 'update' : repeats.length > 0 ? 'repeat' : 'keep';
-  const update = isReplaced ? { update: { atOnce, stopFirst: wish.stopFirst, canary: wish.canary } } : {};
+  const { stopFirst, noOverlap, canary } = wish;
+  const update = isReplaced ? { update: { atOnce, stopFirst, noOverlap, canary } } : {};
   return { ...known, action, differences, before, next, ...update };
 }
 
@@ -187,7 +186,7 @@ function policyDifferences(current: Revision | undefined, service: ApplicationSe
       .join(', ') || 'nothing';
   const policy = ({ update }: ApplicationService): string =>
     Object.entries(update)
-      .flatMap(([name, value]) => (value === undefined ? [] : `${name}=${value}`))
+      .flatMap(([name, value]) => (value === undefined ? [] : `${name}=${JSON.stringify(value)}`))
       .sort()
       .join(', ') || 'the usual';
   return [

@@ -17,7 +17,38 @@ test.each([
   ['may', { code: 'exited', status: 1 }, undefined],
   [undefined, { code: 'exited', status: 0 }, undefined],
 ] as const)('%s with %o ends as %s', (completes, cause, ending) => {
-  expect(endingOf(completes, cause)).toBe(ending);
+  expect(endingOf({ completes }, cause)).toBe(ending);
+});
+
+test.each([
+  [{ code: 'exited', status: 0 }, 'completed'],
+  [{ code: 'exited', status: 1 }, undefined],
+  [{ code: 'exited', status: 255, isUnseen: true }, 'failed'],
+  [{ code: 'vanished' }, 'failed'],
+] as const)('a job with a restart policy and %o ends as %s', (cause, ending) => {
+  expect(endingOf({ completes: 'must', restart: {} }, cause)).toBe(ending);
+});
+
+test('a restart policy repeats a failed job after its delay, and as often as it says', async () => {
+  const world = await ApplicationWorld.begin();
+  const restart = { delayMs: 5_000, maxAttempts: 2 };
+  await world.apply(buildShop([buildService('job', { run: 'exit 4', completes: 'must', restart })]));
+  await world.until(() => world.instance('job')?.state === 'CRASHED');
+  await world.pass(3_000);
+  expect(world.started).toHaveLength(1);
+  expect((await world.ended()).why).toContain('Skep gave up');
+  await world.pass(120_000);
+  expect(world.started).toHaveLength(3);
+});
+
+test('a restart policy does not repeat a job whose cell is lost', async () => {
+  const world = await ApplicationWorld.begin();
+  await world.apply(buildShop([buildService('job', { run: 'work', completes: 'must', restart: {} })]));
+  await world.until(() => world.instance('job')?.state === 'RUNNING');
+  await world.setCell(world.instance('job')?.cellId ?? '', false);
+  expect((await world.ended()).why).toContain('not repeated without asking');
+  await world.pass(60_000);
+  expect(world.started).toHaveLength(1);
 });
 
 test('it is complete and no problem, and runs again only with another definition or a restart', async () => {

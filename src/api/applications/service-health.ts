@@ -7,6 +7,7 @@ import { neverRan } from '../../model/crash-cause.ts';
 import { defaults } from '../../model/defaults.ts';
 import { type DesiredLrp, wantedIndexes, wantedInstances } from '../../model/desired-lrp.ts';
 import { imageToRun } from '../../model/image-name.ts';
+import { nextStartOf } from '../../model/restart-policy.ts';
 import { phaseOf } from '../../model/rollout.ts';
 import { type IndexRecords, isTurn, serves, troubleOf, troubles } from '../../model/trouble.ts';
 import { activeRollout, takesPart } from '../../store/core/rollouts.ts';
@@ -141,8 +142,13 @@ function isGood({ mustComplete, now }: Judged, records: IndexRecords): boolean {
 
 function isHopeless({ desired, now }: Judged, { ordinary, suspect }: IndexRecords, begunAt: number): boolean {
   if (ordinary === undefined) return suspect !== undefined && desired.completes === 'must';
-  const { state, isFinal, crashCount, crashCause, placementError, since } = ordinary;
-  if (state === 'CRASHED') return isFinal === true || neverRan(crashCause) || crashCount >= crashesMax;
+  const { state, crashCount, crashCause, placementError, since } = ordinary;
+  if (state === 'CRASHED') {
+    if (nextStartOf(ordinary) === undefined || neverRan(crashCause)) return true;
+    // Short delays of its own policy must not give it less time than the usual pauses do.
+    const hadTime = ordinary.pauseMs === undefined || now - begunAt >= defaults.crashBackoffMs;
+    return crashCount >= crashesMax && hadTime;
+  }
   const isHeld =
     placementError?.cause?.code === 'volume-held' || placementError?.cause?.code === 'volume-in-use';
   return (

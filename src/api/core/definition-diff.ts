@@ -3,6 +3,7 @@
 import type { Check } from '../../model/check.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { Defined, Definition } from '../../model/definition.ts';
+import type { RestartPolicy } from '../../model/restart-policy.ts';
 import { secretFacts } from '../../model/secret-use.ts';
 import type { ExposedPort } from '../../model/service.ts';
 import { mountFacts } from '../../model/volume-use.ts';
@@ -96,7 +97,11 @@ function factsOf(defined: Defined): Facts {
     ['readiness checks', listText(defined.readinessChecks.map(checkText))],
     ['start timeout', defined.startTimeoutMs === 0 ? noLimit : timeText(defined.startTimeoutMs)],
     ['time to stop', timeText(defined.stopGraceMs)],
-    ['when it ends', endTexts[defined.completes ?? 'never']],
+    [
+      'when it ends',
+      endTexts[defined.completes === 'must' && defined.restart ? 'job' : (defined.completes ?? 'never')],
+    ],
+    ['restart policy', restartText(defined.restart)],
     ['operating system', placement.os ?? any],
     ['processor', placement.arch ?? any],
     ['placement tags', listText(placement.tags)],
@@ -114,11 +119,25 @@ function factsOf(defined: Defined): Facts {
 
 const exposedText = ({ port, protocol }: ExposedPort): string =>
   protocol === 'tcp' ? `${port}` : `${port}/udp`;
-const endTexts = { never: 'restarted', may: 'restarted unless its status is 0', must: 'not restarted' };
+const endTexts = {
+  never: 'restarted',
+  may: 'restarted unless its status is 0',
+  must: 'not restarted',
+  job: 'restarted after a failure, but not when its cell is lost',
+};
 const noLimit = 'no limit';
 const none = 'none';
 const any = 'any';
 const ofImage = "the image's own";
+
+function restartText({ delayMs, maxAttempts, windowMs }: RestartPolicy = {}): string {
+  const parts = [
+    delayMs && `delay ${timeText(delayMs)}`,
+    maxAttempts && `max attempts ${maxAttempts}`,
+    windowMs && `window ${timeText(windowMs)}`,
+  ];
+  return parts.filter(Boolean).join(', ') || 'the usual';
+}
 
 const yesOrNo = (is: boolean): string => (is ? 'yes' : 'no');
 const listText = (items: readonly (string | number)[]): string =>

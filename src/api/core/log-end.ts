@@ -27,7 +27,10 @@ export type LogEnd = z.infer<typeof logEndSchema>;
 const killedCode = 137;
 
 /** What the record of an instance says. It may still be about the crash before. */
-type Recorded = Pick<ActualLrp, 'state' | 'since' | 'crashCount' | 'crashCause' | 'crashReason' | 'isFinal'>;
+type Recorded = Pick<
+  ActualLrp,
+  'state' | 'since' | 'crashCount' | 'crashCause' | 'crashReason' | 'isFinal' | 'pauseMs'
+>;
 
 export interface EndContext {
   readonly name: string;

@@ -52,7 +52,7 @@ const updatePlanShape = {
         guid: processGuidSchema,
         index: z.number().int(),
         from: cellIdSchema,
-        /** `sticky`, `mounts`, `every-cell`, or why no cell takes both, such as `no-room` and `host-ports`. */
+        /** `sticky`, `mounts`, `every-cell`, `order`, or why no cell takes both, such as `no-room` and `host-ports`. */
         code: z.string(),
         /** The same for people. */
         reason: z.string(),

@@ -34,7 +34,9 @@ export const updateShape = {
   watchMs: z.number().int().min(0).max(86_400_000).default(defaults.updateWatchMs),
   /** `true`: the only instance of an LRP may stop first when there is no room for two. */
   stopFirst: z.boolean().default(false),
-  /** `atOnce` and `steadyMs` for the way back, when the update fails. */
+  /** `true`: each old instance stops before its replacement starts, also when both would fit. */
+  noOverlap: z.boolean().optional(),
+  /** `atOnce`, `steadyMs`, `watchMs` and `noOverlap` for the way back, when the update fails. */
   backPace: backPaceSchema.optional(),
   /** Replace so many instances, then wait for `continue` or `abort`. */
   canary: z.number().int().min(1).optional(),

@@ -111,8 +111,8 @@ async function planUpdate(
   }
   unfinishedTask(state, running, wish.before !== undefined);
   const before = wish.before && taskBefore(next, taskName(state, guid, next.generation), wish.before, now);
-  const { stopFirst, canary } = wish;
-  const question = { kind: 'update', next, atOnce, stopFirst, canary, before } as const;
+  const { stopFirst, noOverlap, canary } = wish;
+  const question = { kind: 'update', next, atOnce, stopFirst, noOverlap, canary, before } as const;
   const [planned, { warnings: ofImages, deletes: declared }] = await Promise.all([
     planOf(context, state, question, call),
     imageOutlook(context, state, desired, next, call.signal),

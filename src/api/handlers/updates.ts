@@ -107,9 +107,21 @@ function rolloutOf(
   { rng, clock }: ApiContext,
   { actor: by }: Call,
   { next, from, atOnce }: Wished,
-  { to, steadyMs, watchMs, timeoutMs, stopFirst, canary, before, backPace, withoutImage = [] }: Policy,
+  {
+    to,
+    steadyMs,
+    watchMs,
+    timeoutMs,
+    stopFirst,
+    noOverlap,
+    canary,
+    before,
+    backPace,
+    withoutImage = [],
+  }: Policy,
 ): Rollout {
   const rest = {
+    ...(noOverlap === true && { noOverlap }),
     ...(canary === undefined ? {} : { canary }),
     ...(before === undefined ? {} : { before }),
     ...(backPace === undefined ? {} : { backPace }),

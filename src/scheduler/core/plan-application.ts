@@ -18,7 +18,7 @@ export interface ApplicationQuestion {
   /** In the order in which they begin. With `update`, its instances are replaced. */
   readonly lrps: readonly {
     readonly next: DesiredLrp;
-    readonly update?: Pick<UpdateQuestion, 'atOnce' | 'stopFirst' | 'canary'> | undefined;
+    readonly update?: Pick<UpdateQuestion, 'atOnce' | 'stopFirst' | 'noOverlap' | 'canary'> | undefined;
   }[];
   /** `isFirst`: it is removed before the others begin, so they can have its room. */
   readonly gone: readonly { readonly lrp: DesiredLrp; readonly isFirst: boolean }[];
@@ -90,7 +90,7 @@ export function* planApplication(
 }
 
 /** Reasons to stop first that more cells would not change. */
-const isAnywhere: ReadonlySet<string> = new Set(['sticky', 'every-cell', 'mounts']);
+const isAnywhere: ReadonlySet<string> = new Set(['sticky', 'every-cell', 'mounts', 'order']);
 const fewCells = 64;
 
 /**

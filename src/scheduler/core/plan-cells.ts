@@ -6,6 +6,7 @@ import { defaultBrainSettings } from '../../model/cell-spec.ts';
 import { addDevices } from '../../model/devices.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { addResources, type Resources, subtractResources, withOverhead } from '../../model/resources.ts';
+import { isOpen } from '../../store/core/claims.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type AuctionOptions, auction, auctionOptions } from './auction.ts';
@@ -139,7 +140,8 @@ export function lackInPlaceOf(state: ClusterState, old: ActualLrp, work: LrpWork
 /** Why no cell would take the work if the old instance were gone. Undefined: one would. */
 export function refusalInsteadOf(state: ClusterState, old: ActualLrp, work: LrpWork): Refusal | undefined {
   // The usual case, and it spares a look at all cells.
-  if (lackInPlaceOf(state, old, work) === undefined) return undefined;
+  const mayStay = work.storage !== undefined || isOpen(state, old.cellId);
+  if (mayStay && lackInPlaceOf(state, old, work) === undefined) return undefined;
   const home = work.storage?.home?.cellId;
   const cells = [...state.cells.values()]
     .filter(({ value }) => (home ?? value.cellId) === value.cellId)

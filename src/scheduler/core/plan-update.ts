@@ -33,6 +33,8 @@ export interface UpdateQuestion {
   readonly atOnce: number;
   /** The only instance may stop before its replacement starts. */
   readonly stopFirst: boolean;
+  /** Each old instance stops before its replacement starts. */
+  readonly noOverlap?: boolean | undefined;
   readonly canary?: number | undefined;
   /** The task that runs before any instance is replaced. */
   readonly before?: Task | undefined;
@@ -155,9 +157,9 @@ interface Waiting {
 
 /** Places the replacements while the old instances run. Answers with those that found no place. */
 function* placeBeside(play: Play, chosen: readonly Old[]): Generator<void, Waiting[]> {
-  const { next } = play.question;
+  const { next, noOverlap } = play.question;
   const stays = ({ running }: Old): boolean =>
-    running?.state === 'RUNNING' && !isSticky(play.state, next, running);
+    running?.state === 'RUNNING' && noOverlap !== true && !isSticky(play.state, next, running);
   const group = chosen.map((old) => {
     if (stays(old)) return beginToLeave(play, old);
     leave(play, old);
@@ -170,14 +172,17 @@ function* placeBeside(play: Play, chosen: readonly Old[]): Generator<void, Waiti
     if (refusal !== undefined)
       waiting.push({ old: stays(old) ? old : { ...old, running: undefined }, refusal });
     else if (stays(old)) play.leaving.push(old);
-    else if (old.running?.state === 'RUNNING')
-      stopsFirst(play, old, next.everyCell === true ? isBound : whySticky(play, old.running));
+    else if (old.running?.state === 'RUNNING') stopsFirst(play, old, whyFirst(play, old.running));
   }
   return waiting;
 }
 
-const whySticky = ({ state, question }: Play, old: ActualLrp) =>
-  writesData(question.next) || writesData(lrpOf(state, old)) ? writes : sticky;
+function whyFirst({ state, question: { next } }: Play, old: ActualLrp) {
+  if (next.everyCell === true) return isBound;
+  if (writesData(next) || writesData(lrpOf(state, old))) return writes;
+  return isSticky(state, next, old) ? sticky : ordered;
+}
+const ordered = { code: 'order', reason: 'the update policy says stop-first' };
 const writes = { code: 'mounts', reason: 'two instances must not write to the same data' };
 const sticky = { code: 'sticky', reason: 'its data is on this cell' };
 const isBound = { code: 'every-cell', reason: 'each cell has one instance' };

@@ -211,12 +211,13 @@ function settled(work: Work, change: RolloutChange): Next {
     const text = `${change.canary === 1 ? '1 instance is' : `${change.canary} instances are`} new. Look, then continue or go back`;
     return { ...waits, change: { ...change, pause: { at: now, problem: problemOf('canary', text) } } };
   }
+  const watchMs = change.back === undefined ? change.watchMs : change.backPace?.watchMs;
   // What has completed cannot fail later.
-  if (change.back !== undefined || desired.completes === 'must') return { turns: [] };
+  if (watchMs === undefined || desired.completes === 'must') return { turns: [] };
   const { replacedAt } = change;
   if (replacedAt === undefined || replacedAt > now)
     return { ...waits, change: { ...change, replacedAt: now } };
-  const dueAt = replacedAt + change.watchMs;
+  const dueAt = replacedAt + watchMs;
   return dueAt <= now ? { turns: [] } : { ...waits, dueAt };
 }
 

@@ -1,4 +1,4 @@
-/** When the old instance stops before its replacement starts, because both cannot run at once. */
+/** When the old instance stops before its replacement starts, because both cannot or must not run at once. */
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { type DesiredLrp, wantedInstances } from '../../model/desired-lrp.ts';
 import type { Rollout } from '../../model/rollout.ts';
@@ -16,7 +16,8 @@ interface Work {
 
 /** Whether nobody even tries to start the new one first. A sticky instance may write to what its replacement needs. */
 export function mustStopFirst({ state, rollout, desired }: Work, old: ActualLrp): boolean {
-  if (isSticky(state, desired, old) || runsOnce(state, old)) return true;
+  if (isSticky(state, desired, old) || runsOnce(state, old) || rollout.change?.noOverlap === true)
+    return true;
   return rollout.change === undefined && rollout.stopsFirst === true && isOpen(state, old.cellId);
 }
 
@@ -32,12 +33,12 @@ export const isSticky = (state: ClusterState, desired: DesiredLrp, old: ActualLr
 export const lacksImage = ({ change }: Rollout, { cellId }: ActualLrp): boolean =>
   change?.back === undefined && cellId !== undefined && change?.withoutImage?.includes(cellId) === true;
 
-/** Whether the replacement then fits in its place, or where its mounts lead it. Otherwise the old instance must not stop. */
+/** Whether the replacement then fits in its place, or where its mounts or its policy let it go. Otherwise the old instance must not stop. */
 export function mayStopFirst({ state, rollout, desired }: Work, old: ActualLrp): boolean {
   const { change } = rollout;
   const work = lrpToPlace(state, desired, old.index, old.home);
   const fits = (): boolean =>
-    work.storage === undefined
+    work.storage === undefined && change?.noOverlap !== true
       ? isOpen(state, old.cellId) && lackInPlaceOf(state, old, work) === undefined
       : refusalInsteadOf(state, old, work) === undefined;
   // A restart takes the same room, but the cell may have lost a tag, a device or a right since.
@@ -45,6 +46,6 @@ export function mayStopFirst({ state, rollout, desired }: Work, old: ActualLrp):
   if (lacksImage(rollout, old)) return false;
   // Without its only instance the LRP serves nobody, so an operator must allow it.
   const isAlone = wantedInstances(desired) === 1 && old.routable && !isSticky(state, desired, old);
-  if (isAlone && !change.stopFirst && change.back === undefined && !runsOnce(state, old)) return false;
-  return fits();
+  const isAllowed = change.stopFirst || change.noOverlap === true || change.back !== undefined;
+  return (!isAlone || isAllowed || runsOnce(state, old)) && fits();
 }

@@ -55,12 +55,18 @@ export function returnUpdate(
   }
   const { pause: _pause, replacedAt: _replaced, canary: _canary, ...kept } = change;
   const { crowdedSince: _crowded, stopsFirst: _stops, ...rest } = rollout;
-  const { atOnce = rollout.atOnce, steadyMs = change.steadyMs } = change.backPace ?? {};
+  const { atOnce = rollout.atOnce, steadyMs = change.steadyMs, noOverlap } = change.backPace ?? {};
   const next = {
     ...rest,
     atOnce,
     turns: [],
-    change: { ...kept, ...nextRound(kept), steadyMs, back: { at: now, ...who, problem } },
+    change: {
+      ...kept,
+      ...nextRound(kept),
+      steadyMs,
+      ...(noOverlap !== undefined && { noOverlap }),
+      back: { at: now, ...who, problem },
+    },
   };
   const lrp = redefineLrp(desired, definedBy(before), change.from, now);
   const record = state.definitions.get(desired.guid)?.get(change.to);

@@ -54,8 +54,7 @@ export function composeService({
   return {
     image: lrp.image,
     pull_policy: lrp.pull,
-    restart:
-      lrp.completes === undefined ? 'unless-stopped' : lrp.completes === 'may' ? 'on-failure' : undefined,
+    restart: restartOf(lrp),
     entrypoint: lrp.entrypoint?.length === 0 ? new Interpolated('') : lrp.entrypoint?.map(text),
     command: action.args.map(text),
     working_dir: action.dir,
@@ -86,6 +85,14 @@ export function composeService({
       ? { deploy: deployOf(lrp, update) }
       : { scale: lrp.instances === 1 ? undefined : lrp.instances }),
   };
+}
+
+function restartOf({ completes, restart, service }: DesiredLrpSpec): string | undefined {
+  if (completes === undefined) return 'unless-stopped';
+  if (completes === 'must' && restart === undefined) return undefined;
+  // With `deploy`, its restart policy has the number.
+  const attempts = service?.nameInstances ? undefined : restart?.maxAttempts;
+  return attempts === undefined ? 'on-failure' : `on-failure:${attempts}`;
 }
 
 function mountOf(mount: Mount): unknown {
@@ -178,6 +185,8 @@ function optionKeys(lrp: DesiredLrpSpec): Record<string, unknown> {
 
 function deployOf(lrp: DesiredLrpSpec, update: ApplicationService['update']): unknown {
   const { constraints, spreadBy, maxPerCell } = lrp.placement;
+  const { delayMs, maxAttempts, windowMs } = lrp.restart ?? {};
+  const back = update.backPace ?? {};
   return {
     mode: `${lrp.everyCell ? 'global' : 'replicated'}${lrp.completes === 'must' ? '-job' : ''}`,
     replicas: lrp.everyCell ? undefined : lrp.instances,
@@ -187,12 +196,20 @@ function deployOf(lrp: DesiredLrpSpec, update: ApplicationService['update']): un
       preferences: spreadBy && [{ spread: `node.labels.${spreadBy}` }],
       max_replicas_per_node: maxPerCell,
     },
+    restart_policy: { delay: span(delayMs), max_attempts: maxAttempts, window: span(windowMs) },
     update_config: {
-      parallelism: update.atOnce,
-      delay: span(update.steadyMs),
-      monitor: span(update.watchMs),
-      order: update.stopFirst ? undefined : 'start-first',
+      ...paceOf(update),
+      order: update.noOverlap ? 'stop-first' : update.stopFirst ? undefined : 'start-first',
     },
-    rollback_config: { parallelism: update.backPace?.atOnce, delay: span(update.backPace?.steadyMs) },
+    rollback_config: {
+      ...paceOf(back),
+      order: back.noOverlap === undefined ? undefined : back.noOverlap ? 'stop-first' : 'start-first',
+    },
   };
 }
+
+const paceOf = ({ atOnce, steadyMs, watchMs }: ApplicationService['update']) => ({
+  parallelism: atOnce,
+  delay: span(steadyMs),
+  monitor: span(watchMs),
+});

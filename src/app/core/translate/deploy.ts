@@ -1,8 +1,8 @@
 /** How many instances a service has, where they run, in which order they start, and how they are replaced. */
 import type { ApplicationService } from '../../../model/application.ts';
 import { constraintRule, parseConstraint } from '../../../model/constraint.ts';
-import { defaults } from '../../../model/defaults.ts';
 import { rolloutAtOnceMax } from '../../../model/rollout.ts';
+import type { UpdateConfig } from '../read/project.ts';
 import { type Fields, isGlobal, type Job, type Member, replicasOf } from './job.ts';
 import { some } from './spot.ts';
 
@@ -21,14 +21,14 @@ export function deployFields(job: Job, member: Member, isSticky: boolean): Field
     everyCell: isGlobal(service) || undefined,
     autoscale: extension.autoscale,
     priority: extension.priority,
-    completes: completesOf(job, member),
+    ...endOf(job, member),
     placement: { ...platformOf(member), ...placementOf(member), sticky: isSticky },
   };
 }
 
-const restartsAnyway = 'Skep restarts an instance that fails, with growing pauses.';
-
-function completesOf({ members }: Job, { name, service, spot }: Member): Fields['completes'] {
+/** What happens when an instance ends. */
+function endOf({ members }: Job, member: Member): Pick<Fields, 'completes' | 'restart'> {
+  const { name, service, spot } = member;
   const { restart, deploy: { mode = '', restart_policy: policy = {} } = {} } = service;
   const condition = policy.condition ?? restart ?? '';
   const place =
@@ -40,16 +40,32 @@ function completesOf({ members }: Job, { name, service, spot }: Member): Fields[
   const isAwaited = members.some(
     (other) => other.service.depends_on?.[name]?.condition === 'service_completed_successfully',
   );
-  if (condition.includes(':'))
-    place.warn(`${restartsAnyway} It gives up after ${defaults.crashGiveUpCount} tries.`);
-  // `must` runs at most once, so only `may` is tried again after a failure.
-  if (isAwaited || mode.endsWith('-job')) return /^(|no|none)$/.test(condition) ? 'must' : 'may';
+  const own = restartOf(member, Number(condition.split(':')[1] ?? 0));
+  if (isAwaited || mode.endsWith('-job')) {
+    const isRepeated = condition === '' ? own !== undefined : !/^(no|none)$/.test(condition);
+    return { completes: 'must', restart: isRepeated ? (own ?? {}) : undefined };
+  }
   if (condition === 'no' || condition === 'none')
-    place.note(`It stays ended after status 0. ${restartsAnyway}`);
+    place.note('It stays ended after status 0. Skep restarts an instance that fails.');
   // A policy under `deploy` restarts after any end, unless it says otherwise.
   const isAlways =
     /^(always|any|unless-stopped)$/.test(condition) || (condition === '' && Object.keys(policy).length > 0);
-  return isAlways ? undefined : 'may';
+  return { completes: isAlways ? undefined : 'may', restart: own };
+}
+
+const delayMinMs = 1_000;
+
+/** 0 means the same as no value, as in Docker. || @param retries the number after `on-failure:` */
+function restartOf({ service, spot }: Member, retries: number): Fields['restart'] {
+  const { delay = 0, max_attempts: attempts = retries, window = 0 } = service.deploy?.restart_policy ?? {};
+  if (delay > 0 && delay < delayMinMs)
+    spot.at('deploy', 'restart_policy', 'delay').warn('Skep waits 1s, which is its shortest delay.');
+  if (delay + attempts + window === 0) return undefined;
+  return {
+    ...(delay > 0 && { delayMs: Math.ceil(Math.max(delay, delayMinMs)) }),
+    ...(attempts > 0 && { maxAttempts: attempts }),
+    ...(window > 0 && { windowMs: Math.ceil(window) }),
+  };
 }
 
 const architectures = new Map([
@@ -85,31 +101,28 @@ function placementOf({ service, spot }: Member) {
   return { constraints: some(understood), spreadBy, maxPerCell: most || undefined };
 }
 
-const paceOf = ({ parallelism, delay }: { readonly parallelism?: number; readonly delay?: number }) => ({
+const paceOf = ({ parallelism, delay, monitor }: UpdateConfig) => ({
   atOnce: parallelism === undefined ? undefined : Math.min(parallelism || rolloutAtOnceMax, rolloutAtOnceMax),
   steadyMs: delay === undefined ? undefined : Math.ceil(delay),
+  watchMs: monitor === undefined ? undefined : Math.ceil(monitor),
 });
 
 export function updateOf({ service, spot, extension }: Member): ApplicationService['update'] {
   const { update_config: update = {}, rollback_config: back = {} } = service.deploy ?? {};
-  const { monitor, order, failure_action: action = 'rollback' } = update;
-  const place = spot.at('deploy', 'update_config');
+  const { order, failure_action: action = 'rollback' } = update;
   if (action !== 'rollback')
-    place.at('failure_action').warn('When an update fails, Skep returns to the old version.');
-  if (order === 'stop-first')
-    place
-      .at('order')
-      .warn('The new instance starts first, unless a volume, a port of the host or a full cell forbids it.');
-  for (const key of ['monitor', 'order'] as const)
-    if (back[key] !== undefined && back[key] !== update[key])
-      spot
-        .at('deploy', 'rollback_config', key)
-        .warn('Skep ignores it. A rollback takes this setting from update_config.');
+    spot
+      .at('deploy', 'update_config', 'failure_action')
+      .warn('When an update fails, Skep returns to the old version.');
+  const backPace = {
+    ...paceOf(back),
+    noOverlap: back.order === undefined ? undefined : back.order === 'stop-first',
+  };
   return {
     ...paceOf(update),
-    backPace: (back.parallelism ?? back.delay) === undefined ? undefined : paceOf(back),
-    watchMs: monitor === undefined ? undefined : Math.ceil(monitor),
+    backPace: Object.values(backPace).some((value) => value !== undefined) ? backPace : undefined,
     stopFirst: order !== 'start-first',
+    noOverlap: order === 'stop-first' || undefined,
     canary: extension.canary,
     ...extension.update,
   };

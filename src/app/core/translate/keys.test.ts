@@ -139,7 +139,7 @@ services:
       labels: {a: b}
       update_config: {parallelism: 2, delay: 1s, failure_action: pause, monitor: 1s, order: start-first}
       rollback_config: {parallelism: 3, delay: 2s, monitor: 2s, order: stop-first}
-      restart_policy: {condition: any}
+      restart_policy: {condition: on-failure, delay: 2s, max_attempts: 2, window: 9s}
       resources:
         limits: {cpus: 1, memory: 1g, pids: 9}
         reservations:

@@ -32,7 +32,8 @@ const translated = [
     cpus cpu_quota cpu_period cpu_shares mem_limit mem_reservation pids_limit shm_size storage_opt
     devices.{source,target,permissions} gpus.{capabilities,count,device_ids,driver,options}
     restart scale depends_on.*.{condition,required,restart} deploy.{mode,endpoint_mode,replicas,labels}
-    deploy.update_config.{parallelism,delay,failure_action,monitor,order} deploy.restart_policy.condition
+    deploy.update_config.{parallelism,delay,failure_action,monitor,order}
+    deploy.restart_policy.{condition,delay,max_attempts,window}
     deploy.rollback_config.{parallelism,delay,monitor,order} deploy.resources.limits.{cpus,memory,pids}
     deploy.resources.reservations.{memory,generic_resources}
     deploy.resources.reservations.devices.{capabilities,count,device_ids,driver,options}
@@ -166,12 +167,6 @@ const rows: readonly Row[] = [
     'warning',
     ofServices('networks.*.{interface_name,driver_opts,priority,gw_priority}'),
     'A container has one interface, eth0, which Skep sets up.',
-  ),
-  row(
-    'warning',
-    ofServices('deploy.restart_policy.{delay,max_attempts,window}'),
-    'Skep restarts a failed instance at once, later with growing pauses, and gives up after 200 tries.',
-    0,
   ),
   row(
     'warning',

@@ -98,7 +98,7 @@ test.each([
   ['restart: on-failure', false, 'may'],
   ['deploy: {restart_policy: {delay: 0s}}', false, undefined],
   ['', true, 'must'],
-  ['restart: on-failure', true, 'may'],
+  ['restart: on-failure', true, 'must'],
 ])('with "%s", awaited: %s, it completes: %s', (keys, isAwaited, expected) => {
   const rest = isAwaited
     ? '  b: {image: b, depends_on: {a: {condition: service_completed_successfully}}}'
@@ -106,9 +106,30 @@ test.each([
   expect(lrpOf(keys, rest)?.completes).toBe(expected);
 });
 
-test('rollback_config sets the pace of the way back', () => {
-  const keys = 'deploy: {rollback_config: {parallelism: 3, delay: 2s}}';
-  expect(serviceOf(keys)?.update.backPace).toEqual({ atOnce: 3, steadyMs: 2_000 });
+test.each([
+  ['restart: on-failure', undefined],
+  ['restart: "on-failure:5"', { maxAttempts: 5 }],
+  [
+    'deploy: {restart_policy: {delay: 5s, max_attempts: 3, window: 2m}}',
+    { delayMs: 5_000, maxAttempts: 3, windowMs: 120_000 },
+  ],
+  ['deploy: {restart_policy: {delay: 0s, max_attempts: 0}}', undefined],
+  ['deploy: {restart_policy: {delay: 5ms}}', { delayMs: 1_000 }],
+  ['deploy: {mode: replicated-job}', undefined],
+  ['deploy: {mode: replicated-job, restart_policy: {condition: on-failure}}', {}],
+  ['deploy: {mode: replicated-job, restart_policy: {condition: none, delay: 5s}}', undefined],
+])('"%s" is the restart policy %o', (keys, expected) => {
+  expect(serviceOf(keys)?.lrp.restart).toEqual(expected);
+});
+
+test('order and rollback_config say how instances are replaced, there and back', () => {
+  const keys =
+    'deploy: {update_config: {order: stop-first}, rollback_config: {parallelism: 3, delay: 2s, monitor: 9s, order: start-first}}';
+  expect(serviceOf(keys)?.update).toEqual({
+    stopFirst: true,
+    noOverlap: true,
+    backPace: { atOnce: 3, steadyMs: 2_000, watchMs: 9_000, noOverlap: false },
+  });
 });
 
 test('update_config and x-skep become the policy of updates', () => {
