@@ -22,6 +22,7 @@ import { build, type Plugin } from 'esbuild';
 import { blessedParts, copyBlessedFiles } from './build-blessed.ts';
 import { lazyBuiltins } from './build-builtins.ts';
 import { lighterPackages } from './build-lighter.ts';
+import { oneStartPart } from './build-start.ts';
 import { copyInstaller } from './install-script.ts';
 
 const root = fileURLToPath(new URL('../', import.meta.url));
@@ -103,7 +104,13 @@ async function main(): Promise<void> {
       __filename: 'import.meta.filename',
       __dirname: 'import.meta.dirname',
     },
-    plugins: [lazyBuiltins(), lighterPackages(modules), leaveOut(), blessedParts(modules)],
+    plugins: [
+      lazyBuiltins(),
+      lighterPackages(modules),
+      leaveOut(),
+      blessedParts(modules),
+      await oneStartPart(root),
+    ],
     logLevel: 'warning',
   });
   copyBlessedFiles(modules, out);

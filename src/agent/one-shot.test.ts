@@ -1,7 +1,7 @@
 /** What a cell does with instances that may end for good. */
 import { expect, test } from 'vitest';
 import { cellWorld } from '../../test/kit/cell-world.ts';
-import type { RestartPolicy } from '../model/restart-policy.ts';
+import type { RestartPolicy } from '../model/definition.ts';
 
 async function running(completes: 'must' | 'may', restart?: RestartPolicy) {
   const world = await cellWorld();

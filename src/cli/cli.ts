@@ -3,7 +3,7 @@
  * begins with `runCli`.
  */
 import type { Command } from 'commander';
-import type { Client } from '../api/client.ts';
+import { type Client, createClient } from '../api/client.ts';
 import type { TlsSource } from '../base/certificates.ts';
 import { SkepError } from '../base/core/errors.ts';
 import type { ContextRenewal } from './context-renewal.ts';
@@ -62,7 +62,6 @@ export async function runCli(
   const flags = command.opts<GlobalFlags>();
   const format = formatOf(flags, options.moreFormats);
   const colour = usesColour(flags.color, io.env, io.stdout.isTTY === true);
-  const { createClient } = await import('../api/client.ts');
   const interrupt = new AbortController();
   let endedBy: number | undefined;
   const catchSignal = (name: 'SIGINT' | 'SIGTERM' | 'SIGHUP', number: number) =>

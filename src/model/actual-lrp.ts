@@ -5,7 +5,7 @@
 import { z } from 'zod';
 import { type CrashCause, crashCauseSchema, recordedCause } from './crash-cause.ts';
 import { crashHistorySchema, withCrash } from './crash-history.ts';
-import { definitionNumberSchema } from './definition.ts';
+import { definitionNumberSchema, type RestartPolicy } from './definition.ts';
 import {
   type CellId,
   cellIdSchema,
@@ -18,7 +18,7 @@ import {
 } from './ids.ts';
 import { type MoveCause, moveCauseSchema, moveText } from './move-cause.ts';
 import { refusalCauseSchema } from './refusal-cause.ts';
-import { crashBackoffMs, nextCrashCount, type RestartPolicy } from './restart-policy.ts';
+import { crashBackoffMs, nextCrashCount } from './restart-policy.ts';
 import { protocolSchema } from './service.ts';
 import { clipReason } from './workload.ts';
 

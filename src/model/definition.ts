@@ -7,11 +7,30 @@ import { checkSchema, healthcheckSchema } from './check.ts';
 import { defaults } from './defaults.ts';
 import { processGuidSchema } from './ids.ts';
 import { fixedPortsSchema, placementSchema, prioritySchema } from './placement.ts';
-import { restartPolicySchema } from './restart-policy.ts';
 import { exposedPortsSchema } from './service.ts';
 import { workloadShape } from './workload.ts';
 
 const { annotation: _ofTheLrp, ...containerShape } = workloadShape;
+
+const restartPolicySchema = z.strictObject({
+  /** Time between each end and the next start, in ms. Absent: two restarts at once, then growing pauses. */
+  delayMs: z
+    .number()
+    .int()
+    .min(1_000)
+    .max(30 * 86_400_000)
+    .optional(),
+  /** Skep gives up when so many restarts in a row have failed. Absent: after 200 crashes, but never with `delayMs`. */
+  maxAttempts: z.number().int().min(1).max(1_000_000).optional(),
+  /** A restart has succeeded when the instance has run for so long, in ms. Absent: five minutes. */
+  windowMs: z
+    .number()
+    .int()
+    .min(1)
+    .max(30 * 86_400_000)
+    .optional(),
+});
+export type RestartPolicy = Readonly<z.infer<typeof restartPolicySchema>>;
 
 export const definitionShape = {
   ...containerShape,

@@ -1,27 +1,7 @@
 /** When a crashed instance is started again. The rules are Diego's, unless its LRP has a policy of its own. */
-import { z } from 'zod';
 import { defaults } from './defaults.ts';
+import type { RestartPolicy } from './definition.ts';
 import type { Millis } from './ids.ts';
-
-export const restartPolicySchema = z.strictObject({
-  /** Time between each end and the next start, in ms. Absent: two restarts at once, then growing pauses. */
-  delayMs: z
-    .number()
-    .int()
-    .min(1_000)
-    .max(30 * 86_400_000)
-    .optional(),
-  /** Skep gives up when so many restarts in a row have failed. Absent: after 200 crashes, but never with `delayMs`. */
-  maxAttempts: z.number().int().min(1).max(1_000_000).optional(),
-  /** A restart has succeeded when the instance has run for so long, in ms. Absent: five minutes. */
-  windowMs: z
-    .number()
-    .int()
-    .min(1)
-    .max(30 * 86_400_000)
-    .optional(),
-});
-export type RestartPolicy = Readonly<z.infer<typeof restartPolicySchema>>;
 
 /**
  * The crash count after one more crash.

@@ -40,6 +40,16 @@ function loadedWith(first: readonly string[]): string[] {
   return [...loaded].flatMap(sourcesOf);
 }
 
+test('all that `skep ps` needs is one part', () => {
+  const needed = [
+    'src/cli/commands/ps.ts',
+    'src/api/client.ts',
+    'src/cli/verbs.ts',
+    'src/base/core/errors.ts',
+  ];
+  expect(new Set(needed.map(partOf)).size).toBe(1);
+});
+
 test('a command on the local socket loads no schemas, no TLS, no WebSockets and nothing of the agent', () => {
   const loaded = loadedWith(['skep.mjs', partOf('src/cli/commands/ps.ts'), partOf('src/api/client.ts')]);
   expect(loaded.filter((source) => source.endsWith('src/cli/cli.ts'))).toHaveLength(1);
@@ -58,8 +68,17 @@ test('it has Node run none of its heavier modules, which an ES import of node:ht
   // As far as the connection it got, and no further.
   expect(stderr).toContain('there is no socket');
   const loaded = stdout.trim().split(';');
-  expect(loaded).toContain('NativeModule http');
-  const heavy = ['http2', 'https', 'tls', 'crypto', 'zlib', 'child_process', 'internal/deps/undici/undici'];
+  expect(loaded).toContain('NativeModule net');
+  const heavy = [
+    'http',
+    'http2',
+    'https',
+    'tls',
+    'crypto',
+    'zlib',
+    'child_process',
+    'internal/deps/undici/undici',
+  ];
   expect(loaded.filter((name) => heavy.includes(name.replace('NativeModule ', '')))).toEqual([]);
 });
 

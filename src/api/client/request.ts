@@ -1,12 +1,9 @@
 /**
  * One HTTP request with a JSON answer. Each request has its own connection, because a command makes only one or two.
  */
-import {
-  type ClientRequest,
-  request as httpRequest,
-  type IncomingMessage,
-  type RequestOptions,
-} from 'node:http';
+import type { ClientRequest, RequestOptions } from 'node:http';
+import { connect } from 'node:net';
+import type { Readable } from 'node:stream';
 import type { TlsSource } from '../../base/certificates.ts';
 import { connectionError } from '../../base/connection-error.ts';
 import { errorFromBody, SkepError } from '../../base/core/errors.ts';
@@ -39,7 +36,9 @@ export async function requestJson(
   ticket: string | undefined,
   signal: AbortSignal,
 ): Promise<Answer> {
-  const { status, text, stale, trust } = await exchange(endpoint, line, ticket, signal);
+  const { status, headers, text } = await exchange(endpoint, line, ticket, signal);
+  const stale = decoded(headers[staleHeader]);
+  const trust = Number(headers[trustHeader] ?? 0) || 0;
   const body = parse(text);
   if (status >= 200 && status < 300 && body !== undefined) return { body, stale, trust };
   if (typeof body === 'object' && body !== null && 'error' in body) throw errorFromBody(body);
@@ -61,12 +60,13 @@ function parse(text: string): unknown {
   }
 }
 
-/** Begins requests. TLS is loaded only when it is needed, so that commands on the local socket start faster. */
+/** Begins requests. HTTP and TLS are loaded only now, so that commands on the local socket start faster. */
 export async function starter({
   tls,
   connection,
 }: Endpoint): Promise<(options: RequestOptions) => ClientRequest> {
-  if (tls === undefined) return (options) => httpRequest({ ...connection, ...options });
+  if (tls === undefined)
+    return (options) => process.getBuiltinModule('node:http').request({ ...connection, ...options });
   const [{ request }, { tlsConnection }] = await Promise.all([
     import('node:https'),
     import('../../base/certificates.ts'),
@@ -74,12 +74,26 @@ export async function starter({
   return (options) => request({ ...connection, ...tlsConnection(tls), ...options });
 }
 
+interface Question {
+  readonly method: string;
+  readonly path: string;
+  readonly headers: Readonly<Record<string, string | number>>;
+  readonly payload: string | undefined;
+  readonly signal: AbortSignal;
+}
+
+interface Reply {
+  readonly status: number;
+  readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>;
+  readonly text: string;
+}
+
 async function exchange(
   endpoint: Endpoint,
   { method, path, body }: RequestLine,
   ticket: string | undefined,
   signal: AbortSignal,
-): Promise<{ status: number; text: string; stale: string | undefined; trust: number }> {
+): Promise<Reply> {
   const payload = body === undefined ? undefined : JSON.stringify(body);
   const headers = {
     ...(ticket === undefined ? {} : { [ticketHeader]: ticket }),
@@ -87,21 +101,55 @@ async function exchange(
       ? {}
       : { 'content-type': 'application/json', 'content-length': Buffer.byteLength(payload) }),
   };
-  const start = await starter(endpoint);
-  return await new Promise((resolve, reject) => {
-    const fail = (error: unknown): void => {
-      reject(signal.aborted ? (signal.reason as Error) : connectionError(error, endpoint.address));
-    };
-    const request = start({ method, path, headers, agent: false, signal });
-    request.on('error', fail);
+  const question = { method, path, headers, payload, signal };
+  const { connection } = endpoint;
+  const asked =
+    'socketPath' in connection
+      ? askLocal(connection.socketPath, question)
+      : ask(await starter(endpoint), question);
+  return await asked.catch((error: unknown) => {
+    throw signal.aborted ? signal.reason : connectionError(error, endpoint.address);
+  });
+}
+
+function ask(
+  start: (options: RequestOptions) => ClientRequest,
+  { payload, ...options }: Question,
+): Promise<Reply> {
+  return new Promise((resolve, reject) => {
+    const request = start({ ...options, agent: false });
+    request.on('error', reject);
     request.on('response', (response) => {
-      const stale = decoded(response.headers[staleHeader]);
-      const trust = Number(response.headers[trustHeader] ?? 0) || 0;
-      const status = response.statusCode ?? 0;
-      readAll(response).then((text) => resolve({ status, text, stale, trust }), fail);
+      const { statusCode: status = 0, headers } = response;
+      readAll(response).then((bytes) => resolve({ status, headers, text: bytes.toString() }), reject);
     });
     request.end(payload);
   });
+}
+
+/**
+ * Node's HTTP client would take a sixth of the time of `skep ps`. With HTTP/1.0 an answer has no chunks and ends with
+ * the connection, so it needs no parser.
+ */
+async function askLocal(
+  socketPath: string,
+  { method, path, headers, payload = '', signal }: Question,
+): Promise<Reply> {
+  const socket = connect({ path: socketPath, signal });
+  const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
+  socket.write(`${method} ${path} HTTP/1.0\r\nhost: localhost\r\n${lines.join('')}\r\n${payload}`);
+  const bytes = await readAll(socket);
+  const end = bytes.indexOf('\r\n\r\n');
+  const [first = '', ...fields] = bytes.toString('latin1', 0, Math.max(0, end)).split('\r\n');
+  const told: Record<string, string> = {};
+  for (const field of fields) {
+    const colon = field.indexOf(':');
+    told[field.slice(0, colon).toLowerCase()] = field.slice(colon + 1).trim();
+  }
+  const body = bytes.subarray(end + 4);
+  if (end < 0 || body.length < Number(told['content-length'] ?? 0))
+    throw Object.assign(new Error('socket hang up'), { code: 'ECONNRESET' });
+  return { status: Number(first.split(' ')[1]) || 0, headers: told, text: body.toString() };
 }
 
 function decoded(header: string | readonly string[] | undefined): string | undefined {
@@ -114,14 +162,16 @@ function decoded(header: string | readonly string[] | undefined): string | undef
   }
 }
 
-async function readAll(response: IncomingMessage): Promise<string> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of response as AsyncIterable<Buffer>) {
-    bytes += chunk.length;
-    if (bytes > answerMaxBytes)
-      throw new SkepError('TooLarge', `the answer is larger than ${answerMaxBytes} bytes`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks).toString('utf8');
+function readAll(stream: Readable): Promise<Buffer> {
+  return new Promise((resolve, reject) => {
+    const chunks: Buffer[] = [];
+    let bytes = 0;
+    stream.on('data', (chunk: Buffer) => {
+      chunks.push(chunk);
+      bytes += chunk.length;
+      if (bytes > answerMaxBytes)
+        stream.destroy(new SkepError('TooLarge', `the answer is larger than ${answerMaxBytes} bytes`));
+    });
+    stream.on('error', reject).on('end', () => resolve(Buffer.concat(chunks)));
+  });
 }

@@ -2,8 +2,7 @@
 
 import type { Check } from '../../model/check.ts';
 import { defaults } from '../../model/defaults.ts';
-import type { Defined, Definition } from '../../model/definition.ts';
-import type { RestartPolicy } from '../../model/restart-policy.ts';
+import type { Defined, Definition, RestartPolicy } from '../../model/definition.ts';
 import { secretFacts } from '../../model/secret-use.ts';
 import type { ExposedPort } from '../../model/service.ts';
 import { mountFacts } from '../../model/volume-use.ts';
