@@ -26,6 +26,8 @@ export interface Unit {
   /** The name for logs: `web/2`, or the name of a task. */
   readonly label: string;
   busy: boolean;
+  /** Something may have happened to its container since it was read. */
+  isDoubted: boolean;
   /** Rises each time its worker has run. A list that was asked for before that is too old. */
   changedAt: number;
   failures: number;
@@ -44,6 +46,8 @@ export type Report<N extends CellRequestName> = {
 export interface UnitRules<U extends Unit, N extends CellRequestName> {
   /** Whether the unit still exists. */
   has(unit: U): boolean;
+  /** Whether a step is due by what is known. */
+  hasStep(unit: U): boolean;
   /** Reads its container again. */
   reread(unit: U): Promise<void>;
   /** Takes the next step. False: there is none now. */
@@ -59,6 +63,7 @@ export function freshUnit(key: string, label: string): Unit {
     key,
     label,
     busy: false,
+    isDoubted: false,
     changedAt: 0,
     failures: 0,
     reportFailures: 0,
@@ -88,8 +93,14 @@ export class UnitWorkers<U extends Unit, N extends CellRequestName> {
     return ++this.#sequence;
   }
 
-  /** Looks at the unit soon. */
+  /** Looks at the unit and its container soon. */
   push(unit: U): void {
+    unit.isDoubted = true;
+    this.consider(unit);
+  }
+
+  /** The same, but the container is read again only before a step. Each question costs the engine time. */
+  consider(unit: U): void {
     if (this.#cell.signal.aborted) return;
     this.#units.set(unit.key, unit);
     this.#workers.push(unit.key, () => this.#work(unit));
@@ -122,7 +133,10 @@ export class UnitWorkers<U extends Unit, N extends CellRequestName> {
     if (this.#cell.signal.aborted || !this.#rules.has(unit)) return;
     unit.busy = true;
     try {
-      if (this.#cell.engine.status.ok) await this.#rules.reread(unit);
+      if (this.#cell.engine.status.ok && (unit.isDoubted || this.#rules.hasStep(unit))) {
+        unit.isDoubted = false;
+        await this.#rules.reread(unit);
+      }
       let steps = 0;
       while (await this.#rules.takeStep(unit)) {
         steps += 1;
@@ -150,7 +164,7 @@ export class UnitWorkers<U extends Unit, N extends CellRequestName> {
       if (!isDefinite(error) || !this.#rules.refused(unit, due, error)) return this.#later(unit, due, error);
     }
     unit.reportFailures = 0;
-    this.push(unit);
+    this.consider(unit);
   }
 
   #later(unit: U, due: Report<N>, error: unknown): void {

@@ -54,6 +54,7 @@ export class Units<U extends HeldUnit, N extends CellRequestName, A extends { re
     this.#rules = rules;
     this.workers = new UnitWorkers<U, N>(cell, {
       has: (unit) => this.#byKey.get(unit.key) === unit,
+      hasStep: (unit) => rules.nextStep(unit).kind !== 'none',
       reread: (unit) => this.#reread(unit),
       takeStep: (unit) => this.#takeStep(unit),
       dueReport: rules.dueReport,
@@ -81,7 +82,7 @@ export class Units<U extends HeldUnit, N extends CellRequestName, A extends { re
 
   /** Looks at the unit soon, and sends its next report. */
   changed(unit: U): void {
-    this.workers.push(unit);
+    this.workers.consider(unit);
     this.workers.report(unit);
   }
 

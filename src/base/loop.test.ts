@@ -38,6 +38,18 @@ describe('the level-triggered loop', () => {
     await loop.done;
   });
 
+  it('in a hurry it passes at once after a quiet time, and gathers what follows', async () => {
+    const { clock, passes, stop, loop } = harness();
+    for (const waitMs of [500, 10, 10]) {
+      await clock.advance(waitMs);
+      loop.hurry();
+    }
+    await clock.advance(500);
+    expect(passes.map(({ at }) => at)).toEqual([0, 500, 610]);
+    stop.abort();
+    await loop.done;
+  });
+
   it('sweeps at its interval when the clock is set back', async () => {
     const { clock, passes, stop, loop } = harness();
     await clock.advance(10_000);

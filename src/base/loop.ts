@@ -28,6 +28,8 @@ export interface LoopOptions {
 export interface Loop {
   /** Asks for a pass soon. You may call it from anywhere, as often as you like. */
   wake(): void;
+  /** The same, but after a quiet time the pass begins at once. */
+  hurry(): void;
   /** Resolves once the signal has aborted and the last pass has ended. */
   readonly done: Promise<void>;
 }
@@ -36,10 +38,15 @@ export function startLoop(options: LoopOptions): Loop {
   let wakeUp = (): void => undefined;
   let woken = false;
   let wokenAt = 0;
-  const wake = (): void => {
+  let mustGather = false;
+  const hurry = (): void => {
     if (!woken) wokenAt = options.clock.monotonic();
     woken = true;
     wakeUp();
+  };
+  const wake = (): void => {
+    mustGather = true;
+    hurry();
   };
 
   /** Waits until there is an event or the interval is over; true for the interval. */
@@ -66,13 +73,15 @@ export function startLoop(options: LoopOptions): Loop {
   async function run(): Promise<void> {
     let failures = 0;
     let sweepAt = options.clock.monotonic();
+    let endedAt = sweepAt;
     while (!options.signal.aborted) {
       const due = await idle(sweepAt);
       if (options.signal.aborted) return;
-      if (!due) await settle();
+      if (!due && (mustGather || wokenAt - endedAt < options.debounceMs)) await settle();
       const sweep = due || options.clock.monotonic() >= sweepAt;
       if (sweep) sweepAt = options.clock.monotonic() + options.everyMs;
       woken = false;
+      mustGather = false;
       try {
         await options.pass({ sweep });
         failures = 0;
@@ -84,10 +93,11 @@ export function startLoop(options: LoopOptions): Loop {
         await pause(options, waitMs, options.signal);
         sweepAt = options.clock.monotonic();
       }
+      endedAt = options.clock.monotonic();
     }
   }
 
-  return { wake, done: run() };
+  return { wake, hurry, done: run() };
 }
 
 /** Sleeps. True when the time has passed, false when a signal ended it early. */

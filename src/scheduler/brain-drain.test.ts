@@ -72,7 +72,7 @@ describe('a drain', () => {
     await b.clock.advance(soonMs);
     expect(claims(b.state)).toEqual({ b: 1 });
     expect(events(b.state, 'cell.drained')).toEqual(['a: is drained: no instance and no task is left on it']);
-    expect(b.state.cellSpecs.get('a' as CellId)?.value.drain?.doneAt).toBe(b.clock.now() - soonMs + 50);
+    expect(b.state.cellSpecs.get('a' as CellId)?.value.drain?.doneAt).toBe(b.clock.now() - soonMs);
   });
 
   test('[diego 252] places nothing on the cell, and says who drains it; afterwards it is open again', async () => {

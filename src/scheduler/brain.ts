@@ -110,10 +110,13 @@ class Reign {
       everyMs: defaults.convergeSweepMs,
       debounceMs: defaults.convergeDebounceMs,
       maxDelayMs: defaults.convergeMaxDelayMs,
-      pass: ({ sweep }) => this.#pass(sweep, () => loop.wake()),
+      pass: ({ sweep }) => this.#pass(sweep, () => loop.hurry()),
     });
     const unsubscribe = options.replica.subscribe((touched, state) => {
-      if (this.#term.hear(touched, state)) loop.wake();
+      if (!this.#term.hear(touched, state)) return;
+      // The storm guard must see the cells that were lost together.
+      if (touched.cells.size > 0) loop.wake();
+      else loop.hurry();
     });
     this.done = loop.done.finally(() => {
       unsubscribe();

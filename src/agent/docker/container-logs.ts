@@ -19,7 +19,7 @@ export async function* readLogs(
   engine: Engine,
   id: string,
   options: LogOptions,
-  info: (signal: AbortSignal) => Promise<EngineInfo>,
+  info: () => Promise<EngineInfo>,
 ): AsyncGenerator<LogLine> {
   const { tail, follow, since = 0 } = options;
   // Engines take 0 as "all". Without `follow`, no lines means that there is nothing to do.
@@ -42,10 +42,10 @@ async function* followed(
   engine: Engine,
   id: string,
   options: LogOptions,
-  info: (signal: AbortSignal) => Promise<EngineInfo>,
+  info: () => Promise<EngineInfo>,
 ): AsyncGenerator<Message> {
   const messages = readMessages(engine, id, options);
-  const { name } = await info(options.signal);
+  const { name } = await info();
   if (!name.startsWith('docker')) return yield* messages;
   const since = engine.clock.now();
   const from = (at: number): AsyncGenerator<Message> =>

@@ -73,7 +73,7 @@ export function dockerRuntime(options: DockerRuntimeOptions): Runtime {
     removeImage: (id, { signal }) => removeImage(engine, id, signal),
     create: async (spec, { signal }) => {
       const what = `create a container of ${spec.identity.guid}/${spec.identity.index}`;
-      const { name, ...settings } = createOptions(spec, await info(signal));
+      const { name, ...settings } = createOptions(spec, await info());
       return engine.call({ what, signal, deadlineMs: createDeadlineMs }, async (docker, abortSignal) => {
         // A copy that has begun must end before a container starts on it, so nothing cancels it.
         await fillFolders(docker, spec.mounts ?? [], (...helper) => createOf(docker, spec.image, ...helper));
@@ -135,9 +135,15 @@ function createOf(
 }
 
 /** Asked once, because it changes only with the settings of the engine, and many containers may start at once. */
-function rememberedInfo(engine: Engine): (signal: AbortSignal) => Promise<EngineInfo> {
-  let known: EngineInfo | undefined;
-  return async (signal) => (known ??= await readEngineInfo(engine, signal));
+function rememberedInfo(engine: Engine): () => Promise<EngineInfo> {
+  let known: Promise<EngineInfo> | undefined;
+  // All who wait share the answer, so none of them may cancel the question. It has a deadline.
+  const { signal } = new AbortController();
+  return () =>
+    (known ??= readEngineInfo(engine, signal).catch((error: unknown) => {
+      known = undefined;
+      throw error;
+    }));
 }
 
 interface ContainerCall extends EngineCall {

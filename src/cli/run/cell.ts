@@ -176,9 +176,9 @@ function installerOf(dataDir: string, clock: AgentContext['clock']): Installer |
 }
 
 /**
- * How many containers to create at the same time. Docker was fastest with two for each core, or fewer. More would
- * only slow down the host's other work.
+ * How many containers to create at the same time. With fewer than four for each core, the cores are idle at times.
+ * More would only slow down the host's other work.
  */
 function creationsOf(cores: number): number {
-  return Math.min(16, Math.max(4, 2 * cores));
+  return Math.min(16, 4 * cores);
 }
