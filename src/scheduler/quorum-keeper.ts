@@ -114,8 +114,8 @@ class Keeper {
   async #members(isChanging: boolean): Promise<MemberView[]> {
     const { members, statuses } = this.#options;
     const { signal } = this.#term;
-    // While no change goes on, answers that are a second old are good enough.
-    const maxAgeMs = isChanging ? 0 : defaults.etcdProbeMs;
+    // While no change goes on, the last answers that the election got are good enough.
+    const maxAgeMs = isChanging ? 0 : defaults.raftLeadingPollMs;
     const listed = await members.list({ signal, maxAgeMs });
     const answered = await statuses({ signal, maxAgeMs });
     const leaders = new Set([...answered.values()].map(({ leaderId }) => leaderId));

@@ -34,6 +34,7 @@ export interface SurvivalWatch {
 const cellsPerStep = 8;
 /** A pause that ends later than this shows that the server is busy. */
 const lateMs = 50;
+const busyChanges = 100;
 /** A virtual clock stands still during a slice, so the number of steps needs a limit too. */
 const stepsMax = 256;
 
@@ -48,6 +49,8 @@ class Watch {
   readonly #options: SurvivalWatchOptions;
   readonly #usage = new LateUsage();
   #isOld = true;
+  /** How many LRPs have changed since the last pause began. */
+  #changes = 0;
 
   constructor(options: SurvivalWatchOptions) {
     const { replica, clock, rng, log, signal } = options;
@@ -73,6 +76,7 @@ class Watch {
   #hear(touched: Touched, state: ClusterState): void {
     const { all, cells, assignments, lrps, tasks, settings } = touched;
     this.#usage.hear(touched, state);
+    this.#changes += lrps.size;
     this.#isOld ||= all || settings || [cells, assignments, lrps, tasks].some(({ size }) => size > 0);
   }
 
@@ -104,12 +108,17 @@ class Watch {
     return step.value;
   }
 
-  /** If a pause ended late, the server is busy and gets a longer one. Its cells are more important than this answer. */
+  /**
+   * If a pause ended late or much changed in it, the server is busy and gets a longer one.
+   * Its cells are more important than this answer.
+   */
   async #rest(): Promise<void> {
     const { clock, signal } = this.#options;
     const dueAt = clock.monotonic() + defaults.survivalPauseMs;
+    this.#changes = 0;
     await clock.sleep(defaults.survivalPauseMs, signal);
-    if (clock.monotonic() - dueAt > lateMs) await clock.sleep(defaults.survivalBusyPauseMs, signal);
+    if (clock.monotonic() - dueAt > lateMs || this.#changes > busyChanges)
+      await clock.sleep(defaults.survivalBusyPauseMs, signal);
   }
 
   /** The cells, once all changes have been read. */

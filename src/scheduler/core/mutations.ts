@@ -37,7 +37,7 @@ import {
 } from '../../model/task.ts';
 import { encode } from '../../store/core/codec.ts';
 import { actualKey, presenceKey } from '../../store/core/keys.ts';
-import type { Comparison, Mutation } from '../../store/core/records.ts';
+import type { Comparison, Mutation, Put } from '../../store/core/records.ts';
 import type { Versioned } from '../../store/core/state.ts';
 import type { Decision, DecisionOf } from './decision.ts';
 
@@ -65,6 +65,8 @@ export function decisionMutation(decision: Decision, context: MutationContext): 
 const asRead = ({ key, revision }: Versioned<unknown>): Comparison => ({ key, revision });
 const absent = (key: string): Comparison => ({ key, revision: 0 });
 
+const putOf = (key: string, noun: ActualLrp | Task): Put => ({ key, value: encode(noun), noun });
+
 const handlers: Handlers = {
   create({ guid, index, domain, definition, former }, { now, unique }) {
     const key = actualKey(guid, index);
@@ -73,20 +75,18 @@ const handlers: Handlers = {
         ? newActualLrp({ guid, index, domain }, now, unique())
         : replacement(former, now, unique());
     const value = withDefinition(fresh, definition);
-    return { compare: [absent(key)], puts: [{ key, value: encode(value), noun: value }] };
+    return { compare: [absent(key)], puts: [putOf(key, value)] };
   },
   delete: ({ record }) => remove(record),
   retire: ({ record, because }, { now }) => rewrite(record, next(retire(record.value, because, now))),
   replace({ record }, { now, unique }) {
     const { guid, index } = record.value;
     const suspectKey = actualKey(guid, index, 'suspect');
-    return {
-      compare: [asRead(record), absent(suspectKey)],
-      puts: [
-        { key: suspectKey, value: encode(withPresence(record.value, 'SUSPECT', now)) },
-        { key: record.key, value: encode(replacement(record.value, now, unique())) },
-      ],
-    };
+    const puts = [
+      putOf(suspectKey, withPresence(record.value, 'SUSPECT', now)),
+      putOf(record.key, replacement(record.value, now, unique())),
+    ];
+    return { compare: [asRead(record), absent(suspectKey)], puts };
   },
   suspect({ record }, { now }) {
     const key = actualKey(record.value.guid, record.value.index, 'suspect');
@@ -223,7 +223,7 @@ export function refuseTaskMutation(
 }
 
 function rewrite(record: Versioned<unknown>, value: ActualLrp | Task): Mutation {
-  return { compare: [asRead(record)], puts: [{ key: record.key, value: encode(value), noun: value }] };
+  return { compare: [asRead(record)], puts: [putOf(record.key, value)] };
 }
 
 function remove(record: Versioned<unknown>): Mutation {

@@ -121,16 +121,17 @@ export function claimOf(work: Work): Claim {
 /** If the definition cannot be read, the instance still takes a container slot. */
 function instanceClaim(state: ClusterState, record: ActualLrp): Claim {
   const lrp = lrpOf(state, record);
-  const claim = {
+  const { diskMb = 0, fixedPorts = [], placement } = lrp ?? {};
+  const ports = fixedPorts.length === 0 ? noPorts : fixedPorts.map(({ hostPort }) => hostPort);
+  // One literal, because an object that is spread into another takes twice the memory.
+  return {
     guid: record.guid,
+    memoryMb: lrp === undefined ? 0 : reservedMb(lrp),
+    diskMb,
     isStarting: record.state === 'CLAIMED',
     isLeaving: record.presence === 'EVACUATING',
+    keeps: lrp && keepsOf(devicesOf(lrp), ports, placement?.notWith),
   };
-  if (lrp === undefined) return { ...claim, memoryMb: 0, diskMb: 0, keeps: undefined };
-  const { diskMb, fixedPorts, placement } = lrp;
-  const memoryMb = reservedMb(lrp);
-  const ports = fixedPorts.length === 0 ? noPorts : fixedPorts.map(({ hostPort }) => hostPort);
-  return { ...claim, memoryMb, diskMb, keeps: keepsOf(devicesOf(lrp), ports, placement.notWith) };
 }
 
 const noPorts: readonly number[] = [];

@@ -324,7 +324,7 @@ export class MutableState implements ClusterState {
     this.#counts.actual(text, slot, before?.value, record?.value);
     const isOnly = slot === 'ordinary' && (slots?.suspect ?? slots?.evacuating) === undefined;
     const next = isOnly ? { ordinary: record } : { ...slots, [slot]: record };
-    this.lrpWatch.index(guid, this.desired.get(guid)?.value, slots, next);
+    this.lrpWatch.index(guid, this.desired, slots, next);
     this.#setSlot(key, indexes, next);
   }
 

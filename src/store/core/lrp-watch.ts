@@ -6,7 +6,7 @@ import { defaults } from '../../model/defaults.ts';
 import { type DesiredLrp, wantedInstances } from '../../model/desired-lrp.ts';
 import type { Millis, ProcessGuid } from '../../model/ids.ts';
 import { serves, type Trouble, troubleOf } from '../../model/trouble.ts';
-import type { ActualSlots } from './state.ts';
+import type { ActualSlots, ClusterState } from './state.ts';
 
 interface Unwell {
   wanted: number;
@@ -53,17 +53,17 @@ export class LrpWatch {
     this.#sort(guid, unwell, (after ?? before)?.updatedAt ?? 0);
   }
 
-  /** The records of one index have changed. || @param lrp its definition */
+  /** The records of one index have changed. || @param lrps asked only when something is different */
   index(
     guid: ProcessGuid,
-    lrp: DesiredLrp | undefined,
+    lrps: ClusterState['desired'],
     before: ActualSlots | undefined,
     after: ActualSlots,
   ): void {
     const was = conditionOf(before);
     const is = conditionOf(after);
     if (was.trouble === is.trouble && was.isServing === is.isServing) return;
-    const unwell = this.#of(guid, wantedOf(lrp));
+    const unwell = this.#of(guid, wantedOf(lrps.get(guid)?.value));
     unwell.missing += Number(was.isServing) - Number(is.isServing);
     tally(unwell, was.trouble, -1);
     tally(unwell, is.trouble, 1);

@@ -74,6 +74,8 @@ const desired = quickReader<DesiredLrp>(
     maxPids: isInteger(0, 4_194_304),
     privileged: isBoolean,
     annotation: isOneOf(''),
+    labels: isExactly({}),
+    routes: isExactly({}),
     ports: isEmptyList,
     checks: isEmptyList,
     readinessChecks: isEmptyList,
@@ -94,7 +96,7 @@ const desired = quickReader<DesiredLrp>(
     updatedAt: isNumber,
     removedAt: isNumber,
   },
-  ['placement'],
+  ['placement', 'action'],
 );
 
 export const quickReads: { readonly [K in Key['kind']]?: QuickRead<unknown> } = { actual, desired };

@@ -1,6 +1,6 @@
 /**
  * Reads a record field by field, without the whole schema, in a third of the time. If this is not possible, codec.ts
- * uses the whole schema. The result is the same, but equal empty lists and equal placement rules are one shared object.
+ * uses the whole schema. The result is the same, but empty lists, empty objects and some equal values are shared.
  */
 import type { z } from 'zod';
 
@@ -63,11 +63,17 @@ function settle(json: Record<string, unknown>, name: string, field: Field): bool
     json[name] = parsed.data;
   }
   if (field.one !== undefined) json[name] = field.one(json[name]);
-  else if (Array.isArray(value) && value.length === 0) json[name] = noItems;
+  else if (typeof value === 'object') json[name] = sharingEmpty(json[name]);
   return true;
 }
 
 const noItems: readonly unknown[] = Object.freeze([]);
+const noFields = Object.freeze({});
+
+function sharingEmpty(value: unknown): unknown {
+  if (Array.isArray(value)) return value.length === 0 ? noItems : value;
+  return isObject(value) && Object.keys(value).length === 0 ? noFields : value;
+}
 
 const internedMax = 1_024;
 
