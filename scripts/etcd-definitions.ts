@@ -23,6 +23,8 @@ const wanted = [
   'LeaseRevokeRequest',
   'LeaseKeepAliveRequest',
   'LeaseKeepAliveResponse',
+  'LeaseTimeToLiveRequest',
+  'LeaseTimeToLiveResponse',
   'MemberListResponse',
   'MemberAddRequest',
   'MemberPromoteRequest',

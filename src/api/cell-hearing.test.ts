@@ -79,10 +79,10 @@ test('when the link of a silent cell ends, it is no better for that', async () =
   expect(await ask(a)).toEqual({ unheard: [a], tookMs: 0 });
 });
 
-test('a cell between two links has a second; with the next it is heard at once', async () => {
+test('a cell between two links has a moment; with the next it is heard at once', async () => {
   await links(a);
   hearing.ended(a);
-  await clock.advance(900);
+  await clock.advance(200);
   expect((await ask(a)).unheard).toEqual([]);
   expect((await ask(a)).unheard).toEqual([a]);
   hearing.opened(a, socketPair().left);

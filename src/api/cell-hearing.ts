@@ -16,8 +16,8 @@ const askAgainMs = 1_000;
 /** The wait has steps, and each step reads what arrived. So a busy server does not blame the cells. */
 const stepMs = 50;
 const stepsMax = 10;
-/** A cell without a connection still counts as heard for so long: its agent may be restarting. */
-const absentAfterMs = 1_000;
+/** A cell without a connection still counts as heard for so long: it may be connecting again. An election takes longer. */
+const absentAfterMs = 300;
 /** How long cells need to connect to a server that has just started. */
 export const newServerGraceMs = 4_000;
 /** A cell that is present for so long without a connection here renews its lease at another server, so it is alive. */

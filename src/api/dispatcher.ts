@@ -26,6 +26,7 @@ import { EdgeFeed } from './edge/feed.ts';
 import type { Figures } from './figures.ts';
 import { RoutingCells } from './routing-cells.ts';
 import { ServiceFeed } from './service-feed.ts';
+import { endLeasesOfSilentHosts } from './silent-hosts.ts';
 import type { Vault } from './vault.ts';
 
 /** Limits the messages to all cells together. Each takes 50 µs of the server. */
@@ -79,11 +80,16 @@ class CellDispatcher implements Dispatcher, Hearing {
     this.#journal = createCellJournal({ ...options, commits: this.#commits });
     this.#streams = streamRoom(options.clock, options.rng);
     this.#hearing = new CellHearing(options.clock);
+    const silent = (): ReadonlySet<CellId> => this.#services.silent;
+    const lookAtSilent = endLeasesOfSilentHosts({ ...options, signal: this.#lifetime.signal, silent });
     this.#services = new ServiceFeed({
       ...options,
       signal: this.#lifetime.signal,
       gatherMs: () => gatherMsFor(this.#links.size),
-      onChange: () => this.#routing.listed(),
+      onChange: () => {
+        this.#routing.listed();
+        lookAtSilent();
+      },
     });
     this.edge = new EdgeFeed(options);
     this.#routing = new RoutingCells({ ...options, feed: this.#services });

@@ -26,7 +26,7 @@ interface Follower {
 
 export interface RoutingCellsOptions {
   readonly replica: Replica;
-  readonly feed: Pick<ServiceFeed, 'head' | 'follows' | 'isSilent'>;
+  readonly feed: Pick<ServiceFeed, 'head' | 'follows' | 'silent'>;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -90,7 +90,7 @@ export class RoutingCells {
     const graceMs = this.#startedAt + newServerGraceMs - clock.monotonic();
     let least = Number.POSITIVE_INFINITY;
     for (const [cellId, { value }] of replica.state.cells) {
-      if (value.knows?.includes(serviceAddresses) !== true || feed.isSilent(cellId)) continue;
+      if (value.knows?.includes(serviceAddresses) !== true || feed.silent.has(cellId)) continue;
       const cell = this.#followers.get(cellId);
       if (cell === undefined && graceMs > 0) {
         this.#grace ??= clock.after(graceMs, () => this.#tell());

@@ -30,6 +30,8 @@ interface Host {
 type ServiceDifference = Pick<ListDifference, 'services' | 'changes' | 'gone'>;
 
 export class ServiceCatalogue {
+  /** The cells that the list marks as silent. */
+  silent: ReadonlySet<CellId> = new Set();
   readonly #entries = new Map<ProcessGuid, Entry>();
   readonly #hosts = new Map<CellId, Host>();
   #cells: ReadonlyMap<CellId, ListedCell> = new Map();
@@ -177,6 +179,7 @@ export class ServiceCatalogue {
     const marked = listed.map((one) => (silent.has(one.cell) ? { ...one, silent: true } : one));
     const after = new Map(marked.map((one) => [one.cell, one]));
     this.#cells = after;
+    this.silent = silent;
     return {
       cells: marked.filter((one) => !isSameCell(one, before.get(one.cell))),
       goneCells: [...before.keys()].filter((cell) => !after.has(cell)),

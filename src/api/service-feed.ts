@@ -76,8 +76,9 @@ export class ServiceFeed {
     return this.#writesAfter ?? this.#gathersAfter ?? this.#options.replica.state.revision;
   }
 
-  isSilent(cellId: CellId): boolean {
-    return this.#catalogue.cells.get(cellId)?.silent === true;
+  /** The cells whose hosts do not answer their neighbours. */
+  get silent(): ReadonlySet<CellId> {
+    return this.#catalogue.silent;
   }
 
   /** The store has changed. Most LRPs have no ports, and cost two look-ups. */

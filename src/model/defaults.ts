@@ -3,6 +3,11 @@
 export const defaults = {
   heartbeatMs: 2_000,
   presenceTtlMs: 6_000,
+  /**
+   * The lease of a cell ends early when its host has been silent for so long. Its neighbours need 0.7 s to notice, so
+   * a cell may still be cut off for three seconds.
+   */
+  silentHostMs: 3_000,
   /** During an upgrade the agent of a host is away on purpose, and on a busy machine for long. */
   upgradePresenceTtlMs: 90_000,
   leaderLeaseMs: 3_000,
@@ -11,15 +16,18 @@ export const defaults = {
    * died. It is long enough for a leader that decides about 250,000 instances.
    */
   raftLeaderLeaseMs: 5_000,
-  /** Ten status calls a second cost 1.3 % of a core, which is too much for an idle agent. Five cost half of that. */
-  raftStatusPollMs: 200,
+  /** How often a server asks its member who leads while etcd logs nothing. Each call costs a millisecond. */
+  raftStatusPollMs: 500,
+  /** The first wait after etcd has logged something. It doubles with each call. */
+  raftStirredPollMs: 10,
   /**
    * How often a leader asks whether it still leads. This may be slow: the fence protects the store from a former
    * leader.
    */
-  raftLeadingPollMs: 1_000,
+  raftLeadingPollMs: 2_000,
   etcdHeartbeatMs: 100,
-  etcdElectionMs: 1_000,
+  /** A leader whose disk needs longer for one write may lose its place. */
+  etcdElectionMs: 500,
   etcdStopMs: 10_000,
   etcdCallMs: 5_000,
   /** Enough for a database of 8 GiB, its quota, on a slow disk. */

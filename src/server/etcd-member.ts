@@ -8,6 +8,7 @@ import type { Bbs, ReadPages } from '../store/bbs.ts';
 import type { Election } from '../store/election.ts';
 import { etcdBbs } from '../store/etcd/etcd-bbs.ts';
 import { etcdMembers } from '../store/etcd/etcd-members.ts';
+import { watchLog } from '../store/etcd/hand-over.ts';
 import { leaseElection } from '../store/etcd/lease-election.ts';
 import { memberStatus } from '../store/etcd/member-client.ts';
 import { raftElection } from '../store/etcd/raft-election.ts';
@@ -94,11 +95,12 @@ async function ownMember(context: AgentContext, signal: AbortSignal): Promise<Ow
   const members = etcdMembers({ clientUrl, credentials, status, clock });
   const statuses = memberStatuses(members, { clientUrl, status, bbs }, context);
   const read = (): Promise<MemberStatus> => status.read(signal);
+  const watch = (stir: () => void, until: AbortSignal): void => watchLog(dataDir, log, stir, until);
   return {
     store: {
       bbs,
       pages: bbs.pages,
-      election: raftElection({ bbs, server: config.name, status: read, clock, log, rng }),
+      election: raftElection({ bbs, server: config.name, status: read, watch, clock, log, rng }),
       members,
       memberStatuses: (options) => statuses.read(options),
       health: () => etcd.health.reason,

@@ -39,7 +39,8 @@ export interface Right {
 
 /** Decides when a candidate may take the leadership. */
 export interface Rule {
-  readonly pollMs: number;
+  /** Waits until the next try. */
+  wait(signal: AbortSignal): Promise<unknown>;
   /** Undefined: not now. An error means that it cannot be known now. */
   mayClaim(signal: AbortSignal): Promise<Right | undefined>;
 }
@@ -60,8 +61,9 @@ export async function campaignBy(
       const ended = await runTerm(claim, options, lead, signal);
       failures = ended === 'lost' ? 0 : failures + 1;
     }
-    const waitMs = failures > 0 ? backoffMs(leadBackoff, failures, options.rng) : rule.pollMs;
-    await pause(options.clock, claim ? waitMs : rule.pollMs, signal);
+    if (claim && failures > 0)
+      await pause(options.clock, backoffMs(leadBackoff, failures, options.rng), signal);
+    else await rule.wait(signal);
   }
 }
 

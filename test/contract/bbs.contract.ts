@@ -269,6 +269,18 @@ function leasing(bed: GetBed): void {
     expect(await valueOf(bbs, 'cell/kept/presence')).toBeDefined();
   });
 
+  test('the age of a lease grows until anybody extends it, and one that has ended has none', async () => {
+    const { bbs, other } = bed();
+    const leaseId = await bbs.grantLease(600_000, options);
+    await vi.waitFor(async () => expect(await bbs.leaseAgeMs(leaseId, options)).toBeGreaterThan(0), patient);
+    await vi.waitFor(async () => {
+      await other.keepAlive(leaseId, options);
+      expect(await bbs.leaseAgeMs(leaseId, options)).toBe(0);
+    }, patient);
+    await bbs.revokeLease(leaseId, options);
+    expect(await bbs.leaseAgeMs(leaseId, options)).toBe(0);
+  });
+
   test('a lease that is revoked goes at once; revoking twice is fine; another key of it may have left', async () => {
     const { bbs } = bed();
     const leaseId = await bbs.grantLease(60_000, options);

@@ -93,6 +93,10 @@ export class StoreView implements Bbs {
     return this.#call(options, () => this.#options.store.keepAlive(leaseId));
   }
 
+  leaseAgeMs(leaseId: string, options: CallOptions) {
+    return this.#call(options, () => this.#options.store.leaseAgeMs(leaseId));
+  }
+
   revokeLease(leaseId: string, options: CallOptions) {
     return this.#write(options, undefined, () => this.#options.store.revokeLease(leaseId));
   }

@@ -27,7 +27,7 @@ describe('etcdArgs', () => {
         '--auto-compaction-retention=5m',
         '--pre-vote=true',
         '--heartbeat-interval=100',
-        '--election-timeout=1000',
+        '--election-timeout=500',
       ]),
     );
     expect(new Set(args.map((arg) => arg.split('=')[0])).size).toBe(args.length);

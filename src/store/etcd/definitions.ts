@@ -102,6 +102,17 @@ export const etcd = {
   LeaseRevokeRequest: {
     ID: 8,
   },
+  LeaseTimeToLiveRequest: {
+    ID: 8,
+    keys: 16,
+  },
+  LeaseTimeToLiveResponse: {
+    header: 10,
+    ID: 16,
+    TTL: 24,
+    grantedTTL: 32,
+    keys: 42,
+  },
   Member: {
     ID: 8,
     name: 18,

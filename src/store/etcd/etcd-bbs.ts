@@ -43,6 +43,7 @@ export function etcdBbs({ endpoints, credentials, clock, log, rng }: EtcdBbsOpti
     deleteRange: (from, to, options) => committer.deleteRange(from, to, options),
     grantLease: (ttlMs, { signal }) => leases.grant(ttlMs, signal),
     keepAlive: (leaseId, { signal }) => leases.keepAlive(leaseId, signal),
+    leaseAgeMs: (leaseId, { signal }) => leases.ageMs(leaseId, signal),
     revokeLease: (leaseId, { signal }) => leases.revoke(leaseId, signal),
     close() {
       leases.close();

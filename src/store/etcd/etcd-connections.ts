@@ -99,7 +99,7 @@ export interface CallPolicy {
 const attemptMs = 1_500;
 /** How long a try waits for a connection. */
 const connectMs = 1_000;
-const roundBackoff = { firstMs: 50, maxMs: 500 };
+const roundBackoff = { firstMs: 10, maxMs: 500 };
 
 const channelOptions: ChannelOptions = {
   // etcd closes connections that ping more often than every 5 s. The watch has its own check.

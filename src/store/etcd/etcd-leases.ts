@@ -29,6 +29,17 @@ export class EtcdLeases {
     });
   }
 
+  async ageMs(leaseId: string, signal: AbortSignal): Promise<number> {
+    const policy = { what: 'lease time to live', service: 'Lease', repeatable: true, signal } as const;
+    const { left, granted } = await this.#connections.unary(
+      lease.timeToLive,
+      () => ({ id: leaseId }),
+      policy,
+    );
+    // etcd rounds down what is left. Of a lease that has ended, it says that nothing was granted.
+    return granted === 0 ? 0 : Math.max(0, granted - left - 1) * 1_000;
+  }
+
   /** Ends the streams, because a connection with an open stream does not close. */
   close(): void {
     for (const keepAlives of this.#keepAlives.values()) keepAlives.close();

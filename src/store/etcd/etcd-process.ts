@@ -158,11 +158,18 @@ export function signalEtcd(target: EtcdProcess, name: 'SIGTERM' | 'SIGKILL'): vo
 }
 
 const pollMs = 100;
+/** An etcd that an earlier agent started is not our child, so we have to look. It may run for months. */
+const steadyPollMs = 1_000;
 
 /** Resolves when the process has ended. Rejects with the signal's reason. */
-export async function waitForEnd(target: EtcdProcess, clock: Clock, signal: AbortSignal): Promise<EtcdExit> {
+export async function waitForEnd(
+  target: EtcdProcess,
+  clock: Clock,
+  signal: AbortSignal,
+  everyMs = steadyPollMs,
+): Promise<EtcdExit> {
   if (target.ended) return raceAbort(target.ended, signal);
-  while (isAlive(target)) await clock.sleep(pollMs, signal);
+  while (isAlive(target)) await clock.sleep(everyMs, signal);
   return { code: undefined, killedBy: undefined };
 }
 
@@ -194,7 +201,7 @@ async function endsWithin(target: EtcdProcess, ms: number, clock: Clock): Promis
   const waiting = new AbortController();
   const timer = clock.after(ms, () => waiting.abort());
   try {
-    await waitForEnd(target, clock, waiting.signal);
+    await waitForEnd(target, clock, waiting.signal, pollMs);
     return true;
   } catch (error) {
     if (waiting.signal.aborted) return false;

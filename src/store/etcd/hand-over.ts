@@ -2,6 +2,7 @@
  * Hands Raft's leadership to another member before this one stops, and keeps etcd's log file short. etcd would hand
  * over too, but only after up to seven seconds in which there is no leader.
  */
+import { watch } from 'node:fs';
 import { copyFile, open, rm, stat, truncate } from 'node:fs/promises';
 import type { Clock } from '../../base/clock.ts';
 import { isShortage } from '../../base/core/errno.ts';
@@ -56,6 +57,16 @@ export async function handOver(options: {
 // The log is `etcd.log` in the data folder, with one older file beside it.
 
 export const etcdLogPath = (dataDir: string): string => `${dataDir}/etcd.log`;
+
+/** Calls `written` when etcd logs something. If the system cannot watch the folder, it only logs that. */
+export function watchLog(dataDir: string, log: Log, written: () => void, signal: AbortSignal): void {
+  const failed = (error: unknown): void => log.warn('etcd.log_not_watched', { reason: messageOf(error) });
+  try {
+    watch(dataDir, { signal, persistent: false }, written).on('error', failed);
+  } catch (error) {
+    failed(error);
+  }
+}
 
 /** The size of the log in bytes. 0 when there is none yet. */
 export async function logSize(dataDir: string): Promise<number> {

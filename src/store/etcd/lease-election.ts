@@ -3,6 +3,7 @@
  * writes its own, under a lease. A record with its own name is from before a restart, so it replaces that record at
  * once.
  */
+import { pause } from '../../base/clock.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { Election } from '../election.ts';
 import { type CandidateOptions, campaignBy, leaderOf, type Rule, readLeader } from '../leadership.ts';
@@ -10,7 +11,7 @@ import { type CandidateOptions, campaignBy, leaderOf, type Rule, readLeader } fr
 export function leaseElection(options: CandidateOptions): Election {
   const { bbs, clock, server } = options;
   const rule: Rule = {
-    pollMs: defaults.leaderLeaseMs / 6,
+    wait: (signal) => pause(clock, defaults.leaderLeaseMs / 6, signal),
     async mayClaim(signal) {
       const over = await readLeader(bbs, clock, signal);
       if (over !== undefined && leaderOf(over) !== server) return undefined;

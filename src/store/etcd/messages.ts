@@ -30,6 +30,14 @@ export const lease = {
     }),
   ),
   revoke: call('Lease/LeaseRevoke', message({ id: [etcd.LeaseRevokeRequest.ID, decimal] }), nothing),
+  timeToLive: call(
+    'Lease/LeaseTimeToLive',
+    message({ id: [etcd.LeaseTimeToLiveRequest.ID, decimal] }),
+    message({
+      left: [etcd.LeaseTimeToLiveResponse.TTL, number],
+      granted: [etcd.LeaseTimeToLiveResponse.grantedTTL, number],
+    }),
+  ),
   keepAlive: call(
     'Lease/LeaseKeepAlive',
     message({ id: [etcd.LeaseKeepAliveRequest.ID, decimal] }),

@@ -19,6 +19,8 @@ let raftLeader: string;
 let raftTerm: number;
 let learners: Set<string>;
 let silent: Set<string>;
+/** As if the member had logged something. */
+let stirs: (() => void)[];
 
 beforeEach(() => {
   clock = virtualClock();
@@ -27,6 +29,7 @@ beforeEach(() => {
   raftTerm = 7;
   learners = new Set();
   silent = new Set();
+  stirs = [];
 });
 
 function status(memberId: string): MemberStatus {
@@ -65,6 +68,7 @@ function agent(server: string, lead: (term: LeaderTerm) => Promise<void> = until
     log,
     rng: seededRng(server.charCodeAt(0)),
     status: async () => status(server),
+    watch: (stir) => void stirs.push(stir),
   });
   const done = election.campaign(
     async (term) => {
@@ -104,6 +108,17 @@ function vanish(dead: Agent): void {
 const limitMs = 60_000;
 
 describe('follows Raft', () => {
+  test('when the members log a change, the lead moves before the next regular look', async () => {
+    const [a, b] = [agent('a'), agent('b')];
+    await clock.advance(10_700);
+    for (const stir of stirs) stir();
+    // The status follows the log.
+    await clock.advance(15);
+    [raftLeader, raftTerm] = ['b', 8];
+    await clock.advance(60);
+    expect([a.leads, b.leads]).toEqual([false, true]);
+  });
+
   test('[diego 360] the record carries the server, Raft’s term and the time', async () => {
     const a = agent('a');
     await clock.advanceUntil(() => a.leads, limitMs);

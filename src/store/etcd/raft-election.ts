@@ -1,7 +1,7 @@
 /**
  * The election for Skep's own etcd: the brain runs on the server whose etcd member leads Raft. Each agent asks its own
- * member five times a second, and once a second while it leads. When the member leads, the agent takes the leader's
- * record at once, without waiting for a lease to end.
+ * member twice a second, and at once when the member logs something, as it does in an election. When the member leads,
+ * the agent takes the leader's record at once, without waiting for a lease to end.
  *
  * There is one exception. If the agent of Raft's leader is dead but its etcd still runs, the record expires. Then any
  * other server with a voting member takes it, until Raft's leader has an agent again.
@@ -16,21 +16,38 @@ import type { MemberStatus } from '../members.ts';
 export interface RaftElectionOptions extends CandidateOptions {
   /** Reads the status of this server's own member. */
   readonly status: (signal: AbortSignal) => Promise<MemberStatus>;
+  /** Calls `stir` whenever the status may have changed, until the signal aborts. */
+  readonly watch?: (stir: () => void, signal: AbortSignal) => void;
 }
 
 const leads = (status: MemberStatus): boolean => status.leaderId === status.memberId;
 
 export function raftElection(options: RaftElectionOptions): Election {
   return {
-    campaign: (lead, { signal }) => campaignBy(ruleOf(options), options, lead, signal),
+    campaign: (lead, { signal }) => campaignBy(ruleOf(options, signal), options, lead, signal),
   };
 }
 
-function ruleOf(options: RaftElectionOptions): Rule {
+/** The waits begin short after each sign of a change, because etcd logs a change before its status shows it. */
+function pollWaits({ clock, watch }: RaftElectionOptions, longMs: number, until: AbortSignal): Rule['wait'] {
+  const shortMs = defaults.raftStirredPollMs;
+  let waitMs: number = shortMs;
+  let stirred = new AbortController();
+  watch?.(() => stirred.abort(), until);
+  return async (signal) => {
+    const isQuiet = await pause(clock, waitMs, AbortSignal.any([signal, stirred.signal]));
+    waitMs = isQuiet ? Math.min(2 * waitMs, longMs) : shortMs;
+    if (isQuiet) return;
+    await pause(clock, shortMs, signal);
+    stirred = new AbortController();
+  };
+}
+
+function ruleOf(options: RaftElectionOptions, until: AbortSignal): Rule {
   const { bbs, clock } = options;
   const vacancy = vacancyWatch(options);
   return {
-    pollMs: defaults.raftStatusPollMs,
+    wait: pollWaits(options, defaults.raftStatusPollMs, until),
     async mayClaim(signal) {
       const status = await options.status(signal);
       if (leads(status)) {
@@ -105,7 +122,8 @@ async function raftLost(
 ): Promise<string | undefined> {
   const { clock, log } = options;
   let seenAtMs = clock.monotonic();
-  while (await pause(clock, defaults.raftLeadingPollMs, signal)) {
+  const wait = pollWaits(options, defaults.raftLeadingPollMs, signal);
+  for (await wait(signal); !signal.aborted; await wait(signal)) {
     try {
       const status = await options.status(signal);
       heard(status);

@@ -85,6 +85,8 @@ export async function startEtcd(given: EtcdOptions): Promise<EtcdSupervisor> {
 const restartBackoff = { firstMs: 500, maxMs: 30_000 };
 /** After this long the process counts as started, and its end as a new first failure. */
 const steadyAfterMs = 60_000;
+/** The election asks as often, so its answer is usually new enough. */
+const servingProbeMs = defaults.raftLeadingPollMs;
 const rotateEveryMs = 30_000;
 /** How often a disk that cannot be written is checked. */
 const diskLookMs = 1_000;
@@ -332,7 +334,7 @@ class Supervision implements EtcdSupervisor {
           rotateAt = clock.monotonic() + rotateEveryMs;
           await this.#rotate();
         }
-        await pause(clock, this.#health.state === 'running' ? defaults.etcdProbeMs : 50, signal);
+        await pause(clock, this.#health.state === 'running' ? servingProbeMs : 50, signal);
       }
     } finally {
       if (shared === undefined) status.close();
@@ -357,7 +359,7 @@ class Supervision implements EtcdSupervisor {
     let next: EtcdHealth;
     try {
       // An older answer says nothing about a process that is starting.
-      const maxAgeMs = this.#health.state === 'running' ? defaults.etcdProbeMs : 0;
+      const maxAgeMs = this.#health.state === 'running' ? servingProbeMs : 0;
       const { leaderId } = await status.read(signal, maxAgeMs);
       if (leaderId !== '0' && !this.#hasServed) {
         await markServed(this.#options.dataDir);

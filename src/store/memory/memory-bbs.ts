@@ -88,6 +88,7 @@ export function memoryBbs({
     deleteRange: (from, to, options) => call(options, () => source.deleteRange(from, to, options.fence)),
     grantLease: (ttlMs, options) => call(options, () => source.grantLease(ttlMs)),
     keepAlive: (leaseId, options) => call(options, () => source.keepAlive(leaseId)),
+    leaseAgeMs: (leaseId, options) => call(options, () => source.leaseAgeMs(leaseId)),
     revokeLease: (leaseId, options) => call(options, () => source.revokeLease(leaseId)),
   };
 }

@@ -11,6 +11,8 @@ import { encode } from '../core/codec.ts';
 import { leaderKey } from '../core/keys.ts';
 import type { Election, LeaderTerm } from '../election.ts';
 
+const pollMs = 200;
+
 export interface MemoryElectionOptions {
   readonly bbs: Bbs;
   /** The candidate's server name. */
@@ -140,6 +142,6 @@ class LeaseCandidate implements MemoryElection {
   }
 
   async #poll(signal: AbortSignal): Promise<void> {
-    await this.#attempt(() => this.#clock.sleep(defaults.raftStatusPollMs, signal), undefined);
+    await this.#attempt(() => this.#clock.sleep(pollMs, signal), undefined);
   }
 }

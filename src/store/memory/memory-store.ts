@@ -19,6 +19,7 @@ interface Lease {
   readonly ttlMs: number;
   readonly keys: Set<string>;
   timer: Timer;
+  extendedAt: number;
 }
 
 export class MemoryStore {
@@ -64,7 +65,8 @@ export class MemoryStore {
 
   grantLease(ttlMs: number): string {
     const id = String(this.#nextLease++);
-    this.#leases.set(id, { ttlMs, keys: new Set(), timer: this.#expireAfter(id, ttlMs) });
+    const extendedAt = this.#clock.monotonic();
+    this.#leases.set(id, { ttlMs, extendedAt, keys: new Set(), timer: this.#expireAfter(id, ttlMs) });
     return id;
   }
 
@@ -73,7 +75,14 @@ export class MemoryStore {
     if (lease === undefined) return false;
     lease.timer.cancel();
     lease.timer = this.#expireAfter(id, lease.ttlMs);
+    lease.extendedAt = this.#clock.monotonic();
     return true;
+  }
+
+  leaseAgeMs(id: string): number {
+    const now = this.#clock.monotonic();
+    const ageMs = now - (this.#leases.get(id)?.extendedAt ?? now);
+    return ageMs - (ageMs % 1_000);
   }
 
   /** Extends every lease by its full length, as etcd does when its leader changes. */

@@ -3,7 +3,7 @@ import type { RowDefinition } from '../row.ts';
 import { composeApplication } from './application.ts';
 import { asymmetric, blips, cellLost, lostTwice, massLoss, zombie } from './cells.ts';
 import { mariadbCopies, sqliteCopies } from './copies.ts';
-import { diskFull } from './disks.ts';
+import { diskFull, diskSlow } from './disks.ts';
 import { postgresLedger } from './postgres.ts';
 import { oldReads } from './reads.ts';
 import { restored, restoredWithout } from './restore.ts';
@@ -31,6 +31,7 @@ export const rows: readonly RowDefinition[] = [
   massLoss,
   outOfSpace,
   diskFull,
+  diskSlow,
   corruptRecords,
   lostTwice,
   allKilled,

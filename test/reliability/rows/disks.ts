@@ -1,8 +1,9 @@
-/** Row 31: a host has no space left, under its log, its etcd and its engine. */
+/** Rows 31 and 44: the disk of the leader's host is full, or slow. */
+import { availableParallelism } from 'node:os';
 import type { Client } from '../../../src/api/client.ts';
 import { eventually } from '../../kit/e2e-cluster.ts';
 import { servers } from '../hosts/cluster.ts';
-import { must } from '../hosts/rig.ts';
+import { must, rig } from '../hosts/rig.ts';
 import { call, type Row, type RowDefinition } from '../row.ts';
 
 const filler = '/var/filler';
@@ -69,6 +70,40 @@ export const diskFull: RowDefinition = {
       'the same agent',
       (await must(leader, 'cat /run/skep/agent.pid; kill -0 $(cat /run/skep/agent.pid)')) === agent,
     );
+    row.count('restarts of running containers', row.restarts(from), 0);
+  },
+};
+
+const slowMinutes = 10;
+/** As on a spinning disk that others write to. */
+const syncDelayMs = 200;
+
+export const diskSlow: RowDefinition = {
+  id: 44,
+  fault: `each sync of the leader's etcd takes ${syncDelayMs} ms longer, and all cores are busy, for ${slowMinutes} minutes`,
+  async play(row) {
+    await row.runs('steady', 10);
+    const leader = await row.leader();
+    const from = Date.now();
+    const limit = ['timeout', `${slowMinutes}m`];
+    const slow = [
+      '-f',
+      '-o',
+      '/root/syncs',
+      '-e',
+      'trace=fdatasync',
+      '-e',
+      `inject=fdatasync:delay_exit=${syncDelayMs}ms`,
+    ];
+    const etcd = (await must(leader, 'pidof etcd')).trim();
+    await rig('spawn', leader, 'slow', 'nice', '-n', '-10', ...limit, 'strace', ...slow, '-p', etcd);
+    for (let core = 0; core < availableParallelism(); core++)
+      await rig('spawn', leader, `busy-${core}`, ...limit, 'sh', '-c', 'while :; do :; done');
+    await row.wait(slowMinutes * 60_000);
+    row.count('syncs that were slow', Number(await must(leader, 'grep -c DELAYED /root/syncs')), 100, true);
+    const { changes } = row.lab.store.history();
+    const won = changes.filter(({ key, seenAt }) => key === '/skep/v1/brain/leader' && seenAt >= from);
+    row.count('elections', won.length, 0);
     row.count('restarts of running containers', row.restarts(from), 0);
   },
 };

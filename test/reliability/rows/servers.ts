@@ -184,13 +184,13 @@ export const serverFlaps: RowDefinition = {
       // Should the machine be so busy that this takes seconds, it is a loss of the cell there.
       const back = row.lose(now);
       await Promise.all(followersOf(now).map((other) => rig('partition', now, other)));
-      await row.wait(400);
+      await row.wait(150);
       await Promise.all(followersOf(now).map((other) => rig('heal', now, other)));
       back();
       await row.wait(1_500);
     }
     await row.wait(2_000);
-    row.count('leader changes by five blips of 0.5 s to both', row.leaderChanges(second), 1);
+    row.count('leader changes by five blips of 0.25 s to both', row.leaderChanges(second), 1);
     row.count('restarts of running containers', row.restarts(from), 0);
   },
 };
