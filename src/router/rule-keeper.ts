@@ -33,6 +33,8 @@ export interface RuleKeeperOptions {
 const debounceMs = 5;
 const maxDelayMs = 50;
 const sweepMs = 30_000;
+/** Each pass starts a program, and every new interface causes one. */
+const hairpinsSweepMs = 300_000;
 const saveAfterMs = 1_000;
 const saveTries = 3;
 
@@ -72,7 +74,7 @@ export class RuleKeeper {
     this.#hairpins = startLoop({
       ...common,
       name: 'hairpins',
-      everyMs: sweepMs,
+      everyMs: hairpinsSweepMs,
       debounceMs: 20,
       maxDelayMs: 200,
       pass: () => this.#allowHairpins(),

@@ -32,6 +32,16 @@ export const processMemory: ProcessMemory = {
   },
 };
 
+/** V8's two optimising compilers. Once they have run, their own code and what they made take 10 MB. */
+export function setOptimizing(isOn: boolean): void {
+  setFlagsFromString(isOn ? '--maglev --turbofan' : '--no-maglev --no-turbofan');
+}
+
+/** By itself V8 lets a heap grow to several times what it holds before it collects the garbage. */
+export function limitHeapGrowth(): void {
+  setFlagsFromString('--heap-growing-percent=50');
+}
+
 /** Metrics of this process, read only when Prometheus asks. */
 export function readProcess(metrics: Metrics, version: string): void {
   const startedAtSeconds = performance.timeOrigin / 1_000;

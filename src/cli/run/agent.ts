@@ -12,7 +12,7 @@ import type { MetricPart } from '../../base/core/metric-catalogue.ts';
 import { type MetricRegistry, metricRegistry } from '../../base/core/metric-registry.ts';
 import type { Log } from '../../base/log.ts';
 import { listenMetrics, type MetricsListener } from '../../base/node/metrics-listener.ts';
-import { processMemory, readProcess } from '../../base/node/own-process.ts';
+import { limitHeapGrowth, processMemory, readProcess, setOptimizing } from '../../base/node/own-process.ts';
 import { pinoLog, standardError } from '../../base/node/pino-log.ts';
 import { systemClock } from '../../base/node/system-clock.ts';
 import { systemRng } from '../../base/node/system-rng.ts';
@@ -26,7 +26,7 @@ import { hostRole, type StartServer } from '../../server/role.ts';
 import { type ConfigOverrides, loadAgentConfig } from './agent-config-file.ts';
 import { runCell } from './cell.ts';
 import { explainSwitch } from './explain.ts';
-import { outliveSystemErrors, raisePriority, releaseWhenIdle, watchStalls } from './process.ts';
+import { outliveSystemErrors, raisePriority, releaseWhenIdle, untilBusy, watchStalls } from './process.ts';
 import { untilRemounted } from './remount.ts';
 import { type RestartNotice, restartNotice } from './restart-notice.ts';
 import { version } from './version.ts';
@@ -101,6 +101,7 @@ async function run(
 ): Promise<void> {
   const { config, log } = base;
   raisePriority(log);
+  limitHeapGrowth();
   openDataFolder(config.dataDir, log);
   const lock = await lockDataFolder(config.dataDir);
   mkdirSync(dirname(config.socket), { recursive: true });
@@ -117,6 +118,7 @@ async function run(
   const server = hostRole(context, startServer, until);
   const cell = config.cell.enabled ? runCell(context, server, restart, until) : waitFor(until);
   const stalls = watchStalls(context.clock, log, until);
+  const optimized = untilBusy(processMemory, context.clock, until).then(() => setOptimizing(true));
   const watching = base.lacks.run(until);
   const idle = releaseWhenIdle({ memory: processMemory, clock: context.clock, log, signal: until });
   try {
@@ -124,7 +126,7 @@ async function run(
     await Promise.race([cell, server.failed, remounted.then(() => restart.announce())]);
   } finally {
     ending.abort(new SkepError('Cancelled', 'the agent is ending'));
-    await Promise.allSettled([cell, stalls, idle, watching, server.stop()]);
+    await Promise.allSettled([cell, stalls, optimized, idle, watching, server.stop()]);
     await listener?.close();
     lock.close();
   }

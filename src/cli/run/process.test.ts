@@ -4,7 +4,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { type VirtualClock, virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { silentLog } from '../../base/log.ts';
 import { processMemory } from '../../base/node/own-process.ts';
-import { releaseWhenIdle } from './process.ts';
+import { releaseWhenIdle, untilBusy } from './process.ts';
 
 const at = (path: string): string => new URL(path, import.meta.url).href;
 
@@ -135,4 +135,22 @@ describe('idle memory', () => {
     expect(processMemory.residentBytes()).toBeGreaterThan(0);
     expect(processMemory.usedMs()).toBeGreaterThan(0);
   });
+});
+
+test('an agent counts as busy when it uses most of a core, and not for small jobs', async () => {
+  const clock = virtualClock();
+  const seen = { usedMs: 0, isBusy: false };
+  void untilBusy({ usedMs: () => seen.usedMs }, clock, new AbortController().signal).then(() => {
+    seen.isBusy = true;
+  });
+  for (const [usedMs, isBusy] of [
+    [500, false],
+    [500, false],
+    [500, false],
+    [1_900, true],
+  ] as const) {
+    seen.usedMs += usedMs;
+    await clock.advance(2_000);
+    expect(seen.isBusy).toBe(isBusy);
+  }
 });

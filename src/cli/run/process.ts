@@ -74,6 +74,24 @@ function usedMs(): number {
   return Math.round((user + system) / 1_000);
 }
 
+// Most agents wait most of the time, and gain nothing from optimised code. So they save its memory until they are busy.
+
+const busyForMs = 2_000;
+const busyShare = 0.6;
+
+/** Resolves when the process has been busy for some seconds, or the signal aborts. */
+export async function untilBusy(
+  memory: Pick<ProcessMemory, 'usedMs'>,
+  clock: Clock,
+  signal: AbortSignal,
+): Promise<void> {
+  for (let before = memory.usedMs(); await pause(clock, busyForMs, signal); ) {
+    const used = memory.usedMs();
+    if (used - before > busyForMs * busyShare) return;
+    before = used;
+  }
+}
+
 // An agent that is at rest gives unused memory back to the host, after its start and after it has grown. Nothing else
 // runs while the heap is collected. So a busy host is left alone, and so is a server with a large heap.
 

@@ -44,6 +44,7 @@ export interface HostNamesOptions {
 }
 
 const lookMs = 2_000;
+const filesLookMs = 30_000;
 /** How long a server may take to answer after its start. */
 const answerMs = 3_000;
 const pollMs = 50;
@@ -72,6 +73,8 @@ export class HostNames implements Names {
   #list: ServiceNames | undefined;
   /** Writes take turns. */
   #writing: Promise<void> = Promise.resolve();
+  /** Until when the files of the name servers need no look. */
+  #well = { range: '', until: 0 };
   #diskFailure: string | undefined;
   #troubles: readonly HostTrouble[] = [];
   #changed: () => void = () => undefined;
@@ -89,7 +92,15 @@ export class HostNames implements Names {
       return { which, conf, server, misses: 0, waitUntil: 0, failure: undefined };
     });
     const times = { everyMs: lookMs, debounceMs: 0, maxDelayMs: 0 };
-    this.#loop = startLoop({ name: 'names', clock, log, rng, signal, ...times, pass: () => this.#pass() });
+    this.#loop = startLoop({
+      name: 'names',
+      clock,
+      log,
+      rng,
+      signal,
+      ...times,
+      pass: ({ sweep }) => this.#pass(sweep),
+    });
   }
 
   get done(): Promise<void> {
@@ -137,23 +148,38 @@ export class HostNames implements Names {
     return this.#writing;
   }
 
-  async #pass(): Promise<void> {
+  async #pass(isSweep: boolean): Promise<void> {
     if (this.#list === undefined) return;
     if (this.#diskFailure !== undefined) await this.#write();
-    const { folder } = this.#options;
-    await openFolder(folder);
-    await openFolder(join(folder, 'dns'));
-    // The name servers are no root, and the data folder may be closed to others.
-    await letPass(dirname(folder));
-    const addresses = nameServers(this.#list.range);
-    for (const one of this.#servers) {
-      const address = addresses[one.which - 1] ?? '';
-      await this.#lookAfter(one, address, nameServerConf({ address, names: join(folder, 'names') }));
-    }
+    const { range } = this.#list;
+    if (!isSweep || !(await this.#isWell(range))) await this.#lookAfterAll(range);
     await this.#tellHost?.(this.#options.clock.monotonic()).catch((error: unknown) =>
       this.#options.log.warn('names.etc_hosts_not_written', { reason: messageOf(error) }),
     );
     this.#report();
+  }
+
+  /** While all is well, it is enough to ask the servers. */
+  async #isWell(range: string): Promise<boolean> {
+    const { range: before, until } = this.#well;
+    if (range !== before || this.#options.clock.monotonic() >= until) return false;
+    return (await Promise.all(nameServers(range).map((address) => this.#answers(address)))).every(Boolean);
+  }
+
+  async #lookAfterAll(range: string): Promise<void> {
+    const { folder, clock } = this.#options;
+    this.#well = { range, until: 0 };
+    await openFolder(folder);
+    await openFolder(join(folder, 'dns'));
+    // The name servers are no root, and the data folder may be closed to others.
+    await letPass(dirname(folder));
+    const addresses = nameServers(range);
+    for (const one of this.#servers) {
+      const address = addresses[one.which - 1] ?? '';
+      await this.#lookAfter(one, address, nameServerConf({ address, names: join(folder, 'names') }));
+    }
+    if (this.#servers.every(({ misses }) => misses === 0))
+      this.#well = { range, until: clock.monotonic() + filesLookMs };
   }
 
   /** Starts a server that does not answer, and one whose settings are new, but never both at once. */
