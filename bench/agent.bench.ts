@@ -1,78 +1,66 @@
 /**
- * An agent (a server and a cell, as installed) that looks after 50 idle containers: resident memory and CPU
- * time over a quiet minute, beside dockerd's own over the same minute. etcd is a process of its own and is
- * told apart.
+ * An agent that is server, cell and edge, on a host of test/rig and with TLS. It looks after 50 idle containers, which
+ * have a service address, a route, a secret and a volume. Measured: resident memory, and processor time over a quiet
+ * minute, beside dockerd over the same minute. etcd and HAProxy are processes of their own, and are told apart.
  */
 import { readFileSync } from 'node:fs';
-import { systemClock } from '../src/base/node/system-clock.ts';
-import type { LocalAgent } from '../src/cli/run/local-cluster.ts';
-import { type E2eCluster, e2eCluster, eventually, run, testImage } from '../test/kit/e2e-cluster.ts';
-import { buildBundle } from './bundle.ts';
-import type { BenchOptions, Measured } from './report.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { eventually, testImage } from '../test/kit/e2e-cluster.ts';
+import { foundCluster } from '../test/kit/host-cluster.ts';
+import { isOnHosts, measureOnHosts, programOnHosts, rigHere, rootOf } from './hosts/rig.ts';
+import type { BenchOptions, Figures, Measured } from './report.ts';
 
 export const ratioOf = { figure: 'rss_mb', better: 'less' } as const;
 
 const containers = 50;
-const call = () => ({ signal: AbortSignal.timeout(120_000), deadlineMs: 60_000 });
+const host = 'h1';
 
-export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
-  const overMs = quick ? 15_000 : 60_000;
-  const bundle = await buildBundle();
-  const cluster = await e2eCluster({ cells: 1, servers: 1, program: bundle.program });
-  try {
-    await fill(cluster);
-    await systemClock.sleep(quick ? 5_000 : 30_000, AbortSignal.timeout(60_000));
-    const agent = cluster.agents[0] as LocalAgent;
-    const pids = {
-      agent: agent.process?.pid ?? 0,
-      etcd: cluster.etcdPid(agent) ?? 0,
-      dockerd: await pidOf('dockerd'),
-    };
-    const before = { agent: usage(pids.agent), etcd: usage(pids.etcd), dockerd: usage(pids.dockerd) };
-    await systemClock.sleep(overMs, AbortSignal.timeout(overMs * 2));
-    const percent = (name: keyof typeof pids): number =>
-      ((usage(pids[name]).cpuMs - before[name].cpuMs) / overMs) * 100;
-    say(`etcd beside it: ${usage(pids.etcd).rssMb.toFixed(0)} MB, ${percent('etcd').toFixed(2)} %`);
-    return {
-      ours: { rss_mb: usage(pids.agent).rssMb, cpu_percent: percent('agent') },
-      peers: { docker: { rss_mb: usage(pids.dockerd).rssMb, cpu_percent: percent('dockerd') } },
-      samples: 1,
-    };
-  } finally {
-    await cluster.stop();
-    bundle.remove();
-  }
+export async function measure(options: BenchOptions): Promise<Measured> {
+  if (!isOnHosts()) return await measureOnHosts('agent', 1, options);
+  const { quick, say } = options;
+  const rig = rigHere();
+  await fill();
+  await sleep(quick ? 25_000 : 60_000);
+  const overMs = quick ? 30_000 : 60_000;
+  const pids = await rig.must(
+    host,
+    'cat /run/agent.pid; for p in dockerd etcd haproxy; do pidof -s $p; done',
+  );
+  const [ours = {}, docker = {}, etcd, haproxy] = await Promise.all(
+    pids
+      .trim()
+      .split('\n')
+      .map((pid) => used(pid, overMs)),
+  );
+  say(`beside it: ${JSON.stringify({ etcd, haproxy })}`);
+  return { ours, peers: { docker }, samples: 1 };
 }
 
-async function fill(cluster: E2eCluster): Promise<void> {
-  const action = { kind: 'run' as const, args: ['sleep', '100000'] };
-  const body = {
-    guid: 'idle',
-    image: testImage,
-    instances: containers,
-    memoryMb: 16,
-    action,
-    stopGraceMs: 0,
-  };
-  await cluster.client().call('desireLrp', { body }, call());
-  await eventually(`${containers} containers run`, 120_000, async () => {
-    const { rows } = await cluster.client().call('listInstances', { query: { guid: 'idle' } }, call());
-    const running = rows.filter((row) => row.state === 'RUNNING').length;
-    if (running < containers) throw new Error(`${running} do`);
+async function fill(): Promise<void> {
+  const [rig, program] = [rigHere(), programOnHosts()];
+  const cluster = await foundCluster({ rig, hosts: [host], servers: 1, program });
+  await rig.must(host, `echo password | ${program.join(' ')} secret set word`);
+  const features = ['--expose', '80', '--secret', 'word', '-v', 'data:/data', '--route', 'idle.test'];
+  const size = ['-n', String(containers), '-m', '16', '--disk', '16', '--detach'];
+  await cluster.insist(['run', 'idle', testImage, ...size, ...features, '--', 'httpd', '-f', '-h', '/www']);
+  await eventually(`${containers} containers run`, 180_000, async () => {
+    await sleep(1_000);
+    const { lrps } = await cluster.api().call('status', {}, { signal: AbortSignal.timeout(20_000) });
+    if (lrps.instancesRunning < containers) throw new Error(`${lrps.instancesRunning} do`);
   });
 }
 
-function usage(pid: number): { rssMb: number; cpuMs: number } {
-  const status = readFileSync(`/proc/${pid}/status`, 'utf8');
-  const rssKb = Number(/VmRSS:\s+(\d+)/.exec(status)?.[1] ?? 0);
-  // Fields after the command's name, which may hold spaces; ticks are hundredths of a second on Linux.
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8')
-    .replace(/^.*\) /, '')
-    .split(' ');
-  return { rssMb: rssKb / 1_024, cpuMs: (Number(fields[11]) + Number(fields[12])) * 10 };
-}
-
-async function pidOf(name: string): Promise<number> {
-  const found = await run('pgrep', ['-o', '-x', name], { deadlineMs: 10_000 });
-  return Number(found.stdout.trim());
+async function used(pid: string, overMs: number): Promise<Figures> {
+  const read = (file: string): string => readFileSync(`${rootOf(host)}/proc/${pid}/${file}`, 'utf8');
+  const cpuMs = (): number => {
+    // Fields after the command's name, which may hold spaces; ticks are hundredths of a second on Linux.
+    const fields = read('stat')
+      .replace(/^.*\) /, '')
+      .split(' ');
+    return (Number(fields[11]) + Number(fields[12])) * 10;
+  };
+  const before = cpuMs();
+  await sleep(overMs);
+  const rssKb = Number(/VmRSS:\s+(\d+)/.exec(read('status'))?.[1]);
+  return { rss_mb: rssKb / 1_024, cpu_percent: (100 * (cpuMs() - before)) / overMs };
 }

@@ -1,9 +1,9 @@
 /**
  * `skep ps` from shell to prompt, as installed: the bundle, over the local socket with the proof of the user, beside
- * `docker ps`, in turns, with ten LRPs in the cluster. Beside the time that the shell saw, the processor time of both,
+ * `docker ps`, in turns, with ten LRPs of one container each. Beside the time that the shell saw, the processor time of both,
  * which other work on the machine disturbs least.
  */
-import { e2eCluster, run, testImage } from '../test/kit/e2e-cluster.ts';
+import { e2eCluster, eventually, run, testImage } from '../test/kit/e2e-cluster.ts';
 import { buildBundle } from './bundle.ts';
 import { type BenchOptions, type Figures, type Measured, median } from './report.ts';
 
@@ -24,10 +24,15 @@ export async function measure({ quick }: BenchOptions): Promise<Measured> {
     NODE_COMPILE_CACHE: bundle.cacheFolder,
   };
   try {
+    const action = { kind: 'run' as const, args: ['sleep', '100000'] };
     for (let index = 0; index < 10; index++) {
-      const body = { guid: `bench-${index}`, image: testImage, instances: 0, memoryMb: 16 };
+      const body = { guid: `bench-${index}`, image: testImage, memoryMb: 16, action, stopGraceMs: 0 };
       await cluster.client().call('desireLrp', { body }, call());
     }
+    await eventually('all run', 60_000, async () => {
+      const { lrps } = await cluster.client().call('status', {}, call());
+      if (lrps.instancesRunning < 10) throw new Error(`${lrps.instancesRunning} do`);
+    });
     const skep = (): Promise<Run> => timed(node, [main, 'ps'], env);
     // The first run fills the cache of compiled code, as the first run after an installation does.
     await skep();
@@ -52,20 +57,14 @@ const figures = (runs: readonly Run[]): Figures => ({
   cpu_ms: median(runs.map(({ cpuMs }) => cpuMs)),
 });
 
-/** `times` of the shell around it counts what its children used, in hundredths of a second or better. */
+/** The shell takes the time, so that its own start does not count. */
 async function timed(command: string, args: readonly string[], env: NodeJS.ProcessEnv): Promise<Run> {
-  const startedAt = performance.now();
-  const result = await run('/bin/sh', ['-c', '"$@" && times >&2', 'sh', command, ...args], {
-    env,
+  const script = 'TIMEFORMAT="%3R %3U %3S"; time "$@"';
+  const { code, stderr } = await run('bash', ['-c', script, 'bash', command, ...args], {
+    env: { ...env, LC_ALL: 'C' },
     deadlineMs: 30_000,
   });
-  const wallMs = performance.now() - startedAt;
-  const [, children] = result.stderr.trim().split('\n').slice(-2);
-  const cpuMs = [...(children ?? '').matchAll(/(\d+)m([\d.]+)s/g)].reduce(
-    (sum, [, minutes, seconds]) => sum + Number(minutes) * 60_000 + Number(seconds) * 1_000,
-    0,
-  );
-  if (result.code !== 0 || children === undefined)
-    throw new Error(`${command} ${args.join(' ')}: ${result.stderr}`);
-  return { wallMs, cpuMs };
+  if (code !== 0) throw new Error(`${command} ${args.join(' ')}: ${stderr}`);
+  const [wall = 0, user = 0, system = 0] = stderr.trim().split(/\s+/).slice(-3).map(Number);
+  return { wallMs: wall * 1_000, cpuMs: (user + system) * 1_000 };
 }

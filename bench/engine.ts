@@ -1,5 +1,8 @@
 /** Docker's own API, one request at a time, with nothing of Skep in between: the peer to measure against. */
-import { request as httpRequest } from 'node:http';
+import { on, once } from 'node:events';
+import { request as httpRequest, type IncomingMessage } from 'node:http';
+import { createInterface } from 'node:readline';
+import { testImage } from '../test/kit/e2e-cluster.ts';
 import { dockerSocket } from '../test/kit/unix-proxy.ts';
 
 /** The decoded answer; throws what the engine says. Deleting what is gone is fine. */
@@ -33,4 +36,55 @@ export function engineAt(
     request.on('error', reject);
     request.end(body === undefined ? undefined : JSON.stringify(body));
   });
+}
+
+export interface EngineEvents {
+  /**
+   * When the engine has told `count` times more that a container did this, by `performance.now()`. Throws after two
+   * minutes. || @param part of the names of the containers that count
+   */
+  until(action: 'start' | 'die', part: string, count?: number): Promise<number>;
+  stop(): void;
+}
+
+/** Waiting for events costs the engine nothing. Asking it again and again would slow down whoever is measured. */
+export async function followEngine(): Promise<EngineEvents> {
+  const filters = encodeURIComponent(JSON.stringify({ type: ['container'], event: ['start', 'die'] }));
+  const request = httpRequest({ socketPath: dockerSocket(), path: `/events?filters=${filters}` }).end();
+  const [response] = (await once(request, 'response')) as [IncomingMessage];
+  const lines = createInterface({ input: response }).on('error', () => undefined);
+  return {
+    async until(action, part, count = 1) {
+      let left = count;
+      for await (const [line] of on(lines, 'line', { signal: AbortSignal.timeout(120_000) })) {
+        const { Action, Actor } = JSON.parse(line) as {
+          Action: string;
+          Actor: { Attributes: { name: string } };
+        };
+        if (Action === action && Actor.Attributes.name.includes(part) && --left === 0) break;
+      }
+      return performance.now();
+    },
+    stop: () => void request.destroy(),
+  };
+}
+
+/** Creates and starts a container like those of the benchmarks' LRPs. Returns its id. */
+export async function startByHand(name: string): Promise<string> {
+  const HostConfig = { Memory: 16 * 2 ** 20, MemorySwap: 16 * 2 ** 20, PidsLimit: 1024 };
+  const body = { Image: testImage, Cmd: ['sleep', '100000'], HostConfig };
+  const { Id } = (await engine('POST', `/containers/create?name=${name}`, body)) as { Id: string };
+  await engine('POST', `/containers/${Id}/start`);
+  return Id;
+}
+
+/** The containers, running or not, whose names have this part. */
+export async function containersNamed(part: string): Promise<{ Id: string }[]> {
+  const filters = encodeURIComponent(JSON.stringify({ name: [part] }));
+  return (await engine('GET', `/containers/json?all=true&filters=${filters}`)) as { Id: string }[];
+}
+
+export async function removeNamed(part: string): Promise<void> {
+  const found = await containersNamed(part);
+  await Promise.all(found.map(({ Id }) => engine('DELETE', `/containers/${Id}?force=true`)));
 }

@@ -54,9 +54,10 @@ export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
     say(`${cells.length} cells are registered; the server has ${rssMb(server.agent).toFixed(0)} MB`);
     const started = await start(server, fleet, units, say);
     const pid = server.agent.process?.pid ?? 0;
-    const figures = await figuresCost({ fleet, client, pid, units, options: { quick, say } });
     const replaced = await replace(fleet, units, say);
-    const ours = { ...started, ...figures, ...replaced, ...(await sizes(server, client)) };
+    const sized = await sizes(server, client);
+    const figures = await figuresCost({ fleet, client, pid, units, options: { quick, say } });
+    const ours = { ...started, ...replaced, ...sized, ...figures, seen_rss_mb: rssMb(server.agent) };
     return { ours, peers: {}, samples: 1 };
   } catch (error) {
     say(server.cluster.logTail(server.agent, 30));

@@ -1,6 +1,6 @@
 /**
  * Sends an image of 500 MB from the engine of one host to four others, then again with its small top layer changed. Beside
- * `skep image push`: `docker save | docker load` to one host after the other, and a registry from which all four pull at
+ * `skep image push`: `docker save | docker load` and a registry, both to all four hosts at
  * once. Skep and the registry use TLS and the network. The pipe uses neither, which is in its favour.
  */
 import { randomBytes } from 'node:crypto';
@@ -52,9 +52,9 @@ export async function measure(options: BenchOptions): Promise<Measured> {
   const ours = await contend('skep', (image) =>
     cluster.insist(['image', 'push', image, ...cells.flatMap((cell) => ['--cell', cell])]),
   );
-  const docker = await contend('docker', async (image) => {
-    for (const to of others) await shell(`docker -H ${from} save ${image} | docker -H ${to} load`);
-  });
+  const docker = await contend('docker', (image) =>
+    Promise.all(others.map((to) => shell(`docker -H ${from} save ${image} | docker -H ${to} load`))),
+  );
   const registry = await contend('registry', async (image) => {
     await rig.must(builder, `docker push -q ${image}`);
     await onCells(`docker pull -q ${image}`);

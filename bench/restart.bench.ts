@@ -1,40 +1,61 @@
 /**
- * A container that dies is running again: from the kill of its process until Docker says that its successor
- * has started, less what Docker itself takes to create and start a container, measured in turns. Each LRP is
- * killed once, because the crash policy makes the third crash wait.
+ * A container's process is killed, until Docker says that its successor has started. Beside Skep, in turns: a script that
+ * waits for Docker's event of the end, and then creates and starts a container. `overhead_ms` is the difference.
+ * `over_start_ms` also counts the time until that event against Skep. Each LRP is killed once, because the crash policy
+ * makes the third crash wait.
  */
-import { spawn } from 'node:child_process';
-import { createInterface } from 'node:readline';
-import { systemClock } from '../src/base/node/system-clock.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type E2eCluster, e2eCluster, eventually, testImage } from '../test/kit/e2e-cluster.ts';
-import { engine } from './engine.ts';
+import { buildBundle } from './bundle.ts';
+import {
+  containersNamed,
+  type EngineEvents,
+  engine,
+  followEngine,
+  removeNamed,
+  startByHand,
+} from './engine.ts';
 import { type BenchOptions, type Measured, median } from './report.ts';
 
 export const ratioOf = { figure: 'restart_ms', better: 'less' } as const;
 
 const call = () => ({ signal: AbortSignal.timeout(60_000), deadlineMs: 30_000 });
+const own = `bench-own-${process.pid}`;
+const lrpName = (index: number): string => `bench-${process.pid}-${index}`;
 
 export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
   const samples = quick ? 3 : 15;
-  const cluster = await e2eCluster({ cells: 1, servers: 1 });
-  const starts = followStarts();
+  const bundle = await buildBundle();
+  const cluster = await e2eCluster({ cells: 1, servers: 1, program: bundle.program });
+  const events = await followEngine();
   const ours: number[] = [];
   const docker: number[] = [];
+  const starts: number[] = [];
   try {
     await desire(cluster, samples);
     for (let index = 0; index < samples; index++) {
-      ours.push(await killOne(cluster, starts, `bench-${index}`));
-      docker.push(await startByDocker(starts, index));
-      say(`restart ${ours.at(-1)?.toFixed(0)} ms, docker's own start ${docker.at(-1)?.toFixed(0)} ms`);
+      ours.push(await restart(events, `${lrpName(index)}-`, async () => undefined));
+      const name = `${own}-${index}-`;
+      await startByHand(`${name}old`);
+      const replace = async (): Promise<void> => {
+        await events.until('die', name);
+        await startByHand(`${name}new`);
+      };
+      docker.push(await restart(events, name, replace));
+      starts.push(await timed(events, name, () => startByHand(`${name}more`)));
+      say(`skep ${ours.at(-1)?.toFixed(0)} ms, by hand ${docker.at(-1)?.toFixed(0)} ms`);
+      await removeNamed(name);
     }
   } finally {
-    starts.stop();
+    events.stop();
     await cluster.stop();
+    await removeNamed(own);
+    bundle.remove();
   }
-  const [restart, own] = [median(ours), median(docker)];
+  const [skep, byHand, start] = [median(ours), median(docker), median(starts)];
   return {
-    ours: { overhead_ms: restart - own, restart_ms: restart },
-    peers: { docker: { restart_ms: own } },
+    ours: { overhead_ms: skep - byHand, over_start_ms: skep - start, restart_ms: skep },
+    peers: { docker: { restart_ms: byHand, start_ms: start } },
     samples,
   };
 }
@@ -42,7 +63,7 @@ export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
 async function desire(cluster: E2eCluster, count: number): Promise<void> {
   const action = { kind: 'run' as const, args: ['sleep', '100000'] };
   for (let index = 0; index < count; index++) {
-    const body = { guid: `bench-${index}`, image: testImage, memoryMb: 16, action, stopGraceMs: 0 };
+    const body = { guid: lrpName(index), image: testImage, memoryMb: 16, action, stopGraceMs: 0 };
     await cluster.client().call('desireLrp', { body }, call());
   }
   await eventually('all run', 60_000, async () => {
@@ -51,56 +72,21 @@ async function desire(cluster: E2eCluster, count: number): Promise<void> {
   });
 }
 
-interface Starts {
-  /** When Docker next says that a container whose name holds `part` has started. */
-  next(part: string): Promise<number>;
-  stop(): void;
-}
-
-function followStarts(): Starts {
-  const child = spawn('docker', [
-    'events',
-    '--filter',
-    'event=start',
-    '--format',
-    '{{.Actor.Attributes.name}}',
-  ]);
-  const waiting = new Map<string, (at: number) => void>();
-  createInterface({ input: child.stdout }).on('line', (name) => {
-    for (const [part, resolve] of waiting) if (name.includes(part)) resolve(performance.now());
+async function restart(events: EngineEvents, name: string, replace: () => Promise<void>): Promise<number> {
+  const [found] = await containersNamed(name);
+  const { State } = (await engine('GET', `/containers/${found?.Id}/json`)) as { State: { Pid: number } };
+  if (State.Pid === 0) throw new Error(`${name} does not run`);
+  return await timed(events, name, () => {
+    const replaced = replace();
+    process.kill(State.Pid, 'SIGKILL');
+    return replaced;
   });
-  return {
-    async next(part) {
-      const { promise, resolve } = Promise.withResolvers<number>();
-      waiting.set(part, resolve);
-      const at = await promise;
-      waiting.delete(part);
-      return at;
-    },
-    stop: () => void child.kill(),
-  };
 }
 
-async function killOne(cluster: E2eCluster, starts: Starts, guid: string): Promise<number> {
-  const container = (await cluster.containers()).find((one) => one.instance === `${guid}/0`);
-  if (container === undefined) throw new Error(`${guid} has no container`);
-  const started = starts.next(`skep-${guid}-0-`);
-  const killedAt = performance.now();
-  process.kill(container.pid, 'SIGKILL');
-  const tookMs = (await started) - killedAt;
-  await systemClock.sleep(500, AbortSignal.timeout(5_000));
-  return tookMs;
-}
-
-async function startByDocker(starts: Starts, index: number): Promise<number> {
-  const name = `skep-bench-own-${process.pid}-${index}-`;
-  const started = starts.next(name);
-  const startedAt = performance.now();
-  const HostConfig = { Memory: 16 * 2 ** 20, MemorySwap: 16 * 2 ** 20, PidsLimit: 1024 };
-  const body = { Image: testImage, Cmd: ['sleep', '100000'], HostConfig };
-  const { Id } = (await engine('POST', `/containers/create?name=${name}`, body)) as { Id: string };
-  await engine('POST', `/containers/${Id}/start`);
-  const tookMs = (await started) - startedAt;
-  await engine('DELETE', `/containers/${Id}?force=true`);
-  return tookMs;
+/** From `act` until a container with this name starts. The engine gets time to finish what came before. */
+async function timed(events: EngineEvents, name: string, act: () => Promise<unknown>): Promise<number> {
+  await sleep(500);
+  const begunAt = performance.now();
+  const [startedAt] = await Promise.all([events.until('start', name), act()]);
+  return startedAt - begunAt;
 }

@@ -1,157 +1,119 @@
 /**
- * 0 → 40 real containers on one host: Skep by one scale call, Docker by its own API at its best concurrency,
- * Swarm by `docker service scale`; all in turns on the same daemon. Clock: from the call until Docker itself
- * says that all 40 run, so that it is the same for all three.
+ * 0 → 40 real containers on one host: Skep and Swarm by one call of their APIs, Docker by its own API at its best
+ * concurrency. All take turns on the same daemon. Clock: from the call until Docker's events say that all 40 have started.
  */
-import { systemClock } from '../src/base/node/system-clock.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type E2eCluster, e2eCluster, eventually, run, testImage } from '../test/kit/e2e-cluster.ts';
-import { engine } from './engine.ts';
+import { buildBundle } from './bundle.ts';
+import {
+  containersNamed,
+  type EngineEvents,
+  engine,
+  followEngine,
+  removeNamed,
+  startByHand,
+} from './engine.ts';
 import { type BenchOptions, type Measured, median } from './report.ts';
 
 export const ratioOf = { figure: 'rate_per_s', better: 'more' } as const;
 
 const count = 40;
+/** Part of the name of every container. */
+const name = `bench-${process.pid}`;
+
+interface Contender {
+  readonly who: string;
+  up(): Promise<unknown>;
+  down(): Promise<unknown>;
+  readonly rates: number[];
+}
 
 export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
   const samples = quick ? 1 : 5;
-  const concurrencies = quick ? [8] : [4, 8, 16, 40];
-  const cluster = await e2eCluster({ cells: 1, servers: 1 });
-  const swarm = await startSwarm(say);
-  const ours: number[] = [];
-  const docker = new Map<number, number[]>(concurrencies.map((width) => [width, []]));
-  const swarms: number[] = [];
+  const bundle = await buildBundle();
+  const cluster = await e2eCluster({ cells: 1, servers: 1, program: bundle.program });
+  const events = await followEngine();
+  const swarm = await swarmHere(say);
   try {
-    await prepare(cluster);
+    const skep = await skepHere(cluster);
+    const docker = (quick ? [8] : [4, 8, 16, 40]).map(byHand);
+    const all = [skep, ...docker, ...(swarm === undefined ? [] : [swarm])];
     for (let round = 0; round < samples; round++) {
-      ours.push(
-        await rate(
-          say,
-          'skep',
-          () => scaleSkep(cluster),
-          () => scaleDownSkep(cluster),
-        ),
-      );
-      for (const [width, rates] of docker) {
-        rates.push(await rate(say, `docker ×${width}`, () => startByApi(width), removeByApi));
-      }
-      if (swarm)
-        swarms.push(
-          await rate(
-            say,
-            'swarm',
-            () => scaleSwarm(count),
-            () => scaleSwarm(0),
-          ),
-        );
+      // Each round begins with another one.
+      const first = round % all.length;
+      for (const one of [...all.slice(first), ...all.slice(0, first)]) await takeTurn(one, events, say);
     }
+    const rateOf = ({ rates }: Contender) => ({ rate_per_s: median(rates) });
+    const best = { rate_per_s: Math.max(...docker.map(({ rates }) => median(rates))) };
+    return { ours: rateOf(skep), peers: { docker: best, ...(swarm && { swarm: rateOf(swarm) }) }, samples };
   } finally {
-    if (swarm) await stopSwarm();
-    await removeByApi();
+    events.stop();
+    if (swarm) await run('docker', ['swarm', 'leave', '--force'], { deadlineMs: 60_000 });
     await cluster.stop();
+    await removeNamed(name);
+    bundle.remove();
   }
-  const best = Math.max(...[...docker.values()].map(median));
-  const peers = { docker: { rate_per_s: best }, ...(swarm ? { swarm: { rate_per_s: median(swarms) } } : {}) };
-  return { ours: { rate_per_s: median(ours) }, peers, samples };
 }
 
-async function rate(
-  say: (line: string) => void,
-  who: string,
-  up: () => Promise<void>,
-  down: () => Promise<void>,
-): Promise<number> {
+async function takeTurn(contender: Contender, events: EngineEvents, say: BenchOptions['say']): Promise<void> {
   const startedAt = performance.now();
-  await up();
-  const seconds = (performance.now() - startedAt) / 1_000;
-  say(`${who}: ${count} in ${seconds.toFixed(2)} s`);
-  await down();
-  return count / seconds;
-}
-
-/** Counts running containers with a label by asking Docker, every 50 ms. */
-async function untilRunning(label: string, wanted: number): Promise<void> {
-  const filters = encodeURIComponent(JSON.stringify({ label: [label], status: ['running'] }));
-  for (;;) {
-    const found = (await engine('GET', `/containers/json?filters=${filters}`)) as unknown[];
-    if (found.length === wanted) return;
-    await systemClock.sleep(50, AbortSignal.timeout(120_000));
-  }
-}
-
-const call = () => ({ signal: AbortSignal.timeout(120_000), deadlineMs: 60_000 });
-
-async function prepare(cluster: E2eCluster): Promise<void> {
-  const action = { kind: 'run' as const, args: ['sleep', '100000'] };
-  const body = { guid: 'bench', image: testImage, instances: 0, memoryMb: 16, action, stopGraceMs: 0 };
-  await cluster.client().call('desireLrp', { body }, call());
-}
-
-async function scaleSkep(cluster: E2eCluster): Promise<void> {
-  await cluster.client().call('updateLrp', { params: { guid: 'bench' }, body: { instances: count } }, call());
-  await untilRunning(`skep.cluster=${cluster.clusterId}`, count);
-}
-
-async function scaleDownSkep(cluster: E2eCluster): Promise<void> {
-  await cluster.client().call('updateLrp', { params: { guid: 'bench' }, body: { instances: 0 } }, call());
-  await eventually('the containers and the records are gone', 120_000, async () => {
-    const { rows } = await cluster.client().call('listInstances', { query: { guid: 'bench' } }, call());
-    const containers = await cluster.containers();
-    if (rows.length + containers.length > 0)
-      throw new Error(`${rows.length} records, ${containers.length} containers`);
+  const [endedAt] = await Promise.all([events.until('start', name, count), contender.up()]);
+  const seconds = (endedAt - startedAt) / 1_000;
+  say(`${contender.who}: ${count} in ${seconds.toFixed(2)} s`);
+  contender.rates.push(count / seconds);
+  // Nobody pays for what the one before has left.
+  await contender.down();
+  await eventually('the containers are gone', 120_000, async () => {
+    await sleep(500);
+    const left = await containersNamed(name);
+    if (left.length > 0) throw new Error(`${left.length} are left`);
   });
 }
 
-/** Docker's own API, one create and one start a container, `width` at a time; the options are Skep's. */
-async function startByApi(width: number): Promise<void> {
-  let next = 0;
-  const worker = async (): Promise<void> => {
-    while (next < count) {
-      const index = next++;
-      const created = (await engine('POST', `/containers/create?name=skep-bench-${process.pid}-${index}`, {
-        Image: testImage,
-        Cmd: ['sleep', '100000'],
-        Labels: { 'skep-bench': String(process.pid) },
-        HostConfig: { Memory: 16 * 2 ** 20, MemorySwap: 16 * 2 ** 20, PidsLimit: 1024 },
-      })) as { Id: string };
-      await engine('POST', `/containers/${created.Id}/start`);
-    }
+async function skepHere(cluster: E2eCluster): Promise<Contender> {
+  const call = () => ({ signal: AbortSignal.timeout(120_000), deadlineMs: 60_000 });
+  const action = { kind: 'run' as const, args: ['sleep', '100000'] };
+  const body = { guid: name, image: testImage, instances: 0, memoryMb: 16, action, stopGraceMs: 0 };
+  await cluster.client().call('desireLrp', { body }, call());
+  const scale = (instances: number) =>
+    cluster.client().call('updateLrp', { params: { guid: name }, body: { instances } }, call());
+  return { who: 'skep', up: () => scale(count), down: () => scale(0), rates: [] };
+}
+
+/** Docker's own API, `width` containers at a time. */
+function byHand(width: number): Contender {
+  const up = (): Promise<unknown> => {
+    let next = 0;
+    const worker = async (): Promise<void> => {
+      while (next < count) await startByHand(`${name}-${next++}`);
+    };
+    return Promise.all(Array.from({ length: width }, worker));
   };
-  await Promise.all(Array.from({ length: width }, worker));
-  await untilRunning(`skep-bench=${process.pid}`, count);
+  return { who: `docker ×${width}`, up, down: () => removeNamed(name), rates: [] };
 }
 
-async function removeByApi(): Promise<void> {
-  const filters = encodeURIComponent(JSON.stringify({ label: [`skep-bench=${process.pid}`] }));
-  const found = (await engine('GET', `/containers/json?all=true&filters=${filters}`)) as { Id: string }[];
-  await Promise.all(found.map(({ Id }) => engine('DELETE', `/containers/${Id}?force=true`)));
-}
-
-const service = `skep-bench-${process.pid}`;
-
-/** False, with the reason, where Swarm cannot run or somebody uses it. */
-async function startSwarm(say: (line: string) => void): Promise<boolean> {
+/** Undefined, with the reason, where Swarm cannot run or somebody uses it. */
+async function swarmHere(say: BenchOptions['say']): Promise<Contender | undefined> {
   const address = ['--advertise-addr', '127.0.0.1', '--listen-addr', '127.0.0.1:23770'];
-  const made = await run('docker', ['swarm', 'init', ...address], { deadlineMs: 60_000 });
-  if (made.code !== 0) {
-    say(`no swarm to compare with: ${made.stderr.trim()}`);
-    return false;
-  }
-  const limits = ['--replicas', '0', '--limit-memory', '16M', '--detach', '--no-resolve-image'];
-  const args = ['service', 'create', '--name', service, ...limits, testImage, 'sleep', '100000'];
-  const created = await run('docker', args, { deadlineMs: 60_000 });
-  if (created.code !== 0) throw new Error(`docker service create: ${created.stderr}`);
-  return true;
-}
-
-async function scaleSwarm(replicas: number): Promise<void> {
-  const scaled = await run('docker', ['service', 'scale', '--detach', `${service}=${replicas}`], {
+  const made = await run('docker', ['swarm', 'init', ...address, '--task-history-limit', '0'], {
     deadlineMs: 60_000,
   });
-  if (scaled.code !== 0) throw new Error(`docker service scale: ${scaled.stderr}`);
-  await untilRunning(`com.docker.swarm.service.name=${service}`, replicas);
-}
-
-async function stopSwarm(): Promise<void> {
-  await run('docker', ['service', 'rm', service], { deadlineMs: 60_000 });
-  await run('docker', ['swarm', 'leave', '--force'], { deadlineMs: 60_000 });
+  if (made.code !== 0) {
+    say(`no swarm to compare with: ${made.stderr.trim()}`);
+    return undefined;
+  }
+  const specOf = (Replicas: number) => ({
+    Name: name,
+    TaskTemplate: {
+      ContainerSpec: { Image: testImage, Args: ['sleep', '100000'], StopGracePeriod: 0 },
+      Resources: { Limits: { MemoryBytes: 16 * 2 ** 20, Pids: 1024 } },
+    },
+    Mode: { Replicated: { Replicas } },
+  });
+  return {
+    who: 'swarm',
+    up: () => engine('POST', '/services/create', specOf(count)),
+    down: () => engine('DELETE', `/services/${name}`),
+    rates: [],
+  };
 }

@@ -82,6 +82,8 @@ const services: Omit<Contender, 'name' | 'servers' | 'stopProcesses' | 'startPro
           StopGracePeriod: 0,
         },
         Resources: { Limits: { MemoryBytes: 16 * 2 ** 20 } },
+        // Skep replaces an instance at once. By default Swarm would wait 5 s.
+        RestartPolicy: { Condition: 'any', Delay: 0 },
       },
       Mode: { Replicated: { Replicas: instances } },
       // On the host of each task: Swarm's routing mesh wants IP_VS, which not every kernel has.
