@@ -62,7 +62,7 @@ async function measureHere({ quick, say }: BenchOptions): Promise<Measured> {
   const found = new Map<string, Failover[]>();
   for (let round = 0; round < samples; round++) {
     // Swarm needs a minute for each of the other faults, so they get fewer rounds.
-    for (const fault of round < 3 ? (Object.keys(faults) as Fault[]) : ['killed' as const]) {
+    for (const fault of round < 2 ? (Object.keys(faults) as Fault[]) : ['killed' as const]) {
       for (const contender of contenders) {
         await whenWhole(contenders);
         const took = await failOver(contender, fault, `${fault.replace(' ', '-')}-${round}`);

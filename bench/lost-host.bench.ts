@@ -1,9 +1,10 @@
 /**
  * A host is lost: five hosts of test/rig, ten web servers on them, and one host without a vote that loses its power.
  * Clock: from the power cut (the cable goes first, so that nobody gets a FIN) until the loss is known, until every
- * replacement has a host, and until every one of them answers HTTP. Then the same host loses only its cable until the
- * replacements run, and gets it back: until exactly one container of each index runs. Swarm on the same hosts, in turns.
+ * replacement has a host, and until every one of them answers HTTP. Then the same host loses only its cable for 16 s,
+ * and gets it back: until exactly one container of each index runs. Swarm on the same hosts, in turns.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { answers, type Contender, insist, type Slot, when, whenWhole } from './hosts/contender.ts';
 import { addressOf, isOnHosts, measureOnHosts, rig } from './hosts/rig.ts';
 import { skepOnHosts } from './hosts/skep.ts';
@@ -17,6 +18,8 @@ const hosts = ['h1', 'h2', 'h3', 'h4', 'h5'] as const;
 const victims = ['h4', 'h5'] as const;
 const instances = 10;
 const asked = 'h1';
+/** The same for both: after a cut, the way back depends on how long it was. */
+const cutMs = 16_000;
 
 interface Loss {
   readonly noticed: number;
@@ -88,6 +91,7 @@ async function loseCable(contender: Contender, victim: string, service: string):
   const cutAt = performance.now();
   await rig(['partition', victim]);
   await watchLoss(contender, victim, service, cutAt);
+  await sleep(Math.max(0, cutAt + cutMs - performance.now()));
   const healedAt = performance.now();
   await rig(['heal', victim]);
   const single = await when('one container of each index', async () => {

@@ -29,14 +29,14 @@ interface Contender {
 }
 
 export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
-  const samples = quick ? 1 : 5;
+  const samples = quick ? 1 : 3;
   const bundle = await buildBundle();
   const cluster = await e2eCluster({ cells: 1, servers: 1, program: bundle.program });
   const events = await followEngine();
   const swarm = await swarmHere(say);
   try {
     const skep = await skepHere(cluster);
-    const docker = (quick ? [8] : [4, 8, 16, 40]).map(byHand);
+    const docker = (quick ? [8] : [8, 16, 40]).map(byHand);
     const all = [skep, ...docker, ...(swarm === undefined ? [] : [swarm])];
     for (let round = 0; round < samples; round++) {
       // Each round begins with another one.

@@ -43,6 +43,8 @@ export interface Contender {
 
 /** Between the moment when a new instance serves and the next replacement, the same for all. */
 export const updateDelayMs = 1_000;
+/** How long a new service may wait for its answer before it is asked for again, the same for all. */
+export const desireMs = 2_000;
 export const newEnvironment = { name: 'COLOUR', value: 'blue' } as const;
 
 const pollMs = 50;

@@ -10,7 +10,7 @@ import { testImage } from '../../test/kit/e2e-cluster.ts';
 import { foundCluster, type HostCluster } from '../../test/kit/host-cluster.ts';
 import { readyOf } from '../../test/kit/http-load.ts';
 import { engineAt } from '../engine.ts';
-import { type Contender, newEnvironment, updateDelayMs } from './contender.ts';
+import { type Contender, desireMs, newEnvironment, updateDelayMs } from './contender.ts';
 import { addressOf, programOnHosts, rigHere, rootOf } from './rig.ts';
 
 const limits = (ms: number) => ({ signal: AbortSignal.timeout(ms), deadlineMs: ms });
@@ -42,7 +42,7 @@ function questions(client: (host: string) => Client): Questions {
       const action = { kind: 'run' as const, args: ['httpd', '-f', '-p', '80', '-h', '/www'] };
       const body = { guid, instances, image: testImage, memoryMb: 16, ports: [80], stopGraceMs: 0, action };
       try {
-        await client(at).call('desireLrp', { body }, limits(1_000));
+        await client(at).call('desireLrp', { body }, limits(desireMs));
       } catch (error) {
         // A call that was not answered may have been carried out.
         if (!String(error).includes('exists')) throw error;

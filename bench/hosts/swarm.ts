@@ -1,7 +1,7 @@
 /** Docker Swarm on the same hosts: the first three are managers, all are workers. Asked through each Docker's socket. */
 import { testImage } from '../../test/kit/e2e-cluster.ts';
 import { engineAt } from '../engine.ts';
-import { type Contender, newEnvironment, type Slot, updateDelayMs } from './contender.ts';
+import { type Contender, desireMs, newEnvironment, type Slot, updateDelayMs } from './contender.ts';
 import { addressOf, rig, rootOf } from './rig.ts';
 
 interface SwarmNode {
@@ -90,7 +90,7 @@ const services: Omit<Contender, 'name' | 'servers' | 'stopProcesses' | 'startPro
       EndpointSpec: { Ports: [{ Protocol: 'tcp', TargetPort: 80, PublishMode: 'host' }] },
     };
     try {
-      await ask(at, 'POST', '/services/create', body);
+      await ask(at, 'POST', '/services/create', body, desireMs);
     } catch (error) {
       if (!String(error).includes('409')) throw error;
     }

@@ -63,13 +63,16 @@ export async function pinImage(
 ): Promise<string | undefined> {
   const { images, clock } = context;
   if (isExact(image)) return undefined;
+  const since = clock.monotonic();
+  const mayAsk = pull !== 'always' && pull !== 'never' && !hasOlderHost(state);
+  // Both at once: during an election the store takes half a second, and a dead host takes a whole one.
+  const asked = mayAsk ? images?.held(askable(context, state), image, signal) : undefined;
+  asked?.catch(() => undefined);
   const pushed = await pushedId(context, image, signal);
   if (pushed !== undefined) return pushed;
   if (pull === 'always') return undefined;
-  if (pull === 'never' || images === undefined || hasOlderHost(state))
-    return digestToPin(image, before, { reason: 'not asked' });
-  const since = clock.monotonic();
-  const held = await images.held(askable(context, state), image, signal);
+  if (asked === undefined || images === undefined) return digestToPin(image, before, { reason: 'not asked' });
+  const held = await asked;
   // The name of an image that is only on hosts is nobody else's business.
   if (isOnlyOnHosts(held)) return undefined;
   const withinMs = patienceMs - (clock.monotonic() - since);

@@ -147,10 +147,10 @@ test('an agent counts as busy when it uses most of a core, and not for small job
     [500, false],
     [500, false],
     [500, false],
-    [1_900, true],
+    [3_000, true],
   ] as const) {
     seen.usedMs += usedMs;
-    await clock.advance(2_000);
+    await clock.advance(4_000);
     expect(seen.isBusy).toBe(isBusy);
   }
 });

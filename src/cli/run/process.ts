@@ -76,7 +76,8 @@ function usedMs(): number {
 
 // Most agents wait most of the time, and gain nothing from optimised code. So they save its memory until they are busy.
 
-const busyForMs = 2_000;
+/** The start of an agent must not count, which takes up to two seconds of a core. */
+const busyForMs = 4_000;
 const busyShare = 0.6;
 
 /** Resolves when the process has been busy for some seconds, or the signal aborts. */

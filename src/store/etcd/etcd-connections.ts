@@ -99,7 +99,13 @@ export interface CallPolicy {
 const attemptMs = 1_500;
 /** How long a try waits for a connection. */
 const connectMs = 1_000;
-const roundBackoff = { firstMs: 10, maxMs: 500 };
+/**
+ * Not sooner: etcd 3.4 drops a read that reaches a new leader before its first commit, and then answers no read on that
+ * member for six seconds.
+ */
+const roundBackoff = { firstMs: 80, maxMs: 500 };
+/** The wait does not grow while an election may still be going on. */
+const quickRounds = 8;
 
 const channelOptions: ChannelOptions = {
   // etcd closes connections that ping more often than every 5 s. The watch has its own check.
@@ -196,7 +202,7 @@ export class EtcdConnections {
     const again = failure.kind === 'refused' || (failure.kind === 'lost' && repeatable);
     const rounds = Math.floor(tries / this.#endpoints.length);
     const wholeRound = tries % this.#endpoints.length === 0;
-    const waitMs = wholeRound ? backoffMs(roundBackoff, rounds, this.#rng) : 0;
+    const waitMs = wholeRound ? backoffMs(roundBackoff, Math.max(1, rounds - quickRounds), this.#rng) : 0;
     if (!again || this.#clock.monotonic() + waitMs >= untilMs) throw failure;
     if (waitMs > 0) await this.#clock.sleep(waitMs, signal);
   }

@@ -108,6 +108,18 @@ function vanish(dead: Agent): void {
 const limitMs = 60_000;
 
 describe('follows Raft', () => {
+  test('a new leader waits for the first commit of its term', async () => {
+    const b = agent('b');
+    await clock.advance(700);
+    raftLeader = 'b';
+    for (const stir of stirs) stir();
+    await clock.advance(100);
+    expect(b.leads).toBe(false);
+    raftTerm = 8;
+    await clock.advance(200);
+    expect(b.terms.map((term) => term.raftTerm)).toEqual([8]);
+  });
+
   test('when the members log a change, the lead moves before the next regular look', async () => {
     const [a, b] = [agent('a'), agent('b')];
     await clock.advance(10_700);
@@ -133,7 +145,7 @@ describe('follows Raft', () => {
     const b = agent('b');
     await clock.advanceUntil(() => a.leads, limitMs);
     silent.add('a');
-    raftLeader = 'b';
+    [raftLeader, raftTerm] = ['b', 8];
     await clock.advanceUntil(() => b.leads, 1_000);
     await clock.advanceUntil(() => !a.leads, 2_000);
     expect(b.terms[0]?.fence.revision).toBeGreaterThan(a.terms[0]?.fence.revision ?? Infinity);

@@ -20,6 +20,8 @@ export interface RaftElectionOptions extends CandidateOptions {
   readonly watch?: (stir: () => void, signal: AbortSignal) => void;
 }
 
+const firstCommitMs = 1_000;
+
 const leads = (status: MemberStatus): boolean => status.leaderId === status.memberId;
 
 export function raftElection(options: RaftElectionOptions): Election {
@@ -46,17 +48,24 @@ function pollWaits({ clock, watch }: RaftElectionOptions, longMs: number, until:
 function ruleOf(options: RaftElectionOptions, until: AbortSignal): Rule {
   const { bbs, clock } = options;
   const vacancy = vacancyWatch(options);
+  /** The last look at which the member did not lead. */
+  let followed = { raftTerm: -1, atMs: 0 };
   return {
     wait: pollWaits(options, defaults.raftStatusPollMs, until),
     async mayClaim(signal) {
       const status = await options.status(signal);
       if (leads(status)) {
         vacancy.reset();
+        // The status shows the new term after its first commit. A read before that would hang in etcd 3.4.
+        const isEarly =
+          status.raftTerm === followed.raftTerm && clock.monotonic() - followed.atMs < firstCommitMs;
+        if (isEarly) return undefined;
         const over = await readLeader(bbs, clock, signal);
         const { raftTerm } = status;
         const leaseMs = defaults.raftLeaderLeaseMs;
         return { over, raftTerm, leaseMs, ...raftWatch(options, raftTerm) };
       }
+      followed = { raftTerm: status.raftTerm, atMs: clock.monotonic() };
       const mayStandIn = !status.learner && status.leaderId !== '0';
       return mayStandIn && (await vacancy.lasts(signal)) ? standIn(status) : undefined;
     },
