@@ -12,23 +12,16 @@ import { workloadShape } from './workload.ts';
 
 const { annotation: _ofTheLrp, ...containerShape } = workloadShape;
 
+export const restartLimits = { delayMinMs: 1_000, days: 30, attempts: 1_000_000 } as const;
+const longestMs = restartLimits.days * 86_400_000;
+
 const restartPolicySchema = z.strictObject({
   /** Time between each end and the next start, in ms. Absent: two restarts at once, then growing pauses. */
-  delayMs: z
-    .number()
-    .int()
-    .min(1_000)
-    .max(30 * 86_400_000)
-    .optional(),
+  delayMs: z.number().int().min(restartLimits.delayMinMs).max(longestMs).optional(),
   /** Skep gives up when so many restarts in a row have failed. Absent: after 200 crashes, but never with `delayMs`. */
-  maxAttempts: z.number().int().min(1).max(1_000_000).optional(),
+  maxAttempts: z.number().int().min(1).max(restartLimits.attempts).optional(),
   /** A restart has succeeded when the instance has run for so long, in ms. Absent: five minutes. */
-  windowMs: z
-    .number()
-    .int()
-    .min(1)
-    .max(30 * 86_400_000)
-    .optional(),
+  windowMs: z.number().int().min(1).max(longestMs).optional(),
 });
 export type RestartPolicy = Readonly<z.infer<typeof restartPolicySchema>>;
 

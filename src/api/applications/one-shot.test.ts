@@ -39,6 +39,9 @@ test('a restart policy repeats a failed job after its delay, and as often as it 
   expect((await world.ended()).why).toContain('Skep gave up');
   await world.pass(120_000);
   expect(world.started).toHaveLength(3);
+  expect(JSON.stringify(await world.call('why', { params: { guid } }))).toContain(
+    'as its restart policy says',
+  );
 });
 
 test('a restart policy does not repeat a job whose cell is lost', async () => {

@@ -252,7 +252,7 @@ function explainCrashed(state: Surroundings, lrp: ActualLrp, now: Millis): Expla
   const dueAt = nextStartOf(lrp);
   const next =
     dueAt === undefined
-      ? 'Skep gave up and does not restart it'
+      ? `Skep gave up and does not restart it${lrp.pauseMs === null ? ', as its restart policy says' : ''}`
       : dueAt <= now
         ? 'next try now'
         : `next try ${atText(dueAt)}`;

@@ -1,6 +1,7 @@
 /** How many instances a service has, where they run, in which order they start, and how they are replaced. */
 import type { ApplicationService } from '../../../model/application.ts';
 import { constraintRule, parseConstraint } from '../../../model/constraint.ts';
+import { restartLimits } from '../../../model/definition.ts';
 import { rolloutAtOnceMax } from '../../../model/rollout.ts';
 import type { UpdateConfig } from '../read/project.ts';
 import { type Fields, isGlobal, type Job, type Member, replicasOf } from './job.ts';
@@ -53,13 +54,18 @@ function endOf({ members }: Job, member: Member): Pick<Fields, 'completes' | 're
   return { completes: isAlways ? undefined : 'may', restart: own };
 }
 
-const delayMinMs = 1_000;
-
 /** 0 means the same as no value, as in Docker. || @param retries the number after `on-failure:` */
 function restartOf({ service, spot }: Member, retries: number): Fields['restart'] {
   const { delay = 0, max_attempts: attempts = retries, window = 0 } = service.deploy?.restart_policy ?? {};
-  if (delay > 0 && delay < delayMinMs)
-    spot.at('deploy', 'restart_policy', 'delay').warn('Skep waits 1s, which is its shortest delay.');
+  const { delayMinMs, days, attempts: most } = restartLimits;
+  const place = spot.at('deploy', 'restart_policy');
+  if (delay > 0 && delay < delayMinMs) place.at('delay').warn('Skep waits 1s, which is its shortest delay.');
+  for (const [key, ms] of Object.entries({ delay, window }))
+    if (ms > days * 86_400_000) return place.at(key).refuse(`The time must be at most ${days} days.`);
+  if (attempts > most)
+    return (attempts === retries ? spot.at('restart') : place.at('max_attempts')).refuse(
+      `The number must be at most ${most}.`,
+    );
   if (delay + attempts + window === 0) return undefined;
   return {
     ...(delay > 0 && { delayMs: Math.ceil(Math.max(delay, delayMinMs)) }),

@@ -150,6 +150,12 @@ test.each([
     '',
     '2 refused services.a.ports[0]: A published port answers at all addresses',
   ],
+  [
+    'deploy: {restart_policy: {delay: 9000h}}',
+    '',
+    '2 refused services.a.deploy.restart_policy.delay: The time must be at most 30 days',
+  ],
+  ['restart: "on-failure:9999999"', '', '2 refused services.a.restart: The number must be at most'],
   ['ports: ["7400:80"]', '', '2 refused services.a.ports[0]: Port 7400 cannot be published'],
   [
     'ports: ["80:80"]',
