@@ -1,6 +1,6 @@
 /**
  * Puts all that `skep ps` needs into one part of the bundle, for scripts/build.ts. esbuild makes a part for each set of
- * commands that share code. That were 36 files, and Node needs half a millisecond to load each one.
+ * commands that share code. Node needs half a millisecond to load each part.
  */
 import { dirname, join, relative, resolve } from 'node:path';
 import { build, type Plugin } from 'esbuild';

@@ -65,8 +65,9 @@ export async function pinImage(
   if (isExact(image)) return undefined;
   const since = clock.monotonic();
   const mayAsk = pull !== 'always' && pull !== 'never' && !hasOlderHost(state);
-  // Both at once: during an election the store takes half a second, and a dead host takes a whole one.
+  // Ask the cells while the store answers. An election delays the store, and a dead host delays the cells.
   const asked = mayAsk ? images?.held(askable(context, state), image, signal) : undefined;
+  // It fails only when the signal aborts, and a pushed image never waits for it.
   asked?.catch(() => undefined);
   const pushed = await pushedId(context, image, signal);
   if (pushed !== undefined) return pushed;

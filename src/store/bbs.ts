@@ -81,7 +81,7 @@ export interface Bbs {
   grantLease(ttlMs: number, options: CallOptions): Promise<string>;
   /** Extends a lease by its full length. False when it has ended. */
   keepAlive(leaseId: string, options: CallOptions): Promise<boolean>;
-  /** At least so long ago a lease was extended last, in whole seconds. 0 when it has ended. */
+  /** The time since a lease was last extended, rounded down to whole seconds. 0 when the lease has ended. */
   leaseAgeMs(leaseId: string, options: CallOptions): Promise<number>;
   /** Ends a lease now. This is no error when it has already ended. */
   revokeLease(leaseId: string, options: CallOptions): Promise<void>;

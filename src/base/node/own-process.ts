@@ -32,7 +32,7 @@ export const processMemory: ProcessMemory = {
   },
 };
 
-/** V8's two optimising compilers. Once they have run, their own code and what they made take 10 MB. */
+/** Switches V8's two optimising compilers on or off. They cost memory once they have run. */
 export function setOptimizing(isOn: boolean): void {
   setFlagsFromString(isOn ? '--maglev --turbofan' : '--no-maglev --no-turbofan');
 }

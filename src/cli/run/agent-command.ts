@@ -75,7 +75,7 @@ export function agentCommand(host: Host): Command {
     )
     .addHelpText('after', manual)
     .action(async (flags: AgentFlags) => {
-      // Before the rest is loaded. The agent switches them on when it gets busy.
+      // Loading the agent would start the optimising compilers. The agent switches them on when it gets busy.
       (await import('../../base/node/own-process.ts')).setOptimizing(false);
       const { runAgent } = await import('./agent.ts');
       host.setExit(await runAgent(flags.config, overridesOf(flags)));

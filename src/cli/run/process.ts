@@ -76,7 +76,7 @@ function usedMs(): number {
 
 // Most agents wait most of the time, and gain nothing from optimised code. So they save its memory until they are busy.
 
-/** The start of an agent must not count, which takes up to two seconds of a core. */
+/** An agent uses up to two seconds of a core to start. That must not count as busy. */
 const busyForMs = 4_000;
 const busyShare = 0.6;
 

@@ -73,7 +73,7 @@ export class HostNames implements Names {
   #list: ServiceNames | undefined;
   /** Writes take turns. */
   #writing: Promise<void> = Promise.resolve();
-  /** Until when the files of the name servers need no look. */
+  /** The files of the name servers were right for this range. They are read again at `until`. */
   #well = { range: '', until: 0 };
   #diskFailure: string | undefined;
   #troubles: readonly HostTrouble[] = [];

@@ -100,8 +100,8 @@ const attemptMs = 1_500;
 /** How long a try waits for a connection. */
 const connectMs = 1_000;
 /**
- * Not sooner: etcd 3.4 drops a read that reaches a new leader before its first commit, and then answers no read on that
- * member for six seconds.
+ * The first wait must not be shorter. etcd 3.4 may drop a read that reaches a new leader before its first commit. Later
+ * reads on that member then wait for seconds.
  */
 const roundBackoff = { firstMs: 80, maxMs: 500 };
 /** The wait does not grow while an election may still be going on. */

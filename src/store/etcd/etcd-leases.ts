@@ -36,7 +36,7 @@ export class EtcdLeases {
       () => ({ id: leaseId }),
       policy,
     );
-    // etcd rounds down what is left. Of a lease that has ended, it says that nothing was granted.
+    // etcd rounds down what is left. It reports `granted` as 0 when the lease has ended.
     return granted === 0 ? 0 : Math.max(0, granted - left - 1) * 1_000;
   }
 

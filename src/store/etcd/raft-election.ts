@@ -20,6 +20,7 @@ export interface RaftElectionOptions extends CandidateOptions {
   readonly watch?: (stir: () => void, signal: AbortSignal) => void;
 }
 
+/** How long a new leader waits for the first commit of its term. */
 const firstCommitMs = 1_000;
 
 const leads = (status: MemberStatus): boolean => status.leaderId === status.memberId;
