@@ -31,11 +31,15 @@ it('a busy container shows its CPU and memory in every list', async () => {
   expect((await cluster.skep(['ps'])).stdout).toMatch(/^busy +1\/1 +running +\S+ +\d+ +\d+M +\d+ /m);
   expect((await cluster.skep(['cells'])).stdout).toMatch(/ +\d+ +\d+ +\d+ +127\./);
 
-  const { rows, problems } = await cluster.client().call('getUsage', { query: { guid: 'busy' } }, call());
-  expect(problems).toEqual([]);
-  const [row] = rows as UsageRow[];
+  // The history gets a value every 15 s, so its newest one may be older than what the lists show.
+  const row = await eventually('the history has them', 40_000, async () => {
+    const { rows, problems } = await cluster.client().call('getUsage', { query: { guid: 'busy' } }, call());
+    const [row] = rows as UsageRow[];
+    expect(problems).toEqual([]);
+    expect(row?.memoryMb.at(-1)).toBeGreaterThan(10);
+    return row;
+  });
   expect(row).toMatchObject({ name: 'busy/0', everyMs: 15_000, memoryLimitMb: 80 });
-  expect(row?.memoryMb.at(-1)).toBeGreaterThan(10);
 }, 120_000);
 
 it('an open list follows a container that works and rests, long before the next regular report', async () => {
