@@ -2,6 +2,10 @@
 import { on, once } from 'node:events';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { createInterface } from 'node:readline';
+import { lrpSpec } from '../src/agent/core/container-spec.ts';
+import { createOptions } from '../src/agent/docker/container-spec.ts';
+import { desiredLrpSpecSchema, desireLrp } from '../src/model/desired-lrp.ts';
+import type { CellId } from '../src/model/ids.ts';
 import { testImage } from '../test/kit/e2e-cluster.ts';
 import { dockerSocket } from '../test/kit/unix-proxy.ts';
 
@@ -69,11 +73,28 @@ export async function followEngine(): Promise<EngineEvents> {
   };
 }
 
-/** Creates and starts a container like those of the benchmarks' LRPs. Returns its id. */
+/** What the benchmarks run, in Skep and by hand. */
+export const sleeper = {
+  image: testImage,
+  memoryMb: 16,
+  stopGraceMs: 0,
+  action: { kind: 'run' as const, args: ['sleep', '100000'] },
+};
+
+/** The same container that a cell asks for. Its log, open input and dropped rights cost the engine time, too. */
+function sleeperOptions(): unknown {
+  const lrp = desireLrp(desiredLrpSpecSchema.parse({ ...sleeper, guid: 'by-hand', instances: 1 }), 0, 'bench');
+  const owner = { clusterId: 'by-hand', cellId: 'by-hand' as CellId, address: '127.0.0.1' };
+  const spec = lrpSpec(owner, lrp, { index: 0, instanceGuid: 'by-hand' }, []);
+  const { name: _, ...options } = createOptions(spec, { cpus: 1, canLimitDisk: false });
+  return options;
+}
+
+const sleeperBody = sleeperOptions();
+
+/** Creates and starts a container. Returns its id. */
 export async function startByHand(name: string): Promise<string> {
-  const HostConfig = { Memory: 16 * 2 ** 20, MemorySwap: 16 * 2 ** 20, PidsLimit: 1024 };
-  const body = { Image: testImage, Cmd: ['sleep', '100000'], HostConfig };
-  const { Id } = (await engine('POST', `/containers/create?name=${name}`, body)) as { Id: string };
+  const { Id } = (await engine('POST', `/containers/create?name=${name}`, sleeperBody)) as { Id: string };
   await engine('POST', `/containers/${Id}/start`);
   return Id;
 }

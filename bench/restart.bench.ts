@@ -5,7 +5,7 @@
  * makes the third crash wait.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type E2eCluster, e2eCluster, eventually, testImage } from '../test/kit/e2e-cluster.ts';
+import { type E2eCluster, e2eCluster, eventually } from '../test/kit/e2e-cluster.ts';
 import { buildBundle } from './bundle.ts';
 import {
   containersNamed,
@@ -13,6 +13,7 @@ import {
   engine,
   followEngine,
   removeNamed,
+  sleeper,
   startByHand,
 } from './engine.ts';
 import { type BenchOptions, type Measured, median } from './report.ts';
@@ -61,9 +62,8 @@ export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
 }
 
 async function desire(cluster: E2eCluster, count: number): Promise<void> {
-  const action = { kind: 'run' as const, args: ['sleep', '100000'] };
   for (let index = 0; index < count; index++) {
-    const body = { guid: lrpName(index), image: testImage, memoryMb: 16, action, stopGraceMs: 0 };
+    const body = { ...sleeper, guid: lrpName(index) };
     await cluster.client().call('desireLrp', { body }, call());
   }
   await eventually('all run', 60_000, async () => {

@@ -11,6 +11,7 @@ import {
   engine,
   followEngine,
   removeNamed,
+  sleeper,
   startByHand,
 } from './engine.ts';
 import { type BenchOptions, type Measured, median } from './report.ts';
@@ -29,7 +30,7 @@ interface Contender {
 }
 
 export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
-  const samples = quick ? 1 : 3;
+  const samples = quick ? 1 : 5;
   const bundle = await buildBundle();
   const cluster = await e2eCluster({ cells: 1, servers: 1, program: bundle.program });
   const events = await followEngine();
@@ -72,8 +73,7 @@ async function takeTurn(contender: Contender, events: EngineEvents, say: BenchOp
 
 async function skepHere(cluster: E2eCluster): Promise<Contender> {
   const call = () => ({ signal: AbortSignal.timeout(120_000), deadlineMs: 60_000 });
-  const action = { kind: 'run' as const, args: ['sleep', '100000'] };
-  const body = { guid: name, image: testImage, instances: 0, memoryMb: 16, action, stopGraceMs: 0 };
+  const body = { ...sleeper, guid: name, instances: 0 };
   await cluster.client().call('desireLrp', { body }, call());
   const scale = (instances: number) =>
     cluster.client().call('updateLrp', { params: { guid: name }, body: { instances } }, call());

@@ -176,9 +176,9 @@ function installerOf(dataDir: string, clock: AgentContext['clock']): Installer |
 }
 
 /**
- * How many containers to create at the same time. With fewer than four for each core, the cores are idle at times.
+ * How many containers to create at the same time. With fewer than eight for each core, the cores are idle at times.
  * More would only slow down the host's other work.
  */
 function creationsOf(cores: number): number {
-  return Math.min(16, 4 * cores);
+  return Math.min(32, 8 * cores);
 }
