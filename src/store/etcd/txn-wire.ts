@@ -35,7 +35,7 @@ export function encodeTxn({ mutations, alone, fence, asks, gone }: TxnQuestion):
   const writer = Writer.create();
   if (alone) {
     for (const mutation of mutations) writeMutation(writer, mutation, asks);
-    return writer.finish() as Buffer;
+    return writer.finish(true) as Buffer;
   }
   if (fence !== undefined) writeComparison(writer, fence);
   for (const mutation of mutations) {
@@ -45,7 +45,7 @@ export function encodeTxn({ mutations, alone, fence, asks, gone }: TxnQuestion):
   }
   if (gone !== undefined)
     writeOperation(writer, TxnRequest.success, RequestOp.request_delete_range, gone.from, gone.to);
-  return writer.finish() as Buffer;
+  return writer.finish(true) as Buffer;
 }
 
 /** Throws RangeError when the bytes are not such a message. */
