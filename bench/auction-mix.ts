@@ -5,7 +5,7 @@ import { type AuctionOptions, auction, diegoOptions } from '../src/scheduler/cor
 import { orderBatch } from '../src/scheduler/core/batch.ts';
 import { diegoWeights } from '../src/scheduler/core/scoring.ts';
 import { lrpWork } from '../src/scheduler/core/work.ts';
-import { mixCells, mixLrps } from './mix.ts';
+import { isSingle, mixCells, mixLrps } from './mix.ts';
 
 /** Empty cells of so many units. Racks are 16 cells each; every fourth cell has the tag `gpu`. */
 export function auctionMixCells(units: number): AuctionCell[] {
@@ -37,7 +37,7 @@ export function auctionMixWork(units: number, rulesOf?: (place: number) => Place
 }
 
 /** As the placer holds an auction on cells that are empty. */
-const asTheBrain: AuctionOptions = { ...diegoOptions, isDistinct: true, isNowhere: () => true };
+const asTheBrain: AuctionOptions = { ...diegoOptions, isDistinct: true, isSingle };
 
 /** Decisions a second of one auction over the work. Throws when anything finds no place. */
 export function auctionRate(cells: readonly AuctionCell[], work: readonly LrpWork[]): number {

@@ -19,7 +19,7 @@ import { desiredKey } from '../src/store/core/keys.ts';
 import { etcdBbs } from '../src/store/etcd/etcd-bbs.ts';
 import { eventually } from '../test/kit/e2e-cluster.ts';
 import { freePorts } from '../test/kit/ports.ts';
-import { skepProgram } from '../test/kit/program.ts';
+import { buildBundle } from './bundle.ts';
 import { type Fleet, startFleet } from './fleet/child.ts';
 import { figuresCost } from './fleet/figures.ts';
 import { fullUnits, instancesPerUnit, mixCells, mixLrps } from './mix.ts';
@@ -40,7 +40,8 @@ interface Server {
 
 export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
   const units = quick ? fullUnits / 10 : fullUnits;
-  const server = await startServer();
+  const bundle = await buildBundle();
+  const server = await startServer(bundle.program);
   const fleet = startFleet(say);
   try {
     const client = createClient({ baseUrl: `http://${server.agent.api}`, dial: wsDial, clock: systemClock });
@@ -66,10 +67,11 @@ export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
     fleet.stop();
     await server.cluster.stop(15_000);
     rmSync(server.folder, { recursive: true, force: true, maxRetries: 5 });
+    bundle.remove();
   }
 }
 
-async function startServer(): Promise<Server> {
+async function startServer(program: readonly string[]): Promise<Server> {
   const folder = mkdtempSync(join(tmpdir(), 'skep-fleet-'));
   const [api, etcdClient, etcdPeer] = (await freePorts(3)) as [number, number, number];
   const cluster = localCluster({
@@ -77,7 +79,7 @@ async function startServer(): Promise<Server> {
     cells: 1,
     servers: 1,
     ports: { api, etcdClient, etcdPeer },
-    program: skepProgram,
+    program,
     clock: systemClock,
     settings: { cell: { enabled: false }, logLevel: 'warn' },
   });

@@ -25,6 +25,11 @@ const batch = [
   { name: 'crashing', lrps: 2, instances: 1, memoryMb: 128 },
 ] as const;
 
+const several = batch.filter(({ instances }) => instances > 1).map(({ name }) => name);
+
+/** Whether an LRP of the mix has one instance. */
+export const isSingle = (guid: string): boolean => !several.some((name) => guid.startsWith(name));
+
 /** 1.25 cells a unit in three zones: 32 GiB of memory, 64 GiB of disk and 250 containers each. */
 export function mixCells(units: number): CellPresence[] {
   return Array.from({ length: Math.ceil(units * 1.25) }, (_, index) => ({

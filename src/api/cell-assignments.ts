@@ -59,12 +59,12 @@ export class ToldAssignments {
   #isEcho(state: ClusterState, key: string): boolean {
     const told = this.#items.get(this.#idByKey.get(key) ?? '');
     const after = state.claimsByCell.get(this.#cellId)?.get(key)?.record.value;
-    if (told === undefined || after === undefined || !('lrp' in told.content)) return false;
-    const { actual: before, desired } = told.content.lrp;
+    if (told === undefined || after === undefined || !('lrp' in told)) return false;
+    const { actual: before, desired } = told.lrp;
     if (after.state !== 'RUNNING' || after.instanceGuid !== before.instanceGuid) return false;
     if (after.presence !== before.presence || (after.retire ?? before.retire) !== undefined) return false;
     const now = lrpOf(state, after) ?? desired;
-    if (secretsStamp(state, now) !== told.content.lrp.secretsStamp) return false;
+    if (secretsStamp(state, now) !== told.lrp.secretsStamp) return false;
     return now === desired || definitionOf(now) === definitionOf(desired);
   }
 
@@ -149,25 +149,20 @@ function taskItem(state: ClusterState, guid: TaskGuid): AssignmentItem | undefin
   const task = state.tasks.get(guid);
   if (task === undefined) return undefined;
   const { result: _long, ...value } = task.value;
-  return { id: guid, key: taskKey(guid), version: String(task.revision), content: { task: value } };
+  return { id: guid, key: taskKey(guid), revision: task.revision, task: value };
 }
 
-/**
- * The version names the definition by epoch and generation, not by revision. So a new instance count does not cause a
- * message for each of 100,000 instances.
- */
 function claimItem(state: ClusterState, ref: ActualRef, sent: SentAssignments): AssignmentItem | undefined {
   const { record } = ref;
   const id = record.value.instanceGuid;
   if (id === undefined) return undefined;
   const before = sent.get(id);
-  const told = before !== undefined && 'lrp' in before.content ? before.content.lrp : undefined;
+  const told = before !== undefined && 'lrp' in before ? before.lrp : undefined;
   const desired = lrpOf(state, record.value) ?? told?.desired;
   if (desired === undefined) return undefined;
   const stamp = secretsStamp(state, desired);
   // The usual case: nothing changed since the last message.
   if (told?.actual === record.value && told.desired === desired && told.secretsStamp === stamp) return before;
-  const version = `${record.revision}/${definitionOf(desired)}/${stamp ?? ''}`;
   const lrp = { actual: record.value, desired, ...(stamp === undefined ? {} : { secretsStamp: stamp }) };
-  return { id, key: record.key, version, content: { lrp } };
+  return { id, key: record.key, revision: record.revision, lrp };
 }

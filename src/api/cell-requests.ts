@@ -128,6 +128,9 @@ function inTime(context: CellContext, method: CellRequestName, params: unknown):
   if (instanceReports.has(method)) {
     return within(clock, reportMs, late(reportMs), handle(context, method, params));
   }
+  // A thousand cells send 500 of these a second, and its calls to the store have their own deadlines.
+  if (method === 'heartbeat')
+    return within(clock, requestMs, late(requestMs), handle(context, method, params));
   return withDeadline(clock, requestMs, context.signal, late(requestMs), (signal) =>
     handle({ ...context, signal }, method, params),
   );

@@ -5,7 +5,7 @@
 
 import type { Clock } from '../base/clock.ts';
 import { type Rng, randomName } from '../base/core/rng.ts';
-import type { ClaimTerms, Refusal } from '../model/actual-lrp.ts';
+import type { ClaimTerms } from '../model/actual-lrp.ts';
 import type { Eviction, LrpWork, Placement, Work } from '../model/auction.ts';
 import { type BrainSettings, defaultBrainSettings } from '../model/cell-spec.ts';
 import { defaults } from '../model/defaults.ts';
@@ -26,8 +26,9 @@ import {
   refuseLrpMutation,
   refuseTaskMutation,
 } from './core/mutations.ts';
+import { definitionOf, isLastTry, type Refused, refusedItem, worthWriting } from './core/refused.ts';
 import { homeEvents, oneForEachNewVolume, withVolumes } from './core/volume-claims.ts';
-import { isLrp, isNowhere, type Waiting, waitingLrp, waitingTask } from './core/waiting.ts';
+import { isLrp, isSingle, type Waiting, waitingLrp, waitingTask } from './core/waiting.ts';
 import { OneBehind } from './one-behind.ts';
 import type { BrainObserver } from './ports.ts';
 import type { TermWriter } from './term-writer.ts';
@@ -35,15 +36,6 @@ import type { TermWriter } from './term-writer.ts';
 interface Placed {
   readonly waiting: Waiting;
   readonly placement: Placement;
-}
-
-interface Refused {
-  readonly waiting: Waiting;
-  readonly refusal: Refusal;
-  /** It differs from what the record says. */
-  readonly news: boolean;
-  /** It uses up a try of the task. */
-  readonly counts: boolean;
 }
 
 /** The result of one auction, which must be written. */
@@ -88,7 +80,11 @@ export interface PlacerOptions {
 
 export class Placer {
   readonly #options: PlacerOptions;
-  readonly #waiting = new Map<string, Work>();
+  #waiting = new Map<string, Work>();
+  /** What the auction that goes on has left without a place. It becomes the list when the auction ends. */
+  #left = new Map<string, Work>();
+  /** How much of the list that auction has placed so far. */
+  #placedNow = 0;
   readonly #usage = new KeptUsage();
   /** Something changed on a cell since the last auction. */
   #heard = true;
@@ -103,7 +99,7 @@ export class Placer {
 
   /** How many instances and tasks need a place. */
   get waitingCount(): number {
-    return this.#waiting.size;
+    return this.#waiting.size - this.#placedNow;
   }
 
   get placedCount(): number {
@@ -114,7 +110,7 @@ export class Placer {
     for (const [place, item] of work.entries()) {
       if (place > 0 && place % workPerStep === 0) await this.#options.rest();
       const key = workKey(item);
-      if (isNews(this.#waiting.get(key), item)) this.#newWork = true;
+      this.#newWork ||= isNews(this.#waiting.get(key), item);
       this.#waiting.set(key, item);
     }
   }
@@ -154,11 +150,15 @@ export class Placer {
       const terms: Terms = { sweep, counts, heed: lastResorts(state, now), unheard };
       const work = await this.#inSteps(orderBatchSteps([...this.#waiting.values()], true));
       await this.#placeAll(state, work, terms);
+      this.#waiting = this.#left;
     } catch (error) {
       // Nobody knows what was written. The next pass first waits until the server's copy has it.
       this.#usage.forget();
       this.#newWork = true;
       throw error;
+    } finally {
+      this.#left = new Map();
+      this.#placedNow = 0;
     }
   }
 
@@ -199,14 +199,15 @@ export class Placer {
       explainMax,
       unheard,
       isDistinct: true,
-      isNowhere: (guid) => isNowhere(state, guid),
+      isSingle: (guid) => isSingle(state, guid),
     });
     const { placements, unplaced, evictions } = await this.#inSteps(steps);
     for (const observer of observers) observer.refused(unplaced);
-    const placed = placements.flatMap((placement): Placed[] => {
-      const item = waiting.get(placement.work);
-      return item === undefined ? [] : [{ waiting: item, placement }];
-    });
+    for (const { work } of unplaced) this.#keepListed(work);
+    const placed = byCell(placements).map((placement) => ({
+      waiting: waiting.get(placement.work) as Waiting,
+      placement,
+    }));
     const refused = unplaced.flatMap(({ work, refusal }): Refused[] => {
       const item = waiting.get(work);
       return item === undefined ? [] : [refusedItem(item, refusal, terms)].filter(worthWriting);
@@ -216,6 +217,11 @@ export class Placer {
       this.#usage.claim(placement.cellId, item.record.key, placement.work);
     }
     return { placed, evictions, refused, unheard };
+  }
+
+  #keepListed(work: Work): void {
+    const key = workKey(work);
+    this.#left.set(key, this.#waiting.get(key) ?? work);
   }
 
   async #inSteps<T>(steps: Generator<void, T>): Promise<T> {
@@ -264,7 +270,7 @@ export class Placer {
     for (const observer of observers) observer.decided(decisions, committed);
   }
 
-  /** Reads the listed work from the state again, and removes from the list what needs no place any more. */
+  /** Reads the listed work from the state again, without what needs no place any more. */
   async #stillWaiting(
     state: ClusterState,
     listed: readonly Work[],
@@ -273,10 +279,8 @@ export class Placer {
     const waiting = new Map<Work, Waiting>();
     for (const [place, work] of listed.entries()) {
       if (place > 0 && place % workPerStep === 0) await this.#options.rest();
-      const key = workKey(work);
-      const item = work.kind === 'lrp' ? waitingLrp(state, key, work, heed) : waitingTask(state, key, work);
-      if (item === undefined) this.#waiting.delete(key);
-      else waiting.set(item.work, item);
+      const item = work.kind === 'lrp' ? waitingLrp(state, work, heed) : waitingTask(state, work);
+      if (item !== undefined) waiting.set(item.work, item);
     }
     return waiting;
   }
@@ -295,15 +299,15 @@ export class Placer {
         : assignMutation(waiting.record, placement.cellId, now);
       return withVolumes(state, claim, placement, context);
     });
-    for (const { waiting } of committed) this.#waiting.delete(waiting.listedAs);
     if (committed.length < placed.length) {
       const written = new Set(committed);
-      for (const { waiting } of placed.filter((item) => !written.has(item))) {
-        this.#usage.giveBack(state, waiting.record.key);
-        if (waiting.work.storage === undefined) this.#waiting.delete(waiting.listedAs);
+      for (const { waiting, placement } of placed.filter((item) => !written.has(item))) {
+        this.#usage.giveBack(state, placement.cellId, waiting.record.key);
+        if (waiting.work.storage !== undefined) this.#keepListed(waiting.work);
       }
     }
     this.#placedCount += committed.length;
+    this.#placedNow += committed.length;
     const placements = committed.map(({ placement }) => placement);
     const { events, more } = placedEvents(placements, now, unheard, writer.roomFor('instance.placed'));
     writer.note([...homeEvents(placements, now), ...events]);
@@ -347,30 +351,10 @@ export class Placer {
   }
 }
 
-/**
- * What to write about a refusal. A new message is written at once. New numbers under the same message wait for a sweep,
- * because they change with every placement.
- */
-function refusedItem(
-  waiting: Waiting,
-  refusal: Refusal,
-  { sweep, counts }: { readonly sweep: boolean; readonly counts: boolean },
-): Refused {
-  const known = waiting.record.value.placementError;
-  // An update has to know that its new definition has no place either.
-  const isOther = isLrp(waiting) && definitionOf(waiting.work) !== (waiting.record.value.definition ?? 1);
-  const news = isOther || known?.message !== refusal.message;
-  const numbers = sweep && JSON.stringify(known) !== JSON.stringify(refusal);
-  return {
-    waiting,
-    refusal: numbers || news || known === undefined ? refusal : known,
-    news,
-    counts: counts && !isLrp(waiting) && refusal.cause?.code !== 'volume-held',
-  };
-}
-
-function worthWriting({ waiting, refusal, news, counts }: Refused): boolean {
-  return news || counts || refusal !== waiting.record.value.placementError;
+/** Claims of one cell are written together. Then the cell gets one message, and its reports come together too. */
+function byCell(placements: readonly Placement[]): readonly Placement[] {
+  if (placements.length <= defaults.txnMaxItems) return placements;
+  return [...Map.groupBy(placements, ({ cellId }) => cellId).values()].flat();
 }
 
 /** The number comes from the work, because the auction has checked the room for that definition. */
@@ -380,15 +364,9 @@ function termsOf(state: ClusterState, work: LrpWork): ClaimTerms {
   return { sticky, rollout: rolloutMark(state, guid), definition: definitionOf(work) };
 }
 
-const definitionOf = ({ definition = 1 }: LrpWork): number => definition;
-
 /** An update may give an instance without a place another definition, or take away its egress rules. A volume may be free now. */
 function isNews(known: Work | undefined, work: Work): boolean {
   if (work.storage !== undefined) return true;
   if (known?.kind !== 'lrp' || work.kind !== 'lrp') return known === undefined;
   return known.definition !== work.definition || known.needs?.text !== work.needs?.text;
-}
-
-function isLastTry(waiting: Waiting): boolean {
-  return !isLrp(waiting) && waiting.record.value.rejectionCount >= defaults.taskMaxRejections;
 }

@@ -6,13 +6,12 @@ import type { Clock } from '../base/clock.ts';
 import type { Rng } from '../base/core/rng.ts';
 import type { Log } from '../base/log.ts';
 import { startLoop } from '../base/loop.ts';
-import type { AuctionCell } from '../model/auction.ts';
 import { defaults } from '../model/defaults.ts';
 import type { ClusterState, Touched } from '../store/core/state.ts';
 import type { Replica } from '../store/replica.ts';
-import { LateUsage } from './core/kept-usage.ts';
 import type { CellsOf } from './core/plan.ts';
 import { type Survival, survivalSteps } from './core/survive.ts';
+import { LateUsage } from './core/usage.ts';
 
 export interface SurvivalWatchOptions {
   readonly replica: Replica;
@@ -30,8 +29,6 @@ export interface SurvivalWatch {
   readonly done: Promise<void>;
 }
 
-/** How many cells are read in one go. */
-const cellsPerStep = 8;
 /** A pause that ends later than this shows that the server is busy. */
 const lateMs = 50;
 const busyChanges = 100;
@@ -40,14 +37,14 @@ const stepsMax = 256;
 
 export function createSurvivalWatch(options: SurvivalWatchOptions): SurvivalWatch {
   const watch = new Watch(options);
-  return { current: () => watch.answer, cellsOf: (state) => watch.cells(state), done: watch.done };
+  return { current: () => watch.answer, cellsOf: (state) => watch.usage.cells(state), done: watch.done };
 }
 
 class Watch {
   answer: Survival | undefined;
   readonly done: Promise<void>;
   readonly #options: SurvivalWatchOptions;
-  readonly #usage = new LateUsage();
+  readonly usage = new LateUsage();
   #isOld = true;
   /** How many LRPs have changed since the last pause began. */
   #changes = 0;
@@ -66,16 +63,16 @@ class Watch {
       maxDelayMs: defaults.survivalMaxDelayMs,
       pass: () => this.#pass(),
     });
-    const unsubscribe = replica.subscribe((touched, state) => {
-      this.#hear(touched, state);
+    const unsubscribe = replica.subscribe((touched) => {
+      this.#hear(touched);
       if (this.#isOld) loop.wake();
     });
     this.done = loop.done.finally(unsubscribe);
   }
 
-  #hear(touched: Touched, state: ClusterState): void {
+  #hear(touched: Touched): void {
     const { all, cells, assignments, lrps, tasks, settings } = touched;
-    this.#usage.hear(touched, state);
+    this.usage.hear(touched);
     this.#changes += lrps.size;
     this.#isOld ||= all || settings || [cells, assignments, lrps, tasks].some(({ size }) => size > 0);
   }
@@ -96,7 +93,7 @@ class Watch {
 
   async #work(state: ClusterState): Promise<Survival> {
     const { clock } = this.#options;
-    const steps = survivalSteps({ state, cells: () => this.cells(state) });
+    const steps = survivalSteps({ state, cells: () => this.usage.cells(state) });
     let step = steps.next();
     while (step.done !== true) {
       const until = clock.monotonic() + defaults.survivalSliceMs;
@@ -119,11 +116,5 @@ class Watch {
     await clock.sleep(defaults.survivalPauseMs, signal);
     if (clock.monotonic() - dueAt > lateMs || this.#changes > busyChanges)
       await clock.sleep(defaults.survivalBusyPauseMs, signal);
-  }
-
-  /** The cells, once all changes have been read. */
-  *cells(state: ClusterState): Generator<void, readonly AuctionCell[]> {
-    while (!this.#usage.read(state, cellsPerStep)) yield;
-    return this.#usage.cells(state);
   }
 }

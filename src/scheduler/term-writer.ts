@@ -11,6 +11,7 @@ import { domainKey, eventKey, eventPrefix, strayPrefix } from '../store/core/key
 import type { Fence, Mutation, Put } from '../store/core/records.ts';
 import { keepsStrays } from '../store/core/restore-plan.ts';
 import type { ClusterState } from '../store/core/state.ts';
+import { OneBehind } from './one-behind.ts';
 
 export interface TermWriterOptions {
   readonly bbs: Bbs;
@@ -22,8 +23,8 @@ export interface TermWriterOptions {
   readonly signal: AbortSignal;
 }
 
-/** Writes in one call: enough to fill several transactions, but not too much text at once. */
-const batchMax = 10 * defaults.txnMaxItems;
+/** Writes in one call: as many as the store takes at once. */
+const batchMax = 4 * defaults.txnMaxItems;
 /**
  * How many lines of one kind one `flush` may write. Otherwise the loss of many cells would push everything else out of
  * the journal.
@@ -61,17 +62,31 @@ export class TermWriter {
     this.#revision = Math.max(this.#revision, revision);
   }
 
-  /** Makes one write for each item. Returns the items that were written. Throws `Fenced` and `Unavailable`. */
+  /**
+   * Makes one write for each item. It prepares the next writes while the store works. Returns the items that were
+   * written. Throws `Fenced` and `Unavailable`.
+   */
   async commit<T>(items: readonly T[], mutationOf: (item: T) => Mutation): Promise<T[]> {
+    const { clock, signal } = this.#options;
     const committed: T[] = [];
-    for (let from = 0; from < items.length; from += batchMax) {
-      const batch = items.slice(from, from + batchMax);
-      const outcomes = await this.#commit(batch.map(mutationOf));
-      outcomes.forEach((outcome, place) => {
+    const write = async (batch: readonly T[], mutations: readonly Mutation[]): Promise<void> => {
+      (await this.#commit(mutations)).forEach((outcome, place) => {
         if (!outcome.committed) return;
         this.#revision = Math.max(this.#revision, outcome.revision);
         committed.push(batch[place] as T);
       });
+    };
+    const writes = new OneBehind();
+    try {
+      for (let from = 0; from < items.length; from += batchMax) {
+        // The last batch leaves only when this process rests.
+        if (from > 0) await clock.sleep(0, signal);
+        const batch = items.slice(from, from + batchMax);
+        const mutations = batch.map(mutationOf);
+        await writes.begin(() => write(batch, mutations));
+      }
+    } finally {
+      await writes.end();
     }
     return committed;
   }

@@ -18,39 +18,46 @@ function claimed(): ActualLrp {
   return move.next;
 }
 
-const lrp = (id: string, version: string): AssignmentItem => ({
+const lrp = (id: string, revision: number): AssignmentItem => ({
   id,
   key: `/actual/${id}`,
-  version,
-  content: { lrp: { actual: claimed(), desired } },
+  revision,
+  lrp: { actual: claimed(), desired },
 });
-const task = (id: string, version: string): AssignmentItem => ({
+const task = (id: string, revision: number): AssignmentItem => ({
   id,
   key: `/task/${id}`,
-  version,
-  content: { task: desireTask(taskSpecSchema.parse({ guid: id, image: 'busybox' }), 1) },
+  revision,
+  task: desireTask(taskSpecSchema.parse({ guid: id, image: 'busybox' }), 1),
 });
 const items = (...list: AssignmentItem[]): Map<string, AssignmentItem> => new Map(list.map((i) => [i.id, i]));
 
 test('nothing before: everything is new', () => {
-  const difference = diffAssignments(items(), items(lrp('a', '1'), task('t', '1')));
+  const difference = diffAssignments(items(), items(lrp('a', 1), task('t', 1)));
   expect(difference.lrps).toHaveLength(1);
   expect(difference.tasks.map((t) => t.guid)).toEqual(['t']);
   expect(difference).toMatchObject({ gone: [], changed: true });
 });
 
-test('the same versions: nothing is said', () => {
-  const difference = diffAssignments(
-    items(lrp('a', '1'), task('t', '1')),
-    items(lrp('a', '1'), task('t', '1')),
-  );
+test('the same revisions: nothing is said', () => {
+  const difference = diffAssignments(items(lrp('a', 1), task('t', 1)), items(lrp('a', 1), task('t', 1)));
   expect(difference).toEqual({ lrps: [], tasks: [], gone: [], changed: false });
 });
 
 test('only what changed and what went is said', () => {
-  const before = items(lrp('a', '1'), lrp('b', '1'), task('t', '1'), task('u', '1'));
-  const difference = diffAssignments(before, items(lrp('a', '1'), task('t', '2'), lrp('c', '1')));
+  const before = items(lrp('a', 1), lrp('b', 1), task('t', 1), task('u', 1));
+  const difference = diffAssignments(before, items(lrp('a', 1), task('t', 2), lrp('c', 1)));
   expect(difference.lrps).toHaveLength(1);
   expect(difference.tasks.map((t) => t.guid)).toEqual(['t']);
   expect(difference.gone).toEqual(['b', 'u']);
+});
+
+test.each([
+  [{ desired: { ...desired, instances: 9 } }, false],
+  [{ desired: { ...desired, generation: 2 } }, true],
+  [{ desired: { ...desired, epoch: 'other' } }, true],
+  [{ secretsStamp: 'new' }, true],
+])('with the same record, only another definition or secret is news: %#', (change, changed) => {
+  const after = { id: 'a', key: '/actual/a', revision: 1, lrp: { actual: claimed(), desired, ...change } };
+  expect(diffAssignments(items(lrp('a', 1)), items(after)).changed).toBe(changed);
 });

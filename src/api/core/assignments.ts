@@ -1,16 +1,16 @@
 /** The difference between what a cell was told last and what it must know now. */
+import { definitionOf } from '../../model/desired-lrp.ts';
 import type { Task } from '../../model/task.ts';
 import type { AssignedLrp } from './cell-protocol.ts';
 
-/** One instance or task that a cell must run. Two items with the same id and version are the same to the cell. */
-export interface AssignmentItem {
+/** One instance or task that a cell must run. A server holds one for each, so it is kept small. */
+export type AssignmentItem = {
   /** The instance guid, or the name of the task. `gone` lists these. */
   readonly id: string;
-  /** The key of its record. */
+  /** The key and the revision of its record. */
   readonly key: string;
-  readonly version: string;
-  readonly content: { readonly lrp: AssignedLrp } | { readonly task: Task };
-}
+  readonly revision: number;
+} & ({ readonly lrp: AssignedLrp } | { readonly task: Task });
 
 /** What a cell was told last, by id. */
 export type SentAssignments = ReadonlyMap<string, AssignmentItem>;
@@ -28,10 +28,24 @@ export function diffAssignments(sent: SentAssignments, wanted: SentAssignments):
   const lrps: AssignedLrp[] = [];
   const tasks: Task[] = [];
   for (const [id, item] of wanted) {
-    if (sent.get(id)?.version === item.version) continue;
-    if ('lrp' in item.content) lrps.push(item.content.lrp);
-    else tasks.push(item.content.task);
+    if (isSame(sent.get(id), item)) continue;
+    if ('lrp' in item) lrps.push(item.lrp);
+    else tasks.push(item.task);
   }
   const gone = [...sent.keys()].filter((id) => !wanted.has(id));
   return { lrps, tasks, gone, changed: lrps.length + tasks.length + gone.length > 0 };
+}
+
+/**
+ * The definition counts by its epoch and generation, not by its revision. So a new instance count does not cause a message
+ * for each of 100,000 instances.
+ */
+function isSame(told: AssignmentItem | undefined, item: AssignmentItem): boolean {
+  if (told === item) return true;
+  if (told?.revision !== item.revision) return false;
+  if (!('lrp' in told && 'lrp' in item)) return true;
+  const [before, after] = [told.lrp, item.lrp];
+  return (
+    before.secretsStamp === after.secretsStamp && definitionOf(before.desired) === definitionOf(after.desired)
+  );
 }

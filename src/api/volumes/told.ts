@@ -9,9 +9,8 @@ import type { ToldVolume, ToldVolumes } from '../core/volume-protocol.ts';
 
 export function volumesFor(state: ClusterState, cellId: CellId, work: Iterable<AssignmentItem>): ToldVolumes {
   const volumes = new Set(volumesOn(state, cellId));
-  for (const { content } of state.volumes.all.size === 0 ? [] : work) {
-    const uses =
-      'lrp' in content ? volumesOf(content.lrp.desired, content.lrp.actual) : volumesOf(content.task);
+  for (const item of state.volumes.all.size === 0 ? [] : work) {
+    const uses = 'lrp' in item ? volumesOf(item.lrp.desired, item.lrp.actual) : volumesOf(item.task);
     for (const use of uses) {
       const volume = volumeOf(state, use);
       if (volume?.driver !== undefined) volumes.add(volume);

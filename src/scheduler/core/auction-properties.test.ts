@@ -166,9 +166,10 @@ test('the outcome depends neither on the order of cells nor on that of work, nor
     const unrepeated = [...new Map(work.map((item) => [workKey(item), item])).values()];
     const result = auction(cells, unrepeated);
     expect(auction(cells.toReversed(), unrepeated.toReversed())).toEqual(result);
-    const isNowhere = (guid: ProcessGuid): boolean =>
+    const isSingle = (guid: ProcessGuid): boolean =>
+      unrepeated.filter((item) => item.guid === guid).length === 1 &&
       cells.every(({ instancesByProcess }) => (instancesByProcess.get(guid) ?? 0) === 0);
-    expect(auction(cells, unrepeated, { ...diegoOptions, isDistinct: true, isNowhere })).toEqual(result);
+    expect(auction(cells, unrepeated, { ...diegoOptions, isDistinct: true, isSingle })).toEqual(result);
   });
 });
 

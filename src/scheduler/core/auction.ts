@@ -42,8 +42,8 @@ export interface AuctionOptions {
   readonly unheard?: ReadonlySet<CellId>;
   /** The caller promises that no work is listed twice, so the auction need not look. */
   readonly isDistinct?: boolean;
-  /** Whether an LRP has no instance on any cell. Then the auction need not look for them. */
-  readonly isNowhere?: (guid: ProcessGuid) => boolean;
+  /** Whether an LRP has only one instance, which needs a place. Then the auction need not count its instances. */
+  readonly isSingle?: (guid: ProcessGuid) => boolean;
 }
 
 export const diegoOptions: AuctionOptions = { weights: diegoWeights, maxStarting: 0 };
@@ -112,10 +112,10 @@ function openAuction(cells: readonly AuctionCell[], work: readonly Work[], optio
   const perCell = maxStartingPerCell > 0 ? maxStartingPerCell : Number.POSITIVE_INFINITY;
   // The pool needs the spread and the spread needs the pool. Both are complete before the auction starts.
   const conflicts: Conflicts = createConflicts(cells, (guid, position) => {
-    return spread.of(guid)?.onCell.get(position) ?? 0;
+    return spread.of(guid).onCell.get(position) ?? 0;
   });
   const pool = createPool(cells, perCell, conflicts.seatOf);
-  const spread: Spread = createSpread(pool, cells, work, options.isNowhere);
+  const spread: Spread = createSpread(pool, cells, work, options.isSingle);
   const positions = new Map(pool.cellIds.map((cellId, position) => [cellId, position]));
   return {
     cells,
@@ -180,7 +180,7 @@ function settle(run: Auction, work: Work, position: number): void {
   if (work.needs !== undefined) run.conflicts.takeDevices(work.needs.devices, position);
   if (work.storage) run.conflicts.settleVolumes(work.storage.kin, run.pool.cellIds[position] as CellId);
   if (work.kind === 'task') return;
-  run.spread.add(run.spread.of(work.guid) as ProcessSpread, position);
+  run.spread.add(run.spread.of(work.guid), position);
   if (work.fixedPorts.length > 0 || work.rules.notWith.length > 0) run.conflicts.add(work, position);
 }
 
@@ -252,12 +252,12 @@ function fewCandidates(run: Auction, work: Work): readonly number[] | undefined 
   const home = work.kind === 'lrp' ? (work.home ?? work.storage?.home?.cellId) : undefined;
   if (home !== undefined) return [run.positions.get(home) ?? -1].filter((position) => position >= 0);
   if (work.rules.sameCellAs === undefined) return undefined;
-  return [...(run.spread.of(work.rules.sameCellAs)?.onCell.keys() ?? [])];
+  return [...run.spread.of(work.rules.sameCellAs).onCell.keys()];
 }
 
 /** Tries the leaves with the lowest rank first. Cells in leaves of equal rank compete. */
 function bestForLrp(run: Auction, layout: Layout, work: LrpWork, allows: Allows): number {
-  const spread = run.spread.of(work.guid) as ProcessSpread;
+  const spread = run.spread.of(work.guid);
   const best: Best = { position: -1, score: Number.POSITIVE_INFINITY };
   const ranks = run.spread.ranks(spread, layout);
   let floor = -1;
@@ -320,7 +320,7 @@ function bestOfFew(
   allows: Allows,
 ): number {
   const { pool, options } = run;
-  const spread = run.spread.of(work.guid) as ProcessSpread;
+  const spread = run.spread.of(work.guid);
   const base = lrpBase(pool, options.weights);
   const ranks = run.spread.ranks(spread, layout);
   let best = -1;

@@ -4,13 +4,13 @@
  */
 import type { LrpWork, Work } from '../../model/auction.ts';
 import { defaults } from '../../model/defaults.ts';
-import { isWanted, wantedIndexes } from '../../model/desired-lrp.ts';
+import { type DesiredLrp, isWanted, wantedIndexes } from '../../model/desired-lrp.ts';
 import type { CellId, Millis, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import { keptFailures } from '../../model/task.ts';
 import { lrpToStart } from '../../store/core/definitions.ts';
 import { desiredKey, taskKey } from '../../store/core/keys.ts';
 import { straysOfLrp } from '../../store/core/restore-plan.ts';
-import type { ClusterState } from '../../store/core/state.ts';
+import type { ClusterState, Versioned } from '../../store/core/state.ts';
 import { isLost } from './cell-watch.ts';
 import { type ConvergeContext, convergeIndex } from './converge-lrp.ts';
 import { convergeTask, surplusFailures } from './converge-task.ts';
@@ -53,8 +53,6 @@ interface Collected {
   readonly decisions: Decision[];
   readonly work: Work[];
   readonly due: Due[];
-  /** How many indexes were looked at. */
-  indexCount: number;
 }
 
 /** Indexes in one step: about 25 ms of one core. */
@@ -74,7 +72,8 @@ export function converge(input: ConvergeInput): ConvergeResult {
  */
 export function* convergeSteps(input: ConvergeInput): Generator<void, ConvergeResult> {
   const { state, scope, now, routes = Number.POSITIVE_INFINITY } = input;
-  const into: Collected = { decisions: [], work: [], due: [], indexCount: 0 };
+  const into: Collected = { decisions: [], work: [], due: [] };
+  let looked = 0;
   const paused = pausedCells(state.roster?.value);
   const keepsFailures = [...state.servers.values()].every(
     ({ value }) => value.knows?.includes(keptFailures) === true,
@@ -83,27 +82,38 @@ export function* convergeSteps(input: ConvergeInput): Generator<void, ConvergeRe
   const context: ConvergeContext = { state, now, routes, paused, turns, keepsFailures };
   into.decisions.push(...surplusFailures(context));
   into.decisions.push(...stepRebalance(state, now));
-  if (scope.all) {
-    for (const guid of state.desired.keys()) yield* convergeLrp(context, guid, undefined, into);
-    for (const guid of state.actual.keys()) {
-      if (!state.desired.has(guid)) yield* convergeLrp(context, guid, undefined, into);
+  for (const [guid, marked] of scope.all ? everyLrp(state) : scope.lrps) {
+    const desired = state.desired.get(guid);
+    const turns = convergeLrp(context, guid, desired, into);
+    if (turns === undefined) continue;
+    const indexes = marked.has(wholeLrp) ? everyIndex(state, guid, desired?.value) : withTurns(marked, turns);
+    for (const index of indexes) {
+      looked += 1;
+      if (looked % indexesPerStep === 0) yield;
+      convergeOneIndex(
+        context,
+        { guid, index, desired: desired?.value, hasTurn: turns.includes(index) },
+        into,
+      );
     }
-    for (const guid of state.rollouts.keys()) {
-      if (!state.desired.has(guid) && !state.actual.has(guid)) {
-        yield* convergeLrp(context, guid, undefined, into);
-      }
-    }
-    for (const guid of state.tasks.keys()) convergeOneTask(context, guid, into);
-    for (const cellId of state.cellSpecs.keys()) convergeCell(state, cellId, into);
-    return into;
   }
-  for (const [guid, indexes] of scope.lrps) {
-    yield* convergeLrp(context, guid, indexes.has(wholeLrp) ? undefined : indexes, into);
-  }
-  for (const guid of scope.tasks) convergeOneTask(context, guid, into);
-  for (const cellId of scope.cells) convergeCell(state, cellId, into);
+  for (const guid of scope.all ? state.tasks.keys() : scope.tasks) convergeOneTask(context, guid, into);
+  for (const cellId of scope.all ? state.cellSpecs.keys() : scope.cells) convergeCell(state, cellId, into);
   return into;
 }
+
+const whole: ReadonlySet<number> = new Set([wholeLrp]);
+
+/** Every name that has a definition, an instance or a rollout. */
+function* everyLrp(state: ClusterState): Generator<readonly [ProcessGuid, ReadonlySet<number>]> {
+  const { desired, actual, rollouts } = state;
+  for (const guid of desired.keys()) yield [guid, whole];
+  for (const guid of actual.keys()) if (!desired.has(guid)) yield [guid, whole];
+  for (const guid of rollouts.keys()) if (!desired.has(guid) && !actual.has(guid)) yield [guid, whole];
+}
+
+const withTurns = (marked: ReadonlySet<number>, turns: readonly number[]): ReadonlySet<number> =>
+  turns.length === 0 ? marked : new Set([...marked, ...turns]);
 
 function convergeCell(state: ClusterState, cellId: CellId, into: Collected): void {
   const spec = finishedDrain(state, cellId);
@@ -115,61 +125,76 @@ function convergeCell(state: ClusterState, cellId: CellId, into: Collected): voi
 const onlyFirst: ReadonlySet<number> = new Set([0]);
 
 /** Indexes that have a record or should have one. */
-function everyIndex(state: ClusterState, guid: ProcessGuid): ReadonlySet<number> {
+function everyIndex(
+  state: ClusterState,
+  guid: ProcessGuid,
+  desired: DesiredLrp | undefined,
+): ReadonlySet<number> {
   const known = state.actual.get(guid);
-  const desired = state.desired.get(guid)?.value;
   if (desired?.instances === 1 && known?.size === 1 && known.has(0) && isWanted(desired, 0)) return onlyFirst;
   const indexes = new Set<number>(known?.keys());
   for (const index of desired === undefined ? [] : wantedIndexes(desired)) indexes.add(index);
   return indexes;
 }
 
-/** @param indexes the ones to look at. Undefined: all */
-function* convergeLrp(
+/**
+ * Decides about the LRP as a whole. Returns the indexes that have their turn in a rollout. Undefined: nothing is decided
+ * about its instances now.
+ */
+function convergeLrp(
   context: ConvergeContext,
   guid: ProcessGuid,
-  indexes: ReadonlySet<number> | undefined,
+  desired: Versioned<DesiredLrp> | undefined,
   into: Collected,
-): Generator<void, void> {
+): readonly number[] | undefined {
   const { state } = context;
   // If the definition cannot be read, nobody knows what should run, so nothing is touched.
-  if (state.corrupt.has(desiredKey(guid))) return;
-  const desired = state.desired.get(guid);
+  if (desired === undefined && state.corrupt.has(desiredKey(guid))) return undefined;
   const assigned = desired && stepEveryCell(state, desired);
   if (assigned !== undefined) {
     into.decisions.push(assigned);
-    return;
+    return undefined;
   }
   const rollout = stepRollout(state, guid, context.now);
   if (rollout.decision !== undefined) {
     // When this is written, the whole LRP is looked at again.
     into.decisions.push(rollout.decision);
-    return;
+    return undefined;
   }
   if (rollout.dueAt !== undefined) {
     into.due.push({ at: rollout.dueAt, what: { kind: 'index', guid, index: wholeLrp } });
   }
   const removedAt = desired?.value.removedAt;
   if (desired !== undefined && removedAt !== undefined && !state.actual.has(guid)) {
-    if (isEndingStrays(context, guid, removedAt)) return;
+    if (isEndingStrays(context, guid, removedAt)) return undefined;
     const definitions = [...(state.definitions.get(guid)?.values() ?? [])];
     into.decisions.push({ kind: 'forget', desired, definitions, because: { code: 'forgotten' } });
-    return;
+    return undefined;
   }
-  const looked = indexes && rollout.turns.length > 0 ? new Set([...indexes, ...rollout.turns]) : indexes;
-  for (const index of looked ?? everyIndex(state, guid)) {
-    into.indexCount += 1;
-    if (into.indexCount % indexesPerStep === 0) yield;
-    const verdict = convergeIndex(context, guid, index, desired?.value);
-    if (verdict.decisions.length > 0) into.decisions.push(...verdict.decisions);
-    if (verdict.unclaimed && desired !== undefined) {
-      const record = state.actual.get(guid)?.get(index)?.ordinary?.value;
-      const work = lrpToPlace(state, lrpToStart(state, desired.value, index, record), index);
-      into.work.push(rollout.turns.includes(index) ? asRenewal(state, work) : work);
-    }
-    if (verdict.dueAt !== undefined)
-      into.due.push({ at: verdict.dueAt, what: { kind: 'index', guid, index } });
+  return rollout.turns;
+}
+
+interface Index {
+  readonly guid: ProcessGuid;
+  readonly index: number;
+  readonly desired: DesiredLrp | undefined;
+  readonly hasTurn: boolean;
+}
+
+function convergeOneIndex(
+  context: ConvergeContext,
+  { guid, index, desired, hasTurn }: Index,
+  into: Collected,
+): void {
+  const { state } = context;
+  const verdict = convergeIndex(context, guid, index, desired);
+  if (verdict.decisions.length > 0) into.decisions.push(...verdict.decisions);
+  if (verdict.unclaimed && desired !== undefined) {
+    const record = state.actual.get(guid)?.get(index)?.ordinary?.value;
+    const work = lrpToPlace(state, lrpToStart(state, desired, index, record), index);
+    into.work.push(hasTurn ? asRenewal(state, work) : work);
   }
+  if (verdict.dueAt !== undefined) into.due.push({ at: verdict.dueAt, what: { kind: 'index', guid, index } });
 }
 
 /** Work of an instance that has its turn in a rollout. */

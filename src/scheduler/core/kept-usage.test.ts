@@ -12,6 +12,7 @@ import {
   clusterRecords,
 } from '../../../test/kit/builders.ts';
 import { intBetween, type Rng, seededRng } from '../../base/core/rng.ts';
+import { allAtOnce } from '../../base/core/steps.ts';
 import type { AuctionCell } from '../../model/auction.ts';
 import { brainSettingsSchema } from '../../model/cell-spec.ts';
 import type { CellId, InstanceGuid } from '../../model/ids.ts';
@@ -19,8 +20,8 @@ import { placementSchema } from '../../model/placement.ts';
 import type { MutableState } from '../../store/core/fold.ts';
 import { actualKey, presenceKey } from '../../store/core/keys.ts';
 import type { Touched } from '../../store/core/state.ts';
-import { KeptUsage, LateUsage } from './kept-usage.ts';
-import { auctionCells } from './usage.ts';
+import { KeptUsage } from './kept-usage.ts';
+import { auctionCells, LateUsage } from './usage.ts';
 import { resourcesOf } from './work.ts';
 
 const a = 'a' as CellId;
@@ -51,12 +52,11 @@ class Scene {
 
   #hear(touched: Touched): void {
     this.usage.hear(touched, this.state);
-    this.late.hear(touched, this.state);
+    this.late.hear(touched);
   }
 
   lateCells(): AuctionCell[] {
-    while (!this.late.read(this.state, 2));
-    return this.late.cells(this.state).sort(byId);
+    return allAtOnce(this.late.cells(this.state)).sort(byId);
   }
 
   cells(): AuctionCell[] {
@@ -226,7 +226,7 @@ describe('a claim under way', () => {
   });
   test('that was refused gives it back, which is news', () => {
     const scene = claimed();
-    scene.usage.giveBack(scene.state, key);
+    scene.usage.giveBack(scene.state, a, key);
     expect([scene.memoryMb(), scene.usage.takeGrown()]).toEqual([0, true]);
   });
   test('that came and went unseen gives it back when all is settled', () => {

@@ -11,9 +11,6 @@ import type { ClusterState, Touched } from '../../store/core/state.ts';
 import { type Claim, claimAt, claimOf, claimsOn, Tally } from './tally.ts';
 import { auctionCell } from './usage.ts';
 
-/** The parts of a change that can affect cells. */
-type Heard = Pick<Touched, 'all' | 'cells' | 'assignments' | 'definitions'>;
-
 interface Kept {
   presence: CellPresence;
   readonly tally: Tally;
@@ -24,30 +21,25 @@ interface Kept {
   isOld: boolean;
 }
 
-/** A claim that is decided, but not in the state yet. */
-interface Tentative {
-  readonly cellId: CellId;
-  readonly claim: Claim;
-}
-
 export class KeptUsage {
   readonly #kept = new Map<CellId, Kept>();
   /** Cells that must be read again with all their claims. Undefined: all cells. */
   #unread: Set<CellId> | undefined;
   /** Cells whose presence or spec changed. */
   readonly #restated = new Set<CellId>();
-  readonly #tentative = new Map<string, Tentative>();
+  /** Claims that are decided, but not in the state yet. */
+  readonly #tentative = new Map<CellId, Map<string, Claim>>();
   /** Some LRP changed since the first tentative claim was decided. */
   #isRedefined = false;
   #grew = false;
 
   /** How many claims are being written, or are not in the state yet. */
   get tentativeCount(): number {
-    return this.#tentative.size;
+    return [...this.#tentative.values()].reduce((sum, { size }) => sum + size, 0);
   }
 
   /** Takes in a change of the state. */
-  hear(touched: Heard, state: ClusterState): void {
+  hear(touched: Touched, state: ClusterState): void {
     if (touched.all) this.#unread = undefined;
     if (touched.all || touched.definitions) this.#isRedefined = true;
     for (const cellId of touched.cells) {
@@ -57,10 +49,9 @@ export class KeptUsage {
     for (const [cellId, keys] of touched.assignments) this.#hearClaims(state, cellId, keys);
   }
 
-  /** Reads the cell again, or all cells. Claims that are being written stay. */
-  doubt(cellId?: CellId): void {
-    if (cellId === undefined) this.#unread = undefined;
-    else this.#unread?.add(cellId);
+  /** Reads all cells again. Claims that are being written stay. */
+  doubt(): void {
+    this.#unread = undefined;
   }
 
   /** Reads all cells again and drops the claims that were being written. */
@@ -98,22 +89,24 @@ export class KeptUsage {
   claim(cellId: CellId, key: string, work: Work): void {
     const claim = claimOf(work);
     if (this.#tentative.size === 0) this.#isRedefined = false;
-    this.#tentative.set(key, { cellId, claim });
+    const tentative = this.#tentative.get(cellId);
+    if (tentative === undefined) this.#tentative.set(cellId, new Map([[key, claim]]));
+    else tentative.set(key, claim);
     const kept = this.#kept.get(cellId);
     if (kept !== undefined) put(kept, key, claim);
   }
 
   /** The claim was not written, so only the state counts again. */
-  giveBack(state: ClusterState, key: string): void {
-    const tentative = this.#tentative.get(key);
-    if (tentative === undefined) return;
-    this.#tentative.delete(key);
-    this.#hearClaims(state, tentative.cellId, [key]);
+  giveBack(state: ClusterState, cellId: CellId, key: string): void {
+    if (this.#tentative.get(cellId)?.delete(key) === true) this.#hearClaims(state, cellId, [key]);
   }
 
   /** The state now has everything that was written. A claim that is not in it has ended already. */
   settle(state: ClusterState): void {
-    for (const key of this.#tentative.keys()) this.giveBack(state, key);
+    for (const [cellId, claims] of this.#tentative) {
+      this.#tentative.delete(cellId);
+      this.#hearClaims(state, cellId, claims.keys());
+    }
   }
 
   #hearClaims(state: ClusterState, cellId: CellId, keys: Iterable<string>): void {
@@ -123,20 +116,21 @@ export class KeptUsage {
     const devices = kept?.tally.devices;
     // Which instances preemption may stop depends on the records, so the cell must be computed again.
     if (kept !== undefined) kept.isOld = true;
+    const tentative = this.#tentative.get(cellId);
     for (const key of keys) {
-      const tentative = this.#tentative.get(key);
-      const isTentative = tentative?.cellId === cellId;
-      if (isTentative && kept !== undefined && this.#isAsDecided(state, kept, key, tentative)) {
-        this.#tentative.delete(key);
+      const decided = tentative?.get(key);
+      if (decided !== undefined && kept !== undefined && this.#isAsDecided(state, kept, key, decided)) {
+        tentative?.delete(key);
         continue;
       }
-      if (kept === undefined && !isTentative) continue;
+      if (kept === undefined && decided === undefined) continue;
       const claim = claimAt(state, cellId, key);
-      if (claim !== undefined && isTentative) this.#tentative.delete(key);
+      if (claim !== undefined) tentative?.delete(key);
       if (kept === undefined) continue;
       if (claim !== undefined) put(kept, key, claim);
-      else if (!isTentative) drop(kept, key);
+      else if (decided === undefined) drop(kept, key);
     }
+    if (tentative?.size === 0) this.#tentative.delete(cellId);
     if (kept === undefined || before === undefined) return;
     const after = totalsOf(kept.tally);
     const freed = after.some((total, place) => total < (before[place] as number));
@@ -145,9 +139,9 @@ export class KeptUsage {
   }
 
   /** The usual case: the store has exactly the claim that was decided, so nothing needs to be compared. */
-  #isAsDecided(state: ClusterState, kept: Kept, key: string, { cellId, claim }: Tentative): boolean {
+  #isAsDecided(state: ClusterState, kept: Kept, key: string, claim: Claim): boolean {
     if (this.#isRedefined || claim.guid === undefined || kept.claims.get(key) !== claim) return false;
-    return state.claimsByCell.get(cellId)?.get(key)?.record.value.state === 'CLAIMED';
+    return state.claimsByCell.get(kept.presence.cellId)?.get(key)?.record.value.state === 'CLAIMED';
   }
 
   #restate(state: ClusterState, cellId: CellId): void {
@@ -175,9 +169,7 @@ export class KeptUsage {
     const claims = new Map<string, Claim>();
     const kept = { presence, tally, claims, cell: auctionCell(state, presence, tally), isOld: true };
     claimsOn(state, cellId, (key, claim) => put(kept, key, claim));
-    for (const [key, { cellId: on, claim }] of this.#tentative) {
-      if (on === cellId && !claims.has(key)) put(kept, key, claim);
-    }
+    for (const [key, claim] of this.#tentative.get(cellId) ?? []) if (!claims.has(key)) put(kept, key, claim);
     this.#kept.set(cellId, kept);
     this.#grew ||= hasMoreRoom(before?.cell, cellOf(state, kept));
   }
@@ -254,49 +246,4 @@ function nature(cell: AuctionCell): string {
     cell.devices,
     cell.storage,
   ]);
-}
-
-// For callers that ask seldom. Changes are only noted, and counted when somebody asks.
-
-/** With more changes than this, the whole cell is read again. */
-const keysMax = 4;
-const none: Touched['assignments'] = new Map();
-
-export class LateUsage {
-  readonly #usage = new KeptUsage();
-  /** Claims that changed. More than `keysMax` mean that the whole cell must be read. */
-  readonly #heard = new Map<CellId, Set<string>>();
-
-  /** Takes in a change of the state. */
-  hear({ all, cells, assignments }: Touched, state: ClusterState): void {
-    if (all || cells.size > 0) this.#usage.hear({ all, cells, definitions: false, assignments: none }, state);
-    if (all) this.#heard.clear();
-    for (const [cellId, keys] of assignments) {
-      let heard = this.#heard.get(cellId);
-      if (heard === undefined) this.#heard.set(cellId, (heard = new Set()));
-      for (const key of keys) {
-        if (heard.size > keysMax) break;
-        heard.add(key);
-      }
-    }
-  }
-
-  /** Counts the changes of some cells. `true`: nothing is left, and `cells` may be called. */
-  read(state: ClusterState, max: number): boolean {
-    let count = 0;
-    for (const [cellId, keys] of this.#heard) {
-      if (count === max) return false;
-      count += 1;
-      this.#heard.delete(cellId);
-      const few = new Map([[cellId, keys]]);
-      if (keys.size > keysMax) this.#usage.doubt(cellId);
-      else this.#usage.hear({ all: false, cells: new Set(), definitions: false, assignments: few }, state);
-    }
-    return this.#usage.read(state, max);
-  }
-
-  /** The cells that are present. Their sets and maps keep changing, so do not keep them. */
-  cells(state: ClusterState): AuctionCell[] {
-    return this.#usage.cells(state);
-  }
 }

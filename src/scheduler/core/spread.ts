@@ -34,8 +34,8 @@ interface Stack {
 }
 
 export interface Spread {
-  /** Undefined for LRPs that neither the work nor its rules name. */
-  of(guid: ProcessGuid): ProcessSpread | undefined;
+  /** Empty for LRPs that neither the work nor its rules name. */
+  of(guid: ProcessGuid): ProcessSpread;
   /** Adds one instance on a cell. */
   add(spread: ProcessSpread, position: number): void;
   /** No cell of the leaf has fewer instances than this. */
@@ -51,28 +51,25 @@ export interface Spread {
 const zoneFactor = 2 ** 22;
 const unlabelled = 2 ** 48;
 
-/** @param isNowhere whether an LRP is on no cell, so that nobody needs to look for it */
+/** @param isSingle see `AuctionOptions` */
 export function createSpread(
   pool: Pool,
   cells: readonly AuctionCell[],
   work: readonly Work[],
-  isNowhere?: (guid: ProcessGuid) => boolean,
+  isSingle?: (guid: ProcessGuid) => boolean,
 ): Spread {
   const spreads = new Map<ProcessGuid, ProcessSpread>();
-  const existing = isNowhere === undefined ? spreads : new Map<ProcessGuid, ProcessSpread>();
+  /** Stands for all LRPs that are not counted. It stays empty. */
+  const uncounted = emptySpread(pool);
   const track = (guid: ProcessGuid): void => {
-    if (spreads.has(guid)) return;
-    const inZone = pool.zones.map(() => 0);
-    const spread = { onCell: new Map(), inZone, elsewhere: undefined, layouts: undefined };
-    spreads.set(guid, spread);
-    if (isNowhere?.(guid) === false) existing.set(guid, spread);
+    if (!spreads.has(guid)) spreads.set(guid, emptySpread(pool));
   };
   for (const item of work) {
-    if (item.kind === 'lrp') track(item.guid);
+    if (item.kind === 'lrp' && isSingle?.(item.guid) !== true) track(item.guid);
     if (item.rules.sameCellAs !== undefined) track(item.rules.sameCellAs);
     for (const guid of item.rules.notWith) track(guid);
   }
-  if (existing.size > 0) countExisting(pool, cells, existing);
+  if (spreads.size > 0) countExisting(pool, cells, spreads);
   const inLayout = (spread: ProcessSpread, layout: Layout): InLayout => {
     const known = spread.layouts?.get(layout);
     if (known !== undefined) return known;
@@ -83,14 +80,15 @@ export function createSpread(
   };
 
   // One decision asks several times for the same LRP. A look-up in a map of 200,000 would be most of its cost.
-  let last: { readonly guid: ProcessGuid; readonly spread: ProcessSpread | undefined } | undefined;
+  let last: { readonly guid: ProcessGuid; readonly spread: ProcessSpread } | undefined;
 
   return {
     of(guid) {
-      if (last?.guid !== guid) last = { guid, spread: spreads.get(guid) };
+      if (last?.guid !== guid) last = { guid, spread: spreads.get(guid) ?? uncounted };
       return last.spread;
     },
     add(spread, position) {
+      if (spread === uncounted) return;
       const zone = at(pool.zoneOf, position);
       const before = spread.onCell.get(position) ?? 0;
       spread.onCell.set(position, before + 1);
@@ -126,6 +124,10 @@ export function createSpread(
       });
     },
   };
+}
+
+function emptySpread({ zones }: Pool): ProcessSpread {
+  return { onCell: new Map(), inZone: zones.map(() => 0), elsewhere: undefined, layouts: undefined };
 }
 
 /** Cells that the rules do not allow still count for their value of the label. */

@@ -116,7 +116,6 @@ function rankCells(
   const pool = createPool(cells);
   const spread = createSpread(pool, cells, [work]);
   const own = spread.of(work.guid);
-  if (own === undefined) return [];
   const layout = createLayouts(pool, { lrp: lrpBase(pool, weights), task: taskBase(pool, weights) }).of(work);
   const ranks = spread.ranks(own, layout);
   const live = [...liveFilters.filter((filter) => filter.applies(work)), repelled];

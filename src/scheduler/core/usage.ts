@@ -1,6 +1,6 @@
 /**
  * The cells as the auction sees them: what each one has, and what its claims take. kept-usage.ts holds the same for
- * callers that ask often.
+ * the brain, which asks often.
  */
 
 import { allAtOnce } from '../../base/core/steps.ts';
@@ -16,7 +16,7 @@ import type { CellStorage } from '../../model/storage.ts';
 import { volumeRecords } from '../../model/volume.ts';
 import { isFull } from '../../model/volume-disk.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
-import type { ClusterState } from '../../store/core/state.ts';
+import type { ClusterState, Touched } from '../../store/core/state.ts';
 import { claimsOn, Tally } from './tally.ts';
 import { resourcesOf } from './work.ts';
 
@@ -29,12 +29,41 @@ export function auctionCells(state: ClusterState): AuctionCell[] {
 export function* auctionCellsSteps(state: ClusterState): Generator<void, AuctionCell[]> {
   const cells: AuctionCell[] = [];
   for (const { value } of state.cells.values()) {
-    const tally = new Tally();
-    claimsOn(state, value.cellId, (_key, claim) => tally.add(claim));
-    cells.push(auctionCell(state, value, tally));
+    cells.push(auctionCell(state, value, tallyOf(state, value.cellId)));
     yield;
   }
   return cells;
+}
+
+function tallyOf(state: ClusterState, cellId: CellId): Tally {
+  const tally = new Tally();
+  claimsOn(state, cellId, (_key, claim) => tally.add(claim));
+  return tally;
+}
+
+/** For callers that ask seldom. It remembers each cell until something changes there. */
+export class LateUsage {
+  readonly #known = new Map<CellId, AuctionCell>();
+
+  /** Takes in a change of the state. */
+  hear({ all, settings, cells, assignments }: Touched): void {
+    if (all || settings) this.#known.clear();
+    for (const cellId of [...cells, ...assignments.keys()]) this.#known.delete(cellId);
+  }
+
+  /** The same as `auctionCellsSteps`. */
+  *cells(state: ClusterState): Generator<void, AuctionCell[]> {
+    const cells: AuctionCell[] = [];
+    for (const [cellId, { value }] of state.cells) {
+      const known = this.#known.get(cellId);
+      const cell = known ?? auctionCell(state, value, tallyOf(state, cellId));
+      cells.push(cell);
+      if (known !== undefined) continue;
+      this.#known.set(cellId, cell);
+      yield;
+    }
+    return cells;
+  }
 }
 
 /** The cell shares its sets and maps with the tally, so they change with it. */

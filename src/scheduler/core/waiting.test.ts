@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { buildActual, buildDesired, buildState } from '../../../test/kit/builders.ts';
 import type { LrpWork } from '../../model/auction.ts';
-import { isNowhere, waitingLrp } from './waiting.ts';
+import { isSingle, waitingLrp } from './waiting.ts';
 import { lrpWork } from './work.ts';
 
 const waits = buildActual();
@@ -15,8 +15,8 @@ test.each([
   [[waits, buildActual({ presence: 'SUSPECT', state: 'RUNNING', cellId: 'a' })], false],
   [[waits, buildActual({ presence: 'EVACUATING', state: 'RUNNING', cellId: 'a' })], false],
   [[waits, buildActual({ index: 1, state: 'RUNNING', cellId: 'a' })], false],
-])('an LRP is on no cell if its only record waits: %#', (actual, expected) => {
-  expect(isNowhere(buildState({ desired: [buildDesired({ instances: 2 })], actual }), web)).toBe(expected);
+])('an LRP is single if its only record waits: %#', (actual, expected) => {
+  expect(isSingle(buildState({ desired: [buildDesired({ instances: 2 })], actual }), web)).toBe(expected);
 });
 
 test.each([
@@ -33,6 +33,6 @@ test.each([
   if (desired === undefined) throw new Error('the LRP is not there');
   const asWanted = lrpWork(desired.value, 0, 'a' as never);
   for (const listed of [lrpWork(buildDesired(), 0), lrpWork(desired.value, 0)]) {
-    expect(waitingLrp(state, 'web', listed, asItIs)?.work).toEqual(asWanted);
+    expect(waitingLrp(state, listed, asItIs)?.work).toEqual(asWanted);
   }
 });

@@ -15,20 +15,17 @@ import type { ClusterState, Versioned } from '../../store/core/state.ts';
 import { towardsTarget } from './rebalance-step.ts';
 import { besideOld, lrpToPlace, taskToPlace } from './storage.ts';
 
-/** Work with its record, which the claim compares, and its name on the list. */
+/** Work with its record, which the claim compares. */
 export type Waiting =
-  | { readonly listedAs: string; readonly work: LrpWork; readonly record: Versioned<ActualLrp> }
-  | { readonly listedAs: string; readonly work: TaskWork; readonly record: Versioned<Task> };
+  | { readonly work: LrpWork; readonly record: Versioned<ActualLrp> }
+  | { readonly work: TaskWork; readonly record: Versioned<Task> };
 
 export function isLrp(waiting: Waiting): waiting is Extract<Waiting, { work: LrpWork }> {
   return waiting.work.kind === 'lrp';
 }
 
-/**
- * Whether an LRP has no instance on any cell. When many LRPs start at once, this is true for most of them. False when a
- * quick look cannot tell.
- */
-export function isNowhere(state: ClusterState, guid: ProcessGuid): boolean {
+/** Whether an LRP has only one record, and that waits for a place. Most LRPs that start are like this. */
+export function isSingle(state: ClusterState, guid: ProcessGuid): boolean {
   const indexes = state.actual.get(guid);
   if (indexes?.size !== 1) return false;
   for (const { ordinary, suspect, evacuating } of indexes.values()) {
@@ -44,7 +41,6 @@ export function isNowhere(state: ClusterState, guid: ProcessGuid): boolean {
  */
 export function waitingLrp(
   state: ClusterState,
-  listedAs: string,
   listed: LrpWork,
   heed: (work: LrpWork) => LrpWork,
 ): Waiting | undefined {
@@ -59,7 +55,7 @@ export function waitingLrp(
   const plain = isAsListed(listed, next)
     ? listed
     : { ...besideOld(state, lrpToPlace(state, next, index, record.value.home)), ...place };
-  return { listedAs, work: heed(towardsTarget(state, plain)), record };
+  return { work: heed(towardsTarget(state, plain)), record };
 }
 
 /** Whether the listed work is still right. False when a quick look cannot tell. */
@@ -75,8 +71,8 @@ function isAsListed(
 }
 
 /** The same for a task. */
-export function waitingTask(state: ClusterState, listedAs: string, { guid }: TaskWork): Waiting | undefined {
+export function waitingTask(state: ClusterState, { guid }: TaskWork): Waiting | undefined {
   const record = state.tasks.get(guid);
   if (record?.value.state !== 'PENDING' || record.value.cellId !== undefined) return undefined;
-  return { listedAs, work: taskToPlace(state, record.value), record };
+  return { work: taskToPlace(state, record.value), record };
 }

@@ -25,6 +25,7 @@ import { Claims, claimant, isSameClaim, logKeeper, taskHolder } from './claims.t
 import { decode, type Noun } from './codec.ts';
 import { type ClusterCounts, Counts } from './counts.ts';
 import { EdgeRecords, isEdgeKey } from './edge-records.ts';
+import { type Indexes, withIndex } from './indexes.ts';
 import { Journal } from './journal.ts';
 import { type Key, parseKey, taskKey } from './keys.ts';
 import { LrpWatch } from './lrp-watch.ts';
@@ -32,11 +33,12 @@ import { misplaced } from './misplaced.ts';
 import { OwnWrites } from './own-writes.ts';
 import type { Change, Mutation, Snapshot, StoredRecord } from './records.ts';
 import { SortedKeys, setInOrder, setOrDelete } from './sorted-keys.ts';
-import type { ActualRef, ActualSlots, ClusterOrder, ClusterState, Touched, Versioned } from './state.ts';
+import type { ActualRef, ClusterOrder, ClusterState, Touched, Versioned } from './state.ts';
 import { Touches, touchAssignments, touchUsers } from './touches.ts';
 import { VolumeRecords } from './volume-records.ts';
 
 type KeyOf<K extends Key['kind']> = Extract<Key, { kind: K }>;
+type Actual = Versioned<Noun<'actual'>>;
 
 /** Kinds of which a cluster has one record. */
 type Single = 'settings' | 'rebalance' | 'roster' | 'trust' | 'restored' | 'quorum' | 'leader';
@@ -52,7 +54,7 @@ export class MutableState implements ClusterState {
   secretLrps = new Set<ProcessGuid>();
   secrets = new Map<string, Versioned<Secret>>();
   definitions = new Map<ProcessGuid, Map<number, Versioned<Definition>>>();
-  actual = new Map<ProcessGuid, Map<number, ActualSlots>>();
+  actual = new Map<ProcessGuid, Indexes>();
   rollouts = new Map<ProcessGuid, Versioned<Rollout>>();
   services = new Map<ProcessGuid, Versioned<Service>>();
   edge = new EdgeRecords();
@@ -273,7 +275,7 @@ export class MutableState implements ClusterState {
     else this.secretLrps.delete(key.guid);
     this.volumes.lrps.change(key.guid, before, record?.value);
     this.lrpWatch.desired(key.guid, before, record?.value);
-    setInOrder(this.desired, this.#order.desired, key.guid, record);
+    setInOrder(this.desired, this.#order.desired, record?.value.guid ?? key.guid, record);
     touchAssignments(this, key.guid, touched);
   }
 
@@ -300,17 +302,15 @@ export class MutableState implements ClusterState {
     touchAssignments(this, guid, touched);
   }
 
-  #setActual(
-    key: KeyOf<'actual'>,
-    text: string,
-    record: Versioned<Noun<'actual'>> | undefined,
-    touched: Touches,
-  ): void {
-    touched.lrp(key.guid, key.index);
-    const { guid, index, slot } = key;
-    const indexes = this.actual.get(guid);
+  #setActual(key: KeyOf<'actual'>, stored: string, read: Actual | undefined, touched: Touches): void {
+    const { index, slot } = key;
+    const indexes = this.actual.get(read?.value.guid ?? key.guid);
     const slots = indexes?.get(index);
     const before = slots?.[slot];
+    const record = read && before ? sharingTexts(read, before) : read;
+    const text = before?.key ?? stored;
+    const guid = record?.value.guid ?? key.guid;
+    touched.lrp(guid, index);
     if (before !== undefined) {
       const cellId = claimant(before.value);
       if (cellId !== undefined) touched.assignment(cellId, text);
@@ -325,7 +325,8 @@ export class MutableState implements ClusterState {
     const isOnly = slot === 'ordinary' && (slots?.suspect ?? slots?.evacuating) === undefined;
     const next = isOnly ? { ordinary: record } : { ...slots, [slot]: record };
     this.lrpWatch.index(guid, this.desired, slots, next);
-    this.#setSlot(key, indexes, next);
+    const after = withIndex(indexes, index, next);
+    if (after !== indexes) setInOrder(this.actual, this.#order.actual, guid, after);
   }
 
   /** Instances that wait for a lost cell stop waiting when an operator forgets it. */
@@ -362,18 +363,6 @@ export class MutableState implements ClusterState {
     setOrDelete(this.strays, cellId, record);
   }
 
-  #setSlot(
-    { guid, index }: KeyOf<'actual'>,
-    known: Map<number, ActualSlots> | undefined,
-    slots: ActualSlots,
-  ): void {
-    const indexes = known ?? new Map<number, ActualSlots>();
-    if ((slots.ordinary ?? slots.suspect ?? slots.evacuating) === undefined) indexes.delete(index);
-    else indexes.set(index, slots);
-    if (known !== undefined && indexes.size > 0) return;
-    setInOrder(this.actual, this.#order.actual, guid, indexes.size === 0 ? undefined : indexes);
-  }
-
   #setTask(key: KeyOf<'task'>, record: Versioned<Task> | undefined, touched: Touches): void {
     touched.tasks.add(key.guid);
     const before = this.tasks.get(key.guid);
@@ -392,4 +381,14 @@ export class MutableState implements ClusterState {
     if (record === undefined) return this.#journal.delete(key.id);
     if (this.#journal.put(key.id, record.value)) touched.events.push(key.id);
   }
+}
+
+/** The new record takes the old one's copies of equal texts. Maps hold those already, and find them faster. */
+function sharingTexts({ revision, value }: Actual, { key, value: old }: Actual): Actual {
+  const fresh: { -readonly [Name in keyof typeof value]: (typeof value)[Name] } = value;
+  fresh.guid = old.guid;
+  if (old.cellId !== undefined && value.cellId === old.cellId) fresh.cellId = old.cellId;
+  if (old.instanceGuid !== undefined && value.instanceGuid === old.instanceGuid)
+    fresh.instanceGuid = old.instanceGuid;
+  return { key, revision, value };
 }
