@@ -16,6 +16,24 @@ interface Patch {
 const patches: readonly Patch[] = [
   // Half of zod are its messages in fifty languages, of which English is set by zod itself.
   { file: 'zod/v4/locales/index.js', find: /^export \{ default as (?!en\b).*\n/gm, replace: '' },
+  // A schema takes 1 KB and never changes. Of our thousands, a third are the same few, such as `z.string().optional()`.
+  {
+    file: 'zod/v4/classic/schemas.js',
+    find: /^export function (string|number|boolean|int|optional|nullable|array)\((.*)\) \{$/gm,
+    replace: `const $1Made = new WeakMap();
+      export function $1(first, second) {
+        if (second !== undefined || (first !== undefined && first._zod === undefined)) return $1New(first, second);
+        if (!$1Made.has(first ?? $1)) $1Made.set(first ?? $1, $1New(first));
+        return $1Made.get(first ?? $1);
+      }
+      function $1New($2) {`,
+  },
+  // Each schema also has a set of the names of its classes. It is complete here, and the same for all of one class.
+  {
+    file: 'zod/v4/core/core.js',
+    find: /^ +const deferred = inst\._zod\.deferred;$/m,
+    replace: 'inst._zod.traits = _.traits ??= inst._zod.traits;\n$&',
+  },
   // It loads all that it can tell of a machine, as large as the cell's half of the program; the agent asks for memory.
   {
     file: 'systeminformation/lib/index.js',

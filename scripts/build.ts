@@ -30,14 +30,20 @@ const root = fileURLToPath(new URL('../', import.meta.url));
 const modules = realpathSync(join(root, 'node_modules'));
 
 /**
- * What Skep never calls. Of dockerode: an engine behind SSH (ssh2, which takes 15 MB of an agent's memory as soon as it
- * is loaded) and BuildKit. Of gRPC: the reader of .proto files, for services that tell of gRPC itself. Of acme-client: its old
- * cryptography. Calling one throws.
+ * What Skep never calls. Calling one throws.
+ * - dockerode: an engine behind SSH (ssh2 takes 15 MB of an agent's memory once it is loaded), and building images.
+ * - Fastify: requests without a socket, and the versions of plugins.
+ * - gRPC: the reader of .proto files, for services that tell of gRPC itself.
+ * - acme-client: its old cryptography.
  */
 const leftOut = [
   'docker-modem/lib/ssh.js',
   'dockerode/lib/session.js',
   'dockerode/lib/buildkit.js',
+  'tar-fs/index.js',
+  '@balena/dockerignore/ignore.js',
+  'light-my-request/index.js',
+  'semver/index.js',
   'acme-client/src/crypto/forge.js',
   '@grpc/proto-loader/build/src/index.js',
 ];
@@ -96,8 +102,8 @@ async function main(): Promise<void> {
     sourcemap: 'linked',
     sourcesContent: false,
     legalComments: 'none',
-    minifySyntax: true,
-    minifyWhitespace: true,
+    // Short names save 6 MB of an agent's memory. src/base/stack.ts makes its stacks readable.
+    minify: true,
     banner: { js: banner },
     define: {
       'process.env.SKEP_VERSION': JSON.stringify(version),

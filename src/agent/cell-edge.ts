@@ -1,6 +1,6 @@
 /** Brings the newest list of routes to the proxy of this host, and its figures to all servers. */
 import { type EdgeMessage, isNewerList, needsProxy, type TrafficMessage } from '../api/core/edge-shapes.ts';
-import { type Clock, type Timer, within } from '../base/clock.ts';
+import { type Clock, type Timer, toNextBeat, within } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import { type Addresses, shareList } from '../router/addresses.ts';
 import type { Edge } from '../router/edge.ts';
@@ -48,7 +48,8 @@ export function followEdge(links: EdgeLinks, { edge, addresses, clock, signal }:
       links.tellTraffic({ type: 'traffic', holds: newest?.mark, ...(await figures()) });
     }
     isAsking = false;
-    if (hasRoutes() && !signal.aborted) timer = clock.after(reportEveryMs, () => void report());
+    if (hasRoutes() && !signal.aborted)
+      timer = clock.after(toNextBeat(clock, reportEveryMs), () => void report());
   }
 
   links.onEdge = (message) => {

@@ -1,10 +1,10 @@
 /** Makes room while the disk of the containers is full: old images go, then crashed containers that are kept for their logs. */
-import { type Clock, pause } from '../base/clock.ts';
+import { type Clock, pause, toNextBeat } from '../base/clock.ts';
 import { lacksRoom } from './core/host-troubles.ts';
 import type { HostTroubles } from './host.ts';
 
 /** The host is looked at every two seconds while it lacks something. So each step sees what the last one has freed. */
-const stepMs = 5_000;
+const stepMs = 6_000;
 
 /** Runs until the signal aborts. || @param makeRoom gives up a few images or containers */
 export async function keepRoom(
@@ -14,6 +14,6 @@ export async function keepRoom(
 ): Promise<void> {
   while (!signal.aborted) {
     if (lacksRoom(lacks.troubles)) await makeRoom();
-    await pause(clock, stepMs, signal);
+    await pause(clock, lacksRoom(lacks.troubles) ? stepMs : toNextBeat(clock, stepMs), signal);
   }
 }

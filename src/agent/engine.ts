@@ -2,12 +2,13 @@
  * Watches whether the container engine answers. While it does not, nobody knows anything about the containers. So the
  * cell changes nothing and reports no crash, and its presence says why.
  */
-import { type Clock, pause, withDeadline } from '../base/clock.ts';
+import { type Clock, pause, toNextBeat, withDeadline } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import type { Log } from '../base/log.ts';
 import type { Runtime, RuntimeInfo } from './runtime.ts';
 
-const probeMs = 15_000;
+/** An engine that ends is noticed at once, by its events. This finds one that hangs. */
+const probeMs = 20_000;
 const probeAwayMs = 5_000;
 /** This is long, because a host that starts many containers is slow. That is not a failure. */
 const probeDeadlineMs = 10_000;
@@ -87,7 +88,7 @@ export function watchEngine(options: EngineOptions): Engine {
   async function run(): Promise<void> {
     while (!signal.aborted) {
       await check();
-      await pause(clock, status.ok ? probeMs : probeAwayMs, signal);
+      await pause(clock, status.ok ? toNextBeat(clock, probeMs) : probeAwayMs, signal);
     }
   }
 

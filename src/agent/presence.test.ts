@@ -41,11 +41,11 @@ it('asks for a longer lease before a restart, keeps that, and goes back when non
   await clock.advance(3_000);
   expect(asked).toEqual(['register', 'heartbeat lease-1']);
   const staying = kept.stayFor(90_000);
-  await clock.advance(3_000);
+  await clock.advance(2_000);
   await staying;
   expect(asked.slice(2)).toEqual(['register 90000', 'heartbeat lease-2']);
   kept.stayNoLonger();
-  await clock.advance(1_000);
+  await clock.advance(500);
   expect(asked.slice(4)).toEqual(['register']);
   stop.abort();
 });

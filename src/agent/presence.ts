@@ -3,7 +3,7 @@
  * again when the lease has ended or the data have changed. Each server has one second to answer a heartbeat, so a dead
  * server does not use up the lease.
  */
-import { type Clock, pause } from '../base/clock.ts';
+import { type Clock, type Nap, nap, pause, toNextBeat } from '../base/clock.ts';
 import { backoffMs } from '../base/core/backoff.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import type { Rng } from '../base/core/rng.ts';
@@ -78,7 +78,8 @@ class PresenceKeeper implements Presence {
   #lease: { readonly leaseId: string; readonly revision: number } | undefined;
   #said: string | undefined;
   #registered = false;
-  #waiting = new AbortController();
+  readonly #rest: Nap;
+  #isWoken = false;
   /** The wanted length of the lease, if it is longer than usual. */
   #wanted: { readonly ttlMs: number; readonly until: number } | undefined;
   /** The length of the current lease. */
@@ -86,6 +87,7 @@ class PresenceKeeper implements Presence {
 
   constructor(options: PresenceOptions) {
     this.#options = options;
+    this.#rest = nap(options.clock, options.signal);
     this.done = this.#run();
   }
 
@@ -94,7 +96,8 @@ class PresenceKeeper implements Presence {
   }
 
   wake(): void {
-    this.#waiting.abort();
+    this.#isWoken = true;
+    this.#rest.end();
   }
 
   async stayFor(ttlMs: number): Promise<void> {
@@ -116,17 +119,18 @@ class PresenceKeeper implements Presence {
     const { clock, signal } = this.#options;
     let failures = 0;
     while (!signal.aborted) {
-      this.#waiting = new AbortController();
-      let waitMs: number = defaults.heartbeatMs;
+      this.#isWoken = false;
+      let waitMs: number;
       try {
         await this.#beat();
         failures = 0;
+        waitMs = toNextBeat(clock, defaults.heartbeatMs);
       } catch (error) {
         if (signal.aborted) return;
         failures += 1;
         waitMs = this.#afterFailure(error, failures);
       }
-      await pause(clock, waitMs, AbortSignal.any([signal, this.#waiting.signal]));
+      if (!this.#isWoken) await this.#rest.take(waitMs);
     }
   }
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { virtualClock } from '../../test/kit/virtual-clock.ts';
-import { pause, within } from './clock.ts';
+import { nap, pause, toNextBeat, within } from './clock.ts';
 
 function pausing() {
   const clock = virtualClock();
@@ -59,4 +59,27 @@ it('what takes longer than it may is told so at its deadline, and its end is not
   await clock.advance(1_000);
   expect(await told).toBe('late');
   work.reject(new Error('much later'));
+});
+
+it.each([
+  [4_000, 2_000],
+  [4_700, 1_300],
+  [5_990, 10],
+  [5_999, 2_001],
+])('at %i ms the next beat of 2 s is %i ms away', (now, ms) => {
+  expect(toNextBeat({ monotonic: () => now }, 2_000)).toBe(ms);
+});
+
+it('a nap ends after its time, when it is ended, and with its signal', async () => {
+  const [clock, stop] = [virtualClock(), new AbortController()];
+  const rest = nap(clock, stop.signal);
+  rest.end();
+  const whole = rest.take(100);
+  await clock.advance(100);
+  const ended = rest.take(100);
+  rest.end();
+  const stopped = rest.take(100);
+  stop.abort();
+  expect(await Promise.all([whole, ended, stopped, rest.take(100)])).toEqual([true, false, false, false]);
+  expect(clock.pendingTimers).toBe(0);
 });

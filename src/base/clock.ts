@@ -31,6 +31,42 @@ export async function pause(clock: Pick<Clock, 'sleep'>, ms: number, signal: Abo
   return !signal.aborted;
 }
 
+/** A wait that others can end early. For loops that run all the time: it costs much less than a signal for each wait. */
+export interface Nap {
+  /** Waits `ms`. False: `end` was called, or the signal has aborted. One wait at a time. */
+  take(ms: number): Promise<boolean>;
+  /** Ends the wait that goes on, if there is one. */
+  end(): void;
+}
+
+export function nap(clock: Pick<Clock, 'after'>, signal: AbortSignal): Nap {
+  let end: (() => void) | undefined;
+  signal.addEventListener('abort', () => end?.(), { once: true });
+  return {
+    take: (ms) =>
+      new Promise((resolve) => {
+        if (signal.aborted) return resolve(false);
+        const timer = clock.after(ms, () => resolve(true));
+        end = () => {
+          timer.cancel();
+          resolve(false);
+        };
+      }),
+    end: () => end?.(),
+  };
+}
+
+/** A timer may end a moment early. It must not end again at the same beat. */
+const earlyMs = 5;
+
+/**
+ * How long it is until the next multiple of `everyMs` on the monotonic clock. Loops that wait like this wake the process
+ * together. On an idle host, waking up costs more than most of their work.
+ */
+export function toNextBeat(clock: Pick<Clock, 'monotonic'>, everyMs: number): number {
+  return everyMs + earlyMs - ((clock.monotonic() + earlyMs) % everyMs);
+}
+
 /** Rejects with the signal's reason when it aborts. Never resolves. */
 export function untilAborted(signal: AbortSignal): Promise<never> {
   return new Promise((_, reject) => {

@@ -3,7 +3,7 @@
  * but never the result. Only one pass runs at a time. Events during a pass cause one more. After an error it waits,
  * and tries again.
  */
-import type { Clock } from './clock.ts';
+import { type Clock, nap, pause, toNextBeat } from './clock.ts';
 import { backoffMs } from './core/backoff.ts';
 import { messageOf } from './core/errors.ts';
 import type { Rng } from './core/rng.ts';
@@ -17,6 +17,8 @@ export interface LoopOptions {
   readonly signal: AbortSignal;
   /** A full pass at least this often. */
   readonly everyMs: number;
+  /** The full passes keep to the beat of the process: see `toNextBeat`. For loops that run all the time. */
+  readonly isOnBeat?: boolean;
   /** A wake waits this long for more of them … */
   readonly debounceMs: number;
   /** … but never longer than this after the first. */
@@ -35,14 +37,14 @@ export interface Loop {
 }
 
 export function startLoop(options: LoopOptions): Loop {
-  let wakeUp = (): void => undefined;
+  const rest = nap(options.clock, options.signal);
   let woken = false;
   let wokenAt = 0;
   let mustGather = false;
   const hurry = (): void => {
     if (!woken) wokenAt = options.clock.monotonic();
     woken = true;
-    wakeUp();
+    rest.end();
   };
   const wake = (): void => {
     mustGather = true;
@@ -52,11 +54,8 @@ export function startLoop(options: LoopOptions): Loop {
   /** Waits until there is an event or the interval is over; true for the interval. */
   async function idle(untilMs: number): Promise<boolean> {
     if (woken) return false;
-    const waiting = new AbortController();
-    wakeUp = () => waiting.abort();
-    const slept = await pause(options, untilMs - options.clock.monotonic(), waiting.signal);
-    wakeUp = () => undefined;
-    return slept;
+    const leftMs = untilMs - options.clock.monotonic();
+    return leftMs <= 0 || (await rest.take(leftMs));
   }
 
   /** Waits for more events, but never too long after the first one. */
@@ -66,7 +65,8 @@ export function startLoop(options: LoopOptions): Loop {
       const left = latest - options.clock.monotonic();
       if (left <= 0) return;
       woken = false;
-      await pause(options, Math.min(options.debounceMs, left), options.signal);
+      if (options.debounceMs > 0)
+        await pause(options.clock, Math.min(options.debounceMs, left), options.signal);
     } while (woken && !options.signal.aborted);
   }
 
@@ -79,7 +79,7 @@ export function startLoop(options: LoopOptions): Loop {
       if (options.signal.aborted) return;
       if (!due && (mustGather || wokenAt - endedAt < options.debounceMs)) await settle();
       const sweep = due || options.clock.monotonic() >= sweepAt;
-      if (sweep) sweepAt = options.clock.monotonic() + options.everyMs;
+      if (sweep) sweepAt = nextSweep(options);
       woken = false;
       mustGather = false;
       try {
@@ -90,7 +90,7 @@ export function startLoop(options: LoopOptions): Loop {
         failures += 1;
         const waitMs = backoffMs({ firstMs: 100, maxMs: 10_000 }, failures, options.rng);
         options.log.warn('loop.pass_failed', { loop: options.name, reason: messageOf(error), waitMs });
-        await pause(options, waitMs, options.signal);
+        await pause(options.clock, waitMs, options.signal);
         sweepAt = options.clock.monotonic();
       }
       endedAt = options.clock.monotonic();
@@ -100,13 +100,6 @@ export function startLoop(options: LoopOptions): Loop {
   return { wake, hurry, done: run() };
 }
 
-/** Sleeps. True when the time has passed, false when a signal ended it early. */
-async function pause(options: LoopOptions, ms: number, signal: AbortSignal): Promise<boolean> {
-  if (ms <= 0) return true;
-  try {
-    await options.clock.sleep(ms, AbortSignal.any([signal, options.signal]));
-    return true;
-  } catch {
-    return false;
-  }
+function nextSweep({ clock, everyMs, isOnBeat = false }: LoopOptions): number {
+  return clock.monotonic() + (isOnBeat ? toNextBeat(clock, everyMs) : everyMs);
 }

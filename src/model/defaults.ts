@@ -25,6 +25,8 @@ export const defaults = {
    * leader.
    */
   raftLeadingPollMs: 2_000,
+  /** Other loops of a server use the election's last answer while it is younger than this. */
+  raftStatusAgeMs: 3_000,
   etcdHeartbeatMs: 100,
   /** A leader whose disk needs longer for one write may lose its place. */
   etcdElectionMs: 500,

@@ -3,7 +3,7 @@
  * decide, and takes the next step. The record `brain/quorum` holds everything, so the next leader continues. It does
  * not run with an outside etcd.
  */
-import { type Clock, pause } from '../base/clock.ts';
+import { type Clock, pause, toNextBeat } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import { type Rng, randomName } from '../base/core/rng.ts';
 import type { Log } from '../base/log.ts';
@@ -93,7 +93,7 @@ class Keeper {
       }
       const isBusy = replica.state.quorum?.value.change !== undefined;
       const pauseMs = isBusy ? defaults.serverChangeLookMs : defaults.serverLookMs;
-      await pause(clock, pauseMs, signal);
+      await pause(clock, toNextBeat(clock, pauseMs), signal);
     }
   }
 
@@ -115,7 +115,7 @@ class Keeper {
     const { members, statuses } = this.#options;
     const { signal } = this.#term;
     // While no change goes on, the last answers that the election got are good enough.
-    const maxAgeMs = isChanging ? 0 : defaults.raftLeadingPollMs;
+    const maxAgeMs = isChanging ? 0 : defaults.raftStatusAgeMs;
     const listed = await members.list({ signal, maxAgeMs });
     const answered = await statuses({ signal, maxAgeMs });
     const leaders = new Set([...answered.values()].map(({ leaderId }) => leaderId));

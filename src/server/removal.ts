@@ -4,7 +4,7 @@
  */
 
 import { createClient } from '../api/client.ts';
-import { type Clock, pause } from '../base/clock.ts';
+import { type Clock, pause, toNextBeat } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import type { Log } from '../base/log.ts';
 import { wsDial } from '../base/node/ws-socket.ts';
@@ -59,7 +59,8 @@ export async function untilRemoved(
         told = reason;
       }
     }
-    if (state === 'running' && !over.signal.aborted) await pause(clock, servingLookMs, either);
+    if (state === 'running' && !over.signal.aborted)
+      await pause(clock, toNextBeat(clock, servingLookMs), either);
     else await clock.sleep(lookMs, signal);
     signal.throwIfAborted();
   }

@@ -8,7 +8,7 @@
  * 4. When all hosts have confirmed it, any server begins the next phase (api/core/rotation.ts).
  */
 import { advanceRotation } from '../api/handlers/auth/rotation.ts';
-import { type Clock, pause } from '../base/clock.ts';
+import { type Clock, pause, toNextBeat } from '../base/clock.ts';
 import { messageOf } from '../base/core/errors.ts';
 import type { Rng } from '../base/core/rng.ts';
 import type { Log } from '../base/log.ts';
@@ -61,7 +61,7 @@ export async function keepTrust(keeping: TrustKeeping, signal: AbortSignal): Pro
       if (reason !== lastReason) log.warn('trust.waits', { reason });
       lastReason = reason;
     }
-    await pause(clock, keeper.isBusy ? lookEveryMs.busy : lookEveryMs.idle, signal);
+    await pause(clock, keeper.isBusy ? lookEveryMs.busy : toNextBeat(clock, lookEveryMs.idle), signal);
   }
 }
 

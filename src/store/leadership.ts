@@ -2,7 +2,7 @@
  * The common part of the elections: a candidate writes the leader's record under a lease, leads while both exist, and
  * then gives them up. The elections in etcd/ only decide who may try, and when.
  */
-import { type Clock, pause, withDeadline } from '../base/clock.ts';
+import { type Clock, pause, toNextBeat, withDeadline } from '../base/clock.ts';
 import { backoffMs } from '../base/core/backoff.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import type { Rng } from '../base/core/rng.ts';
@@ -178,7 +178,7 @@ function aborted(signal: AbortSignal): Promise<void> {
 }
 
 /**
- * Extends the lease at every third of its length. Returns why the lease no longer holds. A late answer counts too, so
+ * Extends the lease at every third of its length, in whole seconds. Returns why the lease no longer holds. A late answer counts too, so
  * the next request does not cancel the one before. After a pause of this process the timers run before answers are
  * read, so silence counts only when it is found twice.
  */
@@ -201,7 +201,8 @@ async function keepLease(
     }
   };
   let wasSilent = false;
-  while (await pause(clock, leaseMs / 3, either)) {
+  const everyMs = 1_000 * Math.round(leaseMs / 3_000);
+  while (await pause(clock, toNextBeat(clock, everyMs), either)) {
     const isSilent = clock.monotonic() - heldAtMs >= leaseMs;
     if (isSilent && wasSilent) return 'the store has not answered for a whole lease';
     wasSilent = isSilent;
@@ -217,8 +218,10 @@ async function watchKey(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   let readAtMs = clock.monotonic();
-  while (await pause(clock, defaults.leaderKeyPollMs, signal)) {
-    if (right.isCertain?.() === true && clock.monotonic() - readAtMs < defaults.leaderKeySweepMs) continue;
+  const isCertain = (): boolean => right.isCertain?.() === true;
+  const everyMs = (): number => (isCertain() ? defaults.raftLeadingPollMs : defaults.leaderKeyPollMs);
+  while (await pause(clock, toNextBeat(clock, everyMs()), signal)) {
+    if (isCertain() && clock.monotonic() - readAtMs < defaults.leaderKeySweepMs) continue;
     readAtMs = clock.monotonic();
     try {
       const record = await readLeader(bbs, clock, signal);

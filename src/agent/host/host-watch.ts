@@ -5,7 +5,7 @@
 import { closeSync, openSync, readdirSync } from 'node:fs';
 import { access, constants, open, readlink, rm, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type Clock, pause } from '../../base/clock.ts';
+import { type Clock, nap, pause, toNextBeat } from '../../base/clock.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import type { Log } from '../../base/log.ts';
 import type { HostTrouble } from '../../model/host-trouble.ts';
@@ -27,7 +27,7 @@ export interface HostWatch extends HostTroubles {
   run(signal: AbortSignal): Promise<void>;
 }
 
-const lookEveryMs = 5_000;
+const lookEveryMs = 6_000;
 /** While something is missing, it looks more often. */
 const troubledLookMs = 2_000;
 /** If a look takes longer, a disk is blocking it. */
@@ -68,21 +68,19 @@ class Watch implements HostWatch {
 
   async run(signal: AbortSignal): Promise<void> {
     const { clock, dataDir } = this.#options;
+    const patience = nap(clock, signal);
     while (!signal.aborted) {
       const since = clock.monotonic();
-      let isOver = false;
-      const looking = this.#look().finally(() => {
-        isOver = true;
-      });
+      const looking = this.#look().finally(() => patience.end());
       // Only one look at a time. On a blocked disk each look would keep one more thread busy.
-      for (;;) {
-        await Promise.race([looking, pause(clock, lookDeadlineMs, signal)]);
-        if (isOver || signal.aborted) break;
-        this.#heed([slowDisk(dataDir, clock.monotonic() - since)]);
-      }
+      while (await patience.take(lookDeadlineMs)) this.#heed([slowDisk(dataDir, clock.monotonic() - since)]);
       if (signal.aborted) break;
       this.#heed(troublesOf(await looking));
-      await pause(clock, this.#troubles.length === 0 ? lookEveryMs : troubledLookMs, signal);
+      await pause(
+        clock,
+        this.#troubles.length === 0 ? toNextBeat(clock, lookEveryMs) : troubledLookMs,
+        signal,
+      );
     }
     this.#free();
   }

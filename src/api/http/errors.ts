@@ -2,9 +2,11 @@
  * The error answers of the API: always `{error: …}`. Errors of the HTTP library are translated here. Unexpected errors
  * are logged and answered as `Internal`.
  */
+
 import { isUtf8 } from 'node:buffer';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { stackOf } from '../../base/stack.ts';
 import { socketPaths } from '../core/paths.ts';
 import { routes } from '../core/routes.ts';
 import type { ApiOptions } from './options.ts';
@@ -65,12 +67,11 @@ export function errorAnswers(
       app.setErrorHandler((thrown, request, reply) => {
         const error = translate(thrown);
         if (error.code === 'Internal') {
-          const stack = thrown instanceof Error ? thrown.stack : undefined;
           log.error('api.failed', {
             method: request.method,
             url: request.url,
             reason: error.message,
-            stack,
+            stack: stackOf(thrown),
           });
         }
         return refuse(request, reply, error);

@@ -68,7 +68,8 @@ export function readChain(pair: KeyPair, source: string, now: number): Chain {
   const keyText = String(key.export({ type: 'pkcs8', format: 'pem' }));
   try {
     // As strict as HAProxy on Debian.
-    createSecureContext({ cert, key: keyText, ciphers: 'DEFAULT:@SECLEVEL=2' });
+    // Without `ca`, Node would load all public authorities and keep them in memory.
+    createSecureContext({ ca: [], cert, key: keyText, ciphers: 'DEFAULT:@SECLEVEL=2' });
   } catch (error) {
     throw refusal(
       `TLS does not accept the certificate: ${messageOf(error).split('::').at(-1)}`,

@@ -1,12 +1,12 @@
 /** Measures this process, and gives its unused memory back to the host. */
 import { readdir } from 'node:fs/promises';
-import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { Metrics } from '../core/metrics.ts';
 
 export interface ProcessMemory {
   residentBytes(): number;
-  /** The objects of JavaScript, including those that are not collected yet. */
+  /** The objects of JavaScript that a collection must look at. Young ones do not count: most are garbage. */
   heapBytes(): number;
   /** Processor time of all threads since the process started. */
   usedMs(): number;
@@ -19,7 +19,10 @@ export interface ProcessMemory {
 
 export const processMemory: ProcessMemory = {
   residentBytes: () => process.memoryUsage.rss(),
-  heapBytes: () => getHeapStatistics().used_heap_size,
+  heapBytes: () =>
+    getHeapSpaceStatistics()
+      .filter(({ space_name }) => !space_name.startsWith('new_'))
+      .reduce((sum, { space_used_size }) => sum + space_used_size, 0),
   usedMs: () => {
     const { user, system } = process.cpuUsage();
     return (user + system) / 1_000;
@@ -28,18 +31,23 @@ export const processMemory: ProcessMemory = {
     // V8 offers this function, with an option that keeps no page. It needs no flag at the start.
     setFlagsFromString('--expose-gc');
     const collect = runInNewContext('gc') as (how: object) => void;
+    // Most compiled code ran only at the start. V8 drops all of it, and compiles again what runs again.
+    setFlagsFromString('--stress-flush-code --flush-baseline-code');
+    collect({ type: 'major', execution: 'sync', flavor: 'last-resort' });
+    setFlagsFromString('--no-stress-flush-code');
+    // The second round gives back the pages that the first one has emptied.
     collect({ type: 'major', execution: 'sync', flavor: 'last-resort' });
   },
 };
 
-/** Switches V8's two optimising compilers on or off. They cost memory once they have run. */
+/** Switches V8's three compilers for machine code on or off. They cost memory once they have run. */
 export function setOptimizing(isOn: boolean): void {
-  setFlagsFromString(isOn ? '--maglev --turbofan' : '--no-maglev --no-turbofan');
+  setFlagsFromString(isOn ? '--sparkplug --maglev --turbofan' : '--no-sparkplug --no-maglev --no-turbofan');
 }
 
 /** By itself V8 lets a heap grow to several times what it holds before it collects the garbage. */
 export function limitHeapGrowth(): void {
-  setFlagsFromString('--heap-growing-percent=50');
+  setFlagsFromString('--heap-growing-percent=30');
 }
 
 /** Metrics of this process, read only when Prometheus asks. */

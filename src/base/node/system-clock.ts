@@ -4,13 +4,15 @@ import type { Clock } from '../clock.ts';
 /** With a longer time Node waits only 1 ms, and prints a warning across the screen. */
 const timerMaxMs = 2 ** 31 - 1;
 
+/** So 0 is long ago. It does not depend on the time of day, so the hosts of a cluster have different beats. */
+const startMs = 1e12;
+
 const timerMs = (ms: number): number => Math.min(Math.max(0, ms), timerMaxMs);
 
 /** A timer of more than 24 days ends after 24 days, so callers must check the time again. */
 export const systemClock: Clock = {
   now: () => Date.now(),
-  // Counts from long before the process started, so that 0 is long ago.
-  monotonic: () => Math.floor(performance.timeOrigin + performance.now()),
+  monotonic: () => Math.floor(startMs + performance.now()),
   after(ms, run) {
     const timer = setTimeout(run, timerMs(ms));
     return { cancel: () => clearTimeout(timer) };

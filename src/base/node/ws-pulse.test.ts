@@ -66,6 +66,25 @@ test('pings of the peer are as good as answers, and so the socket lives', async 
   expect(ended).toBe(false);
 });
 
+test.each([
+  ['both ends talk', true, 0],
+  ['only the peer talks, which must hear of this end', false, 2],
+])('pings when %s', async (_, sends, expected) => {
+  const { socket, clock } = await connected({ answers: false });
+  const messages = socket.messages[Symbol.asyncIterator]();
+  let pings = 0;
+  peer.on('ping', () => pings++);
+  for (let i = 0; i < 5; i++) {
+    peer.send('here');
+    await messages.next();
+    if (sends) await socket.send('here too');
+    await clock.advance(2_000);
+  }
+  socket.close();
+  await socket.closed;
+  expect(pings).toBe(expected);
+});
+
 test('an end that does not read does not judge its peer', async () => {
   const { socket, clock } = await connected({ answers: false });
   for (let i = 0; i < 200; i++) peer.send('x'.repeat(4_096));

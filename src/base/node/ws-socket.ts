@@ -10,7 +10,7 @@ import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { WebSocket, WebSocketServer } from 'ws';
 import { tlsConnection } from '../certificates.ts';
-import type { Clock, Timer } from '../clock.ts';
+import { type Clock, type Timer, toNextBeat } from '../clock.ts';
 import { connectionError } from '../connection-error.ts';
 import { errorFromBody, SkepError } from '../core/errors.ts';
 import type { Dial, Socket, SocketEnd } from '../socket.ts';
@@ -47,6 +47,7 @@ export function wrapWebSocket(ws: WebSocket, clock: Clock = systemClock, stream?
     send(data) {
       return new Promise((resolve, reject) => {
         gather();
+        watch.sent();
         ws.send(data, { binary: typeof data !== 'string' }, (error) => {
           if (!error) return resolve();
           reject(new SkepError('Unavailable', 'the connection has ended', { cause: error }));
@@ -147,6 +148,8 @@ function createInbox(ws: WebSocket): Inbox {
 
 interface Watch {
   readonly ping: Socket['ping'];
+  /** This end has sent a message. */
+  sent(): void;
   /** The socket has ended. */
   stop(): void;
 }
@@ -154,6 +157,7 @@ interface Watch {
 /** Sends pings to the peer, and ends the socket when nothing comes back. */
 function watchPeer(ws: WebSocket, clock: Clock, isPaused: () => boolean): Watch {
   let heardAt = clock.monotonic();
+  let sentAt = 0;
   let asking: ((isHeard: boolean) => void)[] = [];
   const answer = (isHeard: boolean): void => {
     const answered = asking;
@@ -172,8 +176,10 @@ function watchPeer(ws: WebSocket, clock: Clock, isPaused: () => boolean): Watch 
       ws.terminate();
       return;
     }
-    if (ws.readyState === WebSocket.OPEN) ws.ping();
-    timer = clock.after(pingEveryMs, beat);
+    // While messages go both ways, both ends have their sign of life.
+    const isTalking = !isPaused() && clock.monotonic() - Math.min(heardAt, sentAt) < pingEveryMs / 2;
+    if (ws.readyState === WebSocket.OPEN && !isTalking) ws.ping();
+    timer = clock.after(toNextBeat(clock, pingEveryMs), beat);
   };
   timer = clock.after(pingEveryMs, beat);
   return {
@@ -183,6 +189,9 @@ function watchPeer(ws: WebSocket, clock: Clock, isPaused: () => boolean): Watch 
       if (isPaused()) return true;
       ws.ping();
       return await new Promise<boolean>((resolve) => asking.push(resolve));
+    },
+    sent() {
+      sentAt = clock.monotonic();
     },
     stop() {
       timer?.cancel();

@@ -77,6 +77,8 @@ export function agentCommand(host: Host): Command {
     .action(async (flags: AgentFlags) => {
       // Loading the agent would start the optimising compilers. The agent switches them on when it gets busy.
       (await import('../../base/node/own-process.ts')).setOptimizing(false);
+      // zod would write and keep a program for each schema that it uses. That takes more memory than it saves time.
+      (await import('zod')).config({ jitless: true });
       const { runAgent } = await import('./agent.ts');
       host.setExit(await runAgent(flags.config, overridesOf(flags)));
     });

@@ -16,6 +16,7 @@ import { limitHeapGrowth, processMemory, readProcess, setOptimizing } from '../.
 import { pinoLog, standardError } from '../../base/node/pino-log.ts';
 import { systemClock } from '../../base/node/system-clock.ts';
 import { systemRng } from '../../base/node/system-rng.ts';
+import { stackOf } from '../../base/stack.ts';
 import { splitPort } from '../../model/address.ts';
 import type { ExplainSink } from '../../scheduler/decision-trace.ts';
 import { preparePki } from '../../server/certificates.ts';
@@ -89,7 +90,7 @@ function fail(error: unknown, log: Log | undefined): number {
   log?.error('agent.failed', { reason: messageOf(error), code: known?.code });
   process.stderr.write(`skep agent: ${messageOf(error)}\n`);
   if (known?.hint !== undefined) process.stderr.write(`  ${known.hint}\n`);
-  if (known === undefined && error instanceof Error) process.stderr.write(`${error.stack}\n`);
+  if (known === undefined && error instanceof Error) process.stderr.write(`${stackOf(error)}\n`);
   // After status 2, systemd does not start the agent again, because only an operator can fix the problem.
   return known?.code === 'InvalidConfig' && !isShortage(error) ? 2 : 1;
 }

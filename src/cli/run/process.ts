@@ -1,14 +1,16 @@
 /**
  * Keeps the agent's process alive on a busy host: its priority, errors that nobody caught, stalls, and unused memory.
  */
+
 import { writeFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
-import { type Clock, pause } from '../../base/clock.ts';
+import { type Clock, pause, toNextBeat } from '../../base/clock.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import type { ProcessMemory } from '../../base/node/own-process.ts';
 import { favourProcess } from '../../base/processor-share.ts';
+import { stackOf } from '../../base/stack.ts';
 
 const niceness = -10;
 /** As in the systemd unit: the kernel kills this process nearly last when memory runs out. */
@@ -41,7 +43,7 @@ export function raisePriority(log: Log): void {
 export function outliveSystemErrors(log: Log): void {
   process.on('uncaughtException', (error: unknown) => {
     const code = errnoOf(error);
-    const stack = error instanceof Error ? error.stack : undefined;
+    const stack = stackOf(error);
     if (code !== undefined) return log.error('agent.uncaught', { code, reason: messageOf(error), stack });
     log.error('agent.crashed', { reason: messageOf(error), stack });
     process.exit(1);
@@ -51,20 +53,19 @@ export function outliveSystemErrors(log: Log): void {
 // Logs when this process got no CPU time. For the cluster, a host that starves its agent looks like a lost host. The
 // log must show which it was.
 
-const everyMs = 1_000;
+const everyMs = 2_000;
 const warnAboveMs = 1_000;
 
-/** Checks once a second until the signal aborts. `ownMs` is how much of the gap this process used itself. */
+/** Checks every two seconds until the signal aborts. `ownMs` is how much of the gap this process used itself. */
 export async function watchStalls(clock: Clock, log: Log, signal: AbortSignal): Promise<void> {
-  let before = clock.monotonic();
   let usedBefore = usedMs();
   while (!signal.aborted) {
-    await pause(clock, everyMs, signal);
-    const now = clock.monotonic();
+    const waitMs = toNextBeat(clock, everyMs);
+    const dueAt = clock.monotonic() + waitMs;
+    await pause(clock, waitMs, signal);
     const used = usedMs();
-    const lateMs = now - before - everyMs;
+    const lateMs = clock.monotonic() - dueAt;
     if (lateMs > warnAboveMs) log.warn('agent.stalled', { lateMs, ownMs: used - usedBefore });
-    before = now;
     usedBefore = used;
   }
 }
@@ -102,7 +103,7 @@ const restingShare = 0.05;
 /** With a larger heap the collection would block the process for longer than a client should wait. */
 const heapBytesMax = 64 * 2 ** 20;
 /** How much the process must have grown since the last time. */
-const growthBytes = 12 * 2 ** 20;
+const growthBytes = 8 * 2 ** 20;
 const againAfterMs = 10 * 60_000;
 
 interface IdleMemoryOptions {

@@ -75,6 +75,8 @@ export class HostNames implements Names {
   #writing: Promise<void> = Promise.resolve();
   /** The files of the name servers were right for this range. They are read again at `until`. */
   #well = { range: '', until: 0 };
+  /** The place of the server that was asked last. */
+  #asked = 0;
   #diskFailure: string | undefined;
   #troubles: readonly HostTrouble[] = [];
   #changed: () => void = () => undefined;
@@ -91,7 +93,7 @@ export class HostNames implements Names {
       const server = make({ which, conf, steer: { script: options.steer, folder }, clock, signal });
       return { which, conf, server, misses: 0, waitUntil: 0, failure: undefined };
     });
-    const times = { everyMs: lookMs, debounceMs: 0, maxDelayMs: 0 };
+    const times = { everyMs: lookMs, isOnBeat: true, debounceMs: 0, maxDelayMs: 0 };
     this.#loop = startLoop({
       name: 'names',
       clock,
@@ -159,11 +161,12 @@ export class HostNames implements Names {
     this.#report();
   }
 
-  /** While all is well, it is enough to ask the servers. */
+  /** While all is well, it is enough to ask the servers in turn. Each stands in for the other. */
   async #isWell(range: string): Promise<boolean> {
     const { range: before, until } = this.#well;
     if (range !== before || this.#options.clock.monotonic() >= until) return false;
-    return (await Promise.all(nameServers(range).map((address) => this.#answers(address)))).every(Boolean);
+    this.#asked = 1 - this.#asked;
+    return await this.#answers(nameServers(range)[this.#asked] ?? '');
   }
 
   async #lookAfterAll(range: string): Promise<void> {

@@ -21,3 +21,32 @@ test('a master that is silent after a reload has not ended', async ({ signal }) 
   }
   expect(await haproxy.pids('master')).toEqual([7]);
 });
+
+test('the master is asked for the figures only while there are several workers, or a new one', async ({
+  signal,
+}) => {
+  const folder = mkdtempSync(join(tmpdir(), 'skep-haproxy-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const haproxy = new HaproxyProcess({ folder, unit: undefined, clock: systemClock, signal });
+  let workers = [8];
+  let asked = 0;
+  const master = (): string => {
+    asked += 1;
+    return workers.map((pid) => `${pid} worker\n`).join('');
+  };
+  for (const [name, answer] of Object.entries({ master, worker: () => `Pid: ${workers[0]}\n` })) {
+    const server = createServer((socket) => socket.once('data', () => socket.end(answer())));
+    onTestFinished(() => void server.close());
+    await once(server.listen(join(folder, `${name}.sock`)), 'listening');
+  }
+  const look = async (now: number[]): Promise<[number[], boolean]> => {
+    [workers, asked] = [now, 0];
+    return [[...(await haproxy.allStats()).keys()], asked > 0];
+  };
+  expect(await look([8])).toEqual([[8], true]);
+  expect(await look([8])).toEqual([[8], false]);
+  expect(await look([9, 8])).toEqual([[9, 8], true]);
+  expect(await look([9, 8])).toEqual([[9, 8], true]);
+  expect(await look([9])).toEqual([[9], true]);
+  expect(await look([9])).toEqual([[9], false]);
+});

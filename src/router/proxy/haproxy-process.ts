@@ -33,6 +33,8 @@ const commandsPerLine = 12;
 
 export class HaproxyProcess {
   readonly #options: ProcessOptions;
+  /** The worker that was the only one at the last look. */
+  #only: number | undefined;
 
   constructor(options: ProcessOptions) {
     this.#options = options;
@@ -47,9 +49,9 @@ export class HaproxyProcess {
   async worker(): Promise<Worker | undefined> {
     const info = await this.#ask('worker', 'show info');
     if (info === undefined) return undefined;
-    const pid = /^Pid: (\d+)/m.exec(info)?.[1];
+    const pid = pidIn(info);
     if (pid === undefined) throw new Error('HAProxy does not answer');
-    return { pid: Number(pid), mark: /^description: (\S+)/im.exec(info)?.[1] ?? '' };
+    return { pid, mark: /^description: (\S+)/im.exec(info)?.[1] ?? '' };
   }
 
   async stats(): Promise<Stats> {
@@ -58,8 +60,14 @@ export class HaproxyProcess {
 
   /** By pid, also of the processes that only finish their requests. */
   async allStats(): Promise<Map<number, Stats>> {
+    // While the only worker stays the same, no other one has started. Then the master need not be asked.
+    const only = this.#only;
+    const said = only === undefined ? '' : await this.tell(['show info', 'show stat']).catch(() => '');
+    if (only !== undefined && pidIn(said) === only) return new Map([[only, readStats(said)]]);
+    const pids = await this.pids('worker');
+    this.#only = pids.length === 1 ? pids[0] : undefined;
     const all = new Map<number, Stats>();
-    for (const pid of await this.pids('worker')) all.set(pid, readStats(await this.tell(['show stat'], pid)));
+    for (const pid of pids) all.set(pid, readStats(await this.tell(['show stat'], pid)));
     return all;
   }
 
@@ -169,4 +177,9 @@ export class HaproxyProcess {
       socket.write(whom === 'master' ? `${line};quit\n` : `${line}\n`);
     });
   }
+}
+
+function pidIn(info: string): number | undefined {
+  const pid = /^Pid: (\d+)/m.exec(info)?.[1];
+  return pid === undefined ? undefined : Number(pid);
 }

@@ -130,6 +130,7 @@ export class HostProxy implements Edge, ProxyState {
       const common = {
         ...this.#options,
         signal: AbortSignal.any([this.#options.signal, end.signal]),
+        isOnBeat: true,
         debounceMs: 5,
         maxDelayMs: 50,
       };

@@ -2,7 +2,7 @@
  * One watch on one member, until it breaks. It joins the parts of a large transaction. When the member is silent, the
  * watch asks for an answer, because a dead connection must not look like a quiet cluster.
  */
-import type { Clock, Timer } from '../../base/clock.ts';
+import { type Clock, type Timer, toNextBeat } from '../../base/clock.ts';
 import { root } from '../core/keys.ts';
 import type { Change } from '../core/records.ts';
 import type { Endpoint } from './etcd-connections.ts';
@@ -11,8 +11,8 @@ import { openStream, type Stream } from './grpc.ts';
 import { prefixEnd } from './range-wire.ts';
 import { decodeWatch, encodeWatch, type WatchAnswer, type WatchQuestion } from './watch-wire.ts';
 
-/** After this much silence the watch asks the member for an answer. */
-const probeAfterMs = 2_000;
+/** How often the watch asks the member for an answer. */
+const probeEveryMs = 2_000;
 /** After this much silence the watch is given up. */
 const silentMs = 4_000;
 /**
@@ -123,21 +123,20 @@ class Liveness {
     this.#clock = request.clock;
     this.#stream = stream;
     this.#heardAt = this.#clock.monotonic();
-    this.#dueAt = this.#heardAt + probeAfterMs;
     const tick = (): void => {
       const now = this.#clock.monotonic();
       this.#heardAt = Math.min(now, this.#heardAt + Math.max(0, now - this.#dueAt));
       const silence = now - this.#heardAt;
-      if (silence >= (this.#catchesUp ? catchUpMs : silentMs)) {
-        reject(lateFailure(`watch on ${request.endpoint.address}`, silence, 'lost'));
-        return;
-      }
-      if (silence >= probeAfterMs) this.#probe();
-      const waitMs = Math.max(askAgainMs, probeAfterMs - silence);
+      const leftMs = (this.#catchesUp ? catchUpMs : silentMs) - silence;
+      if (leftMs <= 0) return reject(lateFailure(`watch on ${request.endpoint.address}`, silence, 'lost'));
+      this.#probe();
+      const isLate = silence > probeEveryMs + askAgainMs;
+      const waitMs = Math.min(leftMs, isLate ? askAgainMs : toNextBeat(this.#clock, probeEveryMs));
       this.#dueAt = now + waitMs;
       this.#timer = this.#clock.after(waitMs, tick);
     };
-    this.#timer = this.#clock.after(probeAfterMs, tick);
+    this.#dueAt = this.#heardAt + probeEveryMs;
+    this.#timer = this.#clock.after(probeEveryMs, tick);
   }
 
   /** @param created the watch was accepted; a member without missed changes answers the next question at once */

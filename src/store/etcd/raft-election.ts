@@ -6,7 +6,7 @@
  * There is one exception. If the agent of Raft's leader is dead but its etcd still runs, the record expires. Then any
  * other server with a voting member takes it, until Raft's leader has an agent again.
  */
-import { type Clock, pause } from '../../base/clock.ts';
+import { type Clock, pause, toNextBeat } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { Election } from '../election.ts';
@@ -38,7 +38,8 @@ function pollWaits({ clock, watch }: RaftElectionOptions, longMs: number, until:
   let stirred = new AbortController();
   watch?.(() => stirred.abort(), until);
   return async (signal) => {
-    const isQuiet = await pause(clock, waitMs, AbortSignal.any([signal, stirred.signal]));
+    const ms = waitMs < longMs ? waitMs : toNextBeat(clock, longMs);
+    const isQuiet = await pause(clock, ms, AbortSignal.any([signal, stirred.signal]));
     waitMs = isQuiet ? Math.min(2 * waitMs, longMs) : shortMs;
     if (isQuiet) return;
     await pause(clock, shortMs, signal);

@@ -3,7 +3,7 @@
  * when it dies. When the signal aborts, only the supervision ends and etcd keeps running. `stop` ends etcd.
  */
 import { resolve } from 'node:path';
-import { type Clock, pause } from '../../base/clock.ts';
+import { type Clock, pause, toNextBeat } from '../../base/clock.ts';
 import { backoffMs } from '../../base/core/backoff.ts';
 import { isShortage } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -334,7 +334,7 @@ class Supervision implements EtcdSupervisor {
           rotateAt = clock.monotonic() + rotateEveryMs;
           await this.#rotate();
         }
-        await pause(clock, this.#health.state === 'running' ? servingProbeMs : 50, signal);
+        await pause(clock, this.#health.state === 'running' ? toNextBeat(clock, servingProbeMs) : 50, signal);
       }
     } finally {
       if (shared === undefined) status.close();
@@ -359,7 +359,7 @@ class Supervision implements EtcdSupervisor {
     let next: EtcdHealth;
     try {
       // An older answer says nothing about a process that is starting.
-      const maxAgeMs = this.#health.state === 'running' ? servingProbeMs : 0;
+      const maxAgeMs = this.#health.state === 'running' ? defaults.raftStatusAgeMs : 0;
       const { leaderId } = await status.read(signal, maxAgeMs);
       if (leaderId !== '0' && !this.#hasServed) {
         await markServed(this.#options.dataDir);

@@ -1,8 +1,10 @@
 /** The process under the terminal UI: its signals, its end, and the records of crashes. */
+
 import { spawn } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { stackOf } from '../../base/stack.ts';
 import type { Keeper } from './keeper.ts';
 import type { Environment } from './profile.ts';
 
@@ -57,7 +59,7 @@ export function processHost({ env, now, keeper }: ProcessHostOptions): TerminalH
     holds: (held) => (held ? keeper.holds() : keeper.released()),
     recordCrash(error) {
       const name = `crash-${new Date(now()).toISOString().replace(/[:.]/g, '-')}-${process.pid}.txt`;
-      const text = `${error instanceof Error ? (error.stack ?? error.message) : String(error)}\n`;
+      const text = `${stackOf(error) ?? String(error)}\n`;
       return (
         record(join(stateFolder(env), name), text) ??
         record(join(tmpdir(), `skep-${name}`), text) ??
