@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -18,8 +18,13 @@ test('a stack of the built program names the file and line of the source, if the
   const print = `console.log((await import('${pathToFileURL(outfile).href}')).error.stack)`;
   const stack = execFileSync(process.execPath, ['--input-type=module', '-e', print], { env: {} }).toString();
   const error = Object.assign(new Error(), { stack });
-  expect(stackOf(error)).toMatch(/^Error: broken\n +at src\/fault\.ts:3\n/);
-  rmSync(`${outfile}.map`);
+  const resolved = /^Error: broken\n +at src\/fault\.ts:3\n/;
+  renameSync(`${outfile}.map`, `${outfile}.away`);
   expect(stackOf(error)).toMatch(/at file:.*part\.mjs:1:/);
+  renameSync(`${outfile}.away`, `${outfile}.map`);
+  expect(stackOf(error)).toMatch(resolved);
+  // The second time it needs no map.
+  rmSync(`${outfile}.map`);
+  expect(stackOf(error)).toMatch(resolved);
   expect(stackOf('text')).toBeUndefined();
 });

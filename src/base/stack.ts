@@ -6,16 +6,26 @@ import { readFileSync } from 'node:fs';
 import { SourceMap, type SourceMapPayload, type SourceOrigin } from 'node:module';
 
 const place = /(file:\/\/\S+\.mjs):(\d+):(\d+)/g;
+/** Reading a map takes a fifth of a second. An error that comes again and again must not cost that each time. */
+const known = new Map<string, string>();
+const knownMax = 1_000;
 
 /** Undefined: it is no error. A place stays as it is when its map cannot be read. */
 export function stackOf(error: unknown): string | undefined {
   if (!(error instanceof Error)) return undefined;
+  if (known.size > knownMax) known.clear();
   const maps = new Map<string, SourceMap | undefined>();
   return error.stack?.replace(place, (built, url: string, line: string, column: string) => {
+    const before = known.get(built);
+    if (before !== undefined) return before;
     if (!maps.has(url)) maps.set(url, mapOf(url));
-    const found: Partial<SourceOrigin> = maps.get(url)?.findOrigin(Number(line), Number(column)) ?? {};
-    if (found.fileName === undefined) return built;
-    return `${found.fileName.replace(/^.*?\b(?=(node_modules|src)\/)/, '')}:${found.lineNumber}`;
+    const map = maps.get(url);
+    if (map === undefined) return built;
+    const { fileName, lineNumber }: Partial<SourceOrigin> = map.findOrigin(Number(line), Number(column));
+    const file = fileName?.replace(/^.*?\b(?=(node_modules|src)\/)/, '');
+    const source = file === undefined ? built : `${file}:${lineNumber}`;
+    known.set(built, source);
+    return source;
   });
 }
 

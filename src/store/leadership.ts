@@ -178,9 +178,9 @@ function aborted(signal: AbortSignal): Promise<void> {
 }
 
 /**
- * Extends the lease at every third of its length, in whole seconds. Returns why the lease no longer holds. A late answer counts too, so
- * the next request does not cancel the one before. After a pause of this process the timers run before answers are
- * read, so silence counts only when it is found twice.
+ * Extends the lease at every third of its length, in whole seconds. Returns why the lease no longer holds. A late answer
+ * counts too, so the next request does not cancel the one before. After a pause of this process the timers run before
+ * answers are read, so silence counts only when it is found twice.
  */
 async function keepLease(
   claim: Claim,

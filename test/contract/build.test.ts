@@ -54,8 +54,9 @@ test.each([...verbs, 'events', 'version', 'agent', 'dev'])('finds the parts of %
 });
 
 test('leaves out what only an engine behind SSH would need', () => {
-  const parts = readdirSync(folder).filter((file) => file.endsWith('.mjs'));
+  const parts = readdirSync(folder).filter((file) => file.endsWith('.mjs.map'));
   const text = parts.map((file) => readFileSync(join(folder, file), 'utf8')).join('');
+  // The maps name the sources of each part.
   expect(text).toContain('docker-modem/lib/modem.js');
   expect(text).not.toContain('ssh2/lib');
 });

@@ -76,11 +76,8 @@ class Watch implements HostWatch {
       while (await patience.take(lookDeadlineMs)) this.#heed([slowDisk(dataDir, clock.monotonic() - since)]);
       if (signal.aborted) break;
       this.#heed(troublesOf(await looking));
-      await pause(
-        clock,
-        this.#troubles.length === 0 ? toNextBeat(clock, lookEveryMs) : troubledLookMs,
-        signal,
-      );
+      const waitMs = this.#troubles.length === 0 ? toNextBeat(clock, lookEveryMs) : troubledLookMs;
+      await pause(clock, waitMs, signal);
     }
     this.#free();
   }

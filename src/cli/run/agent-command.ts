@@ -77,7 +77,7 @@ export function agentCommand(host: Host): Command {
     .action(async (flags: AgentFlags) => {
       // Loading the agent would start the optimising compilers. The agent switches them on when it gets busy.
       (await import('../../base/node/own-process.ts')).setOptimizing(false);
-      // zod would write and keep a program for each schema that it uses. That takes more memory than it saves time.
+      // Otherwise zod generates code for each schema that it uses, which takes 1 MB.
       (await import('zod')).config({ jitless: true });
       const { runAgent } = await import('./agent.ts');
       host.setExit(await runAgent(flags.config, overridesOf(flags)));
