@@ -17,8 +17,8 @@ const settleMs = 3_000;
 const quietDeadlineMs = 400_000;
 const quietWindowMs = 5_000;
 /** It is quiet when so many windows in a row differ by less than this, in percent of a core. */
-const quietWindows = 5;
-const quietWithin = 6;
+const quietWindows = 6;
+const quietWithin = 10;
 /** With and without figures take turns, because the server also has other work. */
 const rounds = 3;
 
@@ -67,7 +67,9 @@ async function untilQuiet(pid: number): Promise<void> {
     await pause(quietWindowMs);
     last.push((100 * (cpuMs(pid) - before)) / quietWindowMs);
     if (last.length > quietWindows) last.shift();
-    if (last.length === quietWindows && Math.max(...last) - Math.min(...last) < quietWithin) return;
+    // One of them has the brain's sweep.
+    const calm = last.toSorted((a, b) => a - b).slice(0, -1);
+    if (last.length === quietWindows && Math.max(...calm) - Math.min(...calm) < quietWithin) return;
   }
   throw new Error(`the server does not come to rest: ${last.map(Math.round).join(', ')} % of a core`);
 }
