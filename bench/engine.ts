@@ -83,7 +83,11 @@ export const sleeper = {
 
 /** The same container that a cell asks for. Its log, open input and dropped rights cost the engine time, too. */
 function sleeperOptions(): unknown {
-  const lrp = desireLrp(desiredLrpSpecSchema.parse({ ...sleeper, guid: 'by-hand', instances: 1 }), 0, 'bench');
+  const lrp = desireLrp(
+    desiredLrpSpecSchema.parse({ ...sleeper, guid: 'by-hand', instances: 1 }),
+    0,
+    'bench',
+  );
   const owner = { clusterId: 'by-hand', cellId: 'by-hand' as CellId, address: '127.0.0.1' };
   const spec = lrpSpec(owner, lrp, { index: 0, instanceGuid: 'by-hand' }, []);
   const { name: _, ...options } = createOptions(spec, { cpus: 1, canLimitDisk: false });
