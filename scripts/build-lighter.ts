@@ -16,7 +16,7 @@ interface Patch {
 const patches: readonly Patch[] = [
   // Half of zod are its messages in fifty languages, of which English is set by zod itself.
   { file: 'zod/v4/locales/index.js', find: /^export \{ default as (?!en\b).*\n/gm, replace: '' },
-  // A schema takes 1 KB and never changes. Of our thousands, a third are the same few, such as `z.string().optional()`.
+  // A schema takes 1 KB and never changes. So equal ones, such as `z.string().optional()`, share one object.
   {
     file: 'zod/v4/classic/schemas.js',
     find: /^export function (string|number|boolean|int|optional|nullable|array)\((.*)\) \{$/gm,

@@ -67,7 +67,7 @@ async function untilQuiet(pid: number): Promise<void> {
     await pause(quietWindowMs);
     last.push((100 * (cpuMs(pid) - before)) / quietWindowMs);
     if (last.length > quietWindows) last.shift();
-    // One of them has the brain's sweep.
+    // The brain sweeps every 30 s, so the busiest window does not count.
     const calm = last.toSorted((a, b) => a - b).slice(0, -1);
     if (last.length === quietWindows && Math.max(...calm) - Math.min(...calm) < quietWithin) return;
   }

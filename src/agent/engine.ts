@@ -7,7 +7,7 @@ import { messageOf, SkepError } from '../base/core/errors.ts';
 import type { Log } from '../base/log.ts';
 import type { Runtime, RuntimeInfo } from './runtime.ts';
 
-/** An engine that ends is noticed at once, by its events. This finds one that hangs. */
+/** The stream of events shows at once when the engine ends. The probe finds an engine that hangs. */
 const probeMs = 20_000;
 const probeAwayMs = 5_000;
 /** This is long, because a host that starts many containers is slow. That is not a failure. */

@@ -128,7 +128,7 @@ function inTime(context: CellContext, method: CellRequestName, params: unknown):
   if (instanceReports.has(method)) {
     return within(clock, reportMs, late(reportMs), handle(context, method, params));
   }
-  // A thousand cells send 500 of these a second, and its calls to the store have their own deadlines.
+  // Heartbeats are many, so they get the cheaper deadline. Their calls to the store end by themselves.
   if (method === 'heartbeat')
     return within(clock, requestMs, late(requestMs), handle(context, method, params));
   return withDeadline(clock, requestMs, context.signal, late(requestMs), (signal) =>

@@ -56,7 +56,7 @@ export function nap(clock: Pick<Clock, 'after'>, signal: AbortSignal): Nap {
   };
 }
 
-/** A timer may end a moment early. It must not end again at the same beat. */
+/** A timer may fire so much too early. The next wait must then skip that beat. */
 const earlyMs = 5;
 
 /**

@@ -270,7 +270,7 @@ export class Placer {
     for (const observer of observers) observer.decided(decisions, committed);
   }
 
-  /** Reads the listed work from the state again, without what needs no place any more. */
+  /** Reads the listed work from the state again. Skips work that needs no place now. */
   async #stillWaiting(
     state: ClusterState,
     listed: readonly Work[],

@@ -79,7 +79,7 @@ export class TermWriter {
     const writes = new OneBehind();
     try {
       for (let from = 0; from < items.length; from += batchMax) {
-        // The last batch leaves only when this process rests.
+        // Let the event loop send the previous batch first.
         if (from > 0) await clock.sleep(0, signal);
         const batch = items.slice(from, from + batchMax);
         const mutations = batch.map(mutationOf);

@@ -31,7 +31,7 @@ export const processMemory: ProcessMemory = {
     // V8 offers this function, with an option that keeps no page. It needs no flag at the start.
     setFlagsFromString('--expose-gc');
     const collect = runInNewContext('gc') as (how: object) => void;
-    // Most compiled code ran only at the start. V8 drops all of it, and compiles again what runs again.
+    // Most compiled code ran only at the start. V8 drops all code, and compiles a function again at its next call.
     setFlagsFromString('--stress-flush-code --flush-baseline-code');
     collect({ type: 'major', execution: 'sync', flavor: 'last-resort' });
     setFlagsFromString('--no-stress-flush-code');

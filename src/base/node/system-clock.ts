@@ -4,7 +4,7 @@ import type { Clock } from '../clock.ts';
 /** With a longer time Node waits only 1 ms, and prints a warning across the screen. */
 const timerMaxMs = 2 ** 31 - 1;
 
-/** So 0 is long ago. It does not depend on the time of day, so the hosts of a cluster have different beats. */
+/** The monotonic clock starts here, so 0 is long ago. It ignores the time of day, so each host has its own beat. */
 const startMs = 1e12;
 
 const timerMs = (ms: number): number => Math.min(Math.max(0, ms), timerMaxMs);

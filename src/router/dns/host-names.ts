@@ -75,7 +75,7 @@ export class HostNames implements Names {
   #writing: Promise<void> = Promise.resolve();
   /** The files of the name servers were right for this range. They are read again at `until`. */
   #well = { range: '', until: 0 };
-  /** The place of the server that was asked last. */
+  /** Which of the two name servers the last pass asked: 0 or 1. */
   #asked = 0;
   #diskFailure: string | undefined;
   #troubles: readonly HostTrouble[] = [];
