@@ -156,8 +156,6 @@ export const defaults = {
   survivalPauseMs: 40,
   /** The pause while the server is busy. A pause that ends late shows that it is. */
   survivalBusyPauseMs: 1_000,
-  /** How many placements it tries in one step. */
-  survivalSliceWork: 100,
   txnMaxItems: 1_000,
   pageSize: 1_000,
   /**

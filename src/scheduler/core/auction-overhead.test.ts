@@ -17,7 +17,7 @@ import type { AuctionCell, LrpWork } from '../../model/auction.ts';
 import type { CellId } from '../../model/ids.ts';
 import { auction } from './auction.ts';
 import { lrpBase } from './explain-score.ts';
-import { afterPlacements, cellsById, withoutInstance } from './plan-cells.ts';
+import { withoutInstance, withWork } from './plan-cells.ts';
 import { added, createPool, reserve } from './pool.ts';
 import { createBalance } from './rebalance-measure.ts';
 import { diegoWeights } from './scoring.ts';
@@ -94,9 +94,8 @@ describe('beyond the auction', () => {
     expect(auctionCells(preempting)[0]?.evictable?.[0]?.resources.memoryMb).toBe(100);
   });
   test('a plan takes and gives it back', () => {
-    const cells = cellsById([proxied(1_000)]);
     const [work] = many(1, 96) as [LrpWork];
-    const after = afterPlacements(cells, [{ work, cellId: 'A' as CellId }]).get('A' as CellId) as AuctionCell;
+    const after = withWork(proxied(1_000), [work], 1);
     expect(after.used.memoryMb).toBe(100);
     expect(withoutInstance(after, work).used.memoryMb).toBe(0);
   });

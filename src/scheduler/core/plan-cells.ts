@@ -1,6 +1,6 @@
 /** Copies of cells as they would be after a placement or a departure, for plans. The given cells never change. */
 import type { ActualLrp, Refusal } from '../../model/actual-lrp.ts';
-import type { AuctionCell, LrpWork, Placement, Work } from '../../model/auction.ts';
+import type { AuctionCell, LrpWork, Work } from '../../model/auction.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { defaultBrainSettings } from '../../model/cell-spec.ts';
 import { addDevices } from '../../model/devices.ts';
@@ -27,25 +27,6 @@ export function cellsById(cells: readonly AuctionCell[]): Map<CellId, AuctionCel
 export function settledOptions(state: ClusterState): AuctionOptions {
   const settings = state.settings?.value ?? defaultBrainSettings;
   return auctionOptions({ ...settings, maxStarting: 0, maxStartingPerCell: 0 });
-}
-
-/** The cells after these placements. Cells without a placement stay the same objects. */
-export function afterPlacements(
-  cells: CellsById,
-  placements: readonly Placement[],
-): Map<CellId, AuctionCell> {
-  const byCell = new Map<CellId, Work[]>();
-  for (const { work, cellId } of placements) {
-    const here = byCell.get(cellId);
-    if (here === undefined) byCell.set(cellId, [work]);
-    else here.push(work);
-  }
-  const after = new Map(cells);
-  for (const [cellId, work] of byCell) {
-    const cell = cells.get(cellId);
-    if (cell !== undefined) after.set(cellId, withWork(cell, work, work.length));
-  }
-  return after;
 }
 
 /** The cell with this work on it. || @param starting how many of its containers are starting */

@@ -5,13 +5,11 @@
 
 import type { Refusal } from '../../model/actual-lrp.ts';
 import type { AuctionCell, LrpWork, Work } from '../../model/auction.ts';
-import { defaults } from '../../model/defaults.ts';
 import { wantedInstances } from '../../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { type AuctionOptions, auction } from './auction.ts';
-import { orderBatch } from './batch.ts';
-import { afterPlacements, cellsById, settledOptions, withoutPreemption } from './plan-cells.ts';
+import { type AuctionOptions, auctionSteps } from './auction.ts';
+import { settledOptions, withoutPreemption } from './plan-cells.ts';
 import { displacedBy } from './plan-work.ts';
 import { afterLoss } from './storage.ts';
 import { DisplacedSum, plainOutcome } from './survive-plain.ts';
@@ -113,7 +111,7 @@ function* playLoss(
     for (const item of displacedWork(input.state, cellId)) work.push(item);
     yield;
   }
-  const { unplaced, reasons } = yield* playSlices(cells, work, settledOptions(input.state));
+  const { unplaced, reasons } = yield* playAuction(cells, work, settledOptions(input.state));
   const count = [...unplaced.values()].reduce((sum, each) => sum + each, 0);
   return count === 0 ? undefined : { name, unplaced: count, reason: fewOf([...reasons].sort()) };
 }
@@ -122,7 +120,7 @@ function* playLoss(
 function* playStops(input: SurvivalInput, name: string): Generator<void, Pick<Loss, 'stops' | 'stopCount'>> {
   const { state } = input;
   const cells = (yield* input.cells()).filter(({ cellId }) => cellId !== name).map(withoutPreemption);
-  const { unplaced } = yield* playSlices(cells, displacedWork(state, name as CellId), settledOptions(state));
+  const { unplaced } = yield* playAuction(cells, displacedWork(state, name as CellId), settledOptions(state));
   const stops = [...unplaced].flatMap(([guid, count]) => {
     const lrp = state.desired.get(guid)?.value;
     return lrp !== undefined && count >= wantedInstances(lrp) ? [guid] : [];
@@ -141,27 +139,20 @@ function displacedWork(state: ClusterState, cellId: CellId): Work[] {
   return [...instances.map(({ work }) => afterLoss(state, work)), ...pendingTasks];
 }
 
-/** Plays one auction in parts, each on the cells as the last part left them. The result is the same. */
-function* playSlices(
+function* playAuction(
   cells: readonly AuctionCell[],
   work: readonly Work[],
   options: AuctionOptions,
 ): Generator<void, Outcome> {
-  const ordered = orderBatch(work);
-  let current = cellsById(cells);
+  const result = yield* auctionSteps(cells, work, options);
   const unplaced = new Map<ProcessGuid, number>();
   const reasons = new Set<string>();
-  for (let from = 0; from < ordered.length; from += defaults.survivalSliceWork) {
-    const slice = ordered.slice(from, from + defaults.survivalSliceWork);
-    const result = auction([...current.values()], slice, options);
-    current = afterPlacements(current, result.placements);
-    for (const { work: item, refusal } of result.unplaced) {
-      if (!isInstance(item)) continue;
-      unplaced.set(item.guid, (unplaced.get(item.guid) ?? 0) + 1);
-      reasons.add(shortText(refusal));
-    }
-    yield;
+  for (const { work: item, refusal } of result.unplaced) {
+    if (!isInstance(item)) continue;
+    unplaced.set(item.guid, (unplaced.get(item.guid) ?? 0) + 1);
+    reasons.add(shortText(refusal));
   }
+  yield;
   return { unplaced, reasons };
 }
 
