@@ -114,8 +114,8 @@ export class Figures {
     return this.#valid(cellId)?.host;
   }
 
-  /** The instance guids of containers that use nearly all the memory that they may have. */
-  *nearlyFull(): Generator<string> {
+  /** Containers that use nearly all the memory that they may have. */
+  *nearlyFull(): Generator<{ readonly cellId: CellId; readonly instanceGuid: string }> {
     for (const cellId of this.#reports.keys()) {
       const report = this.#valid(cellId);
       if (report === undefined) continue;
@@ -123,7 +123,7 @@ export class Figures {
       report.nearlyFull ??= of.filter(
         (_guid, place) => (memoryPercent[place] ?? 0) >= memoryWarnPercent * 10,
       );
-      yield* report.nearlyFull;
+      for (const instanceGuid of report.nearlyFull) yield { cellId, instanceGuid };
     }
   }
 

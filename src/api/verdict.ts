@@ -1,5 +1,5 @@
 /** Collects what the verdict on the cluster is about. Nothing here walks over all instances. */
-import type { CellId, InstanceGuid, Millis, ProcessGuid } from '../model/ids.ts';
+import type { CellId, Millis, ProcessGuid } from '../model/ids.ts';
 import { hasFailedLately } from '../model/task.ts';
 import { volumeText } from '../model/volume-use.ts';
 import { parseKey } from '../store/core/keys.ts';
@@ -69,8 +69,8 @@ export function verdict(context: ApiContext, state: ClusterState, now: Millis, k
 function lrpFacts({ figures }: ApiContext, state: ClusterState, now: Millis): VerdictFacts['lrps'] {
   const { down, shaken, starting } = state.lrpWatch.at(now);
   const full = new Set<ProcessGuid>();
-  for (const instanceGuid of figures?.nearlyFull() ?? []) {
-    const guid = state.byInstanceGuid.get(instanceGuid as InstanceGuid)?.guid;
+  for (const { cellId, instanceGuid } of figures?.nearlyFull() ?? []) {
+    const guid = state.claimOn(cellId, instanceGuid)?.guid;
     if (guid !== undefined) full.add(guid);
   }
   const first = shaken.first === undefined ? undefined : state.desired.get(shaken.first)?.value;

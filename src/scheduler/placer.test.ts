@@ -33,7 +33,7 @@ function scene(answer: (mutation: Mutation) => MutationOutcome) {
     rng: seededRng(2),
     writer,
     caughtUp: nothing,
-    rest: nothing,
+    signal,
     unheard: () => Promise.resolve(new Set()),
     observers: [],
   });

@@ -5,11 +5,12 @@
 
 import type { Clock } from '../base/clock.ts';
 import { type Rng, randomName } from '../base/core/rng.ts';
+import { inSlices } from '../base/slices.ts';
 import type { ClaimTerms } from '../model/actual-lrp.ts';
 import type { Eviction, LrpWork, Placement, Work } from '../model/auction.ts';
 import { type BrainSettings, defaultBrainSettings } from '../model/cell-spec.ts';
 import { defaults } from '../model/defaults.ts';
-import { type CellId, instanceName, type Millis } from '../model/ids.ts';
+import { type CellId, instanceName, type Millis, type ProcessGuid } from '../model/ids.ts';
 import type { Mutation } from '../store/core/records.ts';
 import { rolloutMark } from '../store/core/rollouts.ts';
 import type { ClusterState, Touched } from '../store/core/state.ts';
@@ -29,8 +30,8 @@ import {
 import { definitionOf, isLastTry, type Refused, refusedItem, worthWriting } from './core/refused.ts';
 import { homeEvents, oneForEachNewVolume, withVolumes } from './core/volume-claims.ts';
 import { isLrp, isSingle, type Waiting, waitingLrp, waitingTask } from './core/waiting.ts';
-import { OneBehind } from './one-behind.ts';
 import type { BrainObserver } from './ports.ts';
+import { RunningWrites } from './running-writes.ts';
 import type { TermWriter } from './term-writer.ts';
 
 interface Placed {
@@ -71,8 +72,8 @@ export interface PlacerOptions {
   readonly writer: TermWriter;
   /** Resolves when the server's copy has everything up to this revision. */
   readonly caughtUp: (revision: number) => Promise<void>;
-  /** Lets the server do other work. */
-  readonly rest: () => Promise<void>;
+  /** Aborts when the term ends. */
+  readonly signal: AbortSignal;
   /** Cells that are present, but that the leader does not hear now. They are used last. */
   readonly unheard: () => Promise<ReadonlySet<CellId>>;
   readonly observers: readonly BrainObserver[];
@@ -108,7 +109,7 @@ export class Placer {
 
   async add(work: readonly Work[]): Promise<void> {
     for (const [place, item] of work.entries()) {
-      if (place > 0 && place % workPerStep === 0) await this.#options.rest();
+      if (place > 0 && place % workPerStep === 0) await this.#rest();
       const key = workKey(item);
       this.#newWork ||= isNews(this.#waiting.get(key), item);
       this.#waiting.set(key, item);
@@ -148,7 +149,7 @@ export class Placer {
     try {
       const unheard = await this.#options.unheard();
       const terms: Terms = { sweep, counts, heed: lastResorts(state, now), unheard };
-      const work = await this.#inSteps(orderBatchSteps([...this.#waiting.values()], true));
+      const work = await this.#inSlices(orderBatchSteps([...this.#waiting.values()], true));
       await this.#placeAll(state, work, terms);
       this.#waiting = this.#left;
     } catch (error) {
@@ -168,7 +169,7 @@ export class Placer {
    */
   async #placeAll(state: ClusterState, work: readonly Work[], terms: Terms): Promise<void> {
     const { writer, caughtUp } = this.#options;
-    const writes = new OneBehind();
+    const writes = new RunningWrites(1);
     try {
       for (let from = 0; from < work.length; from += portionMax) {
         await this.#readCells(state);
@@ -186,22 +187,22 @@ export class Placer {
   }
 
   async #readCells(state: ClusterState): Promise<void> {
-    while (!this.#usage.read(state, cellsPerStep)) await this.#options.rest();
+    while (!this.#usage.read(state, cellsPerStep)) await this.#rest();
   }
 
   async #decide(state: ClusterState, listed: readonly Work[], terms: Terms): Promise<Decided> {
     const { observers } = this.#options;
     const { unheard } = terms;
-    const waiting = await this.#stillWaiting(state, listed, terms.heed);
+    const { waiting, several } = await this.#stillWaiting(state, listed, terms.heed);
     const explainMax = Math.max(0, ...observers.map((observer) => observer.explainMax));
     const steps = auctionSteps(this.#usage.cells(state), [...waiting.keys()], {
       ...auctionOptions(this.#settings),
       explainMax,
       unheard,
       isDistinct: true,
-      isSingle: (guid) => isSingle(state, guid),
+      isSingle: (guid) => !several.has(guid),
     });
-    const { placements, unplaced, evictions } = await this.#inSteps(steps);
+    const { placements, unplaced, evictions } = await this.#inSlices(steps);
     for (const observer of observers) observer.refused(unplaced);
     for (const { work } of unplaced) this.#keepListed(work);
     const placed = byCell(placements).map((placement) => ({
@@ -213,7 +214,7 @@ export class Placer {
       return item === undefined ? [] : [refusedItem(item, refusal, terms)].filter(worthWriting);
     });
     for (const [place, { waiting: item, placement }] of placed.entries()) {
-      if (place > 0 && place % workPerStep === 0) await this.#options.rest();
+      if (place > 0 && place % workPerStep === 0) await this.#rest();
       this.#usage.claim(placement.cellId, item.record.key, placement.work);
     }
     return { placed, evictions, refused, unheard };
@@ -224,12 +225,13 @@ export class Placer {
     this.#left.set(key, this.#waiting.get(key) ?? work);
   }
 
-  async #inSteps<T>(steps: Generator<void, T>): Promise<T> {
-    for (;;) {
-      const step = steps.next();
-      if (step.done === true) return step.value;
-      await this.#options.rest();
-    }
+  /** Lets the server do other work: heartbeats, answers, and the lease of this term. */
+  #rest(): Promise<void> {
+    return this.#options.clock.sleep(0, this.#options.signal);
+  }
+
+  #inSlices<T>(steps: Generator<void, T>): Promise<T> {
+    return inSlices(steps, this.#options.clock, this.#options.signal);
   }
 
   async #write(state: ClusterState, decided: Decided): Promise<void> {
@@ -270,19 +272,21 @@ export class Placer {
     for (const observer of observers) observer.decided(decisions, committed);
   }
 
-  /** Reads the listed work from the state again. Skips work that needs no place now. */
+  /** Reads the listed work from the state again. Skips work that needs no place now. `several`: LRPs with more records. */
   async #stillWaiting(
     state: ClusterState,
     listed: readonly Work[],
     heed: (work: LrpWork) => LrpWork,
-  ): Promise<Map<Work, Waiting>> {
+  ): Promise<{ waiting: Map<Work, Waiting>; several: Set<ProcessGuid> }> {
     const waiting = new Map<Work, Waiting>();
+    const several = new Set<ProcessGuid>();
     for (const [place, work] of listed.entries()) {
-      if (place > 0 && place % workPerStep === 0) await this.#options.rest();
+      if (place > 0 && place % workPerStep === 0) await this.#rest();
       const item = work.kind === 'lrp' ? waitingLrp(state, work, heed) : waitingTask(state, work);
       if (item !== undefined) waiting.set(item.work, item);
+      if (work.kind === 'lrp' && !isSingle(state, work.guid)) several.add(work.guid);
     }
-    return waiting;
+    return { waiting, several };
   }
 
   /**

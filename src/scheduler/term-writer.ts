@@ -11,7 +11,7 @@ import { domainKey, eventKey, eventPrefix, strayPrefix } from '../store/core/key
 import type { Fence, Mutation, Put } from '../store/core/records.ts';
 import { keepsStrays } from '../store/core/restore-plan.ts';
 import type { ClusterState } from '../store/core/state.ts';
-import { OneBehind } from './one-behind.ts';
+import { RunningWrites } from './running-writes.ts';
 
 export interface TermWriterOptions {
   readonly bbs: Bbs;
@@ -23,8 +23,9 @@ export interface TermWriterOptions {
   readonly signal: AbortSignal;
 }
 
-/** Writes in one call: as many as the store takes at once. */
-const batchMax = 4 * defaults.txnMaxItems;
+const batchMax = defaults.txnMaxItems;
+/** The store must have work while this server is busy with something else. */
+const batchesAtOnce = 6;
 /**
  * How many lines of one kind one `flush` may write. Otherwise the loss of many cells would push everything else out of
  * the journal.
@@ -67,7 +68,6 @@ export class TermWriter {
    * written. Throws `Fenced` and `Unavailable`.
    */
   async commit<T>(items: readonly T[], mutationOf: (item: T) => Mutation): Promise<T[]> {
-    const { clock, signal } = this.#options;
     const committed: T[] = [];
     const write = async (batch: readonly T[], mutations: readonly Mutation[]): Promise<void> => {
       (await this.#commit(mutations)).forEach((outcome, place) => {
@@ -76,11 +76,9 @@ export class TermWriter {
         committed.push(batch[place] as T);
       });
     };
-    const writes = new OneBehind();
+    const writes = new RunningWrites(batchesAtOnce);
     try {
       for (let from = 0; from < items.length; from += batchMax) {
-        // Let the event loop send the previous batch first.
-        if (from > 0) await clock.sleep(0, signal);
         const batch = items.slice(from, from + batchMax);
         const mutations = batch.map(mutationOf);
         await writes.begin(() => write(batch, mutations));

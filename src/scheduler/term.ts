@@ -19,7 +19,7 @@ import { addressMutation, addressSteps } from './core/addresses.ts';
 import { createAgenda } from './core/agenda.ts';
 import { autoRebalanceSteps } from './core/auto-rebalance.ts';
 import { cellEvents, type KnownCells, knownFromJournal, missingCells } from './core/cell-watch.ts';
-import { type ConvergeInput, type ConvergeResult, convergeSteps } from './core/converge.ts';
+import { convergeSteps } from './core/converge.ts';
 import { decisionEvents, event } from './core/journal.ts';
 import { decisionMutation } from './core/mutations.ts';
 import {
@@ -113,10 +113,9 @@ export class Term {
       signal,
     });
     const caughtUp = (revision: number): Promise<void> => this.#caughtUp(revision);
-    const rest = (): Promise<void> => this.#rest();
     const unheard = async (): Promise<ReadonlySet<CellId>> =>
       (await ear?.unheard(replica.state.cells.keys(), { signal })) ?? new Set();
-    this.placer = new Placer({ clock, rng, writer: this.#writer, caughtUp, rest, unheard, observers });
+    this.placer = new Placer({ clock, rng, writer: this.#writer, caughtUp, signal, unheard, observers });
   }
 
   /** When the brain must look again, even if nothing changes. */
@@ -285,19 +284,15 @@ export class Term {
   }
 
   async #converge(state: ClusterState): Promise<void> {
-    const { clock, rng, log, observers } = this.#options;
+    const { clock, rng, log, observers, routes, signal } = this.#options;
     for (let round = 0; round < roundsMax && !isEmpty(this.#scope); round++) {
       const scope = this.#scope;
       this.#looked = lookOf(scope, state, this.#looked);
       this.#scope = emptyScope();
       markScope(this.#reached, scope);
       const now = clock.now();
-      const { decisions, work, due } = await this.#decide({
-        state,
-        scope,
-        now,
-        routes: this.#options.routes?.inForce(),
-      });
+      const steps = convergeSteps({ state, scope, now, routes: routes?.inForce() });
+      const { decisions, work, due } = await inSlices(steps, clock, signal);
       await this.placer.add(work);
       for (const item of due) this.#agenda.add(item);
       if (decisions.length === 0) continue;
@@ -315,20 +310,6 @@ export class Term {
         for (const observer of observers) observer.decided(portion, committed);
         await this.#caughtUp();
       }
-    }
-  }
-
-  /** Lets the server do other work: heartbeats, answers, and the lease of this term. */
-  #rest(): Promise<void> {
-    return this.#options.clock.sleep(0, this.#options.signal);
-  }
-
-  async #decide(input: ConvergeInput): Promise<ConvergeResult> {
-    const steps = convergeSteps(input);
-    for (;;) {
-      const step = steps.next();
-      if (step.done === true) return step.value;
-      await this.#rest();
     }
   }
 }

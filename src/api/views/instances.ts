@@ -5,7 +5,7 @@
 
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { withPort } from '../../model/address.ts';
-import type { CellId, InstanceGuid, ProcessGuid } from '../../model/ids.ts';
+import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import type { RosterMember } from '../../model/roster.ts';
 import { isBound } from '../../model/trouble.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
@@ -143,9 +143,9 @@ export function instancesSource(context: SourceContext): ViewSource {
       const { cellId, instanceGuid } = instanceOf(state, key) ?? {};
       if (cellId !== undefined && instanceGuid !== undefined) yield { cellId, instanceGuid };
     },
-    *showing(state, _cellId, containers) {
+    *showing(state, cellId, containers) {
       for (const guid of containers) {
-        const ref = state.byInstanceGuid.get(guid as InstanceGuid);
+        const ref = state.claimOn(cellId, guid);
         if (ref !== undefined) yield keyOf(ref.guid, ref.index, ref.slot);
       }
     },

@@ -1,7 +1,7 @@
 /** The list of LRPs: how many instances are wanted, and how many there are. */
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { wantedInstances } from '../../model/desired-lrp.ts';
-import type { CellId, InstanceGuid, ProcessGuid } from '../../model/ids.ts';
+import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { isAsleep } from '../core/autoscale-text.ts';
 import { lrpHealth, type RowHealth } from '../core/row-health.ts';
@@ -126,9 +126,9 @@ export function lrpsSource(context: SourceContext): ViewSource {
         }
       }
     },
-    *showing(state, _cellId, containers) {
+    *showing(state, cellId, containers) {
       for (const guid of containers) {
-        const ref = state.byInstanceGuid.get(guid as InstanceGuid);
+        const ref = state.claimOn(cellId, guid);
         if (ref !== undefined) yield ref.guid;
       }
     },

@@ -107,7 +107,7 @@ const taskOf = (state: ClusterState, move: Move) =>
 const runningOn = (state: ClusterState, move: Move, cellId: CellId): number =>
   mounters(state, move).filter(
     ({ instance, cellId: at }) =>
-      at === cellId && instance && state.byInstanceGuid.get(instance.guid)?.record.value.state === 'RUNNING',
+      at === cellId && instance && state.claimOn(cellId, instance.guid)?.record.value.state === 'RUNNING',
   ).length;
 
 /** Tasks are never killed. The instances run on until the last task has ended. */

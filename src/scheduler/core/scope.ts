@@ -46,7 +46,8 @@ export function markScope(scope: Scope, { all, lrps }: Scope): void {
  * date.
  */
 export function markTouched(scope: Scope, touched: Touched, state: ClusterState): void {
-  if (touched.all) scope.all = true;
+  if (touched.all || isMost(scope, state)) scope.all = true;
+  if (scope.all) return;
   for (const [guid, indexes] of touched.lrps) addIndexes(scope.lrps, guid, indexes);
   for (const guid of touched.tasks) scope.tasks.add(guid);
   if (touched.tasks.size > 0) markPrepared(scope, touched, state);
@@ -59,6 +60,10 @@ export function markTouched(scope: Scope, touched: Touched, state: ClusterState)
   for (const cellId of turnsTouched(touched, state)) markCell(scope, cellId, state);
   if (state.everyCellLrps.size > 0) markEveryCell(scope, touched, state);
 }
+
+/** With so many marks, a look at everything costs less than more marks. */
+const isMost = ({ lrps }: Scope, { desired }: ClusterState): boolean =>
+  lrps.size > Math.max(10_000, desired.size / 4);
 
 /**
  * Marks LRPs that run on every cell when other cells may fit them: cells or neighbours changed, or a drain came further.

@@ -1,11 +1,11 @@
 /**
- * Indexes that say which instances and tasks each cell has, and where an instance guid is. They are updated record by
+ * Indexes that say which instances and tasks each cell has. They are updated record by
  * record, so that a change is cheap.
  */
 import type { ActualLrp } from '../../model/actual-lrp.ts';
-import type { CellId, InstanceGuid, TaskGuid } from '../../model/ids.ts';
+import type { CellId, TaskGuid } from '../../model/ids.ts';
 import type { Task } from '../../model/task.ts';
-import type { ActualPlace, ActualRef, ClusterState } from './state.ts';
+import type { ActualRef, ClusterState } from './state.ts';
 
 /** Whether instances or tasks are still a cell's, also one that is away. */
 export const holdsWork = (state: ClusterState, cellId: CellId): boolean =>
@@ -22,7 +22,18 @@ export class Claims {
   readonly byCell = new Map<CellId, Map<string, ActualRef>>();
   readonly tasksByCell = new Map<CellId, Set<TaskGuid>>();
   readonly failedByCell = new Map<CellId, Set<TaskGuid>>();
-  readonly byInstanceGuid = new Map<InstanceGuid, ActualRef>();
+  /** Made when somebody asks about a cell. One map of all instances took a tenth of the time of a mass start. */
+  readonly #byInstanceGuid = new Map<CellId, ReadonlyMap<string | undefined, ActualRef>>();
+
+  claimOn(cellId: CellId, instanceGuid: string): ActualRef | undefined {
+    const claims = this.byCell.get(cellId);
+    if (claims === undefined) return undefined;
+    const known =
+      this.#byInstanceGuid.get(cellId) ??
+      new Map([...claims.values()].map((ref) => [ref.record.value.instanceGuid, ref]));
+    this.#byInstanceGuid.set(cellId, known);
+    return known.get(instanceGuid);
+  }
 
   addActual(key: string, ref: ActualRef, lrp: ActualLrp): void {
     const cellId = claimant(lrp);
@@ -30,19 +41,16 @@ export class Claims {
     const claims = this.byCell.get(cellId);
     if (claims === undefined) this.byCell.set(cellId, new Map([[key, ref]]));
     else claims.set(key, ref);
-    if (lrp.instanceGuid !== undefined) this.byInstanceGuid.set(lrp.instanceGuid, ref);
+    this.#byInstanceGuid.delete(cellId);
   }
 
-  removeActual(key: string, place: ActualPlace, lrp: ActualLrp): void {
+  removeActual(key: string, lrp: ActualLrp): void {
     const cellId = claimant(lrp);
     if (cellId === undefined) return;
     const claims = this.byCell.get(cellId);
     claims?.delete(key);
     if (claims?.size === 0) this.byCell.delete(cellId);
-    if (lrp.instanceGuid === undefined) return;
-    // When an instance moves between slots, the new record is added before the old one is removed.
-    const known = this.byInstanceGuid.get(lrp.instanceGuid);
-    if (known !== undefined && isSamePlace(known, place)) this.byInstanceGuid.delete(lrp.instanceGuid);
+    this.#byInstanceGuid.delete(cellId);
   }
 
   addTask(guid: TaskGuid, task: Task): void {
@@ -87,8 +95,4 @@ export function taskHolder(task: Task): CellId | undefined {
 /** The cell that keeps the container of a failed task, for its log. */
 export function logKeeper({ state, failed, attempt, cellId }: Task): CellId | undefined {
   return state === 'COMPLETED' && failed && attempt !== undefined ? cellId : undefined;
-}
-
-function isSamePlace(a: ActualPlace, b: ActualPlace): boolean {
-  return a.guid === b.guid && a.index === b.index && a.slot === b.slot;
 }

@@ -125,13 +125,9 @@ describe('records', () => {
     expect(touched).toMatchObject({ all: true });
     expect(state.revision).toBe(99);
     expect([...state.desired.keys()]).toEqual([web]);
-    expect([
-      state.actual.size,
-      state.events.size,
-      state.claimsByCell.size,
-      state.byInstanceGuid.size,
-      state.corrupt.size,
-    ]).toEqual([0, 0, 0, 0, 0]);
+    expect([state.actual.size, state.events.size, state.claimsByCell.size, state.corrupt.size]).toEqual([
+      0, 0, 0, 0,
+    ]);
   });
   test('a snapshot that is read in steps leaves the old state whole until the last of them', () => {
     const state = new MutableState();
@@ -192,17 +188,17 @@ describe('claims', () => {
     const ref = { guid: web, index: 0, slot: 'ordinary', record };
     expect(record?.value.instanceGuid).toBe('one');
     expect(state.claimsByCell).toEqual(new Map([[cellA, new Map([[key, ref]])]]));
-    expect(state.byInstanceGuid).toEqual(new Map([['one', ref]]));
+    expect([state.claimOn(cellA, 'one'), state.claimOn(cellB, 'one')]).toEqual([ref, undefined]);
     const moved = apply(state, put(key, claimed(0, cellB, 'two', { state: 'RUNNING' })));
     expect(new Set(moved.assignments.keys())).toEqual(new Set([cellA, cellB]));
     expect([...state.claimsByCell.keys()]).toEqual([cellB]);
-    expect([...state.byInstanceGuid.keys()]).toEqual(['two']);
+    expect([state.claimOn(cellA, 'one'), state.claimOn(cellB, 'two')?.index]).toEqual([undefined, 0]);
     apply(state, put(key, claimed(0, cellB, 'two', { state: 'RUNNING', containerId: 'c' })));
-    const held = [state.claimsByCell.get(cellB)?.get(key), state.byInstanceGuid.get(guidOf('two'))];
+    const held = [state.claimsByCell.get(cellB)?.get(key), state.claimOn(cellB, 'two')];
     expect(held.map((one) => one?.record)).toEqual(Array(2).fill(state.actual.get(web)?.get(0)?.ordinary));
     expect(held[0]?.record.value.containerId).toBe('c');
     expect(new Set(apply(state, put(key, actual(0))).assignments.keys())).toEqual(new Set([cellB]));
-    expect([state.claimsByCell.size, state.byInstanceGuid.size]).toEqual([0, 0]);
+    expect(state.claimsByCell.size).toBe(0);
     expect(apply(state, put(key, actual(0, { crashCount: 1 }))).assignments.size).toBe(0);
   });
 
@@ -216,7 +212,7 @@ describe('claims', () => {
         gone(actualKey(web, 0)),
       ];
       apply(state, ...(order === 'put first' ? moves : moves.toReversed()));
-      expect(state.byInstanceGuid.get(guidOf('one'))).toMatchObject({ guid: web, index: 0, slot: 'suspect' });
+      expect(state.claimOn(cellA, 'one')).toMatchObject({ guid: web, index: 0, slot: 'suspect' });
       expect([...(state.claimsByCell.get(cellA)?.keys() ?? [])]).toEqual([actualKey(web, 0, 'suspect')]);
       const slots = state.actual.get(web)?.get(0);
       expect([slots?.ordinary, slots?.suspect?.value.instanceGuid]).toEqual([undefined, 'one']);
@@ -271,7 +267,7 @@ describe('corrupt records', () => {
     const touched = apply(state, put(key, text));
     expect(state.corrupt.get(key)).toContain(reason);
     expect(state.actual.get(web)?.has(0)).toBe(false);
-    expect([state.claimsByCell.size, state.byInstanceGuid.size]).toEqual([0, 0]);
+    expect(state.claimsByCell.size).toBe(0);
     expect(touched.lrps.get(web)).toEqual(new Set([0]));
     expect(new Set(touched.assignments.keys())).toEqual(new Set([cellA]));
     expect(state.actual.get(web)?.has(1)).toBe(true);
@@ -364,7 +360,7 @@ test('following changes gives what a snapshot of their result gives', () => {
 /** Everything that a state holds, for comparing. */
 function contentOf(state: MutableState): Record<string, unknown> {
   const { desired: d, actual: a, tasks, cells, domains, servers, leader, events, corrupt } = state;
-  const { claimsByCell, tasksByCell, byInstanceGuid } = state;
+  const { claimsByCell, tasksByCell } = state;
   return {
     d,
     a: slotsOf(a),
@@ -377,7 +373,11 @@ function contentOf(state: MutableState): Record<string, unknown> {
     corrupt,
     claimsByCell,
     tasksByCell,
-    byInstanceGuid,
+    found: [...claimsByCell].flatMap(([cellId, claims]) =>
+      [...claims.values()].filter(
+        (ref) => state.claimOn(cellId, ref.record.value.instanceGuid ?? '') === undefined,
+      ),
+    ),
   };
 }
 

@@ -11,7 +11,7 @@ import { defaults } from '../../model/defaults.ts';
 import type { Definition } from '../../model/definition.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { JournalEvent } from '../../model/event.ts';
-import type { CellId, InstanceGuid, ProcessGuid, TaskGuid } from '../../model/ids.ts';
+import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import type { Quorum } from '../../model/quorum.ts';
 import type { Rebalance } from '../../model/rebalance.ts';
 import type { Restored, StrayEnd, Strays } from '../../model/restored.ts';
@@ -112,8 +112,8 @@ export class MutableState implements ClusterState {
     return this.#claims.failedByCell;
   }
 
-  get byInstanceGuid(): ReadonlyMap<InstanceGuid, ActualRef> {
-    return this.#claims.byInstanceGuid;
+  claimOn(cellId: CellId, instanceGuid: string): ActualRef | undefined {
+    return this.#claims.claimOn(cellId, instanceGuid);
   }
 
   /** Replaces the whole state by a snapshot. */
@@ -314,7 +314,7 @@ export class MutableState implements ClusterState {
     if (before !== undefined) {
       const cellId = claimant(before.value);
       if (cellId !== undefined) touched.assignment(cellId, text);
-      if (!isSameClaim(before.value, record?.value)) this.#claims.removeActual(text, key, before.value);
+      if (!isSameClaim(before.value, record?.value)) this.#claims.removeActual(text, before.value);
     }
     if (record !== undefined) {
       const cellId = claimant(record.value);

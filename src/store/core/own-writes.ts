@@ -5,7 +5,7 @@
 import type { Mutation } from './records.ts';
 
 interface Own {
-  readonly value: string;
+  value: string;
   readonly noun: unknown;
 }
 
@@ -37,6 +37,8 @@ export class OwnWrites {
     const own = this.#byKey.get(key);
     if (own?.value !== value) return undefined;
     this.#byKey.delete(key);
+    // Tables that the map has outgrown still refer to the entry, and would keep its text until a full collection.
+    own.value = '';
     return own.noun;
   }
 }

@@ -11,7 +11,7 @@ import type { BrainSettings, CellSpec } from '../../model/cell-spec.ts';
 import type { Definition } from '../../model/definition.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { JournalEvent } from '../../model/event.ts';
-import type { CellId, InstanceGuid, ProcessGuid, TaskGuid } from '../../model/ids.ts';
+import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import type { Quorum } from '../../model/quorum.ts';
 import type { Rebalance } from '../../model/rebalance.ts';
 import type { Restored, StrayEnd, Strays } from '../../model/restored.ts';
@@ -109,7 +109,8 @@ export interface ClusterState {
   readonly tasksByCell: ReadonlyMap<CellId, ReadonlySet<TaskGuid>>;
   /** Failed tasks whose logs each cell keeps. */
   readonly failedByCell: ReadonlyMap<CellId, ReadonlySet<TaskGuid>>;
-  readonly byInstanceGuid: ReadonlyMap<InstanceGuid, ActualRef>;
+  /** The claim of a cell with this instance guid. */
+  claimOn(cellId: CellId, instanceGuid: string): ActualRef | undefined;
   readonly counts: ClusterCounts;
   readonly lrpWatch: LrpWatch;
   readonly order: ClusterOrder;

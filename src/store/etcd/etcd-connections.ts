@@ -10,7 +10,7 @@ import type { Rng } from '../../base/core/rng.ts';
 import { defaults } from '../../model/defaults.ts';
 import { type EtcdFailure, lateFailure, toFailure } from './etcd-errors.ts';
 import type { StoreCredentials, StoreMaterial } from './grpc.ts';
-import { type Connection, dial, isConnected, type Method, withLeader } from './grpc.ts';
+import { type Connection, callOnce, dial, isConnected, type Method } from './grpc.ts';
 
 /**
  * Each service has its own connection. On a shared one, a watch with 60,000 changes delayed the extension of the
@@ -150,17 +150,14 @@ export class EtcdConnections {
    * @param requestOf returns what to send at the first try, the second, …
    */
   unary<Request, Response>(
-    { path, encode, decode }: Method<Request, Response>,
+    method: Method<Request, Response>,
     requestOf: (tries: number) => Request,
     policy: CallPolicy,
   ): Promise<Response> {
     return this.call<Response>(policy, (endpoint, resolve, reject, tries) => {
       const connection = endpoint.connection(policy.service);
-      const answered = (error: Error | null, response?: Response): void =>
-        error === null ? resolve(response as Response) : reject(error);
-      const request = requestOf(tries);
-      const call = connection.makeUnaryRequest(path, encode, decode, request, withLeader(), {}, answered);
-      return { connection, cancel: () => call.cancel() };
+      const cancel = callOnce(connection, method, requestOf(tries), { resolve, reject });
+      return { connection, cancel };
     });
   }
 

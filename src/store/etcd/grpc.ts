@@ -78,6 +78,38 @@ export function withLeader(): Metadata {
   return metadata;
 }
 
+interface Caller<Response> {
+  resolve(response: Response): void;
+  reject(error: unknown): void;
+}
+
+const asItIs = (bytes: Buffer): Buffer => bytes;
+
+/**
+ * One request, one answer. Returns a function that cancels the call.
+ *
+ * Node frees an ended call only in a full garbage collection, with all that the call refers to. So gRPC gets only bytes,
+ * and the call lets go of its caller.
+ */
+export function callOnce<Request, Response>(
+  connection: Connection,
+  { path, encode, decode }: Method<Request, Response>,
+  request: Request,
+  caller: Caller<Response> | undefined,
+): () => void {
+  const answered = (error: Error | null, bytes?: Buffer): void => {
+    try {
+      if (error !== null) throw error;
+      caller?.resolve(decode(bytes as Buffer));
+    } catch (failure) {
+      caller?.reject(failure);
+    }
+    caller = undefined;
+  };
+  const call = connection.makeUnaryRequest(path, asItIs, asItIs, encode(request), withLeader(), {}, answered);
+  return () => call.cancel();
+}
+
 /** Opens a stream to a member. It ends when the member loses the majority, because its data could then be old. */
 export const openStream = <Request, Response>(
   connection: Connection,

@@ -1,5 +1,5 @@
 /** Writes and reads the messages of a watch as bytes. */
-import type { Change } from '../core/records.ts';
+import type { Change, StoredRecord } from '../core/records.ts';
 import { etcd } from './definitions.ts';
 import { endOfNested, Reader, readNumber, Writer } from './message.ts';
 
@@ -75,13 +75,29 @@ function readEvent(reader: Reader, end: number, into: Change[]): number {
   return record.revision;
 }
 
-const nothing = { key: '', value: '', revision: 0 };
+/**
+ * A class, because V8 learns from a snapshot that objects of one literal live long. It would then put every change
+ * into the old heap, where only a full collection frees it.
+ */
+class Read implements StoredRecord {
+  readonly key: string;
+  readonly value: string;
+  readonly revision: number;
+
+  constructor(key: string, value: string, revision: number) {
+    this.key = key;
+    this.value = value;
+    this.revision = revision;
+  }
+}
+
+const nothing = new Read('', '', 0);
 
 /**
  * Reads a KeyValue: its key, its value and the revision of the last write.
  * @param leased gets the key if it has a lease
  */
-export function readKeyValue(reader: Reader, end: number, leased?: Set<string>): typeof nothing {
+export function readKeyValue(reader: Reader, end: number, leased?: Set<string>): StoredRecord {
   let key = '';
   let value = '';
   let revision = 0;
@@ -95,5 +111,5 @@ export function readKeyValue(reader: Reader, end: number, leased?: Set<string>):
     else reader.skipType(tag & 7);
   }
   if (isLeased) leased?.add(key);
-  return { key, value, revision };
+  return new Read(key, value, revision);
 }
