@@ -19,6 +19,8 @@ import { type BenchOptions, type Measured, median } from './report.ts';
 export const ratioOf = { figure: 'rate_per_s', better: 'more' } as const;
 
 const count = 40;
+/** How many containers Docker's own API starts at a time. */
+const widths = [8, 16, 40];
 /** Part of the name of every container. */
 const name = `bench-${process.pid}`;
 
@@ -26,27 +28,28 @@ interface Contender {
   readonly who: string;
   up(): Promise<unknown>;
   down(): Promise<unknown>;
-  readonly rates: number[];
 }
 
 export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
-  const samples = quick ? 1 : 5;
+  const samples = quick ? 1 : 12;
   const bundle = await buildBundle();
   const cluster = await e2eCluster({ cells: 1, servers: 1, program: bundle.program });
   const events = await followEngine();
   const swarm = await swarmHere(say);
   try {
     const skep = await skepHere(cluster);
-    const docker = (quick ? [8] : [8, 16, 40]).map(byHand);
-    const all = [skep, ...docker, ...(swarm === undefined ? [] : [swarm])];
+    const turn = (one: Contender): Promise<number> => takeTurn(one, events, say);
+    const docker = byHand(quick ? 8 : await bestWidth(turn));
+    const rates = new Map([skep, docker, ...(swarm ? [swarm] : [])].map((one) => [one, [] as number[]]));
     for (let round = 0; round < samples; round++) {
-      // Each round begins with another one.
-      const first = round % all.length;
-      for (const one of [...all.slice(first), ...all.slice(0, first)]) await takeTurn(one, events, say);
+      // The speed of a machine drifts, so the two that are close follow each other, and take turns to begin.
+      const pair = round % 2 === 0 ? [skep, docker] : [docker, skep];
+      for (const one of swarm && round % 4 === 0 ? [...pair, swarm] : pair)
+        rates.get(one)?.push(await turn(one));
     }
-    const rateOf = ({ rates }: Contender) => ({ rate_per_s: median(rates) });
-    const best = { rate_per_s: Math.max(...docker.map(({ rates }) => median(rates))) };
-    return { ours: rateOf(skep), peers: { docker: best, ...(swarm && { swarm: rateOf(swarm) }) }, samples };
+    const rateOf = (one: Contender) => ({ rate_per_s: median(rates.get(one) ?? []) });
+    const peers = { docker: rateOf(docker), ...(swarm && { swarm: rateOf(swarm) }) };
+    return { ours: rateOf(skep), peers, samples };
   } finally {
     events.stop();
     if (swarm) await run('docker', ['swarm', 'leave', '--force'], { deadlineMs: 60_000 });
@@ -56,12 +59,24 @@ export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
   }
 }
 
-async function takeTurn(contender: Contender, events: EngineEvents, say: BenchOptions['say']): Promise<void> {
+/** The width is chosen in rounds that do not count. The best of three noisy results would be better than Docker is. */
+async function bestWidth(turn: (one: Contender) => Promise<number>): Promise<number> {
+  const sums = new Map(widths.map((width) => [width, 0]));
+  for (const width of [...widths, ...widths.toReversed()])
+    sums.set(width, (sums.get(width) ?? 0) + (await turn(byHand(width))));
+  return widths.reduce((best, width) => ((sums.get(width) ?? 0) > (sums.get(best) ?? 0) ? width : best));
+}
+
+/** Containers a second. */
+async function takeTurn(
+  contender: Contender,
+  events: EngineEvents,
+  say: BenchOptions['say'],
+): Promise<number> {
   const startedAt = performance.now();
   const [endedAt] = await Promise.all([events.until('start', name, count), contender.up()]);
   const seconds = (endedAt - startedAt) / 1_000;
   say(`${contender.who}: ${count} in ${seconds.toFixed(2)} s`);
-  contender.rates.push(count / seconds);
   // Nobody pays for what the one before has left.
   await contender.down();
   await eventually('the containers are gone', 120_000, async () => {
@@ -69,6 +84,7 @@ async function takeTurn(contender: Contender, events: EngineEvents, say: BenchOp
     const left = await containersNamed(name);
     if (left.length > 0) throw new Error(`${left.length} are left`);
   });
+  return count / seconds;
 }
 
 async function skepHere(cluster: E2eCluster): Promise<Contender> {
@@ -77,7 +93,7 @@ async function skepHere(cluster: E2eCluster): Promise<Contender> {
   await cluster.client().call('desireLrp', { body }, call());
   const scale = (instances: number) =>
     cluster.client().call('updateLrp', { params: { guid: name }, body: { instances } }, call());
-  return { who: 'skep', up: () => scale(count), down: () => scale(0), rates: [] };
+  return { who: 'skep', up: () => scale(count), down: () => scale(0) };
 }
 
 /** Docker's own API, `width` containers at a time. */
@@ -89,7 +105,7 @@ function byHand(width: number): Contender {
     };
     return Promise.all(Array.from({ length: width }, worker));
   };
-  return { who: `docker ×${width}`, up, down: () => removeNamed(name), rates: [] };
+  return { who: `docker ×${width}`, up, down: () => removeNamed(name) };
 }
 
 /** Undefined, with the reason, where Swarm cannot run or somebody uses it. */
@@ -114,6 +130,5 @@ async function swarmHere(say: BenchOptions['say']): Promise<Contender | undefine
     who: 'swarm',
     up: () => engine('POST', '/services/create', specOf(count)),
     down: () => engine('DELETE', `/services/${name}`),
-    rates: [],
   };
 }
