@@ -46,6 +46,12 @@ const patches: readonly Patch[] = [
     find: /^[\s\S]*^module\.exports = (AjvCompiler|SerializerSelector)$[\s\S]*$/m,
     replace: `module.exports = () => () => { throw new Error('${file} is not part of this build'); };\n`,
   })),
+  // It formats the options of every request to the engine, for a debug line that nobody reads.
+  {
+    file: 'docker-modem/lib/modem.js',
+    find: /^ +debug\('Sending: %s', util\.inspect\(options, \{[^}]*\}\)\);$/m,
+    replace: '',
+  },
   // For commands that are programs of their own; ours are not.
   {
     file: 'commander/lib/command.js',

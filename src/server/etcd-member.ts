@@ -91,7 +91,7 @@ async function ownMember(context: AgentContext, signal: AbortSignal): Promise<Ow
   const unending = new AbortController().signal;
   const status = memberStatus({ clientUrl, credentials, clock });
   const etcd = await startEtcd({ ...member, tls, credentials, status, clock, rng, log, signal: unending });
-  const bbs = etcdBbs({ endpoints: [clientUrl], credentials, clock, log, rng });
+  const bbs = etcdBbs({ endpoints: [clientUrl], credentials, isLocal: true, clock, log, rng });
   const members = etcdMembers({ clientUrl, credentials, status, clock });
   const statuses = memberStatuses(members, { clientUrl, status, bbs }, context);
   const read = (): Promise<MemberStatus> => status.read(signal);

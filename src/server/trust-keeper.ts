@@ -116,6 +116,7 @@ class TrustKeeper {
     const { store, storeAuthority } = certificates.host;
     if (store === undefined || storeAuthority === undefined) return;
     const { revoked, quorum } = replica.state;
+    if (revoked.size === 0 && this.#waitsSince === undefined) return;
     const now = clock.now();
     const { more, isWaiting } = refusalsDue({
       revoked: [...revoked.values()].map(({ value }) => value),

@@ -87,7 +87,7 @@ export async function untilBusy(
   clock: Clock,
   signal: AbortSignal,
 ): Promise<void> {
-  for (let before = memory.usedMs(); await pause(clock, busyForMs, signal); ) {
+  for (let before = memory.usedMs(); await pause(clock, toNextBeat(clock, busyForMs), signal); ) {
     const used = memory.usedMs();
     if (used - before > busyForMs * busyShare) return;
     before = used;

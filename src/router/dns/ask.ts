@@ -6,14 +6,26 @@ import { namePort } from '../core/names.ts';
 
 const timeoutMs = 500;
 
-/** The addresses of a name. Undefined: nobody answers. */
-export async function ask(server: string, host: string): Promise<readonly string[] | undefined> {
+/** A new resolver reads the settings of the host, which costs more than a question. */
+const resolvers = new Map<string, Resolver>();
+
+function resolverFor(server: string): Resolver {
   const resolver = new Resolver({ timeout: timeoutMs, tries: 1 });
   resolver.setServers([withPort(server, namePort)]);
+  resolvers.set(server, resolver);
+  return resolver;
+}
+
+/** The addresses of a name. Undefined: nobody answers. */
+export async function ask(server: string, host: string): Promise<readonly string[] | undefined> {
+  const resolver = resolvers.get(server) ?? resolverFor(server);
   try {
     return await resolver.resolve4(host);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    return code === 'ENOTFOUND' || code === 'ENODATA' ? [] : undefined;
+    if (code === 'ENOTFOUND' || code === 'ENODATA') return [];
+    // A resolver that got quick answers waits less, so the next question gets a new one.
+    resolvers.delete(server);
+    return undefined;
   }
 }

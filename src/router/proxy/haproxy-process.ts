@@ -35,6 +35,8 @@ export class HaproxyProcess {
   readonly #options: ProcessOptions;
   /** The worker that was the only one at the last look. */
   #only: number | undefined;
+  /** When that worker gave its figures last. */
+  #answeredAt = 0;
 
   constructor(options: ProcessOptions) {
     this.#options = options;
@@ -54,6 +56,12 @@ export class HaproxyProcess {
     return { pid, mark: /^description: (\S+)/im.exec(info)?.[1] ?? '' };
   }
 
+  /** Whether this worker is the only one, and has given its figures lately. */
+  hasAnswered(pid: number | undefined, withinMs: number): boolean {
+    const isFresh = this.#options.clock.monotonic() - this.#answeredAt < withinMs;
+    return isFresh && pid !== undefined && pid === this.#only;
+  }
+
   async stats(): Promise<Stats> {
     return readStats(await this.tell(['show stat']));
   }
@@ -63,7 +71,9 @@ export class HaproxyProcess {
     // While the only worker stays the same, no other one has started. Then the master need not be asked.
     const only = this.#only;
     const said = only === undefined ? '' : await this.tell(['show info', 'show stat']).catch(() => '');
-    if (only !== undefined && pidIn(said) === only) return new Map([[only, readStats(said)]]);
+    const isSame = only !== undefined && pidIn(said) === only;
+    this.#answeredAt = isSame ? this.#options.clock.monotonic() : 0;
+    if (isSame) return new Map([[only, readStats(said)]]);
     const pids = await this.pids('worker');
     this.#only = pids.length === 1 ? pids[0] : undefined;
     const all = new Map<number, Stats>();

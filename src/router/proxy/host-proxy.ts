@@ -99,11 +99,18 @@ export class HostProxy implements Edge, ProxyState {
       if (clock.monotonic() > until || !(await pause(clock, pollMs, signal)))
         throw new SkepError('Unavailable', this.#failure ?? 'HAProxy is still loading the routes');
     }
-    const rows = await this.#meter.read();
+    const rows = await this.#meter.read().finally(() => {
+      if (!this.#isSeenWell()) this.#loops?.proxy.wake();
+    });
     if (rows === undefined) throw new SkepError('Unavailable', this.#failure ?? 'HAProxy does not run');
     // Figures go first: the routes that work need them to scale. The troubles of the host tell the rest.
     if (rows.length === 0 && this.#failure !== undefined) throw new SkepError('Unavailable', this.#failure);
     return rows;
+  }
+
+  /** The figures are read every 2 s. While they come from the right worker, no other question is needed. */
+  #isSeenWell(): boolean {
+    return this.#haproxy.hasAnswered(this.#pid, 1.5 * lookMs);
   }
 
   onWaiting(changed: () => void): void {
@@ -171,6 +178,7 @@ export class HostProxy implements Edge, ProxyState {
   async #pass(): Promise<void> {
     const { services, log, signal } = this.#options;
     const [list, known, isStale] = [this.#list, services.current, this.#isStale];
+    if (!isStale && this.#takenPorts.length === 0 && list?.front === undefined && this.#isSeenWell()) return;
     this.#isStale = false;
     try {
       const worker = await this.#haproxy.worker();

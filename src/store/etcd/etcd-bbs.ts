@@ -5,17 +5,14 @@ import type { Log } from '../../base/log.ts';
 import type { Bbs, ReadPages, RecordPage } from '../bbs.ts';
 import { root } from '../core/keys.ts';
 import { EtcdCommitter } from './etcd-commit.ts';
-import { EtcdConnections } from './etcd-connections.ts';
+import { type Access, EtcdConnections } from './etcd-connections.ts';
 import { followEtcd } from './etcd-follow.ts';
 import { EtcdLeases } from './etcd-leases.ts';
 import { EtcdReader } from './etcd-reads.ts';
-import type { StoreCredentials } from './grpc.ts';
 
-export interface EtcdBbsOptions {
+export interface EtcdBbsOptions extends Access {
   /** `host:port` of each member's client address. The first one is preferred. */
   readonly endpoints: readonly string[];
-  /** For an etcd with TLS. */
-  readonly credentials?: StoreCredentials | undefined;
   readonly clock: Clock;
   readonly log: Log;
   readonly rng: Rng;
@@ -29,8 +26,8 @@ export interface EtcdBbs extends Bbs {
 }
 
 /** Connects at the first call. Throws `InvalidConfig` without endpoints. */
-export function etcdBbs({ endpoints, credentials, clock, log, rng }: EtcdBbsOptions): EtcdBbs {
-  const connections = new EtcdConnections(endpoints, clock, rng, credentials);
+export function etcdBbs({ endpoints, clock, log, rng, ...access }: EtcdBbsOptions): EtcdBbs {
+  const connections = new EtcdConnections(endpoints, clock, rng, access);
   const reader = new EtcdReader(connections);
   const committer = new EtcdCommitter(connections);
   const leases = new EtcdLeases(connections);

@@ -14,7 +14,7 @@ async function renewed() {
     certChain: Buffer.from(certificate),
   });
   let current = material();
-  const endpoint = new Endpoint('127.0.0.1:1', clock, () => current);
+  const endpoint = new Endpoint('127.0.0.1:1', clock, { credentials: () => current });
   const old = endpoint.connection('KV');
   let closed = 0;
   old.close = () => {

@@ -18,31 +18,39 @@ import { type Connection, callOnce, dial, isConnected, type Method } from './grp
  */
 type Service = 'KV' | 'Lease' | 'Watch';
 
+export interface Access {
+  /** For an etcd with TLS. */
+  readonly credentials?: StoreCredentials | undefined;
+  /** The member runs on this host. No network can lose the connection in silence, so it needs no pings. */
+  readonly isLocal?: boolean;
+}
+
 /** One member's address and the connections to it. */
 export class Endpoint {
   readonly address: string;
-  readonly #credentials: StoreCredentials | undefined;
+  readonly #access: Access;
   readonly #clock: Clock;
   #connections = new Map<Service, Connection>();
   #madeWith: StoreMaterial | undefined;
   /** Connections with an older certificate, and the timers that close them. */
   readonly #retired = new Map<Connection, Timer>();
 
-  constructor(address: string, clock: Clock, credentials: StoreCredentials | undefined) {
+  constructor(address: string, clock: Clock, access: Access) {
     this.address = address;
     this.#clock = clock;
-    this.#credentials = credentials;
+    this.#access = access;
   }
 
   /** Returns a new connection after the certificate was renewed. Calls on the old one get some time to end. */
   connection(service: Service): Connection {
-    const material = this.#credentials?.();
+    const material = this.#access.credentials?.();
     if (material !== this.#madeWith) {
       for (const old of this.#connections.values()) this.#retire(old);
       this.#connections = new Map();
       this.#madeWith = material;
     }
-    const connection = this.#connections.get(service) ?? dial(this.address, material, channelOptions);
+    const options = this.#access.isLocal === true ? channelOptions : withPings;
+    const connection = this.#connections.get(service) ?? dial(this.address, material, options);
     this.#connections.set(service, connection);
     return connection;
   }
@@ -108,9 +116,6 @@ const roundBackoff = { firstMs: 80, maxMs: 500 };
 const quickRounds = 8;
 
 const channelOptions: ChannelOptions = {
-  // etcd closes connections that ping more often than every 5 s. The watch has its own check.
-  'grpc.keepalive_time_ms': 10_000,
-  'grpc.keepalive_timeout_ms': 3_000,
   // etcd sends a watch its missed changes in messages of up to its own request limit (10.5 MiB here). If the client
   // refused one, etcd would send it again for ever, and the copy of the state would stand still.
   'grpc.max_receive_message_length': 16 * 1024 * 1024,
@@ -118,6 +123,13 @@ const channelOptions: ChannelOptions = {
   'grpc.use_local_subchannel_pool': 1,
   // With HTTP/2's default of 64 KiB, a busy event loop reads only 430 KiB/s.
   'grpc-node.flow_control_window': 4 * 1024 * 1024,
+};
+
+const withPings: ChannelOptions = {
+  ...channelOptions,
+  // etcd closes connections that ping more often than every 5 s. The watch has its own check.
+  'grpc.keepalive_time_ms': 10_000,
+  'grpc.keepalive_timeout_ms': 3_000,
 };
 
 export class EtcdConnections {
@@ -128,11 +140,11 @@ export class EtcdConnections {
   #closed = false;
 
   /** @param endpoints `host:port` of each member, the preferred one first */
-  constructor(endpoints: readonly string[], clock: Clock, rng: Rng, credentials?: StoreCredentials) {
+  constructor(endpoints: readonly string[], clock: Clock, rng: Rng, access: Access = {}) {
     if (endpoints.length === 0) throw new SkepError('InvalidConfig', 'no etcd endpoint is given');
     this.#clock = clock;
     this.#rng = rng;
-    this.#endpoints = endpoints.map((address) => new Endpoint(address, clock, credentials));
+    this.#endpoints = endpoints.map((address) => new Endpoint(address, clock, access));
   }
 
   /** The member that gets the calls now. */

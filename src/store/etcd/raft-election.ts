@@ -6,7 +6,7 @@
  * There is one exception. If the agent of Raft's leader is dead but its etcd still runs, the record expires. Then any
  * other server with a voting member takes it, until Raft's leader has an agent again.
  */
-import { type Clock, pause, toNextBeat } from '../../base/clock.ts';
+import { type Clock, nap, pause, toNextBeat } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { Election } from '../election.ts';
@@ -34,16 +34,19 @@ export function raftElection(options: RaftElectionOptions): Election {
 /** The waits begin short after each sign of a change, because etcd logs a change before its status shows it. */
 function pollWaits({ clock, watch }: RaftElectionOptions, longMs: number, until: AbortSignal): Rule['wait'] {
   const shortMs = defaults.raftStirredPollMs;
+  const rest = nap(clock, until);
   let waitMs: number = shortMs;
-  let stirred = new AbortController();
-  watch?.(() => stirred.abort(), until);
+  let isStirred = false;
+  watch?.(() => {
+    isStirred = true;
+    rest.end();
+  }, until);
   return async (signal) => {
-    const ms = waitMs < longMs ? waitMs : toNextBeat(clock, longMs);
-    const isQuiet = await pause(clock, ms, AbortSignal.any([signal, stirred.signal]));
-    waitMs = isQuiet ? Math.min(2 * waitMs, longMs) : shortMs;
-    if (isQuiet) return;
+    if (!isStirred) await rest.take(waitMs < longMs ? waitMs : toNextBeat(clock, longMs));
+    waitMs = isStirred ? shortMs : Math.min(2 * waitMs, longMs);
+    if (!isStirred) return;
     await pause(clock, shortMs, signal);
-    stirred = new AbortController();
+    isStirred = false;
   };
 }
 
