@@ -140,7 +140,7 @@ function rememberedInfo(engine: Engine): () => Promise<EngineInfo> {
   // All who wait share the answer, so none of them may cancel the question. It has a deadline.
   const { signal } = new AbortController();
   return () =>
-    (known ??= readEngineInfo(engine, signal).catch((error: unknown) => {
+    (known ??= readEngineInfo(engine, signal, true).catch((error: unknown) => {
       known = undefined;
       throw error;
     }));

@@ -42,11 +42,41 @@ export interface EngineInfo extends RuntimeInfo {
   readonly swarmRole?: 'manager' | 'worker';
 }
 
-/** @throws Unavailable when the engine does not answer */
-export async function readEngineInfo(engine: Engine, signal: AbortSignal): Promise<EngineInfo> {
-  const what = 'ask the container engine about itself';
+const what = 'ask the container engine about itself';
+const managerDeadlineMs = 2_000;
+const lastAnswers = new WeakMap<Engine, InfoAnswer>();
+
+/**
+ * A manager of a Swarm asks its leader first, and waits 20 s for one that is lost. Its containers work meanwhile. So its
+ * last answer counts while it can list them.
+ */
+async function askInfo(engine: Engine, signal: AbortSignal): Promise<InfoAnswer> {
+  const last = lastAnswers.get(engine);
+  const isManager = last?.Swarm?.ControlAvailable === true;
+  try {
+    const deadlineMs = isManager ? managerDeadlineMs : undefined;
+    const info = await engine.getJson<InfoAnswer>({ what, signal, deadlineMs }, '/info');
+    lastAnswers.set(engine, info);
+    return info;
+  } catch (error) {
+    if (!isManager) throw error;
+    await engine.getJson({ what, signal }, '/containers/json?limit=1');
+    return last;
+  }
+}
+
+/**
+ * @param mayBeOld the last answer of the engine is good enough
+ * @throws Unavailable when the engine does not answer
+ */
+export async function readEngineInfo(
+  engine: Engine,
+  signal: AbortSignal,
+  mayBeOld = false,
+): Promise<EngineInfo> {
+  const last = mayBeOld ? lastAnswers.get(engine) : undefined;
   const [info, version] = await Promise.all([
-    engine.getJson<InfoAnswer>({ what, signal }, '/info'),
+    last ?? askInfo(engine, signal),
     engine.getJson<VersionAnswer>({ what, signal }, '/version'),
   ]);
   const root = await containersPath(info);
@@ -70,13 +100,12 @@ export async function readEngineInfo(engine: Engine, signal: AbortSignal): Promi
  * @throws Unavailable when the engine does not answer
  */
 export async function networkObstacle(engine: Engine, signal: AbortSignal): Promise<string | undefined> {
-  const what = 'ask the container engine about itself';
   const { address } = engine;
   if (address.kind === 'tcp' && !isLoopback(address.host) && address.host !== 'localhost')
     return `the container engine is on another host: ${addressText(address)}`;
   const name = engineName(await engine.getJson<VersionAnswer>({ what, signal }, '/version'));
   if (!name.startsWith('docker')) return `the container engine is ${name}, and this needs Docker`;
-  const { SecurityOptions } = await engine.getJson<InfoAnswer>({ what, signal }, '/info');
+  const { SecurityOptions } = await askInfo(engine, signal);
   return SecurityOptions?.includes('name=rootless') === true
     ? 'Docker runs as an ordinary user, so its containers are not on the networks of this host'
     : undefined;
@@ -84,8 +113,7 @@ export async function networkObstacle(engine: Engine, signal: AbortSignal): Prom
 
 /** Whether Docker writes its firewall rules for nftables. It can since version 29. */
 export async function usesNftables(engine: Engine, signal: AbortSignal): Promise<boolean> {
-  const what = 'ask the container engine about itself';
-  const { FirewallBackend: backend } = await engine.getJson<InfoAnswer>({ what, signal }, '/info');
+  const { FirewallBackend: backend } = await askInfo(engine, signal);
   return backend?.Driver?.startsWith('nftables') === true;
 }
 

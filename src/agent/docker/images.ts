@@ -192,7 +192,7 @@ async function openPull(
 ): Promise<Readable> {
   const call = { what, signal: abortSignal, deadlineMs: unpackSilenceMs };
   const common = { abortSignal, ...(login && { authconfig: login }) };
-  if (relay === undefined || !(await readEngineInfo(engine, abortSignal)).name.startsWith('podman')) {
+  if (relay === undefined || !(await readEngineInfo(engine, abortSignal, true)).name.startsWith('podman')) {
     const { name: fromImage, tag, digest } = splitImage(asked);
     return (await engine.call(call, (docker) =>
       docker.createImage({ fromImage, tag: digest ?? tag, ...common }),

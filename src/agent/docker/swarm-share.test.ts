@@ -21,7 +21,11 @@ function engineWith(Swarm: object) {
     asked.push(path);
     return answers[path.replace(/\?.*/, '')] ?? Promise.reject(new Error('no quorum'));
   };
-  return { asked, ...besideSwarm({ clock: virtualClock(), log: silentLog, getJson } as unknown as Engine) };
+  return {
+    asked,
+    answers,
+    ...besideSwarm({ clock: virtualClock(), log: silentLog, getJson } as unknown as Engine),
+  };
 }
 
 test('a host without Swarm makes no further call', async () => {
@@ -39,4 +43,20 @@ test('a worker counts limits, and finds the ports of the ingress network', async
 test('a manager without a quorum still counts limits, and its engine answers', async () => {
   const { info, swarmPorts } = engineWith({ LocalNodeState: 'active', ControlAvailable: true });
   expect([(await info(how)).swarm, await swarmPorts(how)]).toEqual([{ memoryMb: 256 }, []]);
+});
+
+test('a manager whose Swarm has lost its leader is not taken for a dead engine', async () => {
+  const { answers, info } = engineWith({ LocalNodeState: 'active', ControlAvailable: true });
+  const before = await info(how);
+  delete answers['/info'];
+  expect(await info(how)).toEqual(before);
+  delete answers['/containers/json'];
+  await expect(info(how)).rejects.toThrow('no quorum');
+});
+
+test('a worker that does not tell about itself is a dead engine', async () => {
+  const { answers, info } = engineWith({ LocalNodeState: 'active' });
+  await info(how);
+  delete answers['/info'];
+  await expect(info(how)).rejects.toThrow('no quorum');
 });
