@@ -10,7 +10,7 @@ import { isStray } from '../model/restored.ts';
 import type { Put } from '../store/bbs.ts';
 import { encode } from '../store/core/codec.ts';
 import { lrpOf } from '../store/core/definitions.ts';
-import { actualKey } from '../store/core/keys.ts';
+import { type ActualSlot, actualKey } from '../store/core/keys.ts';
 import type { Versioned } from '../store/core/state.ts';
 import { endingDecision } from './cell-endings.ts';
 import type { CellLine } from './cell-journal.ts';
@@ -260,11 +260,7 @@ function settle(
   decide: (slots: Slots) => Decision,
   trustsCache = true,
 ): Promise<void> {
-  const keys = [
-    actualKey(ref.guid, ref.index),
-    actualKey(ref.guid, ref.index, 'suspect'),
-    actualKey(ref.guid, ref.index, 'evacuating'),
-  ] as const;
+  const keyOf = (slot: ActualSlot): string => actualKey(ref.guid, ref.index, slot);
   const report: Report<Slots> = {
     subject: instanceName(ref.guid, ref.index),
     cached() {
@@ -274,12 +270,13 @@ function settle(
       if (corrupt.size === 0)
         return { ordinary: undefined, suspect: undefined, evacuating: undefined, ...slots };
       return {
-        ordinary: corrupt.has(keys[0]) ? 'corrupt' : slots?.ordinary,
-        suspect: corrupt.has(keys[1]) ? 'corrupt' : slots?.suspect,
-        evacuating: corrupt.has(keys[2]) ? 'corrupt' : slots?.evacuating,
+        ordinary: corrupt.has(keyOf('ordinary')) ? 'corrupt' : slots?.ordinary,
+        suspect: corrupt.has(keyOf('suspect')) ? 'corrupt' : slots?.suspect,
+        evacuating: corrupt.has(keyOf('evacuating')) ? 'corrupt' : slots?.evacuating,
       };
     },
     async fresh() {
+      const keys = [keyOf('ordinary'), keyOf('suspect'), keyOf('evacuating')];
       const { records } = await context.bbs.read(keys, { signal: context.signal });
       return {
         ordinary: slotOf('actual', records[0]),

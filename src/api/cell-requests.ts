@@ -58,27 +58,24 @@ const handlers: Handlers = {
   register,
   heartbeat,
   started: (context, params) =>
-    emptyAfter(settledOnce(context, 'started', params, () => reportStarted(context, params))),
+    settledOnce(context, 'started', params, () => reportStarted(context, params)).then(empty),
   crashed: (context, params) =>
-    emptyAfter(settledOnce(context, 'crashed', params, () => reportCrashed(context, params))),
+    settledOnce(context, 'crashed', params, () => reportCrashed(context, params)).then(empty),
   stopped: (context, params) =>
-    emptyAfter(settledOnce(context, 'stopped', params, () => reportStopped(context, params))),
+    settledOnce(context, 'stopped', params, () => reportStopped(context, params)).then(empty),
   secret: valueForCell,
-  startTask: (context, params) => emptyAfter(reportTaskStarted(context, params)),
-  completeTask: (context, params) => emptyAfter(reportTaskCompleted(context, params)),
-  rejectTask: (context, params) => emptyAfter(reportTaskRejected(context, params)),
+  startTask: (context, params) => reportTaskStarted(context, params).then(empty),
+  completeTask: (context, params) => reportTaskCompleted(context, params).then(empty),
+  rejectTask: (context, params) => reportTaskRejected(context, params).then(empty),
   certificate: certificateForCell,
   sources: sourcesForCell,
   openVolume,
   reportVolumes,
   confirm: confirmClaims,
-  consoleEvent: (context, params) => emptyAfter(recordConsole(context, params)),
+  consoleEvent: (context, params) => recordConsole(context, params).then(empty),
 };
 
-async function emptyAfter(work: Promise<void>): Promise<Record<string, never>> {
-  await work;
-  return {};
-}
+const empty = (): Record<string, never> => ({});
 
 const instanceReports: ReadonlySet<CellRequestName> = new Set(['started', 'crashed', 'stopped']);
 

@@ -47,7 +47,7 @@ export function setOptimizing(isOn: boolean): void {
 
 /** By itself V8 lets a heap grow to several times what it holds before it collects the garbage. */
 export function limitHeapGrowth(): void {
-  setFlagsFromString('--heap-growing-percent=30');
+  setFlagsFromString('--heap-growing-percent=40');
 }
 
 /** Metrics of this process, read only when Prometheus asks. */

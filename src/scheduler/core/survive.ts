@@ -8,7 +8,7 @@ import type { AuctionCell, LrpWork, Work } from '../../model/auction.ts';
 import { wantedInstances } from '../../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { type AuctionOptions, auctionSteps } from './auction.ts';
+import { auctionSteps } from './auction.ts';
 import { settledOptions, withoutPreemption } from './plan-cells.ts';
 import { displacedBy } from './plan-work.ts';
 import { afterLoss } from './storage.ts';
@@ -111,7 +111,7 @@ function* playLoss(
     for (const item of displacedWork(input.state, cellId)) work.push(item);
     yield;
   }
-  const { unplaced, reasons } = yield* playAuction(cells, work, settledOptions(input.state));
+  const { unplaced, reasons } = yield* playAuction(input.state, cells, work);
   const count = [...unplaced.values()].reduce((sum, each) => sum + each, 0);
   return count === 0 ? undefined : { name, unplaced: count, reason: fewOf([...reasons].sort()) };
 }
@@ -120,7 +120,7 @@ function* playLoss(
 function* playStops(input: SurvivalInput, name: string): Generator<void, Pick<Loss, 'stops' | 'stopCount'>> {
   const { state } = input;
   const cells = (yield* input.cells()).filter(({ cellId }) => cellId !== name).map(withoutPreemption);
-  const { unplaced } = yield* playAuction(cells, displacedWork(state, name as CellId), settledOptions(state));
+  const { unplaced } = yield* playAuction(state, cells, displacedWork(state, name as CellId));
   const stops = [...unplaced].flatMap(([guid, count]) => {
     const lrp = state.desired.get(guid)?.value;
     return lrp !== undefined && count >= wantedInstances(lrp) ? [guid] : [];
@@ -140,11 +140,12 @@ function displacedWork(state: ClusterState, cellId: CellId): Work[] {
 }
 
 function* playAuction(
+  state: ClusterState,
   cells: readonly AuctionCell[],
   work: readonly Work[],
-  options: AuctionOptions,
 ): Generator<void, Outcome> {
-  const result = yield* auctionSteps(cells, work, options);
+  const isSingle = (guid: ProcessGuid): boolean => hasOneRecord(state, guid);
+  const result = yield* auctionSteps(cells, work, { ...settledOptions(state), isSingle });
   const unplaced = new Map<ProcessGuid, number>();
   const reasons = new Set<string>();
   for (const { work: item, refusal } of result.unplaced) {
@@ -154,6 +155,12 @@ function* playAuction(
   }
   yield;
   return { unplaced, reasons };
+}
+
+function hasOneRecord({ actual }: ClusterState, guid: ProcessGuid): boolean {
+  const indexes = actual.get(guid);
+  const [only] = indexes?.size === 1 ? indexes.values() : [];
+  return only !== undefined && (only.suspect ?? only.evacuating) === undefined;
 }
 
 const isInstance = (work: Work): work is LrpWork => work.kind === 'lrp';

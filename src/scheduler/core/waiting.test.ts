@@ -13,11 +13,17 @@ test.each([
   [[], false],
   [[buildActual({ state: 'CLAIMED', cellId: 'a' })], false],
   [[waits, buildActual({ presence: 'SUSPECT', state: 'RUNNING', cellId: 'a' })], false],
+  [[waits, buildActual({ presence: 'SUSPECT', state: 'RUNNING', cellId: 'lost' })], true],
   [[waits, buildActual({ presence: 'EVACUATING', state: 'RUNNING', cellId: 'a' })], false],
   [[waits, buildActual({ index: 1, state: 'RUNNING', cellId: 'a' })], false],
-])('an LRP is single if its only record waits: %#', (actual, expected) => {
-  expect(isSingle(buildState({ desired: [buildDesired({ instances: 2 })], actual }), web)).toBe(expected);
-});
+])(
+  'an LRP is single if its only instance waits, and is on no cell that is present: %#',
+  (actual, expected) => {
+    expect(
+      isSingle(buildState({ desired: [buildDesired({ instances: 2 })], actual, cells: ['a'] }), web),
+    ).toBe(expected);
+  },
+);
 
 test.each([
   { memoryMb: 77 },

@@ -12,6 +12,7 @@ import { reservedMb } from '../../model/resources.ts';
 import type { Task } from '../../model/task.ts';
 import { lrpToStart } from '../../store/core/definitions.ts';
 import type { ClusterState, Versioned } from '../../store/core/state.ts';
+import { isLost } from './cell-watch.ts';
 import { towardsTarget } from './rebalance-step.ts';
 import { besideOld, lrpToPlace, taskToPlace } from './storage.ts';
 
@@ -24,12 +25,13 @@ export function isLrp(waiting: Waiting): waiting is Extract<Waiting, { work: Lrp
   return waiting.work.kind === 'lrp';
 }
 
-/** Whether an LRP has only one record, and that waits for a place. Most LRPs that start are like this. */
+/** Whether an LRP has only one instance, which waits for a place and is on no cell that is present. Most are like this. */
 export function isSingle(state: ClusterState, guid: ProcessGuid): boolean {
   const indexes = state.actual.get(guid);
   if (indexes?.size !== 1) return false;
   for (const { ordinary, suspect, evacuating } of indexes.values()) {
-    if (ordinary?.value.state !== 'UNCLAIMED' || (suspect ?? evacuating) !== undefined) return false;
+    if (ordinary?.value.state !== 'UNCLAIMED' || evacuating !== undefined) return false;
+    if (suspect !== undefined && !isLost(state, suspect.value.cellId)) return false;
   }
   return true;
 }
