@@ -69,12 +69,6 @@ describe('argsThatDiffer', () => {
     expect(wanted.join()).not.toContain('enable-v2');
   });
 
-  test('an upgrade does not restart etcd for an option that only saves processor time', () => {
-    const older = wanted.filter((arg) => !arg.startsWith('--backend-batch-limit='));
-    expect(older).not.toEqual(wanted);
-    expect(argsThatDiffer(older, wanted)).toEqual([]);
-  });
-
   test('names each option that was changed, added or dropped, once', () => {
     const moved = etcdArgs({ ...config, clientUrl: 'http://127.0.0.1:9' });
     expect(argsThatDiffer(moved, wanted)).toEqual(['--listen-client-urls', '--advertise-client-urls']);

@@ -52,9 +52,8 @@ const tuning = [
   '--auto-compaction-retention=5m',
   // etcd keeps this many entries in memory. Skep's are up to 10 MB each, so this is a tenth of the default.
   '--snapshot-count=10000',
-  // etcd 3.4 copies its buffer of recent writes for every heartbeat of a cell. With the default of 10,000, that took a
-  // third of a core for 1,250 cells.
-  '--backend-batch-limit=1000',
+  // No lower --backend-batch-limit, although heartbeats would cost etcd 3.4 less. With a slow disk, etcd then falls
+  // behind in a mass start and extends no leases.
   '--logger=zap',
   '--log-outputs=stderr',
 ];
@@ -100,16 +99,13 @@ function tlsArgs(tls: EtcdTls | undefined): string[] {
 /** etcd reads these options only when it creates its data folder. */
 const onlyAtBirth = ['--initial-cluster=', '--initial-cluster-state=', '--initial-cluster-token='];
 
-/** These options only save processor time, so they can wait for the next start. */
-const notUrgent = ['--backend-batch-limit='];
-
 /** Releases up to 0.1.0 gave this option. It is the default, and etcd 3.6 no longer knows it. */
 const noLongerGiven = '--enable-v2=false';
 
 /** The options that differ between a running etcd and the wanted one, and that a restart would change. */
 export function argsThatDiffer(living: readonly string[], wanted: readonly string[]): string[] {
   const matters = (arg: string): boolean =>
-    arg !== noLongerGiven && ![...onlyAtBirth, ...notUrgent].some((prefix) => arg.startsWith(prefix));
+    arg !== noLongerGiven && !onlyAtBirth.some((prefix) => arg.startsWith(prefix));
   const nameOf = (arg: string): string => arg.split('=', 1)[0] ?? arg;
   const missing = wanted.filter((arg) => matters(arg) && !living.includes(arg));
   const extra = living.filter((arg) => matters(arg) && !wanted.includes(arg));
