@@ -28,13 +28,8 @@ describe('placement', () => {
     expect(events(b.state, 'instance.placed')).toEqual([
       'web: 6 instances (0-5) placed 2 on a, 2 on b, 2 on c',
     ]);
-    expect(
-      new Set(
-        [...b.state.claimsByCell.values()].flatMap((claims) =>
-          [...claims.values()].map(({ record }) => record.value.instanceGuid),
-        ),
-      ).size,
-    ).toBe(6);
+    const held = [...b.state.claimsByCell.values()].flatMap((onCell) => [...onCell.values()]);
+    expect(new Set(held.map(({ record }) => record.value.instanceGuid)).size).toBe(6);
   });
 
   test('[diego 311] what has no place says why, once, and is placed the moment capacity appears', async () => {

@@ -88,14 +88,15 @@ export function auction(
   }
 }
 
-/** Work in one step: about 15 ms of one core. */
-const workPerStep = 2_000;
-
-/** The same in short steps. It does not see how cells change in the meantime. */
+/**
+ * The same in short steps. It does not see how cells change in the meantime.
+ * @param workPerStep the default takes about 15 ms of one core, and longer with rules
+ */
 export function* auctionSteps(
   cells: readonly AuctionCell[],
   work: readonly Work[],
   options: AuctionOptions,
+  workPerStep = 2_000,
 ): Generator<void, AuctionResult> {
   const batch = yield* orderBatchSteps(work, options.isDistinct);
   if (batch.length > workPerStep) yield;

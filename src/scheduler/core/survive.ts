@@ -48,6 +48,8 @@ export interface SurvivalInput {
   cells(): Generator<void, readonly AuctionCell[]>;
 }
 
+/** Less than the brain takes, because nobody waits for this answer. */
+const workPerStep = 100;
 const shownMax = 10;
 const stopsShownMax = 3;
 
@@ -145,7 +147,7 @@ function* playAuction(
   work: readonly Work[],
 ): Generator<void, Outcome> {
   const isSingle = (guid: ProcessGuid): boolean => hasOneRecord(state, guid);
-  const result = yield* auctionSteps(cells, work, { ...settledOptions(state), isSingle });
+  const result = yield* auctionSteps(cells, work, { ...settledOptions(state), isSingle }, workPerStep);
   const unplaced = new Map<ProcessGuid, number>();
   const reasons = new Set<string>();
   for (const { work: item, refusal } of result.unplaced) {

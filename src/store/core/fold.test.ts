@@ -373,7 +373,7 @@ function contentOf(state: MutableState): Record<string, unknown> {
     corrupt,
     claimsByCell,
     tasksByCell,
-    found: [...claimsByCell].flatMap(([cellId, claims]) =>
+    notFound: [...claimsByCell].flatMap(([cellId, claims]) =>
       [...claims.values()].filter(
         (ref) => state.claimOn(cellId, ref.record.value.instanceGuid ?? '') === undefined,
       ),
