@@ -13,7 +13,7 @@ import type { Fleet } from './child.ts';
 
 /** The first reports of all cells, and the list of a view that opens, are not measured. */
 const settleMs = 3_000;
-/** After the start of so many instances, the server works out for minutes which losses the cluster would survive. */
+/** After the start of so many instances, the server works out which losses the cluster would survive. */
 const quietDeadlineMs = 400_000;
 const quietWindowMs = 5_000;
 /** It is quiet when so many windows in a row differ by less than this, in percent of a core. */
