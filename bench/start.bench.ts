@@ -42,7 +42,7 @@ export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
     const docker = byHand(quick ? 8 : await bestWidth(turn));
     const rates = new Map([skep, docker, ...(swarm ? [swarm] : [])].map((one) => [one, [] as number[]]));
     for (let round = 0; round < samples; round++) {
-      // The speed of a machine drifts, so the two that are close follow each other, and take turns to begin.
+      // The speed of a machine drifts, so Skep and Docker run back to back. They take turns to go first.
       const pair = round % 2 === 0 ? [skep, docker] : [docker, skep];
       for (const one of swarm && round % 4 === 0 ? [...pair, swarm] : pair)
         rates.get(one)?.push(await turn(one));
@@ -59,7 +59,7 @@ export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
   }
 }
 
-/** The width is chosen in rounds that do not count. The best of three noisy results would be better than Docker is. */
+/** These rounds only choose the width. To count the best of three noisy results would favour Docker. */
 async function bestWidth(turn: (one: Contender) => Promise<number>): Promise<number> {
   const sums = new Map(widths.map((width) => [width, 0]));
   for (const width of [...widths, ...widths.toReversed()])

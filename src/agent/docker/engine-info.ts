@@ -47,8 +47,8 @@ const managerDeadlineMs = 2_000;
 const lastAnswers = new WeakMap<Engine, InfoAnswer>();
 
 /**
- * A manager of a Swarm asks its leader first, and waits 20 s for one that is lost. Its containers work meanwhile. So its
- * last answer counts while it can list them.
+ * A Swarm manager answers `/info` only after 20 s when its leader is lost. It can still run containers. So we use its
+ * last answer as long as it lists them.
  */
 async function askInfo(engine: Engine, signal: AbortSignal): Promise<InfoAnswer> {
   const last = lastAnswers.get(engine);

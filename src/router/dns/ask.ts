@@ -24,7 +24,7 @@ export async function ask(server: string, host: string): Promise<readonly string
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === 'ENOTFOUND' || code === 'ENODATA') return [];
-    // A resolver that got quick answers waits less, so the next question gets a new one.
+    // A resolver shortens its timeout after quick answers. So the next question uses a new resolver.
     resolvers.delete(server);
     return undefined;
   }

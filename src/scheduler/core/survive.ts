@@ -48,7 +48,7 @@ export interface SurvivalInput {
   cells(): Generator<void, readonly AuctionCell[]>;
 }
 
-/** Less than the brain takes, because nobody waits for this answer. */
+/** The steps are shorter than those of the brain, so that they do not delay other work. */
 const workPerStep = 100;
 const shownMax = 10;
 const stopsShownMax = 3;

@@ -22,7 +22,7 @@ export class Claims {
   readonly byCell = new Map<CellId, Map<string, ActualRef>>();
   readonly tasksByCell = new Map<CellId, Set<TaskGuid>>();
   readonly failedByCell = new Map<CellId, Set<TaskGuid>>();
-  /** Made when somebody asks about a cell. One map of all instances took a tenth of the time of a mass start. */
+  /** `claimOn` builds this for one cell at a time. One map of all instances would slow down a mass start. */
   readonly #byInstanceGuid = new Map<CellId, ReadonlyMap<string | undefined, ActualRef>>();
 
   claimOn(cellId: CellId, instanceGuid: string): ActualRef | undefined {

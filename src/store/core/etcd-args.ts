@@ -52,8 +52,8 @@ const tuning = [
   '--auto-compaction-retention=5m',
   // etcd keeps this many entries in memory. Skep's are up to 10 MB each, so this is a tenth of the default.
   '--snapshot-count=10000',
-  // No lower --backend-batch-limit, although heartbeats would cost etcd 3.4 less. With a slow disk, etcd then falls
-  // behind in a mass start and extends no leases.
+  // Do not lower --backend-batch-limit. It makes heartbeats cheaper in etcd 3.4. But with a slow disk, etcd then
+  // falls behind in a mass start and extends no leases.
   '--logger=zap',
   '--log-outputs=stderr',
 ];

@@ -76,8 +76,8 @@ function readEvent(reader: Reader, end: number, into: Change[]): number {
 }
 
 /**
- * A class, because V8 learns from a snapshot that objects of one literal live long. It would then put every change
- * into the old heap, where only a full collection frees it.
+ * This is a class to save garbage collections. The records of a snapshot live long. With an object literal, V8 would
+ * learn that, and put every later change into the old heap too.
  */
 class Read implements StoredRecord {
   readonly key: string;
