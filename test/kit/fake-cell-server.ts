@@ -71,7 +71,7 @@ interface FakeSession {
   measured: string[];
 }
 
-type Mode = 'up' | 'down' | 'silent' | 'busy' | 'no-quorum';
+type Mode = 'up' | 'down' | 'silent' | 'busy' | 'slow' | 'no-quorum';
 
 export class FakeServers {
   readonly addresses: readonly string[];
@@ -145,8 +145,8 @@ export class FakeServers {
   };
 
   /**
-   * `down` ends its links; `silent` has lost its power; `busy` answers pings and heartbeats only; `no-quorum` answers
-   * Unavailable.
+   * `down` ends its links; `silent` has lost its power; `busy` answers pings and heartbeats only; `slow` answers
+   * pings only; `no-quorum` answers Unavailable.
    */
   mode(mode: Mode, address?: string): void {
     for (const server of address === undefined ? this.addresses : [address]) this.#modes.set(server, mode);
@@ -297,7 +297,7 @@ export class FakeServers {
     const { id, method, params } = cellMessageSchema.parse(json);
     this.received.push({ server: link.server, method, params });
     const mode = this.#modes.get(link.server);
-    if (mode === 'silent' || (mode === 'busy' && method !== 'heartbeat')) return;
+    if (mode === 'silent' || mode === 'slow' || (mode === 'busy' && method !== 'heartbeat')) return;
     try {
       if (mode === 'no-quorum') throw new SkepError('Unavailable', 'the store has no quorum');
       const result = this.#handle(method, cellRequests[method].params.parse(params));

@@ -3,8 +3,8 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { Connection } from './connection.ts';
 
 export const dialDeadlineMs = 5_000;
-/** After so many timeouts in a row the connection is opened again, because it may be broken. */
-const maxTimeoutsInRow = 3;
+/** The connection may be broken when a ping has had no answer for so long. */
+const pingDeadlineMs = 2_000;
 
 export interface Link {
   readonly address: string;
@@ -17,7 +17,8 @@ export interface Link {
   reason: string | undefined;
   /** Failures in a row. The server with the fewest is asked first. */
   penalty: number;
-  timeouts: number;
+  /** When the server got a ping because a request had timed out. */
+  pingedAt: number;
   takesFigures: boolean;
   /** Figures are on their way. */
   isTelling: boolean;
@@ -36,7 +37,7 @@ export function newLink(address: string): Link {
     live: false,
     reason: 'not dialled yet',
     penalty: 0,
-    timeouts: 0,
+    pingedAt: 0,
     takesFigures: false,
     isTelling: false,
     named: undefined,
@@ -44,10 +45,18 @@ export function newLink(address: string): Link {
   };
 }
 
-export function failed(link: Link, error: unknown): void {
+/**
+ * A request has failed. After a timeout, the cell connects again only if the server answers no ping either. A busy
+ * server would have to tell each cell all its assignments again.
+ */
+export function failed(link: Link, error: unknown, now: number): void {
   link.penalty += 1;
-  link.timeouts = error instanceof SkepError && error.code === 'Timeout' ? link.timeouts + 1 : 0;
-  if (link.timeouts >= maxTimeoutsInRow) link.connection?.close('it does not answer');
+  const { connection } = link;
+  if (connection === undefined || !(error instanceof SkepError && error.code === 'Timeout')) return;
+  if (connection.heardAt >= link.pingedAt) {
+    link.pingedAt = now;
+    connection.ping();
+  } else if (now - link.pingedAt >= pingDeadlineMs) connection.close('it does not answer');
 }
 
 export function noServer(links: readonly Link[]): SkepError {

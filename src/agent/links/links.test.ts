@@ -90,6 +90,28 @@ test('a server that is only busy is waited for: its line would be the longer at 
   await world.stopAgent();
 });
 
+test('a cell keeps its link with a server that answers pings, however late its heartbeats are', async () => {
+  const world = await cellWorld();
+  await world.clock.advance(10_000);
+  const before = world.servers.count('heartbeat');
+  world.servers.mode('slow');
+  await world.clock.advance(20_000);
+  expect(world.servers.ends).toEqual([]);
+  expect(world.servers.count('heartbeat') - before).toBeGreaterThanOrEqual(9);
+  await world.stopAgent();
+});
+
+test('a cell ends a link that answers nothing, before its lease ends', async () => {
+  const world = await cellWorld();
+  await world.clock.advance(10_000);
+  const before = world.servers.count('heartbeat');
+  await world.until(() => world.servers.count('heartbeat') > before);
+  world.servers.mode('silent');
+  await world.clock.advance(5_700);
+  expect(world.servers.ends).toMatchObject([{ reason: 'it does not answer' }]);
+  await world.stopAgent();
+});
+
 test('a server without quorum is passed over', async () => {
   const world = await cellWorld({ servers: three });
   await world.clock.advance(5_000);

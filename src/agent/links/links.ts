@@ -148,8 +148,7 @@ export class Links {
     const [first, ...others] = live.flatMap((link) => {
       const { connection } = link;
       if (connection === undefined) return [];
-      const ask = () =>
-        askThrough(link, () => connection.request(method, params, { deadlineMs, signal }), signal);
+      const ask = () => this.#ask(link, connection.request(method, params, { deadlineMs, signal }), signal);
       const silence = (over: AbortSignal) => this.#untilSilent(link, connection, over);
       return [{ ask, silence: reports.has(method) ? silence : undefined }];
     });
@@ -190,6 +189,17 @@ export class Links {
   #tell(type: string, text: string): void {
     this.#told.set(type, text);
     for (const link of this.#links.values()) link.tell?.(text, type);
+  }
+
+  async #ask<R>(link: Link, answer: Promise<R>, signal: AbortSignal): Promise<R> {
+    try {
+      const result = await answer;
+      link.penalty = 0;
+      return result;
+    } catch (error) {
+      if (!signal.aborted && !isDefinite(error)) failed(link, error, this.#options.clock.monotonic());
+      throw error;
+    }
   }
 
   /** Waits until the server has been silent for too long. Later requests then try other servers first. */
@@ -271,7 +281,7 @@ export class Links {
     if (isNews && link.server === undefined) this.#options.log.info('link.waits', said);
     else if (isNews) this.#options.log.warn('link.down', said);
     const none = { connection: undefined, named: undefined, tell: undefined };
-    Object.assign(link, { ...none, live: false, reason, timeouts: 0 });
+    Object.assign(link, { ...none, live: false, reason });
     if (wasLive) this.#options.onDown?.(link.address);
     return wasLive;
   }
@@ -302,7 +312,7 @@ export class Links {
     }
     this.#clusterId = clusterId;
     if (!link.live) this.#options.log.info('link.up', { server: link.address });
-    Object.assign(link, { server, live: true, reason: undefined, penalty: 0, timeouts: 0, takesFigures });
+    Object.assign(link, { server, live: true, reason: undefined, penalty: 0, takesFigures });
     if (welcome.services === true) this.#startRouting(link);
     this.#dropAliases(link, servers);
     this.#listed = new Set(servers);
@@ -342,17 +352,6 @@ export class Links {
 
 function deadlineOf(method: CellRequestName): number {
   return reports.has(method) ? defaults.cellReportDeadlineMs : defaults.cellRequestDeadlineMs;
-}
-
-async function askThrough<R>(link: Link, ask: () => Promise<R>, signal: AbortSignal): Promise<R> {
-  try {
-    const result = await ask();
-    Object.assign(link, { penalty: 0, timeouts: 0 });
-    return result;
-  } catch (error) {
-    if (!signal.aborted && !isDefinite(error)) failed(link, error);
-    throw error;
-  }
 }
 
 function untilAborted(signal: AbortSignal): Promise<void> {
