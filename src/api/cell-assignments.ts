@@ -85,7 +85,8 @@ export class ToldAssignments {
         wanted.set(item.id, item);
       }
     }
-    for (const id of before.keys()) this.#items.delete(id);
+    // To delete an entry and add it again would make the map grow.
+    for (const id of before.keys()) if (!wanted.has(id)) this.#items.delete(id);
     for (const item of wanted.values()) this.#items.set(item.id, item);
     const difference = diffAssignments(before, wanted);
     const ended = endedStrays(state, this.#cellId, keys);

@@ -177,12 +177,11 @@ export class KeptUsage {
 
 function put(kept: Kept, key: string, claim: Claim): void {
   const before = kept.claims.get(key);
-  if (before !== undefined) {
-    if (areEqual(before, claim)) return;
-    drop(kept, key);
-  }
+  if (before !== undefined && areEqual(before, claim)) return;
+  // The new claim counts first. Then no entry of a map is deleted and added again, which would make the map grow.
   kept.claims.set(key, claim);
   kept.tally.add(claim);
+  if (before !== undefined) kept.tally.remove(before, kept.claims.values());
   kept.isOld = true;
 }
 

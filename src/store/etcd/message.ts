@@ -14,7 +14,10 @@ export type Writer = protobuf.Writer;
 /** A whole number of 64 bits. It is exact up to 2^53, which no revision reaches. */
 export function readNumber(reader: Reader): number {
   const value = reader.uint64();
-  return typeof value === 'number' ? value : (value.high >>> 0) * 2 ** 32 + (value.low >>> 0);
+  if (typeof value === 'number') return value;
+  // V8 keeps a small integer inside its record. The result of the multiplication would be an object of its own.
+  if (value.high === 0 && value.low >= 0) return value.low;
+  return (value.high >>> 0) * 2 ** 32 + (value.low >>> 0);
 }
 
 /** All 64 bits, without a sign. */
