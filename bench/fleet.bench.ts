@@ -122,7 +122,9 @@ async function replace(fleet: Fleet, units: number, say: BenchOptions['say']): P
   await fleet.until('vanished', 10_000, (count) => count.cells <= left && count.running < instances);
   const again = await fleet.until('running again', deadlineMs, (count) => count.running >= instances);
   say(`all run again; asked again: ${JSON.stringify(again.refusals)}`);
-  return { replaced_s: seconds(lostAt)() };
+  // Since the start, and only of cells that live.
+  const lostLeases = again.refusals['heartbeat ResourceNotFound'] ?? 0;
+  return { replaced_s: seconds(lostAt)(), lost_leases: lostLeases };
 }
 
 const seconds = (since: number) => (): number => (performance.now() - since) / 1_000;

@@ -30,7 +30,7 @@ export class SimulatedCell {
   readonly #waiting = new Map<number, (answer: Answer) => void>();
   readonly #reports: (() => Promise<void>)[] = [];
   #reporting = 0;
-  #isBeating = false;
+  #isRegistering = false;
   #lastId = 0;
   #lease: { leaseId: string; revision: number } | undefined;
   #beats: NodeJS.Timeout | undefined;
@@ -55,7 +55,7 @@ export class SimulatedCell {
     const cell = new SimulatedCell(presence, socket);
     await once(socket, 'open');
     await cell.#register();
-    cell.#beats = setInterval(() => void cell.#beatOnce(), defaults.heartbeatMs);
+    cell.#beats = setInterval(() => void cell.#beat(), defaults.heartbeatMs);
     return cell;
   }
 
@@ -101,26 +101,23 @@ export class SimulatedCell {
   }
 
   async #register(): Promise<void> {
+    if (this.#isRegistering) return;
+    this.#isRegistering = true;
     const answer = await this.#request('register', {
       presence: this.#presence,
       leaseId: this.#lease?.leaseId,
     });
+    this.#isRegistering = false;
     if (answer.error !== undefined) this.#note(`register ${answer.error.code}`);
     else this.#lease = answer.result as { leaseId: string; revision: number };
   }
 
-  /** As a real cell: no second one while the first is not answered. */
-  async #beatOnce(): Promise<void> {
-    if (this.#isBeating) return;
-    this.#isBeating = true;
-    await this.#beat();
-    this.#isBeating = false;
-  }
-
+  /** A real cell waits only a second for the answer. So a slow server does not delay its next heartbeat. */
   async #beat(): Promise<void> {
-    if (this.#lease === undefined) return this.#register();
-    const { error } = await this.#request('heartbeat', this.#lease);
-    if (error === undefined) return;
+    const lease = this.#lease;
+    if (lease === undefined || this.#isRegistering) return this.#register();
+    const { error } = await this.#request('heartbeat', lease);
+    if (error === undefined || lease !== this.#lease) return;
     this.#note(`heartbeat ${error.code}`);
     if (error.code === 'ResourceNotFound') await this.#register();
   }

@@ -55,14 +55,14 @@ test('two reports about one key are never in the same transaction, and stay in o
   expect(store.batches.map((b) => b.map((m) => m.puts[0]?.key))).toEqual([['a', 'b'], ['a']]);
 });
 
-test('at most 500 go in one commit', async () => {
+test('at most 250 go in one commit', async () => {
   const store = slowStore();
   const queue = commitQueue(store, signal);
-  for (let i = 0; i < 501; i++) void queue.commit(put(`k${i}`));
+  for (let i = 0; i < 251; i++) void queue.commit(put(`k${i}`));
   await settle();
   store.answer();
   await settle();
-  expect(store.batches.map((b) => b.length)).toEqual([500, 1]);
+  expect(store.batches.map((b) => b.length)).toEqual([250, 1]);
 });
 
 test('a failing commit fails its own items, and the next ones go on', async () => {

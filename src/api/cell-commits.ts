@@ -5,9 +5,11 @@
 import { SkepError } from '../base/core/errors.ts';
 import type { Bbs, Mutation, MutationOutcome } from '../store/bbs.ts';
 
-const maxBatchItems = 500;
+const maxBatchItems = 250;
 const maxWaitingItems = 50_000;
 const maxBatches = 4;
+/** So many reports fill all writes. More would only wait. */
+export const reportsAtOnce = maxBatches * maxBatchItems;
 
 export interface CommitQueue {
   /**

@@ -10,7 +10,7 @@ import type { Socket } from '../base/socket.ts';
 import type { ClusterState } from '../store/core/state.ts';
 import { ToldAssignments } from './cell-assignments.ts';
 import type { CellContext } from './cell-report.ts';
-import { answerCellRequest } from './cell-requests.ts';
+import { answerCellRequest, type CellAnswer, isInstanceReport } from './cell-requests.ts';
 import {
   type CellMessage,
   cellMessageSchema,
@@ -23,6 +23,7 @@ import { type FiguresMessage, figuresMessageSchema } from './core/figures-messag
 import { type RoutingMessage, routingMessageSchema } from './core/service-list.ts';
 import type { EdgeFeed } from './edge/feed.ts';
 import type { Figures } from './figures.ts';
+import type { ReportQueue } from './report-queue.ts';
 
 /** A cell that takes no message for so long is disconnected, and connects again. */
 const sendDeadlineMs = 30_000;
@@ -34,6 +35,8 @@ const echoMs = 2_000;
 export interface LinkOptions {
   readonly context: CellContext;
   readonly socket: Socket;
+  /** All cells share it. */
+  readonly reports: ReportQueue;
   readonly clusterId: string;
   readonly server: string;
   /** How long changes gather before the next message. */
@@ -78,6 +81,9 @@ export class CellLink {
   #isOrdering = false;
   /** The cell has asked for the list of services. */
   #isFollowing = false;
+  /** Requests whose answer has not been sent. */
+  #openCount = 0;
+  #onAnswered: (() => void) | undefined;
 
   constructor(options: LinkOptions) {
     this.#options = options;
@@ -127,7 +133,6 @@ export class CellLink {
   /** Answers requests until the connection ends. */
   async run(): Promise<void> {
     void this.#pump();
-    const open = new Set<Promise<void>>();
     for await (const data of this.#socket.messages) {
       this.#options.heard();
       const message = parseMessage(data);
@@ -148,9 +153,8 @@ export class CellLink {
         this.#options.edge.take(this.#context.cellId, message, this.#sendOrClose);
         continue;
       }
-      const request: Promise<void> = this.#answer(message).finally(() => open.delete(request));
-      open.add(request);
-      if (open.size >= maxOpenRequests) await Promise.race(open);
+      this.#takeRequest(message);
+      if (this.#openCount >= maxOpenRequests) await new Promise<void>((go) => (this.#onAnswered = go));
     }
     await this.#socket.closed;
     this.#echo?.cancel();
@@ -191,13 +195,26 @@ export class CellLink {
       });
   };
 
-  async #answer({ id, method, params }: CellMessage): Promise<void> {
-    const outcome = await answerCellRequest(this.#context, method, params);
+  #takeRequest(message: CellMessage): void {
+    this.#openCount += 1;
+    const handle = async (waitedMs: number): Promise<void> => {
+      const answer = await answerCellRequest(this.#context, message.method, message.params, waitedMs);
+      // A cell that is slow to take its answers must not keep the reports of others waiting.
+      void this.#respond(message, answer);
+    };
+    if (isInstanceReport(message.method)) this.#options.reports.add(handle);
+    else void handle(0);
+  }
+
+  async #respond({ id, method }: CellMessage, answer: CellAnswer): Promise<void> {
     try {
-      await this.send({ type: 'response', id, ...outcome });
+      await this.send({ type: 'response', id, ...answer });
     } catch (error) {
       this.#context.log.debug('cell.response_lost', { method, reason: messageOf(error) });
     }
+    this.#openCount -= 1;
+    this.#onAnswered?.();
+    this.#onAnswered = undefined;
   }
 
   /** Sends one message after the other while there is something to tell. Only one runs at a time. */

@@ -77,7 +77,8 @@ const handlers: Handlers = {
 
 const empty = (): Record<string, never> => ({});
 
-const instanceReports: ReadonlySet<CellRequestName> = new Set(['started', 'crashed', 'stopped']);
+export const isInstanceReport = (method: CellRequestName): boolean =>
+  method === 'started' || method === 'crashed' || method === 'stopped';
 
 /**
  * A cell may repeat a report because the answer was late. Then both wait for the same result. To handle it twice would
@@ -97,16 +98,20 @@ function settledOnce(
   return settling;
 }
 
-type CellAnswer = { readonly result: unknown } | { readonly error: ErrorBody };
+export type CellAnswer = { readonly result: unknown } | { readonly error: ErrorBody };
 
-/** Runs one request of a cell. Unexpected errors are logged and answered as `Internal`. */
+/**
+ * Runs one request of a cell. Unexpected errors are logged and answered as `Internal`.
+ * @param waitedMs how long a report about an instance has waited for its turn
+ */
 export async function answerCellRequest(
   context: CellContext,
   method: CellRequestName,
   params: unknown,
+  waitedMs = 0,
 ): Promise<CellAnswer> {
   try {
-    return { result: await inTime(context, method, params) };
+    return { result: await inTime(context, method, params, waitedMs) };
   } catch (error) {
     if (error instanceof SkepError) {
       context.log.debug('cell.request_refused', { method, code: error.code, reason: error.message });
@@ -117,13 +122,20 @@ export async function answerCellRequest(
   }
 }
 
-function inTime(context: CellContext, method: CellRequestName, params: unknown): Promise<unknown> {
+function inTime(
+  context: CellContext,
+  method: CellRequestName,
+  params: unknown,
+  waitedMs: number,
+): Promise<unknown> {
   const { clock } = context;
   const late = (ms: number) => (): Error => new SkepError('Timeout', `${method} took longer than ${ms} ms`);
   const { cellReportDeadlineMs: reportMs, cellRequestDeadlineMs: requestMs } = defaults;
-  // The work goes on when the answer is late. If the cell repeats the report, it waits for the same result.
-  if (instanceReports.has(method)) {
-    return within(clock, reportMs, late(reportMs), handle(context, method, params));
+  if (isInstanceReport(method)) {
+    // The cell has given up and repeats the report.
+    if (waitedMs >= reportMs) throw late(reportMs)();
+    // The work goes on when the answer is late. If the cell repeats the report, it waits for the same result.
+    return within(clock, reportMs - waitedMs, late(reportMs), handle(context, method, params));
   }
   // Heartbeats are many, so they get the cheaper deadline. Their calls to the store end by themselves.
   if (method === 'heartbeat')

@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { socketPair } from '../../test/kit/socket-pair.ts';
 import { type VirtualClock, virtualClock } from '../../test/kit/virtual-clock.ts';
 import { seededRng } from '../base/core/rng.ts';
@@ -10,6 +10,7 @@ import { encode } from '../store/core/codec.ts';
 import { actualKey, desiredKey, serverKey } from '../store/core/keys.ts';
 import { createReplica } from '../store/follow-replica.ts';
 import { type MemoryBbs, memoryBbs } from '../store/memory/memory-bbs.ts';
+import { reportsAtOnce } from './cell-commits.ts';
 import type { Dispatcher } from './context.ts';
 import type { Assignments, ServerMessage } from './core/cell-protocol.ts';
 import { createDispatcher } from './dispatcher.ts';
@@ -198,6 +199,30 @@ test('requests are answered by id; what is no request ends the link', async () =
   await link.socket.send('{');
   await clock.advance(50);
   expect(await link.socket.closed).toMatchObject({ code: 4400 });
+});
+
+test('while the store is slow, reports wait for their turn until their deadline, and heartbeats pass them', async () => {
+  follow();
+  const links = [dial(), dial('cell-2' as CellId)];
+  await clock.advance(50);
+  const read = vi.spyOn(bbs, 'read').mockReturnValue(new Promise(() => undefined));
+  const ask = async (id: number, method: string, params: object): Promise<void> => {
+    for (const { socket } of links)
+      await socket.send(JSON.stringify({ type: 'request', id, method, params }));
+  };
+  for (let index = 0; index < reportsAtOnce - 1; index++)
+    await ask(index, 'stopped', { guid: 'web', index, instanceGuid: `i-${index}` });
+  await clock.advance(0);
+  expect(read).toHaveBeenCalledTimes(reportsAtOnce);
+
+  read.mockClear().mockResolvedValue({ revision: 1, records: [undefined] });
+  await ask(5_000, 'heartbeat', { leaseId: '1', revision: 1 });
+  await clock.advance(50);
+  const answers = () => links.flatMap(({ told }) => told.filter((message) => message.type === 'response'));
+  expect(answers().map(({ id }) => id)).toEqual([5_000, 5_000]);
+
+  await clock.advance(30_000);
+  expect(answers().filter(({ error }) => error?.code === 'Timeout')).toHaveLength(2 * (reportsAtOnce - 1));
 });
 
 /** What a cell says that has one container. */

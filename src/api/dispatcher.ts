@@ -14,7 +14,7 @@ import type { CellId } from '../model/ids.ts';
 import type { Bbs } from '../store/bbs.ts';
 import type { ClusterState, Touched } from '../store/core/state.ts';
 import type { Replica } from '../store/replica.ts';
-import { type CommitQueue, commitQueue } from './cell-commits.ts';
+import { type CommitQueue, commitQueue, reportsAtOnce } from './cell-commits.ts';
 import { CellHearing } from './cell-hearing.ts';
 import { type CellJournal, createCellJournal } from './cell-journal.ts';
 import { CellLink } from './cell-link.ts';
@@ -24,6 +24,7 @@ import { linkCodes, type StreamRequest } from './core/cell-protocol.ts';
 import type { RoutingMessage } from './core/service-list.ts';
 import { EdgeFeed } from './edge/feed.ts';
 import type { Figures } from './figures.ts';
+import { ReportQueue } from './report-queue.ts';
 import { RoutingCells } from './routing-cells.ts';
 import { ServiceFeed } from './service-feed.ts';
 import { endLeasesOfSilentHosts } from './silent-hosts.ts';
@@ -66,6 +67,7 @@ class CellDispatcher implements Dispatcher, Hearing {
   readonly #options: DispatcherOptions;
   readonly #lifetime = new AbortController();
   readonly #commits: CommitQueue;
+  readonly #reports: ReportQueue;
   readonly #journal: CellJournal;
   readonly #streams: StreamRoom;
   readonly #links = new Map<CellId, CellLink>();
@@ -77,6 +79,7 @@ class CellDispatcher implements Dispatcher, Hearing {
   constructor(options: DispatcherOptions) {
     this.#options = options;
     this.#commits = commitQueue(options.bbs, this.#lifetime.signal);
+    this.#reports = new ReportQueue(options.clock, reportsAtOnce);
     this.#journal = createCellJournal({ ...options, commits: this.#commits });
     this.#streams = streamRoom(options.clock, options.rng);
     this.#hearing = new CellHearing(options.clock);
@@ -131,6 +134,7 @@ class CellDispatcher implements Dispatcher, Hearing {
     const link = new CellLink({
       context: { ...context, dispatcher: this },
       socket,
+      reports: this.#reports,
       clusterId,
       server,
       gatherMs,
