@@ -1,6 +1,6 @@
-/** What a portion leaves behind when its writes do not all succeed. */
+/** How the placer writes claims, and what it leaves behind when not all writes succeed. */
 import { expect, test } from 'vitest';
-import { buildActual, buildDesired, buildState } from '../../test/kit/builders.ts';
+import { buildActual, buildCell, buildDesired, buildState } from '../../test/kit/builders.ts';
 import { virtualClock } from '../../test/kit/virtual-clock.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { seededRng } from '../base/core/rng.ts';
@@ -9,11 +9,17 @@ import { lrpWork } from './core/work.ts';
 import { Placer } from './placer.ts';
 import { TermWriter } from './term-writer.ts';
 
-/** Two LRPs of 600 MiB each that wait for a place on one cell of 1,000. @param answer of the store to a claim */
-function scene(answer: (mutation: Mutation) => MutationOutcome) {
-  const desired = ['api', 'web'].map((guid) => buildDesired({ guid, memoryMb: 600 }));
-  const actual = ['api', 'web'].map((guid) => buildActual({ guid }));
-  const state = buildState({ desired, actual, cells: ['a'] });
+/**
+ * LRPs of 600 MiB each that wait for a place. By default two of them, and one cell of 1,000 MiB.
+ * @param answer of the store to a claim
+ */
+function scene(
+  answer: (mutation: Mutation) => MutationOutcome,
+  guids = ['api', 'web'],
+  cells = [buildCell('a')],
+) {
+  const desired = guids.map((guid) => buildDesired({ guid, memoryMb: 600 }));
+  const state = buildState({ desired, actual: guids.map((guid) => buildActual({ guid })), cells });
   const commit: Bbs['commit'] = (mutations) => Promise.resolve(mutations).then((all) => all.map(answer));
   const clock = virtualClock();
   const { signal } = new AbortController();
@@ -63,4 +69,23 @@ test('after a write whose outcome is not known the cells are read anew', async (
   // Nothing was written: the one place is still free, by the state.
   await placer.place(state, false);
   expect(placer.placedCount).toBe(1);
+});
+
+test('many claims are written cell by cell, so that each cell needs few messages', async () => {
+  const order: (string | undefined)[] = [];
+  const note = ({ puts: [put] }: Mutation): MutationOutcome => {
+    const { cellId } = JSON.parse(put?.value ?? '{}') as { cellId?: string };
+    if (cellId !== order.at(-1)) order.push(cellId);
+    return written;
+  };
+  const capacity = { memoryMb: 1_000_000, diskMb: 1_000_000, containers: 1_000 };
+  const guids = Array.from({ length: 1_500 }, (_, place) => `web-${place}`);
+  const { placer, state } = scene(
+    note,
+    guids,
+    ['a', 'b', 'c'].map((id) => buildCell(id, { capacity })),
+  );
+  await placer.place(state, false);
+  expect(placer.placedCount).toBe(1_500);
+  expect(order).toEqual(['a', 'b', 'c']);
 });

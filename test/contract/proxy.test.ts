@@ -422,6 +422,20 @@ it('says what is down when no instance comes', async () => {
   expect((await ask('traffic'))[0]?.errorRate).toBeGreaterThan(0);
 });
 
+it('starts HAProxy again when it is killed while its figures are being read', async () => {
+  await take([route('shop.test', 'a')]);
+  // After two answers from one worker, the agent asks it for nothing but figures.
+  await ask('traffic');
+  await ask('traffic');
+  const { pid = Number.NaN } = await ask('state');
+  process.kill(pid, 'SIGKILL');
+  await soon(async () => {
+    await ask('traffic');
+    expect((await ask('state')).pid).not.toBe(pid);
+    expect(await names('shop.test')).toEqual(['a']);
+  });
+});
+
 it('outlives the agent, starts again without a server, and leaves nothing after the last route', async () => {
   await take([route('shop.test', 'a')]);
   const { pid = Number.NaN } = await ask('state');
