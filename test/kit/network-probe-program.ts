@@ -4,5 +4,11 @@ import { networkChecks } from '../../src/router/core/network-doctor.ts';
 import { probeNetwork } from '../../src/router/kernel/network-probe.ts';
 
 const { signal } = new AbortController();
-const options = { range: '198.19.0.0/16', answers: async () => true, clock: systemClock, signal };
+const asked: string[] = [];
+/** As on a busy host, each name server misses its first question. */
+const answers = async (address: string): Promise<boolean> => {
+  asked.push(address);
+  return asked.filter((one) => one === address).length > 1;
+};
+const options = { range: '198.19.0.0/16', answers, clock: systemClock, signal };
 process.stdout.write(JSON.stringify(networkChecks(await probeNetwork(options), true)));

@@ -22,6 +22,8 @@ export interface NetworkProbeOptions {
 }
 
 const deadlineMs = 5_000;
+/** On a busy host, a name server that works may miss a question. */
+const nameTries = 3;
 
 /** Rejects only when the signal aborts. */
 export async function probeNetwork(options: NetworkProbeOptions): Promise<NetworkProbe> {
@@ -36,11 +38,7 @@ export async function probeNetwork(options: NetworkProbeOptions): Promise<Networ
       ),
     ),
     find((run) => isThere('nft', ['list', 'chain', 'ip', 'skep', 'loaded'], /No such file/, run)),
-    find(async () => {
-      const all = nameServers(range);
-      const answered = await Promise.all(all.map(answers));
-      return all.filter((_, at) => answered[at] !== true);
-    }),
+    find(() => silentAmong(nameServers(range), answers)),
     find(droppingChains),
     find(readSourceCheck),
     find(hasDocker),
@@ -55,6 +53,18 @@ export async function probeNetwork(options: NetworkProbeOptions): Promise<Networ
     sourceCheck,
     hasDockerRules,
   };
+}
+
+async function silentAmong(
+  servers: readonly string[],
+  answers: NetworkProbeOptions['answers'],
+): Promise<readonly string[]> {
+  let silent = servers;
+  for (let tries = 0; tries < nameTries; tries++) {
+    const answered = await Promise.all(silent.map(answers));
+    silent = silent.filter((_, at) => answered[at] !== true);
+  }
+  return silent;
 }
 
 async function found<T>(
