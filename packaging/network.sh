@@ -23,7 +23,12 @@ apart=DOCKER-ISOLATION-STAGE-1
 accept() {
   iptables -w 5 -N DOCKER-USER 2>/dev/null
   for chain in DOCKER-USER INPUT $apart; do
-    if [ "$chain" = $apart ] && ! iptables -w 5 -S $apart >/dev/null 2>&1; then continue; fi
+    if [ "$chain" = $apart ]; then
+      rules=$(iptables -w 5 -S $apart 2>/dev/null) || continue
+      # Docker puts its rules in front of ours. Then ours is deleted here, and added in front again.
+      echo "$rules" | sed -n 2p | grep -q "$mark/$mark" ||
+        iptables -w 5 -D $apart -m connmark --mark "$mark/$mark" -j ACCEPT 2>/dev/null
+    fi
     iptables -w 5 -C "$chain" -m connmark --mark "$mark/$mark" -j ACCEPT 2>/dev/null ||
       iptables -w 5 -I "$chain" -m connmark --mark "$mark/$mark" -j ACCEPT ||
       problem "iptables cannot add a rule to $chain"

@@ -359,6 +359,19 @@ describe.skipIf(missing !== undefined)(`the rules of the kernel (${missing ?? 'i
     expect(await a.kernel.hasRules({ signal })).toBe(true);
   });
 
+  test('our rule goes first again when Docker, while it starts, puts its own rules in front', async () => {
+    const { signal } = stop;
+    const chain = 'DOCKER-ISOLATION-STAGE-1';
+    await a.space.sh(`iptables -N ${chain}`);
+    await a.kernel.prepare('198.19.0.0/16', { signal });
+    await a.space.sh(`iptables -I ${chain} -i skep-1 ! -o skep-1 -j DROP`);
+    await eventually('the router puts it first', 30_000, async () => {
+      a.router.engineFound();
+      const rules = (await a.space.sh(`iptables -S ${chain}`)).trim().split('\n').slice(1);
+      expect(rules).toEqual([expect.stringContaining('0x1000'), expect.stringContaining('DROP')]);
+    });
+  });
+
   test('a host loads its last rules when it starts, and forgets all of them in the end', async () => {
     const script = join(import.meta.dirname, '../../packaging/network.sh');
     await eventually('the rules are saved', 10_000, async () => {

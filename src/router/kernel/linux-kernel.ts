@@ -95,15 +95,22 @@ async function hasRules(run: RunOptions): Promise<boolean> {
     if (run.signal.aborted) throw error;
     return false;
   }
-  for (const chain of ['INPUT', 'DOCKER-ISOLATION-STAGE-1']) {
-    try {
-      if (!(await runProgram('iptables', ['-w', '5', '-S', chain], run)).includes(ours)) return false;
-    } catch (error) {
-      // The program or the chain may be missing, or not allowed here.
-      if (run.signal.aborted) throw error;
-    }
+  const input = await rulesOf('INPUT', run);
+  if (input?.some((rule) => rule.includes(ours)) === false) return false;
+  // Docker puts its own rules in front of ours, and they drop what ours would accept.
+  const apart = await rulesOf('DOCKER-ISOLATION-STAGE-1', run);
+  return apart === undefined || apart[0]?.includes(ours) === true;
+}
+
+/** Undefined: the program or the chain is missing, or not allowed here. */
+async function rulesOf(chain: string, run: RunOptions): Promise<string[] | undefined> {
+  try {
+    const lines = (await runProgram('iptables', ['-w', '5', '-S', chain], run)).split('\n');
+    return lines.filter((line) => line.startsWith('-A '));
+  } catch (error) {
+    if (run.signal.aborted) throw error;
+    return undefined;
   }
-  return true;
 }
 
 async function prepare(
