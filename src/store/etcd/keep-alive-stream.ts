@@ -1,5 +1,5 @@
 /**
- * Extends leases over shared streams for each member. 1,250 cells ask 625 times a second, and one stream for each
+ * Extends leases over a few shared streams for each member. 1,250 cells ask 625 times a second, and one stream for each
  * call would cost too much. A single stream is too slow: gRPC for Node reads only one or two answers in each turn of
  * the event loop, and on a busy server all leases ended before they were extended. When a stream breaks, the calls on
  * it fail, and the next call opens a new one.
@@ -21,10 +21,10 @@ interface Asked {
 }
 
 /**
- * The most streams to one member. A new one is opened when all others wait for an answer. etcd answers the calls of a
- * stream one by one, each after the writes that it has accepted. That can take a second, so each cell may need a stream.
+ * The most streams to one member. A new one is opened when all others wait for an answer. More streams do harm: after a
+ * stall, all of them time out and are opened again. With 2,048 streams, that was the next stall.
  */
-const streamsMax = 2_048;
+const streamsMax = 256;
 
 export class KeepAlives {
   readonly #endpoint: Endpoint;
