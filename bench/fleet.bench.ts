@@ -122,7 +122,7 @@ async function replace(fleet: Fleet, units: number, say: BenchOptions['say']): P
   await fleet.until('vanished', 10_000, (count) => count.cells <= left && count.running < instances);
   const again = await fleet.until('running again', deadlineMs, (count) => count.running >= instances);
   say(`all run again; asked again: ${JSON.stringify(again.refusals)}`);
-  // Since the start, and only of cells that live.
+  // This counts from the start of the benchmark. Cells that vanished do not count.
   const lostLeases = again.refusals['heartbeat ResourceNotFound'] ?? 0;
   return { replaced_s: seconds(lostAt)(), lost_leases: lostLeases };
 }

@@ -25,7 +25,7 @@ accept() {
   for chain in DOCKER-USER INPUT $apart; do
     if [ "$chain" = $apart ]; then
       rules=$(iptables -w 5 -S $apart 2>/dev/null) || continue
-      # Docker puts its rules in front of ours. Then ours is deleted here, and added in front again.
+      # Docker may have put its rules in front of ours. Then we delete ours, and add it in front below.
       echo "$rules" | sed -n 2p | grep -q "$mark/$mark" ||
         iptables -w 5 -D $apart -m connmark --mark "$mark/$mark" -j ACCEPT 2>/dev/null
     fi

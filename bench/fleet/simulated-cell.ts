@@ -112,7 +112,7 @@ export class SimulatedCell {
     else this.#lease = answer.result as { leaseId: string; revision: number };
   }
 
-  /** A real cell waits only a second for the answer. So a slow server does not delay its next heartbeat. */
+  /** It does not wait for the last heartbeat's answer, because a real cell waits only one second. */
   async #beat(): Promise<void> {
     const lease = this.#lease;
     if (lease === undefined || this.#isRegistering) return this.#register();

@@ -85,7 +85,7 @@ export class ToldAssignments {
         wanted.set(item.id, item);
       }
     }
-    // To delete an entry and add it again would make the map grow.
+    // A map grows when an entry is deleted and added again.
     for (const id of before.keys()) if (!wanted.has(id)) this.#items.delete(id);
     for (const item of wanted.values()) this.#items.set(item.id, item);
     const difference = diffAssignments(before, wanted);

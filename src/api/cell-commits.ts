@@ -8,7 +8,7 @@ import type { Bbs, Mutation, MutationOutcome } from '../store/bbs.ts';
 const maxBatchItems = 250;
 const maxWaitingItems = 50_000;
 const maxBatches = 4;
-/** So many reports fill all writes. More would only wait. */
+/** This many reports fill all writes that may run at once. */
 export const reportsAtOnce = maxBatches * maxBatchItems;
 
 export interface CommitQueue {

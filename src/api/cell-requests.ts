@@ -132,7 +132,7 @@ function inTime(
   const late = (ms: number) => (): Error => new SkepError('Timeout', `${method} took longer than ${ms} ms`);
   const { cellReportDeadlineMs: reportMs, cellRequestDeadlineMs: requestMs } = defaults;
   if (isInstanceReport(method)) {
-    // The cell has given up and repeats the report.
+    // By now the cell has stopped waiting, and will send the report again.
     if (waitedMs >= reportMs) throw late(reportMs)();
     // The work goes on when the answer is late. If the cell repeats the report, it waits for the same result.
     return within(clock, reportMs - waitedMs, late(reportMs), handle(context, method, params));

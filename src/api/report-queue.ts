@@ -1,6 +1,6 @@
 /**
  * Lets a server work on a limited number of reports at a time. When 1,250 cells report at once, the store needs seconds
- * for all of them. To begin them all would delay the heartbeats, and would fill the heap with half-done work.
+ * for all of them. If the server began them all, heartbeats would be late and half-done work would fill the heap.
  */
 import type { Clock } from '../base/clock.ts';
 import type { Millis } from '../model/ids.ts';
@@ -13,7 +13,7 @@ interface Waiting {
   readonly since: Millis;
 }
 
-/** It has no limit of its own: each connection limits its open requests. */
+/** The queue has no limit of its own, because each connection limits its open requests. */
 export class ReportQueue {
   readonly #clock: Pick<Clock, 'monotonic'>;
   #room: number;

@@ -17,7 +17,7 @@ export interface Link {
   reason: string | undefined;
   /** Failures in a row. The server with the fewest is asked first. */
   penalty: number;
-  /** When the server got a ping because a request had timed out. */
+  /** When the cell last sent a ping after a timeout. */
   pingedAt: number;
   takesFigures: boolean;
   /** Figures are on their way. */
@@ -46,8 +46,8 @@ export function newLink(address: string): Link {
 }
 
 /**
- * A request has failed. After a timeout, the cell connects again only if the server answers no ping either. A busy
- * server would have to tell each cell all its assignments again.
+ * Notes a failed request. After a timeout, the cell connects again only if the server answers no ping either. On a new
+ * connection the server sends all assignments again, which would make a busy server busier.
  */
 export function failed(link: Link, error: unknown, now: number): void {
   link.penalty += 1;

@@ -21,8 +21,8 @@ interface Asked {
 }
 
 /**
- * The most streams to one member. A new one is opened when all others wait for an answer. More streams do harm: after a
- * stall, all of them time out and are opened again. With 2,048 streams, that was the next stall.
+ * The most streams to one member. A new one is opened when all others wait for an answer. Do not raise this: after a
+ * stall, all streams time out and the server opens them again. With 2,048 streams, that causes the next stall.
  */
 const streamsMax = 256;
 
