@@ -209,8 +209,8 @@ export async function printListing<T>(cli: Cli, listing: Listing<T>): Promise<vo
 /** Prints data as JSON or, with `-o yaml`, as YAML. */
 export async function printData(cli: Cli, data: unknown): Promise<void> {
   if (cli.format === 'yaml') {
-    const { stringifySafely } = await import('./yaml.ts');
-    cli.io.stdout.write(stringifySafely(data));
+    const { stringify } = await import('./yaml.ts');
+    cli.io.stdout.write(stringify(data));
   } else {
     cli.print(escapeData(JSON.stringify(data, null, 2)));
   }

@@ -5,10 +5,10 @@
 import { Document, type Pair, Scalar, visit } from 'yaml';
 import { escapeData, isUnsafe } from './core/escape.ts';
 
-export { parse, stringify } from 'yaml';
+export { parse } from 'yaml';
 
 /** Writes control characters as escapes, because a terminal would obey them. The data stay the same. */
-export function stringifySafely(data: unknown): string {
+export function stringify(data: unknown): string {
   const document = new Document(data);
   visit(document, {
     Pair: (_key, pair: Pair) => quote(pair.key),
@@ -17,7 +17,8 @@ export function stringifySafely(data: unknown): string {
   return escapeData(document.toString());
 }
 
+/** The package loses the spaces of a text that has only blank lines, unless it has quotes. */
 function quote(node: unknown): void {
-  if (node instanceof Scalar && typeof node.value === 'string' && isUnsafe(node.value))
-    node.type = Scalar.QUOTE_DOUBLE;
+  if (!(node instanceof Scalar) || typeof node.value !== 'string') return;
+  if (isUnsafe(node.value) || /^\s+$/.test(node.value)) node.type = Scalar.QUOTE_DOUBLE;
 }

@@ -82,12 +82,15 @@ export function exportLrps(name: string, lrps: readonly DesiredLrp[]): string {
 const isComplete = ({ services }: ApplicationSpec, read: ApplicationSpec): boolean =>
   services.every((service) => isSame(extraOf(service, read), {}));
 
-/** Other programs read YAML 1.1, where `no` is false. Text beyond ASCII may look like a mistake without quotes. */
+/**
+ * Other programs read YAML 1.1, where `no` is false. Text beyond ASCII may look like a mistake without quotes. The
+ * package `yaml` loses the spaces of a text that has only blank lines, unless it has quotes.
+ */
 function yamlOf(data: unknown): string {
   const document = new Document(data, { compat: 'yaml-1.1' });
   visit(document, {
     Scalar(_key, scalar) {
-      if (typeof scalar.value === 'string' && /[^ -~\n]/.test(scalar.value))
+      if (typeof scalar.value === 'string' && /[^ -~\n]|^\s+$/.test(scalar.value))
         scalar.type = Scalar.QUOTE_DOUBLE;
     },
   });

@@ -116,6 +116,7 @@ test('the container gets what Compose would give it, and the export keeps that',
       expect(fillReferences(envOf(spec)['X'] ?? '', values)).toBe(before + value + after);
       expect(whatRuns(specOf(translated(exportApplication(spec))))).toEqual(whatRuns(spec));
     }),
+    { examples: [['', '', ' \n']] },
   );
 });
 
