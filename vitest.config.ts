@@ -20,6 +20,7 @@ function project(name: string, include: string[], { groupOrder, ...rest }: Extra
       name,
       include,
       environment: 'node' as const,
+      setupFiles: ['test/kit/seed.ts'],
       testTimeout: limitMs,
       hookTimeout: limitMs,
       // Node runs the sources itself, as in `bin/skep`. Through Vite they take a fifth more processor time.
