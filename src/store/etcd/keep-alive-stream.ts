@@ -1,8 +1,7 @@
 /**
- * Extends leases over a few shared streams for each member. 1,250 cells ask 625 times a second, and one stream for each
- * call would cost too much. A single stream is too slow: gRPC for Node reads only one or two answers in each turn of
- * the event loop, and on a busy server all leases ended before they were extended. When a stream breaks, the calls on
- * it fail, and the next call opens a new one.
+ * Extends leases over streams that stay open. 1,250 cells ask 625 times a second, and a new stream for each call would
+ * cost too much. A few streams are too slow: etcd answers the questions of a stream one by one, and before each answer
+ * it applies all writes that wait. So each stream has one question at a time, and a busy store gets more streams.
  */
 import type { Endpoint } from './etcd-connections.ts';
 import { EtcdFailure, toFailure } from './etcd-errors.ts';
@@ -20,111 +19,122 @@ interface Asked {
   takeBack(suspect: boolean): void;
 }
 
+/** The most streams to one member. For 1,250 cells, that is enough while an answer takes up to 1.6 s. */
+const streamsMax = 1_024;
 /**
- * The most streams to one member. A new one is opened when all others wait for an answer. Do not raise this: after a
- * stall, all streams time out and the server opens them again. With 2,048 streams, that causes the next stall.
+ * The most streams that wait for their first answer. After a stall many streams time out, and to open all of them again
+ * at once would cause the next stall.
  */
-const streamsMax = 256;
+const newStreamsMax = 256;
+
+/** All who wait for the extension of one lease. */
+interface Extension {
+  readonly questions: Set<Question>;
+  /** Undefined until it is sent. */
+  lane: Lane | undefined;
+}
+
+interface Lane {
+  readonly connection: Connection;
+  readonly stream: Stream<{ id: string }, { ttlSeconds: number }>;
+  extension: Extension | undefined;
+}
 
 export class KeepAlives {
-  readonly #endpoint: Endpoint;
-  readonly #lanes: Lane[] = [];
+  readonly #endpoint: Pick<Endpoint, 'address' | 'connection'>;
+  readonly #lanes = new Set<Lane>();
+  readonly #unproven = new Set<Lane>();
+  #idle: Lane[] = [];
+  /** What is not sent yet, by lease. The oldest is first. */
+  readonly #queue = new Map<string, Extension>();
+  #connection: Connection | undefined;
 
-  constructor(endpoint: Endpoint) {
+  constructor(endpoint: Pick<Endpoint, 'address' | 'connection'>) {
     this.#endpoint = endpoint;
   }
 
-  /**
-   * Extends a lease. `resolve` is told whether the lease still exists. One answer serves all who asked for this lease
-   * on the same stream.
-   */
+  /** Extends a lease. `resolve` is told whether the lease still exists. */
   ask(leaseId: string, question: Question): Asked {
-    return this.#idlest().ask(leaseId, question);
+    const connection = this.#connect();
+    const extension = this.#queue.get(leaseId) ?? { questions: new Set(), lane: undefined };
+    extension.questions.add(question);
+    this.#queue.set(leaseId, extension);
+    this.#send();
+    const takeBack = (suspect: boolean): void => {
+      const { questions, lane } = extension;
+      if (!questions.delete(question)) return;
+      if (lane === undefined && questions.size === 0) this.#queue.delete(leaseId);
+      if (lane !== undefined && suspect) this.#lose(lane, this.#broken('no answer'));
+    };
+    return { connection, takeBack };
   }
 
   /** Ends the streams. Open calls fail. */
   close(): void {
-    for (const lane of this.#lanes) lane.close();
+    const error = this.#broken('the client is closed');
+    for (const extension of this.#queue.values()) fail(extension, error);
+    this.#queue.clear();
+    for (const lane of this.#lanes) this.#lose(lane, error);
   }
 
-  #idlest(): Lane {
-    let best: Lane | undefined;
-    for (const lane of this.#lanes) {
-      if (lane.unanswered === 0) return lane;
-      if (best === undefined || lane.unanswered < best.unanswered) best = lane;
+  /** After a renewed certificate there is a new connection. The old one closes only when its streams have ended. */
+  #connect(): Connection {
+    const connection = this.#endpoint.connection('Lease');
+    if (connection !== this.#connection) for (const lane of this.#idle.splice(0)) this.#end(lane);
+    this.#connection = connection;
+    return connection;
+  }
+
+  #send(): void {
+    for (const [id, extension] of this.#queue) {
+      const lane = this.#idle.pop() ?? this.#open();
+      if (lane === undefined) return;
+      this.#queue.delete(id);
+      lane.extension = extension;
+      extension.lane = lane;
+      lane.stream.write({ id });
     }
-    if (best !== undefined && this.#lanes.length >= streamsMax) return best;
-    const lane = new Lane(this.#endpoint);
-    this.#lanes.push(lane);
+  }
+
+  #open(): Lane | undefined {
+    if (this.#lanes.size >= streamsMax || this.#unproven.size >= newStreamsMax) return undefined;
+    const connection = this.#connect();
+    const lane: Lane = { connection, stream: openStream(connection, lease.keepAlive), extension: undefined };
+    lane.stream.on('error', (error) => this.#lose(lane, toFailure(error, this.#what())));
+    lane.stream.on('end', () => this.#lose(lane, this.#broken('the member ended it')));
+    lane.stream.on('data', ({ ttlSeconds }) => this.#answer(lane, ttlSeconds > 0));
+    this.#lanes.add(lane);
+    this.#unproven.add(lane);
     return lane;
   }
-}
 
-interface Opened {
-  readonly connection: Connection;
-  readonly stream: Stream<{ id: string }, { ttlSeconds: number }>;
-}
-
-/** One stream. It is opened at the first call. */
-class Lane {
-  readonly #endpoint: Endpoint;
-  readonly #waiting = new Map<string, Set<Question>>();
-  #opened: Opened | undefined;
-
-  constructor(endpoint: Endpoint) {
-    this.#endpoint = endpoint;
+  #answer(lane: Lane, lives: boolean): void {
+    const { extension } = lane;
+    if (extension === undefined) return;
+    lane.extension = undefined;
+    this.#unproven.delete(lane);
+    if (lane.connection === this.#connection) this.#idle.push(lane);
+    else this.#end(lane);
+    for (const question of extension.questions) question.resolve(lives);
+    extension.questions.clear();
+    this.#send();
   }
 
-  /** Number of leases without an answer. */
-  get unanswered(): number {
-    return this.#waiting.size;
+  /** Drops a broken stream and fails its call. */
+  #lose(lane: Lane, error: unknown): void {
+    if (!this.#lanes.has(lane)) return;
+    const { extension } = lane;
+    lane.extension = undefined;
+    this.#end(lane);
+    if (extension === undefined) this.#idle = this.#idle.filter((other) => other !== lane);
+    else fail(extension, error);
+    this.#send();
   }
 
-  ask(leaseId: string, question: Question): Asked {
-    const connection = this.#endpoint.connection('Lease');
-    // After a renewed certificate there is a new connection.
-    if (this.unanswered === 0 && this.#opened?.connection !== connection) this.close();
-    const opened = (this.#opened ??= this.#open(connection));
-    const questions = this.#waiting.get(leaseId) ?? new Set();
-    this.#waiting.set(leaseId, questions.add(question));
-    opened.stream.write({ id: leaseId });
-    return {
-      connection: opened.connection,
-      takeBack: (suspect) => {
-        questions.delete(question);
-        if (questions.size === 0) this.#waiting.delete(leaseId);
-        if (suspect) this.#lose(opened, this.#broken('no answer'));
-      },
-    };
-  }
-
-  close(): void {
-    if (this.#opened !== undefined) this.#lose(this.#opened, this.#broken('the client is closed'));
-  }
-
-  #open(connection: Connection): Opened {
-    const stream = openStream(connection, lease.keepAlive);
-    const opened = { connection, stream };
-    stream.on('error', (error) => this.#lose(opened, toFailure(error, this.#what())));
-    stream.on('end', () => this.#lose(opened, this.#broken('the member ended it')));
-    stream.on('data', ({ id, ttlSeconds }) => this.#answer(id, ttlSeconds > 0));
-    return opened;
-  }
-
-  #answer(leaseId: string, lives: boolean): void {
-    const questions = this.#waiting.get(leaseId);
-    this.#waiting.delete(leaseId);
-    for (const question of questions ?? []) question.resolve(lives);
-  }
-
-  /** Drops a broken stream and fails all open calls. */
-  #lose(opened: Opened, error: unknown): void {
-    if (this.#opened !== opened) return;
-    this.#opened = undefined;
-    opened.stream.cancel();
-    const questions = [...this.#waiting.values()].flatMap((of) => [...of]);
-    this.#waiting.clear();
-    for (const question of questions) question.reject(error);
+  #end(lane: Lane): void {
+    this.#lanes.delete(lane);
+    this.#unproven.delete(lane);
+    lane.stream.cancel();
   }
 
   #what(): string {
@@ -134,4 +144,9 @@ class Lane {
   #broken(reason: string): EtcdFailure {
     return new EtcdFailure('lost', 'Unavailable', `etcd: ${this.#what()}: ${reason}`);
   }
+}
+
+function fail({ questions }: Extension, error: unknown): void {
+  for (const question of questions) question.reject(error);
+  questions.clear();
 }

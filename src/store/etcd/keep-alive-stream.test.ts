@@ -1,0 +1,112 @@
+import { EventEmitter } from 'node:events';
+import { expect, test } from 'vitest';
+import type { Connection } from './grpc.ts';
+import { KeepAlives } from './keep-alive-stream.ts';
+
+class FakeStream extends EventEmitter {
+  readonly asked: string[] = [];
+  isCancelled = false;
+
+  write({ id }: { id: string }): void {
+    this.asked.push(id);
+  }
+
+  cancel(): void {
+    this.isCancelled = true;
+  }
+
+  answer(ttlSeconds = 6): void {
+    this.emit('data', { ttlSeconds });
+  }
+}
+
+function scene() {
+  const streams: FakeStream[] = [];
+  const connect = () =>
+    ({ makeBidiStreamRequest: () => streams[streams.push(new FakeStream()) - 1] }) as unknown as Connection;
+  let connection = connect();
+  const keepAlives = new KeepAlives({ address: 'a:1', connection: () => connection });
+  const results: string[] = [];
+  const ask = (id: string) =>
+    keepAlives.ask(id, {
+      resolve: (lives) => results.push(`${id} ${lives}`),
+      reject: () => results.push(`${id} failed`),
+    });
+  const askMany = (count: number) => Array.from({ length: count }, (_, id) => ask(String(id)));
+  const renew = (): void => void (connection = connect());
+  return { keepAlives, streams, results, ask, askMany, renew };
+}
+
+test('a stream has one question at a time, and is used again after its answer', () => {
+  const { streams, results, ask } = scene();
+  ask('a');
+  ask('b');
+  streams[1]?.answer(0);
+  ask('c');
+  streams[0]?.answer();
+  expect(streams.map(({ asked }) => asked)).toEqual([['a'], ['b', 'c']]);
+  expect(results).toEqual(['b false', 'a true']);
+});
+
+test('a member that answers nothing gets 256 streams, and one that answers gets up to 1,024', () => {
+  const { streams, askMany } = scene();
+  askMany(3_000);
+  expect(streams).toHaveLength(256);
+  for (const stream of streams) stream.answer();
+  expect(streams).toHaveLength(1_024);
+  expect(streams.flatMap(({ asked }) => asked)).toHaveLength(2_048);
+});
+
+test('questions for one lease share an answer only if it is sent after both', () => {
+  const { streams, results, ask, askMany } = scene();
+  askMany(256);
+  ask('0');
+  ask('0');
+  streams[0]?.answer();
+  expect(results).toEqual(['0 true']);
+  streams[0]?.answer(0);
+  expect(results).toEqual(['0 true', '0 false', '0 false']);
+});
+
+test('a question that is taken back is not sent, and a stream without an answer is given up', () => {
+  const { streams, results, ask, askMany } = scene();
+  const [late, cancelled] = askMany(256);
+  ask('never').takeBack(true);
+  ask('next');
+  cancelled?.takeBack(false);
+  late?.takeBack(true);
+  streams[1]?.answer();
+  expect(streams.filter(({ isCancelled }) => isCancelled)).toEqual([streams[0]]);
+  expect(streams.flatMap(({ asked }) => asked).slice(256)).toEqual(['next']);
+  expect(results).toEqual([]);
+});
+
+test('a stream that breaks fails only its own question, and is not used again', () => {
+  const { streams, results, ask, askMany } = scene();
+  askMany(3);
+  streams[0]?.answer();
+  streams[0]?.emit('end');
+  streams[1]?.emit('error', new Error('reset'));
+  ask('next');
+  expect(results).toEqual(['0 true', '1 failed']);
+  expect(streams[3]?.asked).toEqual(['next']);
+});
+
+test('the streams of an old connection end as soon as they are idle', () => {
+  const { streams, ask, askMany, renew } = scene();
+  askMany(2);
+  streams[0]?.answer();
+  renew();
+  ask('next');
+  expect(streams.map(({ isCancelled }) => isCancelled)).toEqual([true, false, false]);
+  streams[1]?.answer();
+  expect(streams.map(({ isCancelled }) => isCancelled)).toEqual([true, true, false]);
+});
+
+test('closing fails all questions, also those that wait, and leaves no stream', () => {
+  const { keepAlives, streams, results, askMany } = scene();
+  askMany(300);
+  keepAlives.close();
+  expect(results.filter((result) => result.endsWith('failed'))).toHaveLength(300);
+  expect(streams.filter(({ isCancelled }) => !isCancelled)).toEqual([]);
+});
