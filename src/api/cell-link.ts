@@ -29,8 +29,10 @@ import type { ReportQueue } from './report-queue.ts';
 const sendDeadlineMs = 30_000;
 /** How many requests may be open at once. Above this the server stops reading, which slows the cell down. */
 const maxOpenRequests = 1_000;
-/** A cell knows the result of its own report. It is confirmed with the next message, at the latest after this time. */
+/** A cell knows the result of its own report. It is confirmed with the next message, or after this time. */
 const echoMs = 2_000;
+/** While reports wait for their turn, the confirmation waits too, but not longer than this. */
+const busyEchoMs = 30_000;
 
 export interface LinkOptions {
   readonly context: CellContext;
@@ -102,7 +104,15 @@ export class CellLink {
   wakeFor(keys: ReadonlySet<string>): void {
     for (const key of keys) this.#changed?.add(key);
     if (this.#changed === undefined || this.#told.isNews(this.#context.replica.state, keys)) this.#tell();
-    else this.#echo ??= this.#context.clock.after(echoMs, () => this.#tell());
+    else this.#echo ??= this.#echoAfter(echoMs);
+  }
+
+  #echoAfter(waitedMs: number): Timer {
+    return this.#context.clock.after(echoMs, () => {
+      if (this.#options.reports.isFull && waitedMs < busyEchoMs)
+        this.#echo = this.#echoAfter(waitedMs + echoMs);
+      else this.#tell();
+    });
   }
 
   /** The volumes of the cell may have changed. */

@@ -225,6 +225,31 @@ test('while the store is slow, reports wait for their turn until their deadline,
   expect(answers().filter(({ error }) => error?.code === 'Timeout')).toHaveLength(2 * (reportsAtOnce - 1));
 });
 
+test.each([
+  { waiting: 0, afterMs: 2_000 },
+  { waiting: reportsAtOnce, afterMs: 30_000 },
+])(
+  'with $waiting reports in work, the result of a report is confirmed after $afterMs ms',
+  async ({ waiting, afterMs }) => {
+    follow();
+    await put(desiredKey(web), desired());
+    await put(actualKey(web, 0), encode(claimed(0)));
+    const [link, busy] = [dial(), dial('cell-2' as CellId)];
+    await clock.advance(50);
+    await put(actualKey(web, 0), encode({ ...claimed(0), state: 'RUNNING' }));
+    vi.spyOn(bbs, 'read').mockReturnValue(new Promise(() => undefined));
+    for (let id = 0; id < waiting; id++) {
+      const params = { guid: 'web', index: id, instanceGuid: 'other' };
+      await busy.socket.send(JSON.stringify({ type: 'request', id, method: 'stopped', params }));
+    }
+    const told = () => link.assignments().at(-1)?.lrps[0]?.actual.state;
+    await clock.advance(afterMs - 100);
+    expect(told()).toBe('CLAIMED');
+    await clock.advance(100);
+    expect(told()).toBe('RUNNING');
+  },
+);
+
 /** What a cell says that has one container. */
 const report = {
   type: 'figures',

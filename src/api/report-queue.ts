@@ -28,9 +28,14 @@ export class ReportQueue {
     this.#room = atOnce;
   }
 
+  /** A new report would have to wait. */
+  get isFull(): boolean {
+    return this.#room === 0;
+  }
+
   /** Begins the work now, or after all that came before it. */
   add(work: Work): void {
-    if (this.#room === 0) this.#arrived.push({ work, since: this.#clock.monotonic() });
+    if (this.isFull) this.#arrived.push({ work, since: this.#clock.monotonic() });
     else this.#begin(work, 0);
   }
 
