@@ -42,6 +42,7 @@ function scene(
     signal,
     unheard: () => Promise.resolve(new Set()),
     observers: [],
+    decided: () => undefined,
   });
   void placer.add(desired.map((lrp) => lrpWork(lrp, 0)));
   return { placer, state };

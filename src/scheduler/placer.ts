@@ -6,38 +6,39 @@
 import type { Clock } from '../base/clock.ts';
 import { type Rng, randomName } from '../base/core/rng.ts';
 import { inSlices } from '../base/slices.ts';
-import type { ClaimTerms } from '../model/actual-lrp.ts';
 import type { Eviction, LrpWork, Placement, Work } from '../model/auction.ts';
 import { type BrainSettings, defaultBrainSettings } from '../model/cell-spec.ts';
 import { defaults } from '../model/defaults.ts';
-import { type CellId, instanceName, type Millis, type ProcessGuid } from '../model/ids.ts';
-import type { Mutation } from '../store/core/records.ts';
-import { rolloutMark } from '../store/core/rollouts.ts';
+import type { CellId, ProcessGuid } from '../model/ids.ts';
 import type { ClusterState, Touched } from '../store/core/state.ts';
 import { auctionOptions, auctionSteps } from './core/auction.ts';
+import {
+  evictionDecisions,
+  type Placed,
+  placedMutation,
+  refusedEvents,
+  refusedMutation,
+  replacesOf,
+} from './core/auction-writes.ts';
 import { orderBatchSteps, workKey } from './core/batch.ts';
-import type { DecisionOf } from './core/decision.ts';
-import { decisionEvents, event, placedEvents, rejectedEvents, unplacedEvents } from './core/journal.ts';
+import type { Decision, DecisionOf } from './core/decision.ts';
+import { placedEvents } from './core/journal.ts';
 import { KeptUsage } from './core/kept-usage.ts';
 import { lastResorts } from './core/last-resort.ts';
+import { decisionMutation, type MutationContext } from './core/mutations.ts';
+import { type Refused, refusedItem, worthWriting } from './core/refused.ts';
+import { homeEvents, oneForEachNewVolume } from './core/volume-claims.ts';
 import {
-  assignMutation,
-  claimMutation,
-  decisionMutation,
-  refuseLrpMutation,
-  refuseTaskMutation,
-} from './core/mutations.ts';
-import { definitionOf, isLastTry, type Refused, refusedItem, worthWriting } from './core/refused.ts';
-import { homeEvents, oneForEachNewVolume, withVolumes } from './core/volume-claims.ts';
-import { isLrp, isSingle, type Waiting, waitingLrp, waitingTask } from './core/waiting.ts';
+  isSingle,
+  type Waiting,
+  waitingLrp,
+  waitingReplacement,
+  waitingTask,
+  workOfReplace,
+} from './core/waiting.ts';
 import type { BrainObserver } from './ports.ts';
 import { RunningWrites } from './running-writes.ts';
 import type { TermWriter } from './term-writer.ts';
-
-interface Placed {
-  readonly waiting: Waiting;
-  readonly placement: Placement;
-}
 
 /** The result of one auction, which must be written. */
 interface Decided {
@@ -77,6 +78,8 @@ export interface PlacerOptions {
   /** Cells that are present, but that the leader does not hear now. They are used last. */
   readonly unheard: () => Promise<ReadonlySet<CellId>>;
   readonly observers: readonly BrainObserver[];
+  /** Receives decisions that the placer has tried to write, and those of them that were written. */
+  readonly decided: (tried: readonly Decision[], written: readonly Decision[]) => void;
 }
 
 export class Placer {
@@ -84,6 +87,8 @@ export class Placer {
   #waiting = new Map<string, Work>();
   /** What the auction that goes on has left without a place. It becomes the list when the auction ends. */
   #left = new Map<string, Work>();
+  /** Listed work that has no record yet: see `takeReplaces`. */
+  #replaces = new Map<Work, DecisionOf<'replace'>>();
   /** How much of the list that auction has placed so far. */
   #placedNow = 0;
   readonly #usage = new KeptUsage();
@@ -116,9 +121,28 @@ export class Placer {
     }
   }
 
+  /**
+   * Takes the decisions to replace an instance of a lost cell, where it can. The next auction writes each together with
+   * the claim or the refusal of its replacement. Returns the decisions that the caller must write.
+   */
+  async takeReplaces(state: ClusterState, decisions: readonly Decision[]): Promise<Decision[]> {
+    const others: Decision[] = [];
+    for (const [place, decision] of decisions.entries()) {
+      if (place > 0 && place % workPerStep === 0) await this.#rest();
+      const work = decision.kind === 'replace' ? workOfReplace(state, decision) : undefined;
+      if (decision.kind === 'replace' && work !== undefined) {
+        this.#replaces.set(work, decision);
+        this.#waiting.set(workKey(work), work);
+        this.#newWork = true;
+      } else others.push(decision);
+    }
+    return others;
+  }
+
   /** Clears the list. A full pass of the converger fills it again. */
   forget(): void {
     this.#waiting.clear();
+    this.#replaces.clear();
   }
 
   /** Takes in a change of the state. */
@@ -159,6 +183,7 @@ export class Placer {
       throw error;
     } finally {
       this.#left = new Map();
+      this.#replaces = new Map();
       this.#placedNow = 0;
     }
   }
@@ -256,20 +281,11 @@ export class Placer {
     return false;
   }
 
-  /** Tells instances to stop that must make room. The work that needs the room is placed when it is free. */
   async #evict(state: ClusterState, evictions: readonly Eviction[]): Promise<void> {
-    const { writer, observers } = this.#options;
-    const { now } = this.#moment();
-    const decisions = evictions.flatMap(({ guid, index, cellId, work }): DecisionOf<'retire'>[] => {
-      const record = state.actual.get(guid)?.get(index)?.ordinary;
-      if (record?.value.cellId !== cellId) return [];
-      const by = instanceName(work.guid, work.index);
-      return [{ kind: 'retire', record, because: { code: 'preempted', by, priority: work.priority } }];
-    });
-    const context = { now, unique: () => randomName(this.#options.rng) };
-    const committed = await writer.commit(decisions, (decision) => decisionMutation(decision, context));
-    writer.note(decisionEvents(committed, now));
-    for (const observer of observers) observer.decided(decisions, committed);
+    const { writer, decided } = this.#options;
+    const decisions = evictionDecisions(state, evictions);
+    const context = this.#moment();
+    decided(decisions, await writer.commit(decisions, (decision) => decisionMutation(decision, context)));
   }
 
   /** Reads the listed work from the state again. Skips work that needs no place now. `several`: LRPs with more records. */
@@ -280,9 +296,16 @@ export class Placer {
   ): Promise<{ waiting: Map<Work, Waiting>; several: Set<ProcessGuid> }> {
     const waiting = new Map<Work, Waiting>();
     const several = new Set<ProcessGuid>();
+    const context = this.#moment();
+    const lrpOf = (work: LrpWork): Waiting | undefined => {
+      const replace = this.#replaces.get(work);
+      return replace === undefined
+        ? waitingLrp(state, work, heed)
+        : waitingReplacement(state, replace, heed, context);
+    };
     for (const [place, work] of listed.entries()) {
       if (place > 0 && place % workPerStep === 0) await this.#rest();
-      const item = work.kind === 'lrp' ? waitingLrp(state, work, heed) : waitingTask(state, work);
+      const item = work.kind === 'lrp' ? lrpOf(work) : waitingTask(state, work);
       if (item !== undefined) waiting.set(item.work, item);
       if (work.kind === 'lrp' && !isSingle(state, work.guid)) several.add(work.guid);
     }
@@ -294,15 +317,13 @@ export class Placer {
    * Work with mounts stays listed, because its claim also fails when only the progress of a copy has changed.
    */
   async #claim(state: ClusterState, { placed, unheard }: Decided): Promise<void> {
-    const { writer, rng, observers } = this.#options;
-    const { now } = this.#moment();
-    const context = { now, unique: () => randomName(rng) };
-    const committed = await writer.commit(oneForEachNewVolume(placed), ({ waiting, placement }): Mutation => {
-      const claim = isLrp(waiting)
-        ? claimMutation(waiting.record, placement.cellId, context, termsOf(state, waiting.work))
-        : assignMutation(waiting.record, placement.cellId, now);
-      return withVolumes(state, claim, placement, context);
-    });
+    const { writer, observers } = this.#options;
+    const context = this.#moment();
+    const { now } = context;
+    const committed = await writer.commit(oneForEachNewVolume(placed), (item) =>
+      placedMutation(state, item, context),
+    );
+    this.#replaced(committed);
     if (committed.length < placed.length) {
       const written = new Set(committed);
       for (const { waiting, placement } of placed.filter((item) => !written.has(item))) {
@@ -322,36 +343,19 @@ export class Placer {
   async #refuse(refused: readonly Refused[]): Promise<void> {
     const { writer } = this.#options;
     const { now } = this.#moment();
-    const committed = await writer.commit(refused, ({ waiting, refusal, counts }): Mutation => {
-      return isLrp(waiting)
-        ? refuseLrpMutation(waiting.record, refusal, now, definitionOf(waiting.work))
-        : refuseTaskMutation(waiting.record, refusal, counts, now);
-    });
-    const unplaced = committed.map(({ waiting, refusal, ...rest }) => ({
-      work: waiting.work,
-      refusal,
-      ...rest,
-    }));
-    writer.note(
-      unplacedEvents(
-        unplaced.filter(({ news }) => news),
-        now,
-      ),
-    );
-    const failed = committed.filter(({ waiting, counts }) => counts && isLastTry(waiting));
-    const rejected = unplaced.filter(
-      ({ counts }, place) => counts && !failed.includes(committed[place] as Refused),
-    );
-    writer.note(rejectedEvents(rejected, now));
-    writer.note(
-      failed.map(({ waiting, refusal }) =>
-        event('task.completed', now, waiting.work.guid, `failed: ${refusal.message}`),
-      ),
-    );
+    const committed = await writer.commit(refused, (item) => refusedMutation(item, now));
+    this.#replaced(committed);
+    writer.note(refusedEvents(committed, now));
   }
 
-  #moment(): { readonly now: Millis } {
-    return { now: this.#options.clock.now() };
+  #replaced(written: readonly (Placed | Refused)[]): void {
+    const replaces = replacesOf(written);
+    this.#options.decided(replaces, replaces);
+  }
+
+  #moment(): MutationContext {
+    const { clock, rng } = this.#options;
+    return { now: clock.now(), unique: () => randomName(rng) };
   }
 }
 
@@ -359,13 +363,6 @@ export class Placer {
 function byCell(placements: readonly Placement[]): readonly Placement[] {
   if (placements.length <= defaults.txnMaxItems) return placements;
   return [...Map.groupBy(placements, ({ cellId }) => cellId).values()].flat();
-}
-
-/** The number comes from the work, because the auction has checked the room for that definition. */
-function termsOf(state: ClusterState, work: LrpWork): ClaimTerms {
-  const { guid, rules, isOnEveryCell } = work;
-  const sticky = rules.sticky || isOnEveryCell;
-  return { sticky, rollout: rolloutMark(state, guid), definition: definitionOf(work) };
 }
 
 /** An update may give an instance without a place another definition, or take away its egress rules. A volume may be free now. */

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { buildState } from '../../test/kit/builders.ts';
 import { virtualClock } from '../../test/kit/virtual-clock.ts';
 import { seededRng } from '../base/core/rng.ts';
@@ -51,4 +51,16 @@ test('of a mass of lines the first 500 of a kind are written, and how many more 
   expect(events).toHaveLength(502);
   expect(events[0]).toMatchObject({ type: 'cell.lost' });
   expect(suspects.at(-1)).toMatchObject({ subject: 'brain', message: expect.stringMatching('^700 more') });
+});
+
+test('a batch has 1,000 records, however many belong to one write', async () => {
+  const { bbs, writer } = await scene();
+  const commit = vi.spyOn(bbs, 'commit');
+  const items = Array.from({ length: 1_200 }, (_, at) => at);
+  const twoRecords = (at: number) => ({
+    compare: [],
+    puts: ['a', 'b'].map((key) => ({ key: `${key}${at}`, value: '' })),
+  });
+  expect(await writer.commit(items, twoRecords)).toEqual(items);
+  expect(commit.mock.calls.map(([mutations]) => mutations.length)).toEqual([500, 500, 200]);
 });

@@ -78,9 +78,10 @@ export class TermWriter {
     };
     const writes = new RunningWrites(batchesAtOnce);
     try {
-      for (let from = 0; from < items.length; from += batchMax) {
-        const batch = items.slice(from, from + batchMax);
-        const mutations = batch.map(mutationOf);
+      for (let from = 0; from < items.length; ) {
+        const mutations = nextBatch(items, from, mutationOf);
+        const batch = items.slice(from, from + mutations.length);
+        from += batch.length;
         await writes.begin(() => write(batch, mutations));
       }
     } finally {
@@ -161,4 +162,15 @@ export class TermWriter {
     expect(mutations);
     return bbs.commit(mutations, { fence, signal });
   }
+}
+
+/** A batch is limited by its records. While etcd applies batches, it extends no leases. */
+function nextBatch<T>(items: readonly T[], from: number, mutationOf: (item: T) => Mutation): Mutation[] {
+  const mutations: Mutation[] = [];
+  for (let records = 0; records < batchMax && from + mutations.length < items.length; ) {
+    const mutation = mutationOf(items[from + mutations.length] as T);
+    mutations.push(mutation);
+    records += Math.max(1, mutation.puts.length);
+  }
+  return mutations;
 }

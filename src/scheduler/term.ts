@@ -20,6 +20,7 @@ import { createAgenda } from './core/agenda.ts';
 import { autoRebalanceSteps } from './core/auto-rebalance.ts';
 import { cellEvents, type KnownCells, knownFromJournal, missingCells } from './core/cell-watch.ts';
 import { convergeSteps } from './core/converge.ts';
+import type { Decision } from './core/decision.ts';
 import { decisionEvents, event } from './core/journal.ts';
 import { decisionMutation } from './core/mutations.ts';
 import {
@@ -61,6 +62,10 @@ const roundsMax = 4;
 /** How many decisions are written before the server's copy must have them. */
 const portionMax = 20_000;
 const cellsPollMs = 100;
+/** A brain that has looked at more changes than this since the last sweep is busy. */
+const busyLooks = 5_000;
+/** How many sweeps in a row may look only at changes. */
+const shortSweepsMax = 3;
 
 interface Look {
   readonly full: boolean;
@@ -100,6 +105,8 @@ export class Term {
   #decisionCount = 0;
   #conflictCount = 0;
   #looked = noLook;
+  #lookedSinceSweep = 0;
+  #shortSweeps = 0;
 
   constructor(options: TermOptions) {
     const { bbs, clock, rng, term, signal, observers, replica, ear } = options;
@@ -115,7 +122,17 @@ export class Term {
     const caughtUp = (revision: number): Promise<void> => this.#caughtUp(revision);
     const unheard = async (): Promise<ReadonlySet<CellId>> =>
       (await ear?.unheard(replica.state.cells.keys(), { signal })) ?? new Set();
-    this.placer = new Placer({ clock, rng, writer: this.#writer, caughtUp, signal, unheard, observers });
+    const decided = this.#decided;
+    this.placer = new Placer({
+      clock,
+      rng,
+      writer: this.#writer,
+      caughtUp,
+      signal,
+      unheard,
+      observers,
+      decided,
+    });
   }
 
   /** When the brain must look again, even if nothing changes. */
@@ -150,6 +167,7 @@ export class Term {
     // A failed pass may have written more than it knows. Without those writes in the server's copy, the brain would
     // place the same work twice.
     if (this.#isUnsure) await this.#writer.learnRevision();
+    this.#scope.all ||= this.#isUnsure;
     this.#isUnsure = true;
     this.#looked = noLook;
     await this.#caughtUp();
@@ -159,7 +177,7 @@ export class Term {
       await this.#open(state);
     }
     if (sweep) {
-      this.#scope.all = true;
+      this.#widenForSweep();
       await this.#writer.ensureDefaultDomain(state);
       await this.#caughtUp();
     }
@@ -174,6 +192,17 @@ export class Term {
     if (sweep) await this.#writer.trimStrays(state);
     await this.#caughtUp();
     this.#isUnsure = false;
+  }
+
+  /**
+   * A sweep looks at everything, in case a change was missed. With 250,000 instances that takes a second, which would
+   * delay the replacements after a large loss. So a busy brain does it only in every fourth sweep.
+   */
+  #widenForSweep(): void {
+    const isShort = this.#lookedSinceSweep > busyLooks && this.#shortSweeps < shortSweepsMax;
+    this.#scope.all ||= !isShort;
+    this.#shortSweeps = this.#scope.all ? 0 : this.#shortSweeps + 1;
+    this.#lookedSinceSweep = 0;
   }
 
   /** Only if an operator switched it on, and only while nothing needs a place. */
@@ -284,18 +313,19 @@ export class Term {
   }
 
   async #converge(state: ClusterState): Promise<void> {
-    const { clock, rng, log, observers, routes, signal } = this.#options;
+    const { clock, rng, routes, signal } = this.#options;
     for (let round = 0; round < roundsMax && !isEmpty(this.#scope); round++) {
       const scope = this.#scope;
       this.#looked = lookOf(scope, state, this.#looked);
+      if (!scope.all) this.#lookedSinceSweep += scope.lrps.size;
       this.#scope = emptyScope();
       markScope(this.#reached, scope);
       const now = clock.now();
       const steps = convergeSteps({ state, scope, now, routes: routes?.inForce() });
-      const { decisions, work, due } = await inSlices(steps, clock, signal);
+      const { decisions: all, work, due } = await inSlices(steps, clock, signal);
       await this.placer.add(work);
+      const decisions = await this.placer.takeReplaces(state, all);
       for (const item of due) this.#agenda.add(item);
-      if (decisions.length === 0) continue;
       const context = { now, unique: () => randomName(rng) };
       // In portions, so that the server's copy keeps up and other work gets its turn.
       for (let from = 0; from < decisions.length; from += portionMax) {
@@ -303,13 +333,20 @@ export class Term {
         const committed = await this.#writer.commit(portion, (decision) =>
           decisionMutation(decision, context),
         );
-        this.#decisionCount += committed.length;
-        this.#conflictCount += portion.length - committed.length;
-        log.debug('brain.decided', { decisions: portion.length, committed: committed.length });
-        this.#writer.note(decisionEvents(committed, now));
-        for (const observer of observers) observer.decided(portion, committed);
+        this.#decided(portion, committed);
         await this.#caughtUp();
       }
     }
   }
+
+  /** Counts decisions, and tells the journal and the observers of them. */
+  readonly #decided = (tried: readonly Decision[], written: readonly Decision[]): void => {
+    if (tried.length === 0) return;
+    const { clock, log, observers } = this.#options;
+    this.#decisionCount += written.length;
+    this.#conflictCount += tried.length - written.length;
+    log.debug('brain.decided', { decisions: tried.length, committed: written.length });
+    this.#writer.note(decisionEvents(written, clock.now()));
+    for (const observer of observers) observer.decided(tried, written);
+  };
 }

@@ -48,15 +48,18 @@ function deletedFault({ isLost, taken }: ActualChange, before: ActualLrp): strin
   return taken.length > 1 ? undefined : `deleted while ${before.state} on a present cell, not retired`;
 }
 
-/** Another history takes the place: a suspect that returned, or a fresh record beside a new suspect. */
+/** Another history takes the place: a suspect that returned, or a fresh record, maybe claimed, beside a new suspect. */
 function replacedFault(
   { isLost, taken }: ActualChange,
   before: ActualLrp,
   after: ActualLrp,
 ): string | undefined {
-  if (after.state === 'UNCLAIMED') return isLost ? undefined : 'replaced although its cell is present';
   const returned = taken.some((lrp) => lrp !== before && lrp.instanceGuid === after.instanceGuid);
-  return returned ? undefined : `${after.instanceGuid} came from nowhere`;
+  if (after.state !== 'UNCLAIMED' && returned) return undefined;
+  const isFirstClaim =
+    after.state === 'CLAIMED' && after.modificationIndex === 1 && after.cellId !== before.cellId;
+  if (after.state !== 'UNCLAIMED' && !isFirstClaim) return `${after.instanceGuid} came from nowhere`;
+  return isLost ? undefined : 'replaced although its cell is present';
 }
 
 function movedFault({ isLost, now }: ActualChange, before: ActualLrp, after: ActualLrp): string | undefined {

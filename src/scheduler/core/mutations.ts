@@ -54,8 +54,10 @@ type Handlers = {
 /** The write for a decision. */
 export function decisionMutation(decision: Decision, context: MutationContext): Mutation {
   const handler = handlers[decision.kind] as (decision: Decision, context: MutationContext) => Mutation;
-  const mutation = handler(decision, context);
-  const { lostCell, drainedBy } = decision;
+  return withConditions(handler(decision, context), decision);
+}
+
+function withConditions(mutation: Mutation, { lostCell, drainedBy }: Decision): Mutation {
   const compare = [...mutation.compare];
   if (lostCell !== undefined) compare.push(absent(presenceKey(lostCell)));
   if (drainedBy !== undefined) compare.push(asRead(drainedBy));
@@ -79,15 +81,8 @@ const handlers: Handlers = {
   },
   delete: ({ record }) => remove(record),
   retire: ({ record, because }, { now }) => rewrite(record, next(retire(record.value, because, now))),
-  replace({ record }, { now, unique }) {
-    const { guid, index } = record.value;
-    const suspectKey = actualKey(guid, index, 'suspect');
-    const puts = [
-      putOf(suspectKey, withPresence(record.value, 'SUSPECT', now)),
-      putOf(record.key, replacement(record.value, now, unique())),
-    ];
-    return { compare: [asRead(record), absent(suspectKey)], puts };
-  },
+  replace: ({ record }, { now, unique }) =>
+    withSuspect(rewrite(record, replacement(record.value, now, unique())), record, now),
   suspect({ record }, { now }) {
     const key = actualKey(record.value.guid, record.value.index, 'suspect');
     return {
@@ -166,11 +161,25 @@ const handlers: Handlers = {
   deleteTask: ({ task }) => remove(task),
 };
 
+/** Adds to a write of the replacement that the old instance becomes suspect. */
+function withSuspect({ compare, puts }: Mutation, { value }: Versioned<ActualLrp>, now: Millis): Mutation {
+  const key = actualKey(value.guid, value.index, 'suspect');
+  return {
+    compare: [...compare, absent(key)],
+    puts: [putOf(key, withPresence(value, 'SUSPECT', now)), ...puts],
+  };
+}
+
+/** Joins `replace` with the claim or the refusal of its new record. */
+export function withReplace(mutation: Mutation, replace: DecisionOf<'replace'>, now: Millis): Mutation {
+  return withConditions(withSuspect(mutation, replace.record, now), replace);
+}
+
 /**
  * The new record beside a suspect or evacuating one. It continues the crash count, unless the old instance had run for
  * long.
  */
-function replacement(lost: ActualLrp, now: Millis, epoch: string): ActualLrp {
+export function replacement(lost: ActualLrp, now: Millis, epoch: string): ActualLrp {
   const key = { guid: lost.guid, index: lost.index, domain: lost.domain };
   const { home, completed } = lost;
   const kept = { ...(home && { home }), ...(completed && { completed }) };
