@@ -4,6 +4,7 @@ import type { Rng } from '../../base/core/rng.ts';
 import type { Log } from '../../base/log.ts';
 import type { Bbs, ReadPages, RecordPage } from '../bbs.ts';
 import { root } from '../core/keys.ts';
+import { bufferReset } from './buffer-reset.ts';
 import { EtcdCommitter } from './etcd-commit.ts';
 import { type Access, EtcdConnections } from './etcd-connections.ts';
 import { followEtcd } from './etcd-follow.ts';
@@ -31,18 +32,21 @@ export function etcdBbs({ endpoints, clock, log, rng, ...access }: EtcdBbsOption
   const reader = new EtcdReader(connections);
   const committer = new EtcdCommitter(connections);
   const leases = new EtcdLeases(connections);
+  const reset = bufferReset(clock, () => leases.grant(1_000, new AbortController().signal));
   return {
     follow: (observer, { signal }) => followEtcd({ connections, reader, clock, log, rng }, observer, signal),
     read: (keys, { signal }) => reader.read(keys, signal),
     list: (prefix, { signal }) => reader.list(prefix, signal),
     pages: ({ signal }) => everything(reader, signal),
-    commit: (mutations, options) => committer.commit(mutations, options),
+    commit: (mutations, options) =>
+      committer.commit(mutations, options).finally(() => reset.wrote(mutations.length)),
     deleteRange: (from, to, options) => committer.deleteRange(from, to, options),
     grantLease: (ttlMs, { signal }) => leases.grant(ttlMs, signal),
     keepAlive: (leaseId, { signal }) => leases.keepAlive(leaseId, signal),
     leaseAgeMs: (leaseId, { signal }) => leases.ageMs(leaseId, signal),
     revokeLease: (leaseId, { signal }) => leases.revoke(leaseId, signal),
     close() {
+      reset.close();
       leases.close();
       connections.close();
     },
