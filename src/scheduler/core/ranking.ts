@@ -41,7 +41,10 @@ export interface Ranking {
  * @param base the base score by position. Rankings without a common cell may share it
  */
 export function createRanking(pool: Pool, positions: readonly number[], base: Float64Array): Ranking {
-  const order = sortedPositions(base, positions);
+  // A cell full of small containers keeps a low score. If it stayed in the order, every search would pass it.
+  const hasSlot = (position: number): boolean => at(pool.freeContainers, position) > 0;
+  const full = new Set(positions.filter((position) => !hasSlot(position)));
+  const order = sortedPositions(base, positions.filter(hasSlot));
   const leastUnit = smallestUnits(pool, positions);
   /** Needs for which no cell here has room. Room only shrinks, so they need not be tried again. */
   const noRoomFor = new Set<string>();
@@ -71,10 +74,11 @@ export function createRanking(pool: Pool, positions: readonly number[], base: Fl
     },
 
     move(position, newBase) {
-      if (at(base, position) === newBase) return;
+      if (full.has(position) || (at(base, position) === newBase && hasSlot(position))) return;
       order.remove(position);
       base[position] = newBase;
-      order.insert(position);
+      if (hasSlot(position)) order.insert(position);
+      else full.add(position);
     },
   };
 }
