@@ -45,9 +45,12 @@ export function setOptimizing(isOn: boolean): void {
   setFlagsFromString(isOn ? '--sparkplug --maglev --turbofan' : '--no-sparkplug --no-maglev --no-turbofan');
 }
 
-/** By itself V8 lets a heap grow to several times what it holds before it collects the garbage. */
+/**
+ * By itself V8 lets a heap grow to several times what it holds before it collects the garbage. With 250,000 instances,
+ * each collection takes a second or two, and 10 % more growth costs 40 MB.
+ */
 export function limitHeapGrowth(): void {
-  setFlagsFromString('--heap-growing-percent=40');
+  setFlagsFromString('--heap-growing-percent=55');
 }
 
 /** Metrics of this process, read only when Prometheus asks. */
