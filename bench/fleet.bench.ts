@@ -56,8 +56,9 @@ export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
     const started = await start(server, fleet, units, say);
     const pid = server.agent.process?.pid ?? 0;
     const replaced = await replace(fleet, units, say);
+    const { revision: changedAt } = await client.call('status', {}, { signal: AbortSignal.timeout(60_000) });
     const sized = await sizes(server, client);
-    const figures = await figuresCost({ fleet, client, pid, units, options: { quick, say } });
+    const figures = await figuresCost({ fleet, client, pid, units, changedAt, options: { quick, say } });
     const ours = { ...started, ...replaced, ...sized, ...figures, seen_rss_mb: rssMb(server.agent) };
     return { ours, peers: {}, samples: 1 };
   } catch (error) {

@@ -7,18 +7,15 @@ import type { Client } from '../../src/api/client.ts';
 import { usageEveryMs } from '../../src/api/core/usage-shapes.ts';
 import type { ViewQuery } from '../../src/api/core/view-shapes.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
+import { defaults } from '../../src/model/defaults.ts';
+import { eventually } from '../../test/kit/e2e-cluster.ts';
 import { fullUnits } from '../mix.ts';
 import { type BenchOptions, type Figures, median } from '../report.ts';
 import type { Fleet } from './child.ts';
 
 /** The first reports of all cells, and the list of a view that opens, are not measured. */
 const settleMs = 3_000;
-/** After the start of so many instances, the server works out which losses the cluster would survive. */
-const quietDeadlineMs = 400_000;
-const quietWindowMs = 5_000;
-/** It is quiet when so many windows in a row differ by less than this, in percent of a core. */
-const quietWindows = 6;
-const quietWithin = 10;
+const quietDeadlineMs = 600_000;
 /** With and without figures take turns, because the server also has other work. */
 const rounds = 3;
 
@@ -28,20 +25,24 @@ interface Measuring {
   /** The server's process. */
   readonly pid: number;
   readonly units: number;
+  /** The revision of the last change. */
+  readonly changedAt: number;
   readonly options: BenchOptions;
 }
 
 /** Smaller fleets report more often, so that the server gets as many reports a second as from 1,250 cells. */
-export async function figuresCost({ fleet, client, pid, units, options }: Measuring): Promise<Figures> {
+export async function figuresCost(measuring: Measuring): Promise<Figures> {
+  const { fleet, client, pid, units, changedAt, options } = measuring;
   const everyMs = (usageEveryMs * units) / fullUnits;
-  const overMs = options.quick ? 5_000 : 15_000;
+  // Each measurement must contain one sweep of the brain.
+  const overMs = options.quick ? 5_000 : defaults.convergeSweepMs;
   const cpuPercent = async (): Promise<number> => {
     await pause(settleMs);
     const before = cpuMs(pid);
     await pause(overMs);
     return (100 * (cpuMs(pid) - before)) / overMs;
   };
-  await untilQuiet(pid);
+  await untilQuiet(client, changedAt);
   const used: Record<'silent' | 'reported' | 'seen', number[]> = { silent: [], reported: [], seen: [] };
   for (let round = 0; round < rounds; round++) {
     fleet.order({ kind: 'figures', everyMs: undefined });
@@ -59,19 +60,14 @@ export async function figuresCost({ fleet, client, pid, units, options }: Measur
   };
 }
 
-async function untilQuiet(pid: number): Promise<void> {
-  const giveUpAt = performance.now() + quietDeadlineMs;
-  const last: number[] = [];
-  while (performance.now() < giveUpAt) {
-    const before = cpuMs(pid);
-    await pause(quietWindowMs);
-    last.push((100 * (cpuMs(pid) - before)) / quietWindowMs);
-    if (last.length > quietWindows) last.shift();
-    // The brain sweeps every 30 s, so the busiest window does not count.
-    const calm = last.toSorted((a, b) => a - b).slice(0, -1);
-    if (last.length === quietWindows && Math.max(...calm) - Math.min(...calm) < quietWithin) return;
-  }
-  throw new Error(`the server does not come to rest: ${last.map(Math.round).join(', ')} % of a core`);
+/** After a change, the server works out for minutes which losses the cluster would survive. That must not count. */
+async function untilQuiet(client: Client, changedAt: number): Promise<void> {
+  await eventually('the server comes to rest', quietDeadlineMs, async () => {
+    await pause(settleMs);
+    const { survives } = await client.call('status', {}, { signal: AbortSignal.timeout(60_000) });
+    if ((survives?.revision ?? 0) < changedAt)
+      throw new Error('it still works out which losses are survived');
+  });
 }
 
 /** One terminal shows the LRPs as it does at its start, another one all instances by their CPU. */
