@@ -55,13 +55,15 @@ async function install(file: string, killAt?: number, flags: readonly string[] =
   return { code, said };
 }
 
-/** Whether an agent that a killed run began is not there yet: setsid has left the group, and is about to become it. */
+/** Whether an agent that a killed run began does not serve yet. Until then, its forks look like a second agent. */
 function isStarting(): boolean {
   const pidFile = join(here.root, 'run/skep/agent.pid');
   if (!existsSync(pidFile)) return false;
   try {
     const words = readFileSync(`/proc/${here.agentPid()}/cmdline`, 'utf8');
-    return words.includes(here.root) && !readlinkSync(`/proc/${here.agentPid()}/exe`).startsWith(here.root);
+    const serving = join(here.root, 'run/skep/serving-agent.pid');
+    const isServing = existsSync(serving) && Number(readFileSync(serving, 'utf8')) === here.agentPid();
+    return words.includes(here.root) && !isServing;
   } catch {
     // It has ended.
     return false;

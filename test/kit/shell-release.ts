@@ -26,6 +26,8 @@ root=\${0%%/opt/skep/*}
 case "$*" in
   --version) echo ${version} ;;
   agent*)
+    # What the agent does is no deed of install.sh.
+    unset DEEDS_GROUP
     mkdir -p "$root/var/lib/skep"
     echo '{"clusterId": "shell"}' >"$root/var/lib/skep/cluster.json"
     # As a cell alone says it; install.sh asks a server otherwise.
@@ -118,8 +120,10 @@ export function deeds(folder: string): Deeds {
       '#!/bin/sh',
       '[ -n "$DEEDS_GROUP" ] || exec ' + `${real} "$@"`,
       'step=0; while read -r _ _ word _; do [ "$word" != step ] || step=$((step + 1)); done <"$DEEDS_LOG"',
+      'count=1; last=; while read -r line; do count=$((count + 1)); last=$line; done <"$DEEDS_CALLS"',
+      // install.sh asks until its agent answers. That counts once, so that all runs have the same deeds.
+      ...(command === 'timeout' ? [`[ "$last" != "$step timeout" ] || exec ${real} "$@"`] : []),
       `echo "$step ${command}" >>"$DEEDS_CALLS"`,
-      'count=0; while read -r _; do count=$((count + 1)); done <"$DEEDS_CALLS"',
       '[ "$count" -lt "$DEEDS_KILL_AT" ] || kill -s KILL -- "-$DEEDS_GROUP"',
       `exec ${real} "$@"`,
     ];
