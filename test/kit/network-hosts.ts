@@ -3,7 +3,7 @@
  * in the cluster: for tests of names, addresses and ports. With SKEP_TEST_HOSTS=NAME the hosts stay, and the next run
  * takes them again.
  */
-import { cpSync, existsSync } from 'node:fs';
+import { cpSync, existsSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { eventually } from './e2e-cluster.ts';
@@ -15,6 +15,8 @@ import { type Spots, spotsOf } from './spots.ts';
 const checkout = fileURLToPath(new URL('../../', import.meta.url)).replace(/\/$/, '');
 /** Where the hosts have the program. */
 const installed = '/opt/skep';
+/** Other tests keep the same disk busy. If etcd waits for it for two seconds, the server refuses a change. */
+const hastyEtcd = '#!/bin/sh\nPATH=${PATH#/usr/local/sbin:} exec etcd "$@" --unsafe-no-fsync\n';
 
 export interface NetworkHosts extends HostCluster, Spots {
   readonly rig: Rig;
@@ -44,7 +46,9 @@ export async function networkHosts({
   try {
     await rig.run(['up', String(hosts.length)]);
     for (const host of hosts) {
-      cpSync(dirname(bundle), join(rig.rootOf(host) ?? '', installed), { recursive: true });
+      const root = rig.rootOf(host) ?? '';
+      cpSync(dirname(bundle), join(root, installed), { recursive: true });
+      writeFileSync(join(root, 'usr/local/sbin/etcd'), hastyEtcd, { mode: 0o755 });
     }
     const isOld = existsSync(join(rig.rootOf('h1') ?? '', 'etc/skep/agent.yaml'));
     const cluster = isOld ? await renewed(options) : await foundCluster(options);
