@@ -29,7 +29,7 @@ import type { ReportQueue } from './report-queue.ts';
 const sendDeadlineMs = 30_000;
 /** How many requests may be open at once. Above this the server stops reading, which slows the cell down. */
 const maxOpenRequests = 1_000;
-/** A cell knows the result of its own report. It is confirmed with the next message, or after this time. */
+/** A cell knows the result of its own report. The server confirms it in the next message, or after this time. */
 const echoMs = 2_000;
 /** While reports wait for their turn, the confirmation waits too, but not longer than this. */
 const busyEchoMs = 30_000;

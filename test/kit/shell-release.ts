@@ -26,7 +26,7 @@ root=\${0%%/opt/skep/*}
 case "$*" in
   --version) echo ${version} ;;
   agent*)
-    # What the agent does is no deed of install.sh.
+    # The agent's commands do not count as deeds of install.sh.
     unset DEEDS_GROUP
     mkdir -p "$root/var/lib/skep"
     echo '{"clusterId": "shell"}' >"$root/var/lib/skep/cluster.json"

@@ -161,7 +161,7 @@ const handlers: Handlers = {
   deleteTask: ({ task }) => remove(task),
 };
 
-/** Adds to a write of the replacement that the old instance becomes suspect. */
+/** Makes the old instance suspect in the same write as its replacement. */
 function withSuspect({ compare, puts }: Mutation, { value }: Versioned<ActualLrp>, now: Millis): Mutation {
   const key = actualKey(value.guid, value.index, 'suspect');
   return {

@@ -27,7 +27,7 @@ const streamsMax = 1_024;
  */
 const newStreamsMax = 256;
 
-/** All who wait for the extension of one lease. */
+/** The calls that wait for the extension of one lease. */
 interface Extension {
   readonly questions: Set<Question>;
   /** Undefined until it is sent. */
