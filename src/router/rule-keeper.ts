@@ -33,7 +33,7 @@ export interface RuleKeeperOptions {
 const debounceMs = 5;
 const maxDelayMs = 50;
 const sweepMs = 30_000;
-/** Each pass starts a program, and every new interface causes one. */
+/** Every new interface causes a pass too. */
 const hairpinsSweepMs = 300_000;
 const saveAfterMs = 1_000;
 const saveTries = 3;
@@ -197,7 +197,7 @@ export class RuleKeeper {
     }
     onInForce(now);
     if (!this.#isSaved) this.#saving.wake();
-    // It starts a program. A new container wakes it too, by its interface.
+    // A new container wakes it too, by its interface.
     if (now.networks !== before?.networks) this.#hairpins.wake();
     await this.#forget(flowsToForget(differences, before, now));
   }

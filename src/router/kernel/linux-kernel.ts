@@ -1,5 +1,5 @@
 /** The kernel of this host, through nft, ip, bridge, conntrack and ss. */
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { rename, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
@@ -10,7 +10,7 @@ import { nameServers } from '../core/names.ts';
 import type { Flows, Kernel } from '../kernel-port.ts';
 import { NftSession } from './nft-session.ts';
 import { listenTo, type RunOptions, runProgram } from './program.ts';
-import { readConnections, readListeners, readRoutes, withoutHairpin } from './read-tools.ts';
+import { readConnections, readListeners, readRoutes } from './read-tools.ts';
 
 export interface KernelOptions {
   /** Holds the rules for the next start of the host. */
@@ -128,13 +128,20 @@ async function prepare(
 }
 
 async function allowHairpin(bridges: ReadonlySet<string>, run: RunOptions): Promise<void> {
-  if (bridges.size === 0) return;
-  for (const { port, bridge } of withoutHairpin(
-    await runProgram('bridge', ['-details', '-json', 'link'], run),
-  )) {
-    if (!bridges.has(bridge)) continue;
-    // The container may have ended meanwhile.
+  for (const port of [...bridges].flatMap(portsWithoutHairpin)) {
+    // The container may have ended meanwhile. The agent's service may only read /sys, so a program sets the mode.
     await runProgram('bridge', ['link', 'set', 'dev', port, 'hairpin', 'on'], run).catch(() => undefined);
+  }
+}
+
+/** Each start or end of a container asks several times. To start a program for the answer costs 10 ms. */
+function portsWithoutHairpin(bridge: string): string[] {
+  const ports = `/sys/class/net/${bridge}/brif`;
+  try {
+    return readdirSync(ports).filter((port) => readOptional(join(ports, port, 'hairpin_mode')) === '0\n');
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
+    throw error;
   }
 }
 

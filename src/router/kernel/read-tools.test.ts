@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { readConnections, readDroppingChains, readListeners, withoutHairpin } from './read-tools.ts';
+import { readConnections, readDroppingChains, readListeners } from './read-tools.ts';
 
 test('finds the programs that listen', () => {
   const text = `udp   UNCONN 0      0      127.0.0.53%lo:53       0.0.0.0:*    users:(("systemd-resolve",pid=602,fd=13))
@@ -13,16 +13,6 @@ tcp   LISTEN 0      4096               *:9100           *:*    users:(("a b",pid
     { protocol: 'tcp', address: '[::]', port: 22, program: '' },
     { protocol: 'tcp', address: '*', port: 9100, program: 'a b' },
   ]);
-});
-
-test('finds the containers that do not reach themselves', () => {
-  const links = [
-    { ifname: 'veth1', master: 'skep-1', hairpin: false },
-    { ifname: 'veth2', master: 'skep-1', hairpin: true },
-    { ifname: 'skep-1', master: 'skep-1' },
-  ];
-  expect(withoutHairpin(JSON.stringify(links))).toEqual([{ port: 'veth1', bridge: 'skep-1' }]);
-  expect(withoutHairpin('')).toEqual([]);
 });
 
 test('counts connections by what answers them', () => {

@@ -1,4 +1,4 @@
-/** Reads what `ip`, `nft`, `bridge`, `conntrack` and `ss` print. */
+/** Reads what `ip`, `nft`, `conntrack` and `ss` print. */
 import { z } from 'zod';
 import type { Route } from '../core/foreign-routes.ts';
 import type { Chain } from '../core/network-doctor.ts';
@@ -10,18 +10,6 @@ const routesSchema = z.array(
 
 /** `ip -json route show table all` */
 export const readRoutes = (text: string): readonly Route[] => routesSchema.parse(JSON.parse(text || '[]'));
-
-const linksSchema = z.array(
-  z.object({ ifname: z.string(), master: z.string().optional(), hairpin: z.boolean().optional() }),
-);
-
-/** Ports of bridges whose containers do not reach themselves: `bridge -details -json link` */
-export const withoutHairpin = (text: string): readonly { readonly port: string; readonly bridge: string }[] =>
-  linksSchema
-    .parse(JSON.parse(text || '[]'))
-    .flatMap(({ ifname, master, hairpin }) =>
-      hairpin === false && master !== undefined ? [{ port: ifname, bridge: master }] : [],
-    );
 
 const chainsSchema = z.object({
   nftables: z.array(
