@@ -45,12 +45,12 @@ export function setOptimizing(isOn: boolean): void {
   setFlagsFromString(isOn ? '--sparkplug --maglev --turbofan' : '--no-sparkplug --no-maglev --no-turbofan');
 }
 
-/**
- * By itself V8 lets a heap grow to several times what it holds before it collects the garbage. With 250,000 instances,
- * each collection takes a second or two, and 10 % more growth costs 40 MB.
- */
-export function limitHeapGrowth(): void {
+/** Sets when V8 collects the whole heap. With 250,000 instances, each collection takes a second or two. */
+export function paceCollections(): void {
+  // By itself V8 lets a heap grow to several times what it holds. 10 % more growth costs 40 MB.
   setFlagsFromString('--heap-growing-percent=55');
+  // By itself V8 also collects after each 64 MB of buffers. A large server then passes on data five times slower.
+  setFlagsFromString('--external-memory-accounted-in-global-limit');
 }
 
 /** Metrics of this process, read only when Prometheus asks. */

@@ -12,7 +12,7 @@ import type { MetricPart } from '../../base/core/metric-catalogue.ts';
 import { type MetricRegistry, metricRegistry } from '../../base/core/metric-registry.ts';
 import type { Log } from '../../base/log.ts';
 import { listenMetrics, type MetricsListener } from '../../base/node/metrics-listener.ts';
-import { limitHeapGrowth, processMemory, readProcess, setOptimizing } from '../../base/node/own-process.ts';
+import { paceCollections, processMemory, readProcess, setOptimizing } from '../../base/node/own-process.ts';
 import { pinoLog, standardError } from '../../base/node/pino-log.ts';
 import { systemClock } from '../../base/node/system-clock.ts';
 import { systemRng } from '../../base/node/system-rng.ts';
@@ -102,7 +102,7 @@ async function run(
 ): Promise<void> {
   const { config, log } = base;
   raisePriority(log);
-  limitHeapGrowth();
+  paceCollections();
   openDataFolder(config.dataDir, log);
   const lock = await lockDataFolder(config.dataDir);
   mkdirSync(dirname(config.socket), { recursive: true });

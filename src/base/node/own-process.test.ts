@@ -1,0 +1,25 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { expect, test } from 'vitest';
+
+/** Holds 320 MB, then makes and drops 1 GB of buffers. The flags of V8 are for a whole process, so it has its own. */
+const program = `
+  import { setImmediate } from 'node:timers/promises';
+  import { paceCollections } from '${new URL('own-process.ts', import.meta.url).href}';
+  paceCollections();
+  globalThis.held = Array.from({ length: 40 }, () => new Array(1_000_000).fill(0.5));
+  gc();
+  console.log('held');
+  for (let made = 0; made < 1_024; made++) {
+    Buffer.allocUnsafe(1_024 * 1_024);
+    await setImmediate();
+  }
+`;
+
+test('data that passes through a large process does not make it collect its heap again and again', async () => {
+  const flags = ['--expose-gc', '--trace-gc', '--input-type=module', '--eval', program];
+  const { stdout } = await promisify(execFile)(process.execPath, flags);
+  expect(stdout).toContain('held');
+  const collections = stdout.slice(stdout.indexOf('held')).match(/Mark-Compact/g) ?? [];
+  expect(collections.length).toBeLessThan(5);
+});
