@@ -22,7 +22,9 @@ const program = fileURLToPath(new URL('kernel-program.ts', import.meta.url));
 
 /** @param folder where it leaves the rules for the next start */
 export function kernelThere(space: Namespace, folder: string): Kernel {
-  const child = space.spawn(process.execPath, [program, folder]);
+  // /sys shows the interfaces of the namespace in which it was mounted.
+  const withOwnSys = ['--mount', 'sh', '-c', 'mount -t sysfs -o ro sysfs /sys && exec "$@"', 'sh'];
+  const child = space.spawn('unshare', [...withOwnSys, process.execPath, program, folder]);
   const calls = new Map<number, PromiseWithResolvers<unknown>>();
   let changed: Parameters<Kernel['watch']>[0] | undefined;
   createInterface(child.stdout as NodeJS.ReadableStream).on('line', (line) => {
