@@ -85,32 +85,33 @@ async function obstacle(run: RunOptions): Promise<string | undefined> {
 }
 
 /**
- * Asks both for the table and for the rules beside it, which a firewall may flush alone. To list anything takes nft as
- * long as to read everything, so this gives an order that does nothing.
+ * To list anything takes nft as long as to read everything, so it gets an order that does nothing. iptables or its chain
+ * may be missing. One shell runs all three, because each program that the agent starts costs it 10 ms.
  */
+const lookAtRules = `nft 'flush chain ip skep loaded' || exit
+iptables -w 5 -S INPUT
+iptables -w 5 -S DOCKER-ISOLATION-STAGE-1
+true`;
+
+/** Asks both for the table and for the rules beside it, which a firewall may flush alone. */
 async function hasRules(run: RunOptions): Promise<boolean> {
+  let listed: string;
   try {
-    await runProgram('nft', ['flush chain ip skep loaded'], run);
+    listed = await runProgram('sh', ['-c', lookAtRules], run);
   } catch (error) {
     if (run.signal.aborted) throw error;
     return false;
   }
-  const input = await rulesOf('INPUT', run);
-  if (input?.some((rule) => rule.includes(ours)) === false) return false;
+  if (rulesOf('INPUT', listed)?.some((rule) => rule.includes(ours)) === false) return false;
   // Docker puts its own rules in front of ours, and they drop what ours would accept.
-  const apart = await rulesOf('DOCKER-ISOLATION-STAGE-1', run);
+  const apart = rulesOf('DOCKER-ISOLATION-STAGE-1', listed);
   return apart === undefined || apart[0]?.includes(ours) === true;
 }
 
-/** Undefined: the program or the chain is missing, or not allowed here. */
-async function rulesOf(chain: string, run: RunOptions): Promise<string[] | undefined> {
-  try {
-    const lines = (await runProgram('iptables', ['-w', '5', '-S', chain], run)).split('\n');
-    return lines.filter((line) => line.startsWith('-A '));
-  } catch (error) {
-    if (run.signal.aborted) throw error;
-    return undefined;
-  }
+/** Undefined: `iptables -S` has not listed the chain. */
+function rulesOf(chain: string, listed: string): string[] | undefined {
+  const lines = listed.split('\n').filter((line) => line.split(' ')[1] === chain);
+  return lines.length === 0 ? undefined : lines.filter((line) => line.startsWith('-A '));
 }
 
 async function prepare(
