@@ -4,6 +4,7 @@
  * records are there beforehand. Peer: the same keys and bytes as plain batched puts.
  */
 import { silentLog } from '../src/base/log.ts';
+import { paceCollections, processMemory } from '../src/base/node/own-process.ts';
 import { systemClock } from '../src/base/node/system-clock.ts';
 import { systemRng } from '../src/base/node/system-rng.ts';
 import { newActualLrp } from '../src/model/actual-lrp.ts';
@@ -27,16 +28,33 @@ const inFlight = 4;
 const deadlineMs = 120_000;
 
 export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
+  paceCollections();
   const units = quick ? fullUnits / 10 : fullUnits;
   const instances = units * instancesPerUnit;
   const bed = await etcdBed();
-  const following = new AbortController();
   const member = bed.member('bench');
   const endpoint = new URL(member.clientUrl).host;
-  const bbs = etcdBbs({ endpoints: [endpoint], clock: systemClock, log: silentLog, rng: systemRng });
   try {
     const etcd = await bed.start(member);
-    await etcd.ready(20_000, following.signal);
+    await etcd.ready(20_000, AbortSignal.timeout(deadlineMs));
+    const { seconds, rssMb, puts } = await measureBrain(endpoint, units, say);
+    // The peer must not pay for the heap of the brain.
+    processMemory.release();
+    const rawSeconds = await putRaw(endpoint, puts);
+    say(`the same bytes as raw puts: ${rawSeconds.toFixed(2)} s`);
+    const ours = { seconds, rate_per_s: instances / seconds, rss_mb: rssMb };
+    const peer = { seconds: rawSeconds, rate_per_s: instances / rawSeconds };
+    return { ours, peers: { etcd: peer }, samples: 1 };
+  } finally {
+    await bed.cleanUp();
+  }
+}
+
+async function measureBrain(endpoint: string, units: number, say: BenchOptions['say']) {
+  const instances = units * instancesPerUnit;
+  const following = new AbortController();
+  const bbs = etcdBbs({ endpoints: [endpoint], clock: systemClock, log: silentLog, rng: systemRng });
+  try {
     await load(bbs, units);
     const replica = createReplica({ bbs, clock: systemClock, log: silentLog });
     const follows = replica.run(following.signal);
@@ -48,17 +66,12 @@ export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
     const spread = [...replica.state.claimsByCell.values()].map(({ size }) => size);
     say(`${((user + system) / 1e6).toFixed(2)} s of CPU in this process until the replica had it all`);
     say(`placed in ${seconds.toFixed(2)} s: ${Math.min(...spread)} to ${Math.max(...spread)} on a cell`);
-    const rawSeconds = await putRaw(endpoint, claimedPuts(replica));
-    say(`the same bytes as raw puts: ${rawSeconds.toFixed(2)} s`);
     following.abort();
     await follows;
-    const ours = { seconds, rate_per_s: instances / seconds, rss_mb: process.memoryUsage().rss / 2 ** 20 };
-    const peer = { seconds: rawSeconds, rate_per_s: instances / rawSeconds };
-    return { ours, peers: { etcd: peer }, samples: 1 };
+    return { seconds, rssMb: process.memoryUsage.rss() / 2 ** 20, puts: claimedPuts(replica) };
   } finally {
     following.abort();
     bbs.close();
-    await bed.cleanUp();
   }
 }
 
