@@ -154,6 +154,14 @@ async function openUi(program: readonly string[], env: NodeJS.ProcessEnv): Promi
   };
 }
 
+/** A slow machine needs seconds to open a list of 250,000. Its first frame is not part of the idle time. */
+async function untilListIsOpen(ui: Ui): Promise<void> {
+  for (let tries = 0, before = -1; tries < 5 && ui.written() !== before; tries++) {
+    before = ui.written();
+    await pause(settleMs);
+  }
+}
+
 async function measureUi(
   ui: Ui,
   server: BenchServer,
@@ -162,7 +170,7 @@ async function measureUi(
   try {
     ui.type(':instances\r');
     server.say('elsewhere');
-    await pause(settleMs);
+    await untilListIsOpen(ui);
     const idle = await overTime(ui, overMs);
     server.say('figures');
     await pause(settleMs);
