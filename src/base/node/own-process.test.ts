@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 
-/** Holds 320 MB, then makes and drops 1 GB of buffers. The flags of V8 are for a whole process, so it has its own. */
+/** Holds 320 MB, then makes and drops 1 GB of buffers. It runs in its own process, because it sets flags of V8. */
 const program = `
   import { setImmediate } from 'node:timers/promises';
   import { paceCollections } from '${new URL('own-process.ts', import.meta.url).href}';

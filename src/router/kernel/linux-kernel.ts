@@ -85,8 +85,8 @@ async function obstacle(run: RunOptions): Promise<string | undefined> {
 }
 
 /**
- * To list anything takes nft as long as to read everything, so it gets an order that does nothing. iptables or its chain
- * may be missing. One shell runs all three, because each program that the agent starts costs it 10 ms.
+ * nft reads all rules before it lists one, so we flush an empty chain instead. iptables or its chain may be missing.
+ * One shell runs all three commands, because the agent needs up to 10 ms to start a program.
  */
 const lookAtRules = `nft 'flush chain ip skep loaded' || exit
 iptables -w 5 -S INPUT
@@ -135,7 +135,10 @@ async function allowHairpin(bridges: ReadonlySet<string>, run: RunOptions): Prom
   }
 }
 
-/** Each start or end of a container asks several times. To start a program for the answer costs 10 ms. */
+/**
+ * This runs several times for each container that starts or ends, so it reads /sys and starts no program. /sys must
+ * belong to the agent's network namespace.
+ */
 function portsWithoutHairpin(bridge: string): string[] {
   const ports = `/sys/class/net/${bridge}/brif`;
   try {
