@@ -1,10 +1,11 @@
 /** The options of a container that are about names and networks. All may be absent. */
+
 import { z } from 'zod';
+import { isIp } from './ip.ts';
 import { serviceNameSchema } from './service.ts';
 
 export const hostNamePattern = /^[a-z\d_][\w-]*(\.[\w-]+)*$/i;
 const hostName = z.string().max(253).regex(hostNamePattern, 'is not a host name such as example.org');
-const isAddress = (text: string): boolean => z.ipv4().or(z.ipv6()).safeParse(text).success;
 
 /** It becomes one word of host names, so capitals and dots make no difference there. */
 export const networkNameSchema = z
@@ -48,7 +49,7 @@ export const containerNetworkShape = {
         address: z
           .string()
           .refine(
-            (text) => text === 'host-gateway' || text === 'self' || isAddress(text),
+            (text) => text === 'host-gateway' || text === 'self' || isIp(text),
             'is not an IP address, host-gateway or self',
           ),
       }),
@@ -56,7 +57,7 @@ export const containerNetworkShape = {
     .max(256)
     .optional(),
   /** Name servers in the place of Skep's. It then knows only the services that exist when it starts. */
-  dns: z.array(z.string().refine(isAddress, 'is not an IP address')).min(1).max(3).optional(),
+  dns: z.array(z.string().refine(isIp, 'is not an IP address')).min(1).max(3).optional(),
   /** Domains to search, in the place of those of the host. */
   dnsSearch: z.array(hostName).max(5).optional(),
   /** Options of its resolver, such as `ndots:2`. */

@@ -1,4 +1,4 @@
-/** Ranges of IPv4 addresses, such as 198.19.0.0/16, and their arithmetic. */
+/** Ranges of IPv4 addresses, such as 198.19.0.0/16, and their arithmetic. The texts have passed ip.ts. */
 
 export interface Ipv4Range {
   /** The first address as a number. */

@@ -1,11 +1,13 @@
 /** A public address is on one edge host at a time, and moves to another one when that host fails or leaves. */
+
 import { z } from 'zod';
+import { isIpv4, isIpv6 } from './ip.ts';
 
 export const publicAddressesMax = 32;
 
-export const publicIpSchema = z.ipv4({
+export const publicIpSchema = z.string().refine(isIpv4, {
   error: ({ input }) =>
-    z.ipv6().safeParse(input).success
+    isIpv6(String(input))
       ? 'is an IPv6 address, and Skep moves only IPv4 addresses'
       : 'is not one IPv4 address such as 203.0.113.10',
 });
@@ -43,7 +45,7 @@ export const addressDutySchema = z.object({
   /** The highest one takes an address that nobody holds. Absent: this host must not hold it. */
   priority: z.number().int().min(1).max(254).optional(),
   /** The `via` of the host that gives the address up. It gets the packets of the connections that it has begun. */
-  relayTo: z.ipv4().optional(),
+  relayTo: publicIpSchema.optional(),
   /** `true`: this is no edge host any more, but it serves its last routes until another host holds the address. */
   keepsRoutes: z.boolean().optional(),
 });
@@ -51,7 +53,7 @@ export type AddressDuty = Readonly<z.infer<typeof addressDutySchema>>;
 
 /** What one host says in its presence. */
 export const addressReportSchema = z.object({
-  address: z.ipv4(),
+  address: publicIpSchema,
   holds: z.boolean(),
   /** Its keepalived would take the address. */
   isReady: z.boolean(),
@@ -61,8 +63,8 @@ export const addressReportSchema = z.object({
   problem: z.string().max(256).optional(),
   interface: z.string().max(15).optional(),
   /** Its own address on that interface. */
-  via: z.ipv4().optional(),
+  via: publicIpSchema.optional(),
   /** The `relayTo` of its duty, once it has acted on it. */
-  relayTo: z.ipv4().optional(),
+  relayTo: publicIpSchema.optional(),
 });
 export type AddressReport = Readonly<z.infer<typeof addressReportSchema>>;

@@ -1,6 +1,7 @@
 /** The certificates that edge hosts show to visitors. Chain and key are a record of their own, which the vault has encrypted. */
+
 import { z } from 'zod';
-import { ipAddress } from './address.ts';
+import { ipAddress } from './ip.ts';
 import { routeHostSchema } from './route.ts';
 
 const heldSchema = z.object({

@@ -1,7 +1,8 @@
 /** A route leads visitors from a host name or a port of the edge hosts to the instances of LRPs. */
+
 import { z } from 'zod';
 import { cellIdSchema, processGuidSchema } from './ids.ts';
-import { networkRangeSchema } from './service.ts';
+import { networkRangeSchema } from './ip.ts';
 
 const port = z.number().int().min(1).max(65_535);
 

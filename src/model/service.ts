@@ -2,8 +2,10 @@
  * How an LRP is reached: its names, its address, and its ports. Each LRP with ports is a service. Its address stays the
  * same for as long as the LRP exists, and leads to a ready instance on every host.
  */
+
 import { z } from 'zod';
 import { domainNameSchema, processGuidSchema } from './ids.ts';
+import { networkRange, networkRangeSchema } from './ip.ts';
 import { ipv4Number, ipv4Range, ipv4Text } from './ipv4-range.ts';
 
 export const protocolSchema = z.enum(['tcp', 'udp'], { error: 'must be tcp or udp' });
@@ -28,15 +30,6 @@ export const serviceNameSchema = z
     /^[a-z0-9][a-z0-9_-]*(\.[a-z0-9_-]+)*$/,
     'may only hold small letters, digits, "_", "-" and dots between them, and must begin with a letter or digit',
   );
-
-const number = '(?:25[0-5]|2[0-4]\\d|1?\\d?\\d)';
-const ipv4 = new RegExp(`^${number}(?:\\.${number}){3}$`);
-
-/** `10.0.0.0/8`, or one address. */
-export const networkRangeSchema = z.string().refine((text) => {
-  const [address = '', bits = '32', more] = text.split('/');
-  return ipv4.test(address) && /^\d{1,2}$/.test(bits) && Number(bits) <= 32 && more === undefined;
-}, 'must be an IPv4 address or range such as 10.0.0.0/8');
 
 export const publishedPortSchema = z.strictObject({
   /** The port that answers on every host. */
@@ -136,17 +129,20 @@ const privateRange = /^(10\.\d+|172\.(1[6-9]|2\d|3[01])|192\.168|198\.1[89])\./;
 /** What is wrong with a range for services and containers. Undefined: nothing. */
 function rangeProblem(text: string): string | undefined {
   const [address = '', bits] = text.split('/');
-  if (!networkRangeSchema.safeParse(text).success || bits !== '16')
+  if (networkRange(text) === undefined || bits !== '16')
     return 'must have 65,536 addresses, such as 198.19.0.0/16';
   if (!privateRange.test(address))
     return 'must be private (in 10.0.0.0/8, 172.16.0.0/12 or 192.168.0.0/16) or for tests (in 198.18.0.0/15), because other addresses belong to hosts on the internet';
   return address.endsWith('.0.0') ? undefined : `must begin with ${addressAt(text, 0)}`;
 }
 
-export const serviceRangeSchema = z.string().superRefine((text, { addIssue }) => {
-  const message = rangeProblem(text);
-  if (message !== undefined) addIssue({ code: 'custom', message });
-});
+export const serviceRangeSchema = z
+  .string()
+  .overwrite((text) => networkRange(text) ?? text)
+  .superRefine((text, { addIssue }) => {
+    const message = rangeProblem(text);
+    if (message !== undefined) addIssue({ code: 'custom', message });
+  });
 
 export interface Named {
   readonly guid: string;

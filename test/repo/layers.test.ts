@@ -47,6 +47,7 @@ const adapters = [
 /** Package → the path prefixes that may import it. */
 const owners: Readonly<Record<string, readonly string[]>> = {
   zod: ['src/'],
+  'ipaddr.js': ['src/model/ip.ts'],
   '@grpc/grpc-js': ['src/store/etcd/'],
   protobufjs: ['src/store/etcd/'],
   dockerode: ['src/agent/docker/'],
@@ -75,7 +76,7 @@ const owners: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Packages that compute and do nothing else. */
-const purePackages: readonly string[] = ['zod', 'string-width', 'yaml', 'smol-toml'];
+const purePackages: readonly string[] = ['zod', 'string-width', 'yaml', 'smol-toml', 'ipaddr.js'];
 
 const packageName = (spec: string): string =>
   spec

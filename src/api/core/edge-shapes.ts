@@ -1,8 +1,9 @@
 /** What servers tell an edge host, and what it tells them about its visitors. */
+
 import { z } from 'zod';
+import { networkRangeSchema } from '../../model/ip.ts';
 import { addressDutySchema } from '../../model/public-address.ts';
 import { frontSchema, routeHostSchema, routeSpecSchema } from '../../model/route.ts';
-import { networkRangeSchema } from '../../model/service.ts';
 
 /** Always whole. The list of services has the addresses and instances of the targets. */
 export const edgeListSchema = z.object({

@@ -1,6 +1,7 @@
 /** Routes for the certificates that visitors see. No answer has a key. */
+
 import { z } from 'zod';
-import { ipAddress } from '../../model/address.ts';
+import { ipAddressSchema } from '../../model/ip.ts';
 import { routeHostSchema } from '../../model/route.ts';
 import { httpsSettingsSchema } from '../../model/route-certificate.ts';
 import { routeCertificateViewSchema } from './certificate-view.ts';
@@ -10,10 +11,6 @@ const params = z.object({ name: routeHostSchema });
 const pem = z.string().max(65_536);
 const written = z.object({ revision: z.number() });
 const domains = z.array(routeHostSchema.regex(/^[^*]/, 'must be a domain without "*."')).max(64);
-const address = z
-  .string()
-  .refine((text) => ipAddress(text) !== undefined, 'must be an IPv4 or IPv6 address')
-  .overwrite((text) => ipAddress(text) ?? text);
 
 export const httpsRoutes = {
   /** The certificates of routes, the worst first. */
@@ -60,7 +57,7 @@ export const httpsRoutes = {
       email: z.email('must be an e-mail address').max(254).nullable().optional(),
       acmeFor: domains.nullable().optional(),
       internalFor: domains.nullable().optional(),
-      natAddresses: z.array(address).max(64).nullable().optional(),
+      natAddresses: z.array(ipAddressSchema).max(64).nullable().optional(),
       /** Null: replace the authority for internal names, and all that it has signed. */
       root: z.null().optional(),
     }),

@@ -1,7 +1,7 @@
 /** Follows a request: from the name over the edge hosts and the certificate to the instances. */
 
 import { messageOf } from '../../base/core/errors.ts';
-import { ipAddress } from '../../model/address.ts';
+import { ipAddress } from '../../model/ip.ts';
 import { type Route, routeName } from '../../model/route.ts';
 import { httpsSettingsOf } from '../../store/core/route-certificates.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';

@@ -1,8 +1,9 @@
 /** Gets one certificate: from Skep's authority for internal names, or over ACME. */
+
 import { createHash, createPublicKey, randomBytes } from 'node:crypto';
 import { type CertificateMaker, type KeyPair, validityFrom } from '../../base/certificates.ts';
 import { messageOf } from '../../base/core/errors.ts';
-import { ipAddress } from '../../model/address.ts';
+import { ipAddress } from '../../model/ip.ts';
 import {
   dayMs,
   defaultHttpsSettings,

@@ -1,6 +1,7 @@
 /** The options of `skep route add` and `skep route set`. */
+
 import { type Command, Option } from 'commander';
-import { networkRangeSchema } from '../../model/service.ts';
+import { networkRange } from '../../model/ip.ts';
 import type { Cli } from '../cli.ts';
 import { parseDurationMs, parseWhole, wrongValue } from '../core/quantity.ts';
 import { choiceOption } from '../flags.ts';
@@ -91,8 +92,7 @@ export const collectRanges =
   (flag: string) =>
   (text: string, before?: string[] | false): string[] => {
     const ranges = text.split(',').map((range) => range.trim());
-    if (ranges.every((range) => networkRangeSchema.safeParse(range).success))
-      return [...(before || []), ...ranges];
+    if (ranges.every((range) => networkRange(range) !== undefined)) return [...(before || []), ...ranges];
     throw wrongValue(flag, text, 'an IPv4 address or range such as 10.0.0.0/8');
   };
 

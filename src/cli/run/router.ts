@@ -1,14 +1,15 @@
 /** Builds the router of a cell on nft, dnsmasq and the container engine. */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { troubleChecks } from '../../agent/core/host-doctor.ts';
 import type { Check } from '../../api/core/doctor-shapes.ts';
 import { systemClock } from '../../base/node/system-clock.ts';
 import { isLoopback } from '../../model/address.ts';
+import { isIpv4 } from '../../model/ip.ts';
 import { defaultServiceRange, serviceZone } from '../../model/service.ts';
 import type { Addresses } from '../../router/addresses.ts';
 import { networkChecks } from '../../router/core/network-doctor.ts';
-import { isAddress } from '../../router/core/ranges.ts';
 import { ask } from '../../router/dns/ask.ts';
 import { HostNames } from '../../router/dns/host-names.ts';
 import { isUnderSystemd } from '../../router/dns/name-server.ts';
@@ -51,7 +52,7 @@ export function hostRouter(
     log,
   });
   const obstacle: Kernel['obstacle'] = async (how) => {
-    if (!isAddress(address)) return `services need an IPv4 address, and this host has ${address}`;
+    if (!isIpv4(address)) return `services need an IPv4 address, and this host has ${address}`;
     return (await kernel.obstacle(how)) ?? (await places.obstacle(how));
   };
   const list = keepServiceList({ ...common, memory: listFile(dataDir, log) });

@@ -1,6 +1,6 @@
 /** Whether somebody else uses the addresses of services already: a VPN, another program, the network itself. */
+import { isIpv4 } from '../../model/ip.ts';
 import { ipv4Overlaps, ipv4Range } from '../../model/ipv4-range.ts';
-import { isAddress } from './ranges.ts';
 
 /** As `ip -json route` tells it. */
 export interface Route {
@@ -19,7 +19,7 @@ export function foreignRoutes(range: string, routes: readonly Route[]): string[]
   return routes
     .filter(({ dst, dev }) => {
       const [address = ''] = dst.split('/');
-      if (!isAddress(address) || dev === 'lo' || dev?.startsWith('skep-') === true) return false;
+      if (!isIpv4(address) || dev === 'lo' || dev?.startsWith('skep-') === true) return false;
       const route = ipv4Range(dst);
       return route.bits >= leastBits && ipv4Overlaps(route, ipv4Range(range));
     })

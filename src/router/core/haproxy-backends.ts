@@ -1,4 +1,5 @@
 /** The sections of HAProxy's configuration that belong to one route: who gets in, and how a request is passed on. */
+import { networkRange } from '../../model/ip.ts';
 import { barePath, type RouteSpec, routeName } from '../../model/route.ts';
 import { passwordRules, passwordSections } from './haproxy-passwords.ts';
 import { routeId, serviceServer, type Target } from './haproxy-targets.ts';
@@ -8,7 +9,7 @@ import { type Line, page, quoted, section } from './haproxy-text.ts';
 export const addressAcl = (name: string, ranges: readonly string[]): string[] =>
   ranges.length === 0
     ? [`acl ${name} always_false`]
-    : ranges.map((range) => `acl ${name} src ${range.replace(/\b0(?=\d)/g, '')}`);
+    : ranges.map((range) => `acl ${name} src ${networkRange(range)}`);
 
 /** Each target has a cookie of its own, so the cookie also keeps a visitor with the target. */
 export function cookieName({ backend }: Target): string {

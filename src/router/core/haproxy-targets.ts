@@ -2,11 +2,11 @@
  * Where HAProxy sends requests. Each target of a route is a backend, whose server is the address of the service. Only
  * routes that must tell instances apart have more servers: slots, which get their addresses while HAProxy runs.
  */
+import { isIpv4 } from '../../model/ip.ts';
 import { type RouteSpec, routeName } from '../../model/route.ts';
 import { addressAt } from '../../model/service.ts';
 import type { StatRow } from './haproxy-stats.ts';
 import type { KnownServices } from './list.ts';
-import { isAddress } from './ranges.ts';
 
 export interface Target {
   readonly backend: string;
@@ -43,10 +43,10 @@ export function targetsOf(
       const instances = listed.flatMap(({ index, ready, cell, ports }) => {
         const host = cells.get(cell);
         const way = ports.find((one) => one.containerPort === port && one.protocol === 'tcp');
-        const isThere = ready && host !== undefined && host.silent !== true && isAddress(host.address);
+        const isThere = ready && host !== undefined && host.silent !== true && isIpv4(host.address);
         return isThere && way !== undefined ? [{ index, at: [host.address, way.hostPort].join(':') }] : [];
       });
-      const at = [isAddress(address) ? address : addressAt(range, nobodysPlace), port].join(':');
+      const at = [isIpv4(address) ? address : addressAt(range, nobodysPlace), port].join(':');
       return { backend: [routeId(route), asName(guid), port].join(':'), route, guid, weight, at, instances };
     }),
   );

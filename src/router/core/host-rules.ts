@@ -2,13 +2,14 @@
  * The rules of one host, from the list of services and its own containers. It compares with what it was told before, and
  * makes only the elements again that may differ: a change must cost little on a host that knows thousands of services.
  */
+
 import type { ListedCell, ListedService } from '../../api/core/service-list.ts';
 import { allAtOnce } from '../../base/core/steps.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
+import { isIpv4 } from '../../model/ip.ts';
 import type { PublishedPort } from '../../model/service.ts';
 import { type Differences, ElementTable } from './elements.ts';
 import type { KnownServices } from './list.ts';
-import { isAddress } from './ranges.ts';
 import { changeSteps, fullSteps, nameElements } from './rules.ts';
 import {
   containerCaller,
@@ -176,7 +177,7 @@ function concerns({ cells, instances, applications }: Touched, service: ListedSe
 const cellElements = (cells: ReadonlyMap<CellId, ListedCell>): ReadonlyMap<string, string> =>
   new Map(
     [...cells.values()]
-      .filter(({ address }) => isAddress(address))
+      .filter(({ address }) => isIpv4(address))
       .map(({ address }) => [`cells ${address}`, '']),
   );
 
@@ -190,7 +191,7 @@ function callersOf({ networks, containers }: HostFacts): ReadonlyMap<string, rea
   };
   for (const { application, bridge } of networks) add(application, networkCaller(bridge));
   for (const { bridge, address, mayReach } of containers) {
-    if (bridge === undefined || !isAddress(address)) continue;
+    if (bridge === undefined || !isIpv4(address)) continue;
     for (const application of mayReach ?? []) add(application, containerCaller(bridge, address));
   }
   return callers;

@@ -1,8 +1,9 @@
 /** What the doctor says about names and addresses of services on a host, from the facts of kernel/network-probe.ts. */
+
 import { asked, type Check, check, type Found } from '../../api/core/doctor-shapes.ts';
+import { isIpv4 } from '../../model/ip.ts';
 import { ipv4Overlaps, ipv4Range } from '../../model/ipv4-range.ts';
 import { nameServers } from './names.ts';
-import { isAddress } from './ranges.ts';
 
 /** A chain of the kernel's rules through which every packet goes. */
 export interface Chain {
@@ -109,7 +110,7 @@ export function letsServicesPass(rules: string, range: string): boolean {
   const servers = nameServers(range).map(ipv4Range);
   const isOurs = (text: string): boolean => {
     const [address = ''] = text.split('/');
-    return isAddress(address) && servers.every((server) => ipv4Overlaps(ipv4Range(text), server));
+    return isIpv4(address) && servers.every((server) => ipv4Overlaps(ipv4Range(text), server));
   };
   return rules
     .split('\n')

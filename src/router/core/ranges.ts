@@ -1,4 +1,5 @@
 /** Ranges of addresses and ports for the rules of the kernel. They are made from numbers only, never from foreign text. */
+import { networkRange } from '../../model/ip.ts';
 import { ipv4Range, ipv4Size, ipv4Text } from '../../model/ipv4-range.ts';
 
 export interface NumberRange {
@@ -7,15 +8,9 @@ export interface NumberRange {
   readonly to: number;
 }
 
-const part = '(25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
-const address = new RegExp(`^${part}(\\.${part}){3}$`);
-
-export const isAddress = (text: string): boolean => address.test(text);
-
 /** `10.0.0.0/8`, or one address. Undefined when it is neither. */
 export function addressRange(text: string): NumberRange | undefined {
-  const [first = '', bits = '32', more] = text.split('/');
-  if (!isAddress(first) || more !== undefined || !/^\d\d?$/.test(bits) || Number(bits) > 32) return undefined;
+  if (networkRange(text) === undefined) return undefined;
   const range = ipv4Range(text);
   return { from: range.first, to: range.first + ipv4Size(range) - 1 };
 }

@@ -1,6 +1,8 @@
 /** What the kernel needs to know about a service, a published port, a container and a network. */
+
 import type { ListedCell, ListedInstance, ListedService } from '../../api/core/service-list.ts';
 import type { CellId } from '../../model/ids.ts';
+import { isIpv4 } from '../../model/ip.ts';
 import {
   type EgressRule,
   innerGroup,
@@ -10,7 +12,7 @@ import {
 } from '../../model/service.ts';
 import { egressChain } from './egress.ts';
 import type { Elements } from './elements.ts';
-import { addressRange, addressText, isAddress, mergeRanges } from './ranges.ts';
+import { addressRange, addressText, mergeRanges } from './ranges.ts';
 
 /** A container of this host, from shortly before its start to its end. */
 export interface HostContainer {
@@ -81,7 +83,7 @@ export function serviceElements(service: ListedService, view: HostView): Element
     serve(all, address, ready.length > 0 ? ready : holders, view);
   }
   for (const caller of groupsOf(service).flatMap((group) => view.callers.get(group) ?? [])) {
-    for (const address of addresses) if (isAddress(address)) all.set(`${caller} . ${address}`, '');
+    for (const address of addresses) if (isIpv4(address)) all.set(`${caller} . ${address}`, '');
   }
   return all;
 }
@@ -92,7 +94,7 @@ function serve(
   instances: readonly ListedInstance[],
   view: HostView,
 ): void {
-  if (!isAddress(address)) return;
+  if (!isIpv4(address)) return;
   const targets = new Map<string, string[]>();
   for (const instance of instances) {
     for (const port of instance.ports) {
@@ -124,11 +126,11 @@ function targetOf(
     // This host knows first that a container has ended.
     if (container === undefined) return undefined;
     if (container.address === '') return `${view.address} . ${hostPort}`;
-    return isAddress(container.address) ? `${container.address} . ${containerPort}` : undefined;
+    return isIpv4(container.address) ? `${container.address} . ${containerPort}` : undefined;
   }
   const host = view.cells.get(cell);
   if (host === undefined || host.silent === true || view.silent.has(cell)) return undefined;
-  return isAddress(host.address) ? `${host.address} . ${hostPort}` : undefined;
+  return isIpv4(host.address) ? `${host.address} . ${hostPort}` : undefined;
 }
 
 /** `tcp . 8080`: a published port on every host. */
@@ -162,7 +164,7 @@ export function publishedElements(port: PublishedPort, service: ListedService, v
 export function containerElements(container: HostContainer, host: string): Elements {
   const { bridge, address, exposed, egress } = container;
   const all = new Map<string, string>();
-  if (!isAddress(address)) return all;
+  if (!isIpv4(address)) return all;
   for (const { protocol, hostPort, containerPort } of exposed) {
     all.set(`exposed ${protocol} . ${hostPort}`, '');
     all.set(`services ${host} . ${protocol} . ${hostPort}`, `goto ${protocol}-1`);

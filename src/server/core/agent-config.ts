@@ -3,12 +3,14 @@
  * is its description in docs/reference/settings.md. Pure: reading the file and finding line numbers is
  * run/agent-config-file.ts.
  */
+
 import { z } from 'zod';
-import { ipAddress, isLinkLocal, isLoopback, splitPort, withPort } from '../../model/address.ts';
+import { isLoopback, splitPort, withPort } from '../../model/address.ts';
 import { capabilitySchema, deviceNameSchema } from '../../model/container-options.ts';
 import { guardedUlimits } from '../../model/container-rights.ts';
 import { defaultPorts } from '../../model/defaults.ts';
 import { cellIdSchema } from '../../model/ids.ts';
+import { ipAddress, ipAddressSchema, isLinkLocal } from '../../model/ip.ts';
 import { labelNameSchema } from '../../model/placement.ts';
 
 const port = z
@@ -19,11 +21,10 @@ const port = z
 const absolutePath = z.string().startsWith('/', 'must be an absolute path');
 const mebibytes = z.number().int('must be a whole number of MiB').min(1, 'must be 1 or more');
 
-const hostAddress = z
-  .string()
-  .refine((text) => ipAddress(text) !== undefined, 'must be an IPv4 or IPv6 address')
-  .overwrite((text) => ipAddress(text) ?? text)
-  .refine((text) => !isLinkLocal(text), 'must not be link-local: give an address such as fd00::1');
+const hostAddress = ipAddressSchema.refine(
+  (text) => !isLinkLocal(text),
+  'must not be link-local: give an address such as fd00::1',
+);
 
 const hostAndPort = z
   .string()

@@ -1,4 +1,5 @@
 /** `ports` in short and long form. */
+import { ipAddress } from '../../../model/ip.ts';
 import { type Context, either, fields, listOf, refuse, type Shape, single } from './shape.ts';
 import {
   at,
@@ -22,10 +23,7 @@ function rangeOf(text: string, least: number): { readonly first: number; readonl
     : undefined;
 }
 
-const isAddress = (text: string): boolean =>
-  text.includes(':')
-    ? /^[\da-f:.]+$/i.test(text)
-    : /^\d{1,3}(\.\d{1,3}){3}$/.test(text) && text.split('.').every((byte) => Number(byte) < 256);
+const isAddress = (text: string): boolean => ipAddress(text) !== undefined;
 
 const isProtocol = (text: string): boolean => /^(tcp|udp|sctp)$/i.test(text);
 

@@ -1,8 +1,9 @@
 /** Applies middlewares. One that may protect something and cannot be honoured is refused. */
+
 import { didYouMean } from '../../../api/core/words.ts';
+import { isIpv6Range, networkRange } from '../../../model/ip.ts';
 import { hashKindOf, isTooSlow } from '../../../model/password-hash.ts';
 import { routeShape } from '../../../model/route.ts';
-import { networkRangeSchema } from '../../../model/service.ts';
 import { durationMs } from '../read/units.ts';
 import { cut, type Spot } from '../translate/spot.ts';
 import type { Definitions } from './definitions.ts';
@@ -66,9 +67,8 @@ const allowList: Apply = (settings, { fields }, at) => {
   const ranges = listOf(settings, 'sourcerange');
   if (ranges.length === 0) voice.refuse('The list of addresses is empty.');
   fields.allowFrom = ranges.filter((range) => {
-    if (networkRangeSchema.safeParse(range).success) return true;
-    if (/^[\da-f]*:[\da-f:.]+(\/\d{1,3})?$/i.test(range))
-      voice.warn(`Routes list only IPv4 addresses, so ${range} is kept out.`);
+    if (networkRange(range) !== undefined) return true;
+    if (isIpv6Range(range)) voice.warn(`Routes list only IPv4 addresses, so ${range} is kept out.`);
     else voice.refuse(`${JSON.stringify(range.slice(0, 60))} is no address or range such as 10.0.0.0/8.`);
     return false;
   });

@@ -1,0 +1,52 @@
+/**
+ * The one parser for IP addresses and ranges. Addresses are compared as text, so each has one form in which it is kept.
+ * `skep ps` needs address.ts and not this file, so it does not load the package.
+ */
+import ipaddr from 'ipaddr.js';
+import { z } from 'zod';
+
+/** Four decimal numbers without leading zeros: the form that every program reads alike. */
+export const isIpv4 = (text: string): boolean => ipaddr.IPv4.isValidFourPartDecimal(text);
+
+/** Without a zone such as `%eth0`, which means nothing on another host. */
+export const isIpv6 = (text: string): boolean =>
+  text.length <= 45 &&
+  !text.includes('%') &&
+  ipaddr.IPv6.isValid(text) &&
+  (!text.includes('.') || isIpv4(text.slice(text.lastIndexOf(':') + 1)));
+
+export const isIp = (text: string): boolean => isIpv4(text) || isIpv6(text);
+
+/** `07` can only mean 7, and records hold such numbers. `010` keeps its zero and is refused: some programs read it as 8. */
+const withoutZeros = (text: string): string => text.replace(/(?<!\d)0(\d)(?!\d)/g, '$1');
+
+/** The address as it is kept: `fd00:0:0::01` → `fd00::1`. Undefined when the text is no address. */
+export function ipAddress(text: string): string | undefined {
+  if (isIpv6(text)) return ipaddr.IPv6.parse(text).toRFC5952String();
+  const plain = withoutZeros(text);
+  return isIpv4(plain) ? plain : undefined;
+}
+
+/** `10.0.0.0/8`, or one address, as it is kept. Undefined when the text is neither. */
+export function networkRange(text: string): string | undefined {
+  const plain = withoutZeros(text);
+  const isRange = /\/\d\d?$/.test(plain) && ipaddr.IPv4.isValidCIDRFourPartDecimal(plain);
+  return isRange || isIpv4(plain) ? plain : undefined;
+}
+
+export const isIpv6Range = (text: string): boolean => isIpv6(text) || ipaddr.IPv6.isValidCIDR(text);
+
+/** Another host needs the name of a network interface to reach it. */
+export const isLinkLocal = (text: string): boolean =>
+  isIpv6(text) && ipaddr.IPv6.parse(text).range() === 'linkLocal';
+
+export const ipAddressSchema = z
+  .string()
+  .refine((text) => ipAddress(text) !== undefined, 'must be an IPv4 or IPv6 address')
+  .overwrite((text) => ipAddress(text) ?? text);
+
+/** `10.0.0.0/8`, or one address. */
+export const networkRangeSchema = z
+  .string()
+  .refine((text) => networkRange(text) !== undefined, 'must be an IPv4 address or range such as 10.0.0.0/8')
+  .overwrite((text) => networkRange(text) ?? text);
