@@ -1,15 +1,18 @@
 /**
- * Reads Vitest's JSON report and prints "PASSED FAILED". A file that could not be loaded is one failure, and so
- * is a run that failed outside any test.
+ * Reads Vitest's JSON report and prints "PASSED FAILED SKIPPED". A file that could not be loaded is one failure, and so
+ * is a run that failed outside any test. Standard error gets a line for each file with skipped tests, with the reasons
+ * that test/kit/skips.ts has left beside the report.
  *
  *     node scripts/test-counts.ts REPORT EXIT_STATUS
  */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
 
 type Report = {
   readonly numPassedTests: number;
   readonly numFailedTests: number;
   readonly testResults: readonly {
+    readonly name: string;
     readonly status: string;
     readonly assertionResults: readonly { readonly status: string }[];
   }[];
@@ -17,8 +20,21 @@ type Report = {
 
 const [path = '', status = '1'] = process.argv.slice(2);
 const report = JSON.parse(readFileSync(path, 'utf8')) as Report;
-const broken = report.testResults.filter(
-  (file) => file.status === 'failed' && !file.assertionResults.some((test) => test.status === 'failed'),
-).length;
-const failed = report.numFailedTests + broken;
-console.log(`${report.numPassedTests} ${failed === 0 && status !== '0' ? 1 : failed}`);
+const skipsFile = join(dirname(path), 'skips.jsonl');
+const skips = (existsSync(skipsFile) ? readFileSync(skipsFile, 'utf8').trim().split('\n') : []).map(
+  (line) => JSON.parse(line) as { readonly file: string; readonly reason: string },
+);
+
+let failed = report.numFailedTests;
+let skipped = 0;
+for (const file of report.testResults) {
+  const statuses = file.assertionResults.map((test) => test.status);
+  if (file.status === 'failed' && !statuses.includes('failed')) failed++;
+  const count = statuses.filter((one) => one !== 'passed' && one !== 'failed').length;
+  if (count === 0) continue;
+  skipped += count;
+  const given = new Set(skips.filter((skip) => skip.file === file.name).map(({ reason }) => reason));
+  const otherwise = file.status === 'failed' ? 'their set-up has failed' : 'the arguments leave them out';
+  console.error(`${count} skipped in ${relative('.', file.name)}: ${[...given].join('; ') || otherwise}`);
+}
+console.log(`${report.numPassedTests} ${failed === 0 && status !== '0' ? 1 : failed} ${skipped}`);

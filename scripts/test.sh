@@ -1,7 +1,8 @@
 #!/bin/sh
 # Every test there is (npm test). Wants only Node 20 or later and npm, as root on Debian or Ubuntu: it brings
 # the rest by itself (npm ci, apt-get, a Docker daemon of its own if none answers) and leaves nothing running
-# or mounted. The last line it prints is "N passed, N failed"; it fails when a test failed or none ran.
+# or mounted. The last line it prints is "N passed, N failed", with ", N skipped" when tests could not run here.
+# It fails when a test failed or none ran.
 #
 #     npm test [-- VITEST ARGUMENTS]          for example: npm test -- --project e2e
 set -eu
@@ -46,15 +47,18 @@ cleanup() {
   rm -rf "$work" 2>/dev/null || true
 }
 
+# result PASSED FAILED SKIPPED
 result() {
-  printf '%s passed, %s failed\n' "$1" "$2"
+  printf '%s passed, %s failed' "$1" "$2"
+  if [ "$3" -gt 0 ]; then printf ', %s skipped' "$3"; fi
+  printf '\n'
   if [ "$2" -gt 0 ] || [ "$1" -eq 0 ]; then exit 1; fi
   exit 0
 }
 
 give_up() {
   printf 'scripts/test.sh: %s\n' "$*" >&2
-  result 0 1
+  result 0 1 0
 }
 
 trap cleanup EXIT
@@ -241,9 +245,12 @@ all_projects() {
   wait "$runner" || status=$?
   stop 5 "-$runner"
   runner=
-  counts=$(node scripts/test-counts.ts "$work/report.json" "$status") || counts='0 1'
-  passed=$((passed + ${counts% *}))
-  failed=$((failed + ${counts#* }))
+  counts=$(node scripts/test-counts.ts "$work/report.json" "$status") || counts='0 1 0'
+  # shellcheck disable=SC2086 # three numbers
+  set -- $counts
+  passed=$((passed + $1))
+  failed=$((failed + $2))
+  skipped=$3
 }
 
 npm_packages
@@ -257,4 +264,4 @@ failed=0
 [ $# -gt 0 ] || shell_scripts
 all_projects "$@"
 cleanup
-result "$passed" "$failed"
+result "$passed" "$failed" "$skipped"

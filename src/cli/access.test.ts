@@ -1,9 +1,8 @@
 /** The verbs about access, against a server with TLS: users, contexts, tokens, certificates, audit. */
 import { expect, test } from 'vitest';
 import { type AccessCluster, accessCluster, contextsIn } from '../../test/kit/access-cluster.ts';
+import { because, noRoot } from '../../test/kit/skips.ts';
 import { addressOf } from './cli.ts';
-
-const isRoot = process.getuid?.() === 0;
 
 /** A viewer with the context a, which is chosen, and an operator with b. */
 async function aliceAndBob(): Promise<AccessCluster> {
@@ -19,7 +18,7 @@ async function aliceAndBob(): Promise<AccessCluster> {
   return cluster;
 }
 
-test.skipIf(!isRoot)('a user is added, takes the file, and is who the certificate says', async () => {
+test.skipIf(because(noRoot))('a user is added, takes the file, and is who the certificate says', async () => {
   const { skep, current } = await aliceAndBob();
   expect(current()).toBe('a');
   expect(await skep(['ps'])).toMatchObject({ code: 0 });
@@ -29,7 +28,7 @@ test.skipIf(!isRoot)('a user is added, takes the file, and is who the certificat
   });
 });
 
-test.skipIf(!isRoot)('the flag wins over the variable, and that over what was chosen', async () => {
+test.skipIf(because(noRoot))('the flag wins over the variable, and that over what was chosen', async () => {
   const { skep } = await aliceAndBob();
   const whose = async (args: readonly string[], env = {}): Promise<string> =>
     (/skep: (\w+) \(/.exec((await skep([...args, 'token', 'ls'], false, env)).err) ?? [])[1] ?? '';
@@ -42,24 +41,27 @@ test.skipIf(!isRoot)('the flag wins over the variable, and that over what was ch
   });
 });
 
-test.skipIf(!isRoot)('contexts are listed, shown without their key, renamed and removed', async () => {
-  const { skep, current, contexts } = await aliceAndBob();
-  expect((await skep(['ctx', 'ls'])).out).toMatch(
-    /^\* +a +alice +skep-test +in 89d\d+h, renews itself +127\.0\.0\.1:\d+$/m,
-  );
-  const shown = await skep(['ctx', 'show', 'b']);
-  expect(shown.out).toContain('user: bob');
-  expect(shown.out).not.toContain('PRIVATE KEY');
-  expect(await skep(['ctx', 'rename', 'b', 'a'])).toMatchObject({ code: 4 });
-  expect(await skep(['ctx', 'rename', 'a', 'prod'])).toMatchObject({ code: 0 });
-  expect(current()).toBe('prod');
-  expect(await skep(['ctx', 'use', 'b'])).toMatchObject({ code: 0 });
-  expect(await skep(['ctx', 'rm', 'prod'])).toMatchObject({ code: 0 });
-  expect([...contexts.keys()]).toEqual(['b']);
-  expect(await skep(['ctx', 'use', '../x'])).toMatchObject({ code: 2 });
-});
+test.skipIf(because(noRoot))(
+  'contexts are listed, shown without their key, renamed and removed',
+  async () => {
+    const { skep, current, contexts } = await aliceAndBob();
+    expect((await skep(['ctx', 'ls'])).out).toMatch(
+      /^\* +a +alice +skep-test +in 89d\d+h, renews itself +127\.0\.0\.1:\d+$/m,
+    );
+    const shown = await skep(['ctx', 'show', 'b']);
+    expect(shown.out).toContain('user: bob');
+    expect(shown.out).not.toContain('PRIVATE KEY');
+    expect(await skep(['ctx', 'rename', 'b', 'a'])).toMatchObject({ code: 4 });
+    expect(await skep(['ctx', 'rename', 'a', 'prod'])).toMatchObject({ code: 0 });
+    expect(current()).toBe('prod');
+    expect(await skep(['ctx', 'use', 'b'])).toMatchObject({ code: 0 });
+    expect(await skep(['ctx', 'rm', 'prod'])).toMatchObject({ code: 0 });
+    expect([...contexts.keys()]).toEqual(['b']);
+    expect(await skep(['ctx', 'use', '../x'])).toMatchObject({ code: 2 });
+  },
+);
 
-test.skipIf(!isRoot)(
+test.skipIf(because(noRoot))(
   'tokens and certificates are listed and revoked, and audit tells who did it',
   async () => {
     const { skep } = await aliceAndBob();

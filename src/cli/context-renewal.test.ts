@@ -1,13 +1,13 @@
 /** Contexts that renew themselves, and the verbs that change the authorities, against a server with TLS. */
 import { expect, test } from 'vitest';
 import { accessCluster } from '../../test/kit/access-cluster.ts';
+import { because, noRoot } from '../../test/kit/skips.ts';
 import { advanceRotation } from '../api/handlers/auth/rotation.ts';
 import { systemRng } from '../base/node/system-rng.ts';
 import { certificateFacts, certificatesIn } from '../base/node/x509-facts.ts';
 import { trustConfirmationPrefix } from '../store/core/keys.ts';
 import { type Context, contextSchema } from './core/context.ts';
 
-const isRoot = process.getuid?.() === 0;
 const { signal } = new AbortController();
 
 async function withUsers() {
@@ -24,7 +24,7 @@ async function withUsers() {
   return { ...cluster, userWith, contextOf, ps: (name: string) => skep(['--context', name, 'ps']) };
 }
 
-test.skipIf(!isRoot)(
+test.skipIf(because(noRoot))(
   'a context past two thirds of its life has another certificate after a command',
   async () => {
     const { contexts, userWith, contextOf, ps } = await withUsers();
@@ -46,7 +46,7 @@ test.skipIf(!isRoot)(
   },
 );
 
-test.skipIf(!isRoot)('who was revoked meanwhile is refused, with what to do', async () => {
+test.skipIf(because(noRoot))('who was revoked meanwhile is refused, with what to do', async () => {
   const { contexts, skep, userWith, contextOf, ps } = await withUsers();
   const before = await userWith('eve');
   contexts.set('eve', JSON.stringify({ ...before, renewAt: Date.now() - 1 }));
@@ -55,25 +55,28 @@ test.skipIf(!isRoot)('who was revoked meanwhile is refused, with what to do', as
   expect(contextOf('eve').certificate).toBe(before.certificate);
 });
 
-test.skipIf(!isRoot)('access for a time is not prolonged by a change of the authorities', async () => {
-  const { skep, userWith, contextOf, ps } = await withUsers();
-  const ada = await userWith('ada');
-  const guest = await userWith('guest', ['--ttl', '8h']);
-  expect(guest.renewAt).toBeUndefined();
-  expect(await skep(['cert', 'rotate-ca', 'finish'], true)).toMatchObject({ code: 4 });
-  expect(await skep(['cert', 'rotate-ca', 'start'], true)).toMatchObject({ code: 0 });
-  expect((await skep(['cert', 'rotate-ca', 'status'], true)).out).toMatch(
-    /Phase: +spread[^]*Waits for: +host-a/,
-  );
-  for (const name of ['ada', 'guest']) expect(await ps(name)).toMatchObject({ code: 0 });
-  const renewed = contextOf('guest');
-  expect(renewed.trust).toBe(1);
-  expect(certificatesIn(renewed.ca)).toHaveLength(2);
-  expect(Math.abs((renewed.endsAt ?? 0) - (guest.endsAt ?? 0))).toBeLessThan(2_000);
-  expect(contextOf('ada').certificate).not.toBe(ada.certificate);
-});
+test.skipIf(because(noRoot))(
+  'access for a time is not prolonged by a change of the authorities',
+  async () => {
+    const { skep, userWith, contextOf, ps } = await withUsers();
+    const ada = await userWith('ada');
+    const guest = await userWith('guest', ['--ttl', '8h']);
+    expect(guest.renewAt).toBeUndefined();
+    expect(await skep(['cert', 'rotate-ca', 'finish'], true)).toMatchObject({ code: 4 });
+    expect(await skep(['cert', 'rotate-ca', 'start'], true)).toMatchObject({ code: 0 });
+    expect((await skep(['cert', 'rotate-ca', 'status'], true)).out).toMatch(
+      /Phase: +spread[^]*Waits for: +host-a/,
+    );
+    for (const name of ['ada', 'guest']) expect(await ps(name)).toMatchObject({ code: 0 });
+    const renewed = contextOf('guest');
+    expect(renewed.trust).toBe(1);
+    expect(certificatesIn(renewed.ca)).toHaveLength(2);
+    expect(Math.abs((renewed.endsAt ?? 0) - (guest.endsAt ?? 0))).toBeLessThan(2_000);
+    expect(contextOf('ada').certificate).not.toBe(ada.certificate);
+  },
+);
 
-test.skipIf(!isRoot)(
+test.skipIf(because(noRoot))(
   'a change goes on by what hosts confirm, once, and finish waits for them',
   async () => {
     const { server, skep, put, userWith, ps } = await withUsers();

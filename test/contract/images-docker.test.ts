@@ -7,12 +7,13 @@ import { dockerRuntime } from '../../src/agent/docker/docker-runtime.ts';
 import { silentLog } from '../../src/base/log.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import { type Containers, docker, dockerContainers, testImage } from '../kit/docker.ts';
-import { type DockerRegistry, dockerRegistry, hasDockerRegistry, pushImage } from '../kit/docker-registry.ts';
+import { type DockerRegistry, dockerRegistry, noRegistry, pushImage } from '../kit/docker-registry.ts';
+import { because } from '../kit/skips.ts';
 
 const { signal } = new AbortController();
 const runtime = dockerRuntime({ clock: systemClock, log: silentLog });
 
-describe.skipIf(!hasDockerRegistry)('images of a registry', () => {
+describe.skipIf(because(noRegistry))('images of a registry', () => {
   let registry: DockerRegistry;
   let containers: Containers;
   let image: string;
@@ -93,7 +94,7 @@ describe.skipIf(!hasDockerRegistry)('images of a registry', () => {
   });
 });
 
-test.skipIf(!hasDockerRegistry)('a registry that wants a login gets the one of the host', async () => {
+test.skipIf(because(noRegistry))('a registry that wants a login gets the one of the host', async () => {
   const registry = await dockerRegistry({ wantsLogin: true });
   onTestFinished(() => registry.close());
   const folder = mkdtempSync(join(tmpdir(), 'skep-login-'));

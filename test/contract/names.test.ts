@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { because, noRoot } from '../kit/skips.ts';
 
 const file = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
@@ -59,7 +60,7 @@ const services = [
   service('ledger', 2, { application: 'Bank' }),
 ];
 
-describe.skipIf(process.getuid?.() !== 0)('names of services', () => {
+describe.skipIf(because(noRoot))('names of services', () => {
   let program: Program;
 
   beforeAll(async () => {

@@ -11,15 +11,16 @@ import { PulledImages } from '../../src/agent/pulled-images.ts';
 import { silentLog } from '../../src/base/log.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import { docker, testImage } from '../kit/docker.ts';
-import { type DockerRegistry, dockerRegistry, hasDockerRegistry, pushImage } from '../kit/docker-registry.ts';
+import { type DockerRegistry, dockerRegistry, noRegistry, pushImage } from '../kit/docker-registry.ts';
 import { FakeImageEngine } from '../kit/fake-image-engine.ts';
 import { type OwnEngine, ownEngine } from '../kit/own-engine.ts';
+import { because } from '../kit/skips.ts';
 import { type SmallDisk, smallDisk } from '../kit/small-disk.ts';
 import { imageEngineContract, sampleImage } from './image-engine.contract.ts';
 
 const { signal } = new AbortController();
 
-describe.skipIf(!hasDockerRegistry)('a disk with room for two large images', () => {
+describe.skipIf(because(noRegistry))('a disk with room for two large images', () => {
   let disk: SmallDisk;
   let engine: OwnEngine;
   let registry: DockerRegistry;

@@ -12,6 +12,7 @@ import { type AddressHost, addressView, dutyOf } from '../../src/api/core/public
 import type { AddressReport } from '../../src/model/public-address.ts';
 import { eventually } from '../kit/e2e-cluster.ts';
 import { Namespace, noNamespaces } from '../kit/namespaces.ts';
+import { because } from '../kit/skips.ts';
 
 const record = { address: '10.83.0.100', routerId: 100, at: 0, by: 'ann' };
 
@@ -80,7 +81,7 @@ function killKeepalived(folder: string): void {
   if (existsSync(file)) process.kill(-Number.parseInt(readFileSync(file, 'utf8'), 10), 'SIGKILL');
 }
 
-test.skipIf(noNamespaces())(
+test.skipIf(because(noNamespaces()))(
   'an address stays on one healthy host, and a drain ends no connection',
   { timeout: 300_000 },
   async () => {

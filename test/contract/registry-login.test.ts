@@ -7,9 +7,10 @@ import { dockerRuntime } from '../../src/agent/docker/docker-runtime.ts';
 import { silentLog } from '../../src/base/log.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import { docker, ensureTestImage, testImage } from '../kit/docker.ts';
-import { dockerRegistry, hasDockerRegistry } from '../kit/docker-registry.ts';
+import { dockerRegistry, noRegistry } from '../kit/docker-registry.ts';
+import { because } from '../kit/skips.ts';
 
-test.skipIf(!hasDockerRegistry)(
+test.skipIf(because(noRegistry))(
   '[diego 39, 313] an image of a registry that wants a login comes once somebody logged in',
   async () => {
     const folder = mkdtempSync(join(tmpdir(), 'skep-registry-'));

@@ -27,8 +27,8 @@ import {
   localContainer,
   RouterWorld,
 } from '../kit/router-world.ts';
+import { because } from '../kit/skips.ts';
 
-const missing = noNamespaces();
 const folder = mkdtempSync(join(tmpdir(), 'skep-rules-'));
 const stop = new AbortController();
 const { log, lines } = recordingLog();
@@ -91,7 +91,7 @@ async function container({ space }: Host, name: string, address: string): Promis
   return inside;
 }
 
-describe.skipIf(missing !== undefined)(`the rules of the kernel (${missing ?? 'in namespaces'})`, () => {
+describe.skipIf(because(noNamespaces()))('the rules of the kernel', () => {
   let a: Host;
   let b: Host;
   let shop: Namespace;

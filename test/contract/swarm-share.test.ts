@@ -10,8 +10,9 @@ import { systemClock } from '../../src/base/node/system-clock.ts';
 import { eventually, run, testImage } from '../kit/e2e-cluster.ts';
 import { noNamespaces } from '../kit/namespaces.ts';
 import { ownEngine } from '../kit/own-engine.ts';
+import { because } from '../kit/skips.ts';
 
-test.skipIf(noNamespaces() !== undefined)(
+test.skipIf(because(noNamespaces()))(
   'it counts the memory and names the ports of Swarm, until the host leaves',
   async () => {
     const folder = mkdtempSync(join(tmpdir(), 'skep-swarm-'));

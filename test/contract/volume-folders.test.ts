@@ -17,6 +17,7 @@ import type { VolumeFolders } from '../../src/agent/volumes/folders.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import { fakeVolumeFolders } from '../kit/fake-volume-folders.ts';
 import { refusal } from '../kit/refusal.ts';
+import { because } from '../kit/skips.ts';
 import { type SmallDisk, smallDisk } from '../kit/small-disk.ts';
 
 const call = { signal: new AbortController().signal };
@@ -119,9 +120,9 @@ test('the size counts the files on overlayfs, where they have another device tha
 });
 
 // Node can neither set nor read extended attributes.
-const lacksPython = !existsSync('/usr/bin/python3');
+const noPython = existsSync('/usr/bin/python3') ? undefined : 'python3 is not installed';
 
-test.skipIf(lacksPython)(
+test.skipIf(because(noPython))(
   'with the rights of the service, a snapshot keeps owners, set-id bits, special files and attributes',
   async () => {
     const { folders } = onDisk();

@@ -4,9 +4,10 @@ import type { ProcessGuid } from '../../src/model/ids.ts';
 import { eventually } from '../kit/e2e-cluster.ts';
 import { type NetworkHosts, networkHosts } from '../kit/network-hosts.ts';
 import { whyNoHosts } from '../kit/rig.ts';
+import { because } from '../kit/skips.ts';
 import { webServer } from '../kit/web-lrps.ts';
 
-const hostTest = test.skipIf((await whyNoHosts()) !== undefined);
+const hostTest = test.skipIf(because(await whyNoHosts()));
 const guid = 'web' as ProcessGuid;
 const limits = { signal: new AbortController().signal, deadlineMs: 20_000 };
 let net: NetworkHosts;

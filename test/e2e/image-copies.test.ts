@@ -1,14 +1,14 @@
 /** Images on three hosts with an engine each. h1 builds them. The last test cuts the power of h2. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { hasDockerRegistry } from '../kit/docker-registry.ts';
+import { noRegistry } from '../kit/docker-registry.ts';
 import { eventually, testImage } from '../kit/e2e-cluster.ts';
 import { addLayer, registryOn } from '../kit/host-images.ts';
 import { type NetworkHosts, networkHosts } from '../kit/network-hosts.ts';
 import { whyNoHosts } from '../kit/rig.ts';
+import { because } from '../kit/skips.ts';
 
-const reason = hasDockerRegistry ? await whyNoHosts() : 'docker-registry is not installed';
-const hostTest = test.skipIf(reason !== undefined);
-if (reason !== undefined) process.stderr.write(`copies of images are not tested: ${reason}\n`);
+const reason = noRegistry ?? (await whyNoHosts());
+const hostTest = test.skipIf(because(reason));
 let net: NetworkHosts;
 
 beforeAll(async () => {

@@ -1,13 +1,14 @@
 /** What a name means is decided once, when somebody names the image: the whole way from `skep run` to the container. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { docker } from '../kit/docker.ts';
-import { type DockerRegistry, dockerRegistry, hasDockerRegistry, pushImage } from '../kit/docker-registry.ts';
+import { type DockerRegistry, dockerRegistry, noRegistry, pushImage } from '../kit/docker-registry.ts';
 import { type E2eCluster, e2eCluster, eventually, testImage } from '../kit/e2e-cluster.ts';
+import { because } from '../kit/skips.ts';
 
 const call = () => ({ signal: AbortSignal.timeout(30_000), deadlineMs: 25_000 });
 const sleeper = ['--', 'sleep', '1d'];
 
-describe.skipIf(!hasDockerRegistry)('an image by name', () => {
+describe.skipIf(because(noRegistry))('an image by name', () => {
   let cluster: E2eCluster;
   let registry: DockerRegistry;
   let image: string;

@@ -21,6 +21,7 @@ import {
   listenOn,
   otherCheckout,
 } from '../kit/install.ts';
+import { because, noRoot } from '../kit/skips.ts';
 
 let here: Installation;
 const others: string[] = [];
@@ -48,7 +49,7 @@ describe('the scripts', () => {
 });
 
 // Only root can set anything up.
-describe.skipIf(process.getuid?.() !== 0)('install.sh', () => {
+describe.skipIf(because(noRoot))('install.sh', () => {
   beforeAll(async () => {
     here = await installation();
   });

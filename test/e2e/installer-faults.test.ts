@@ -22,6 +22,7 @@ import { basename, join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type Installation, installation } from '../kit/install.ts';
 import { type Deeds, deeds, shellReleases } from '../kit/shell-release.ts';
+import { because, noRoot } from '../kit/skips.ts';
 
 const onBare = [1, 2, 4, 5, 6, 7, 8];
 /** The command is the same in both releases. */
@@ -161,7 +162,7 @@ afterAll(async () => {
 /** Of one test: with every deed it is some hundred runs. */
 const deadlineMs = isWhole ? 3_600_000 : 400_000;
 
-describe.skipIf(process.getuid?.() !== 0)('install.sh killed with kill -9', { timeout: deadlineMs }, () => {
+describe.skipIf(because(noRoot))('install.sh killed with kill -9', { timeout: deadlineMs }, () => {
   // One that fails leaves its host in the middle of something.
   beforeEach(removed);
 
@@ -269,75 +270,71 @@ function damaged(file: string): [where: string, path: string][] {
   });
 }
 
-describe.skipIf(process.getuid?.() !== 0)(
-  'install.sh on a host with a release',
-  { timeout: deadlineMs },
-  () => {
-    it('refuses a file with one wrong byte, wherever it is, and one that is cut off', async () => {
+describe.skipIf(because(noRoot))('install.sh on a host with a release', { timeout: deadlineMs }, () => {
+  it('refuses a file with one wrong byte, wherever it is, and one that is cut off', async () => {
+    await installed(files.old);
+    const [before, whole] = [inUse(), tree()];
+    const cut = join(folder, 'cut.run');
+    writeFileSync(cut, readFileSync(files.next).subarray(0, -1));
+    for (const [where, path] of [...damaged(files.next), ['the end', cut]] as const) {
+      const { code, said } = await install(files.old, undefined, ['--from-file', path]);
+      expect(code, `${where}: ${said}`).toBe(5);
+      expect(said).toContain('Nothing was changed');
+    }
+    expect(inUse()).toEqual(before);
+    expect(tree()).toEqual(whole);
+  });
+
+  it('that goes on from a killed run waits for somebody else who installs packages', async () => {
+    await removed();
+    await installed(files.old);
+    const at = watched.done().findIndex(({ step }) => step === 7) + 1;
+    await removed();
+    expect((await install(files.old, at)).code).toBe(null);
+    const asked = join(folder, 'dpkg-asked');
+    // Its lock is held at first; then nothing is left to do.
+    const body = [
+      '#!/bin/sh',
+      'case "$*" in',
+      `  --audit) [ -f ${asked} ] || echo 'x is half installed' ;;`,
+      `  '--configure -a') touch ${asked}; echo 'lock was locked by another process with pid 1'; exit 2 ;;`,
+      '  *) exec /usr/bin/dpkg "$@" ;;',
+      'esac',
+    ];
+    writeFileSync(join(watched.path, 'dpkg'), `${body.join('\n')}\n`, { mode: 0o755 });
+    try {
       await installed(files.old);
-      const [before, whole] = [inUse(), tree()];
-      const cut = join(folder, 'cut.run');
-      writeFileSync(cut, readFileSync(files.next).subarray(0, -1));
-      for (const [where, path] of [...damaged(files.next), ['the end', cut]] as const) {
-        const { code, said } = await install(files.old, undefined, ['--from-file', path]);
-        expect(code, `${where}: ${said}`).toBe(5);
-        expect(said).toContain('Nothing was changed');
-      }
-      expect(inUse()).toEqual(before);
-      expect(tree()).toEqual(whole);
-    });
+      expect(existsSync(asked)).toBe(true);
+    } finally {
+      rmSync(join(watched.path, 'dpkg'));
+    }
+  });
 
-    it('that goes on from a killed run waits for somebody else who installs packages', async () => {
-      await removed();
+  it('goes back when the disk fills up meanwhile, and upgrades when there is room again', async () => {
+    await removed();
+    const disk = join(here.root, 'var/lib');
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=3m', 'tmpfs', disk]);
+    // It fills up after it was looked at.
+    writeFileSync(join(watched.path, 'df'), '#!/bin/sh\necho; echo x 9 1 9999999 1% /\n', { mode: 0o755 });
+    try {
       await installed(files.old);
-      const at = watched.done().findIndex(({ step }) => step === 7) + 1;
-      await removed();
-      expect((await install(files.old, at)).code).toBe(null);
-      const asked = join(folder, 'dpkg-asked');
-      // Its lock is held at first; then nothing is left to do.
-      const body = [
-        '#!/bin/sh',
-        'case "$*" in',
-        `  --audit) [ -f ${asked} ] || echo 'x is half installed' ;;`,
-        `  '--configure -a') touch ${asked}; echo 'lock was locked by another process with pid 1'; exit 2 ;;`,
-        '  *) exec /usr/bin/dpkg "$@" ;;',
-        'esac',
-      ];
-      writeFileSync(join(watched.path, 'dpkg'), `${body.join('\n')}\n`, { mode: 0o755 });
-      try {
-        await installed(files.old);
-        expect(existsSync(asked)).toBe(true);
-      } finally {
-        rmSync(join(watched.path, 'dpkg'));
-      }
-    });
+      const before = inUse();
+      expect(fill(join(disk, 'filler'))).toContain('No space left');
+      const { code, said } = await install(files.next);
+      expect([1, 7], said).toContain(code);
+      expect(said).toContain('disk');
+      expect(inUse(), said).toEqual(before);
+      rmSync(join(disk, 'filler'));
+      await installed(files.next);
+    } finally {
+      rmSync(join(watched.path, 'df'));
+      process.kill(here.agentPid(), 'SIGKILL');
+      execFileSync('umount', ['--lazy', disk]);
+    }
+  });
+});
 
-    it('goes back when the disk fills up meanwhile, and upgrades when there is room again', async () => {
-      await removed();
-      const disk = join(here.root, 'var/lib');
-      execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=3m', 'tmpfs', disk]);
-      // It fills up after it was looked at.
-      writeFileSync(join(watched.path, 'df'), '#!/bin/sh\necho; echo x 9 1 9999999 1% /\n', { mode: 0o755 });
-      try {
-        await installed(files.old);
-        const before = inUse();
-        expect(fill(join(disk, 'filler'))).toContain('No space left');
-        const { code, said } = await install(files.next);
-        expect([1, 7], said).toContain(code);
-        expect(said).toContain('disk');
-        expect(inUse(), said).toEqual(before);
-        rmSync(join(disk, 'filler'));
-        await installed(files.next);
-      } finally {
-        rmSync(join(watched.path, 'df'));
-        process.kill(here.agentPid(), 'SIGKILL');
-        execFileSync('umount', ['--lazy', disk]);
-      }
-    });
-  },
-);
-
-describe.skipIf(process.getuid?.() !== 0)('what install.sh tells people to type', () => {
+describe.skipIf(because(noRoot))('what install.sh tells people to type', () => {
   beforeEach(removed);
 
   it('names the file that was run, and after a removal one that is still there', async () => {

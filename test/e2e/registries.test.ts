@@ -1,11 +1,12 @@
 /** A private registry with TLS and a password, and registries that misbehave: from the command to the container. */
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { docker } from '../kit/docker.ts';
-import { type DockerRegistry, dockerRegistry, hasDockerRegistry, pushImage } from '../kit/docker-registry.ts';
+import { type DockerRegistry, dockerRegistry, noRegistry, pushImage } from '../kit/docker-registry.ts';
 import { type E2eCluster, e2eCluster, eventually } from '../kit/e2e-cluster.ts';
 import { startRegistry } from '../kit/registry.ts';
+import { because } from '../kit/skips.ts';
 
-describe.skipIf(!hasDockerRegistry)('registries', () => {
+describe.skipIf(because(noRegistry))('registries', () => {
   let cluster: E2eCluster;
   let registry: DockerRegistry;
   let host: string;

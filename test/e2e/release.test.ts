@@ -14,6 +14,7 @@ import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Installation, installation } from '../kit/install.ts';
 import { type ReleaseFactory, releaseFactory } from '../kit/release.ts';
+import { because, noRoot } from '../kit/skips.ts';
 
 let here: Installation;
 let releases: ReleaseFactory;
@@ -33,7 +34,7 @@ async function refusal(file: string, ...flags: string[]): Promise<string> {
   return result.stderr;
 }
 
-describe.skipIf(process.getuid?.() !== 0)('a release file', () => {
+describe.skipIf(because(noRoot))('a release file', () => {
   beforeAll(async () => {
     releases = releaseFactory();
     first = releases.whole('0.1.1');

@@ -4,11 +4,12 @@ import type { DesiredLrpInput } from '../../src/model/desired-lrp.ts';
 import { eventually } from '../kit/e2e-cluster.ts';
 import { type NetworkHosts, networkHosts } from '../kit/network-hosts.ts';
 import { whyNoHosts } from '../kit/rig.ts';
+import { because } from '../kit/skips.ts';
 import type { Visits } from '../kit/visitors.ts';
 import { webServer } from '../kit/web-lrps.ts';
 
 const reason = await whyNoHosts();
-const hostTest = test.skipIf(reason !== undefined);
+const hostTest = test.skipIf(because(reason));
 let net: NetworkHosts;
 
 const skep = (words: string) => net.insist(words.split(' '));

@@ -13,14 +13,15 @@ import type { LoadReport } from '../kit/connection-load.ts';
 import { eventually } from '../kit/e2e-cluster.ts';
 import { type NetworkHosts, networkHosts } from '../kit/network-hosts.ts';
 import { whyNoHosts } from '../kit/rig.ts';
+import { because } from '../kit/skips.ts';
 import type { Running, Spot } from '../kit/spots.ts';
 import { idler, webServer } from '../kit/web-lrps.ts';
 
 const reason = await whyNoHosts();
-const hostTest = test.skipIf(reason !== undefined);
-if (reason !== undefined) process.stderr.write(`services are not tested on several hosts: ${reason}\n`);
+const hostTest = test.skipIf(because(reason));
 const hosts = ['h1', 'h2', 'h3'] as const;
-const hasMusl = spawnSync('sh', ['-c', 'command -v musl-gcc']).status === 0;
+const noMusl =
+  spawnSync('sh', ['-c', 'command -v musl-gcc']).status === 0 ? undefined : 'musl-gcc is not installed';
 /** What musl says of a name that does not exist. */
 const unknown = 'Name does not resolve';
 let net: NetworkHosts;
@@ -131,22 +132,19 @@ hostTest('a service is reached by name from every host, also by itself', async (
 });
 
 // The other tests ask with glibc.
-test.skipIf(reason !== undefined || !hasMusl)(
-  'programs that were built with musl find the names',
-  async () => {
-    const { address } = await database();
-    const [service] = address.split(':');
-    const [visitor] = (await instances('visitor')).filter(({ cellId }) => cellId === 'h1');
-    cpSync(new URL('../kit/resolve.c', import.meta.url), `${net.rig.rootOf('h1')}/root/resolve.c`);
-    await net.rig.must(
-      'h1',
-      `musl-gcc -static -o resolve resolve.c && docker cp resolve $(docker ps -q --filter label=skep.instance=${visitor?.instanceGuid}):/bin/`,
-    );
-    const asked = 'resolve db db.shop.skep.internal nobody nobody.skep.internal';
-    const { stdout } = await net.at({ host: 'h1', in: 'visitor' }, asked);
-    expect(stdout.trim().split('\n')).toEqual([service, service, unknown, unknown]);
-  },
-);
+test.skipIf(because(reason ?? noMusl))('programs that were built with musl find the names', async () => {
+  const { address } = await database();
+  const [service] = address.split(':');
+  const [visitor] = (await instances('visitor')).filter(({ cellId }) => cellId === 'h1');
+  cpSync(new URL('../kit/resolve.c', import.meta.url), `${net.rig.rootOf('h1')}/root/resolve.c`);
+  await net.rig.must(
+    'h1',
+    `musl-gcc -static -o resolve resolve.c && docker cp resolve $(docker ps -q --filter label=skep.instance=${visitor?.instanceGuid}):/bin/`,
+  );
+  const asked = 'resolve db db.shop.skep.internal nobody nobody.skep.internal';
+  const { stdout } = await net.at({ host: 'h1', in: 'visitor' }, asked);
+  expect(stdout.trim().split('\n')).toEqual([service, service, unknown, unknown]);
+});
 
 hostTest('UDP finds its way too', async () => {
   const { host } = await database();

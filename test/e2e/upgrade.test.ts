@@ -11,6 +11,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type CliResult, eventually, run } from '../kit/e2e-cluster.ts';
 import { type Installation, installation } from '../kit/install.ts';
 import { type ReleaseFactory, releaseFactory } from '../kit/release.ts';
+import { because, noRoot } from '../kit/skips.ts';
 
 let releases: ReleaseFactory;
 let server: Installation;
@@ -66,7 +67,7 @@ async function joined(name: string, release: string): Promise<Installation> {
   return host;
 }
 
-describe.skipIf(process.getuid?.() !== 0)('skep upgrade', () => {
+describe.skipIf(because(noRoot))('skep upgrade', () => {
   beforeAll(async () => {
     releases = releaseFactory();
     const first = releases.whole('0.1.1');

@@ -4,9 +4,9 @@ import type { VolumeView } from '../../src/api/core/volume-routes.ts';
 import { eventually, testImage } from '../kit/e2e-cluster.ts';
 import { type NetworkHosts, networkHosts } from '../kit/network-hosts.ts';
 import { whyNoHosts } from '../kit/rig.ts';
+import { because } from '../kit/skips.ts';
 
 const reason = await whyNoHosts();
-if (reason !== undefined) process.stderr.write(`copies of volumes are not tested: ${reason}\n`);
 let net: NetworkHosts;
 
 beforeAll(async () => {
@@ -45,7 +45,7 @@ const goesOn = (host: string, before: readonly string[]) =>
 const copyOf = async (name: string) =>
   (await volume(name)).sets.find(({ kind }) => kind === 'standby')?.id ?? '';
 
-test.skipIf(reason !== undefined)(
+test.skipIf(because(reason))(
   'no row is lost in a move, and a takeover loses only the period that it names',
   async () => {
     await skep('volume create data --cell h1');

@@ -7,7 +7,9 @@ import type { Reading, ReadRequest, ReadResult } from '../../src/app/core/read/r
 import { readText } from '../../src/base/read-text.ts';
 
 export const sharedCompose = fileURLToPath(new URL('../../../shared/compose', import.meta.url));
-export const hasSharedCompose = existsSync(sharedCompose);
+export const noSharedCompose = existsSync(sharedCompose)
+  ? undefined
+  : 'the Compose files of other projects are not in ../shared/compose';
 
 export type Texts = string | Readonly<Record<string, string>>;
 
@@ -44,7 +46,7 @@ export function readShared(folder: string, file: string, more: Partial<ReadReque
 }
 
 export function expectedOf<T>(folder: string): T[] {
-  if (!hasSharedCompose) return [];
+  if (noSharedCompose !== undefined) return [];
   const lines = readFileSync(join(sharedCompose, folder, 'expected.jsonl'), 'utf8')
     .trim()
     .split('\n');

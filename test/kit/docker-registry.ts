@@ -7,7 +7,8 @@ import { join } from 'node:path';
 import { docker, ensureTestImage, freePort, testImage } from './docker.ts';
 import { eventually, run } from './e2e-cluster.ts';
 
-export const hasDockerRegistry = spawnSync('docker-registry', ['--version']).status === 0;
+export const noRegistry =
+  spawnSync('docker-registry', ['--version']).status === 0 ? undefined : 'docker-registry is not installed';
 
 /** A user with the password `secret`, as htpasswd -B writes it. */
 export const users = (name: string) =>

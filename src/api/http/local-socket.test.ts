@@ -1,12 +1,12 @@
 /** The local socket of a cluster with TLS: whoever is at the other end proves it. */
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { because, noRoot } from '../../../test/kit/skips.ts';
 import { startTlsServer, type TlsServer } from '../../../test/kit/tls-server.ts';
 import type { TlsSource } from '../../base/certificates.ts';
 import { x509Maker } from '../../base/node/x509-maker.ts';
 
 let server: TlsServer;
 const limits = { signal: new AbortController().signal };
-const isRoot = process.getuid?.() === 0;
 
 beforeAll(async () => {
   server = await startTlsServer();
@@ -20,7 +20,7 @@ test('without proof nothing but the version is told', async () => {
   });
 });
 
-test.skipIf(!isRoot)('root is admin and may enter; calls and sockets use one proof', async () => {
+test.skipIf(because(noRoot))('root is admin and may enter; calls and sockets use one proof', async () => {
   const local = server.local(true);
   expect(await local.call('whoAmI', {}, limits)).toEqual({
     name: 'uid 0',
@@ -33,21 +33,24 @@ test.skipIf(!isRoot)('root is admin and may enter; calls and sockets use one pro
   await feed.return?.();
 });
 
-test.skipIf(!isRoot)('a session that began on the socket goes on over TLS with the same rights', async () => {
-  const { key, request } = await x509Maker.request('uid-0');
-  const { pass } = await server.local(true).call('enter', { body: { request } }, limits);
-  if (pass === undefined) throw new Error('no pass was given');
-  const { ca, certificate } = pass;
-  const tls: TlsSource = { current: () => ({ ca, certificate, key }) };
-  const elsewhere = server.client(tls);
-  expect(await elsewhere.call('whoAmI', {}, limits)).toMatchObject({
-    roles: ['admin', 'console'],
-    how: 'certificate',
-  });
-  await expect(elsewhere.call('enter', { body: { request } }, limits)).rejects.toMatchObject({
-    code: 'InvalidRequest',
-  });
-});
+test.skipIf(because(noRoot))(
+  'a session that began on the socket goes on over TLS with the same rights',
+  async () => {
+    const { key, request } = await x509Maker.request('uid-0');
+    const { pass } = await server.local(true).call('enter', { body: { request } }, limits);
+    if (pass === undefined) throw new Error('no pass was given');
+    const { ca, certificate } = pass;
+    const tls: TlsSource = { current: () => ({ ca, certificate, key }) };
+    const elsewhere = server.client(tls);
+    expect(await elsewhere.call('whoAmI', {}, limits)).toMatchObject({
+      roles: ['admin', 'console'],
+      how: 'certificate',
+    });
+    await expect(elsewhere.call('enter', { body: { request } }, limits)).rejects.toMatchObject({
+      code: 'InvalidRequest',
+    });
+  },
+);
 
 test('a proof that has run out is made again', async () => {
   // A server of its own: what it signs after hours that nobody else's clock has seen is not valid yet.

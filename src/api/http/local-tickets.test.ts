@@ -2,6 +2,7 @@ import { chownSync, linkSync, mkdtempSync, readdirSync, rmSync, symlinkSync, wri
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { because, noRoot } from '../../../test/kit/skips.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { seededRng } from '../../base/core/rng.ts';
 import { silentLog } from '../../base/log.ts';
@@ -9,7 +10,6 @@ import type { Tickets } from '../context.ts';
 import { localTickets } from './local-tickets.ts';
 
 const clock = virtualClock();
-const isRoot = process.getuid?.() === 0;
 const me = process.getuid?.();
 let base: string;
 let folder: string;
@@ -30,7 +30,7 @@ test('who makes the file has proved its user, for every call from then on', () =
   expect(readdirSync(folder)).toEqual([]);
 });
 
-test.skipIf(!isRoot)("it is the file's owner that counts", () => {
+test.skipIf(because(noRoot))("it is the file's owner that counts", () => {
   const { file, ticket } = tickets.challenge();
   writeFileSync(file, ticket);
   chownSync(file, 4_242, 4_242);

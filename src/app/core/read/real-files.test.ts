@@ -4,13 +4,14 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import {
   expectedOf,
-  hasSharedCompose,
+  noSharedCompose,
   readFromDisk,
   readingOf,
   readShared,
   readTexts,
   sharedCompose,
 } from '../../../../test/kit/compose-files.ts';
+import { because } from '../../../../test/kit/skips.ts';
 import { decodeText } from '../../../base/read-text.ts';
 import { printable } from './printable.ts';
 import type { ReadResult } from './reading.ts';
@@ -41,7 +42,7 @@ const shell = {
 
 const read = (result: ReadResult): unknown => comparable(printable(readingOf(result).project));
 
-describe.skipIf(!hasSharedCompose)('the files of ../shared/compose', () => {
+describe.skipIf(because(noSharedCompose))('the files of ../shared/compose', () => {
   const expected = expectedOf<{ file: string; project: unknown }>('.');
 
   test('are all read as compose-go reads them', () => {

@@ -4,12 +4,13 @@ import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import {
   expectedOf,
-  hasSharedCompose,
+  noSharedCompose,
   readFromDisk,
   readingOf,
   readShared,
   sharedCompose,
 } from '../../../../test/kit/compose-files.ts';
+import { because } from '../../../../test/kit/skips.ts';
 import { loadDisk } from '../../../cli/app/disk.ts';
 import { lrpNameOf } from '../../../model/application-names.ts';
 import { barePath, type RouteSpec } from '../../../model/route.ts';
@@ -102,7 +103,7 @@ function namesOf(section: Project['volumes'] = {}, { unsure = [] }: Names): Name
 const says = (findings: readonly Finding[], severity: string, { lines }: Lines): boolean =>
   findings.some((one) => one.severity === severity && lines.includes(one.line));
 
-describe.skipIf(!hasSharedCompose)('the stacks of ../shared/compose', () => {
+describe.skipIf(because(noSharedCompose))('the stacks of ../shared/compose', () => {
   test.each(expectedOf<Expected>('stacks'))('$file', async (expected) => {
     const result = readShared('stacks', expected.file, {
       shell: shell(),

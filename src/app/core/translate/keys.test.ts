@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { fileItem, lineOf, translated } from '../../../../test/kit/compose-apps.ts';
-import { hasSharedCompose, readTexts, sharedCompose } from '../../../../test/kit/compose-files.ts';
+import { noSharedCompose, readTexts, sharedCompose } from '../../../../test/kit/compose-files.ts';
+import { because } from '../../../../test/kit/skips.ts';
 import { keyTable } from './keys.ts';
 import { isObject, walk } from './spot.ts';
 import { translate } from './translate.ts';
@@ -33,7 +34,7 @@ function keysOf(schema: Schema, top: Schema, above: string): string[] {
 
 const isBelow = (key: string, above: string): boolean => `${key}.`.startsWith(`${above}.`);
 
-test.skipIf(!hasSharedCompose)('the table has every key of the specification, and no other', () => {
+test.skipIf(because(noSharedCompose))('the table has every key of the specification, and no other', () => {
   const schema: Schema = JSON.parse(readFileSync(join(sharedCompose, 'compose-spec.schema.json'), 'utf8'));
   const keys = keysOf(schema, schema, '');
   const leaves = keys.filter((key) => !keys.some((other) => other !== key && isBelow(other, key)));

@@ -8,7 +8,8 @@ import {
   translated,
   whatRuns,
 } from '../../../../test/kit/compose-apps.ts';
-import { expectedOf, hasSharedCompose, readingOf, readShared } from '../../../../test/kit/compose-files.ts';
+import { expectedOf, noSharedCompose, readingOf, readShared } from '../../../../test/kit/compose-files.ts';
+import { because } from '../../../../test/kit/skips.ts';
 import { applicationSpecSchema, specProblem } from '../../../model/application.ts';
 import { hostMountRefusal } from '../../../model/host-mounts.ts';
 import { exportApplication } from '../export/export.ts';
@@ -41,7 +42,7 @@ function planned(folder: string, file: string) {
   return { file, reading, ...result, findings: [...read.findings, ...result.findings] };
 }
 
-describe.skipIf(!hasSharedCompose)('real files', () => {
+describe.skipIf(because(noSharedCompose))('real files', () => {
   const files = expectedOf<{ file: string }>('').map(({ file }) => planned('', file));
   const stacks = expectedOf<{ file: string; error?: unknown }>('stacks')
     .filter(({ error }) => error === undefined)
