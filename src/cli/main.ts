@@ -2,10 +2,12 @@
  * `skep`: loads only the module of the command that was typed, runs it, and turns an error into one line, a hint and
  * an exit status. Only this file knows the process; everything else gets `Io`.
  */
-import { existsSync, writeFileSync } from 'node:fs';
+
+import { existsSync } from 'node:fs';
 import { Command, CommanderError } from 'commander';
 import { didYouMean } from '../api/core/words.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
+import { writeDurablySync } from '../base/durable.ts';
 import { proveUser } from '../base/node/prove-user.ts';
 import { systemClock } from '../base/node/system-clock.ts';
 import { readText } from '../base/read-text.ts';
@@ -178,7 +180,7 @@ function processIo(): Io {
       const { x509Maker } = await import('../base/node/x509-maker.ts');
       return await x509Maker.request(name);
     },
-    writeSecret: (path, text) => writeFileSync(path, text, { mode: 0o600, flag: 'wx' }),
+    writeSecret: (path, text) => writeDurablySync(path, text, { isNew: true }),
     // Loaded here, since few commands need it. Without stty it is as before: most programs say where they write.
     passNewlines() {
       const { spawnSync } = process.getBuiltinModule('node:child_process');

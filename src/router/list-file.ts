@@ -1,8 +1,10 @@
 /** `network/services.json` in the folder of the agent: the last list of services. */
+
 import { existsSync, readFileSync } from 'node:fs';
-import { mkdir, rename, writeFile } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { messageOf } from '../base/core/errors.ts';
+import { writeDurably } from '../base/durable.ts';
 import type { Log } from '../base/log.ts';
 import { readKeptList } from './core/kept-list.ts';
 import type { ListMemory } from './list.ts';
@@ -21,9 +23,7 @@ export function listFile(dataDir: string, log: Log): ListMemory {
     },
     async write(text) {
       await mkdir(dirname(path), { recursive: true });
-      // In one step, so that a crash leaves the old list or the new one.
-      await writeFile(`${path}.new`, text, { mode: 0o600 });
-      await rename(`${path}.new`, path);
+      await writeDurably(path, text);
     },
   };
 }

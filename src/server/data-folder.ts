@@ -1,4 +1,5 @@
 /** The agent's data folder: creates it, checks that it can be written, and locks it for one agent. */
+
 import { createHash } from 'node:crypto';
 import {
   accessSync,
@@ -7,13 +8,13 @@ import {
   mkdirSync,
   readFileSync,
   realpathSync,
-  renameSync,
   writeFileSync,
 } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { isShortage } from '../base/core/errno.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
+import { writeDurablySync } from '../base/durable.ts';
 import type { Log } from '../base/log.ts';
 
 /** Creates the folder and its parents for the owner only, and checks that it can be written. */
@@ -103,10 +104,8 @@ export function readClusterId(path: string): string | undefined {
   }
 }
 
-/** Replaces the file in one step, so that a crash leaves the old or the new one. Writes only a new id. */
+/** Writes only a new id. */
 export function writeClusterId(path: string, clusterId: string): void {
   if (readClusterId(path) === clusterId) return;
-  const file = join(path, 'cluster.json');
-  writeFileSync(`${file}.new`, `${JSON.stringify({ clusterId })}\n`);
-  renameSync(`${file}.new`, file);
+  writeDurablySync(join(path, 'cluster.json'), `${JSON.stringify({ clusterId })}\n`);
 }

@@ -3,21 +3,13 @@
  * files for etcd are made from it. `founding.json` holds new authorities until the store has them. `joining.json`
  * holds the keys of a host that still waits for an answer. `secrets-key.json` opens the secrets.
  */
+
 import { createHash } from 'node:crypto';
-import {
-  closeSync,
-  existsSync,
-  fsyncSync,
-  mkdirSync,
-  openSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { z } from 'zod';
 import { SkepError } from '../base/core/errors.ts';
+import { syncFolderSync, writeDurablySync } from '../base/durable.ts';
 import { certificatesIn } from '../base/node/x509-facts.ts';
 import { authoritiesSchema, authoritySchema } from '../model/auth.ts';
 
@@ -131,6 +123,7 @@ export class PkiFolder {
 
   forget(name: 'founding.json' | 'joining.json' | 'secrets-key.json'): void {
     rmSync(join(this.path, name), { force: true });
+    if (existsSync(this.path)) syncFolderSync(this.path);
   }
 
   #read<S extends z.ZodType>(
@@ -151,28 +144,10 @@ export class PkiFolder {
     throw new SkepError('InvalidConfig', `${file} cannot be read`, { hint });
   }
 
-  /** Replaces the file in one step, and waits until it is on the disk. */
   #write(name: string, text: string | Buffer): void {
     mkdirSync(this.path, { recursive: true, mode: 0o700 });
-    const file = join(this.path, name);
-    const descriptor = openSync(`${file}.new`, 'w', 0o600);
-    try {
-      writeFileSync(descriptor, text);
-      fsyncSync(descriptor);
-    } finally {
-      closeSync(descriptor);
-    }
-    renameSync(`${file}.new`, file);
-    // The names of the file and of a new folder must survive a loss of power too.
-    for (const folder of [this.path, dirname(this.path)]) syncFolder(folder);
-  }
-}
-
-export function syncFolder(path: string): void {
-  const descriptor = openSync(path, 'r');
-  try {
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
+    writeDurablySync(join(this.path, name), text);
+    // The directory may be new.
+    syncFolderSync(dirname(this.path));
   }
 }

@@ -3,11 +3,13 @@
  * makes a copy first. The other servers must never start again with their old data, because they would be a second
  * cluster of the same name.
  */
+
 import { existsSync } from 'node:fs';
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SkepError } from '../base/core/errors.ts';
 import { randomName } from '../base/core/rng.ts';
+import { syncTree } from '../base/durable.ts';
 import { systemClock } from '../base/node/system-clock.ts';
 import { systemRng } from '../base/node/system-rng.ts';
 import type { Bbs } from '../store/bbs.ts';
@@ -48,6 +50,7 @@ export async function recover({ config, signal, confirm, say }: RecoverRequest):
     if (await endLeftEtcd(config, folder)) say('The etcd that the agent left running was ended.');
     const copiedTo = `${folder}.before-recover-${stampOf(systemClock.now())}`;
     await cp(folder, copiedTo, { recursive: true, errorOnExist: true, force: false });
+    await syncTree(copiedTo, signal);
     const how = {
       dataDir: folder,
       initialClusterState: 'existing',

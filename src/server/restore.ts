@@ -2,10 +2,12 @@
  * `skep backup restore`: replaces the store of this host with the state in a backup. It builds the new store in
  * another folder and then renames it. The old store stays, with the time in its name.
  */
+
 import { existsSync } from 'node:fs';
-import { rename, rm } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { randomName } from '../base/core/rng.ts';
+import { renameDurably } from '../base/durable.ts';
 import { systemClock } from '../base/node/system-clock.ts';
 import { systemRng } from '../base/node/system-rng.ts';
 import type { Restored } from '../model/restored.ts';
@@ -19,7 +21,6 @@ import type { AgentConfig } from './core/agent-config.ts';
 import { checkBackup, type RestoreWishes, restoredRecord, stampOf } from './core/restoring.ts';
 import { readClusterId, writeClusterId } from './data-folder.ts';
 import { adoptAuthorities, endLeftEtcd, etcdFolderOf, holdServer, withEtcd } from './new-store.ts';
-import { syncFolder } from './pki-files.ts';
 
 export interface RestoreRequest extends RestoreWishes, SecretWishes {
   readonly config: AgentConfig;
@@ -61,7 +62,6 @@ export async function restore(request: RestoreRequest): Promise<Restoration> {
     const built = await build({ request, backup, staging, restored });
     const movedTo = await exchange(folder, staging, restored.at);
     writeClusterId(config.dataDir, backup.header.clusterId);
-    syncFolder(config.dataDir);
     return { ...built, backup, skipped: backup.corrupt, unreadable: keys?.closed ?? [], movedTo, restored };
   } finally {
     lock.close();
@@ -118,8 +118,8 @@ async function exchange(folder: string, staging: string, at: number): Promise<st
   let movedTo: string | undefined;
   if (existsSync(folder)) {
     movedTo = `${folder}.before-restore-${stampOf(at)}`;
-    await rename(folder, movedTo);
+    await renameDurably(folder, movedTo);
   }
-  await rename(staging, folder);
+  await renameDurably(staging, folder);
   return movedTo;
 }

@@ -45,6 +45,14 @@ it('asks the servers that it learnt of, and never itself: a founder that comes b
   expect(told({ server: true }).join).toEqual(['127.0.0.3:7400']);
 });
 
+it.each(['', '{"v":1,"serv', '\0\0\0'])(
+  'takes a list of servers that a power cut left as %j for a missing one',
+  (left) => {
+    writeFileSync(join(dataDir, 'servers.json'), left);
+    expect(told({ server: 'auto', ...joining }).join).toEqual(joining.join);
+  },
+);
+
 it('does not guess at a file that cannot be read', () => {
   writeFileSync(join(dataDir, 'serving.json'), '{');
   expect(() => told({ server: 'auto', ...joining })).toThrow(/serving\.json cannot be read/);

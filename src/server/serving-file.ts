@@ -3,10 +3,11 @@
  * the servers (`servers.json`), in case those in the settings are gone.
  */
 
-import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { messageOf, SkepError } from '../base/core/errors.ts';
+import { writeDurably, writeDurablySync } from '../base/durable.ts';
 import type { Log } from '../base/log.ts';
 import { withPort } from '../model/address.ts';
 import type { AgentConfig } from './core/agent-config.ts';
@@ -24,18 +25,26 @@ export type Serving = z.infer<typeof servingSchema>;
 
 const serversSchema = z.object({ v: z.literal(1), servers: z.array(z.string()).max(64) });
 
+const serversText = (servers: readonly string[]): string => `${JSON.stringify({ v: 1, servers })}\n`;
 const servingPath = (dataDir: string): string => join(dataDir, 'serving.json');
 const serversPath = (dataDir: string): string => join(dataDir, 'servers.json');
 
 /** Throws `InvalidConfig` for a broken file: the agent must not guess whether it is a server. */
 export function readServing(dataDir: string): Serving | undefined {
-  return read(servingPath(dataDir), servingSchema);
+  const path = servingPath(dataDir);
+  if (!existsSync(path)) return undefined;
+  const serving = read(path, servingSchema);
+  if (serving !== undefined) return serving;
+  throw new SkepError('InvalidConfig', `${path} cannot be read`, {
+    hint: 'remove the file; the agent then uses the settings "server" and "join"',
+  });
 }
 
 export function writeServing(dataDir: string, serving: Serving): void {
-  write(servingPath(dataDir), serving);
+  writeDurablySync(servingPath(dataDir), `${JSON.stringify(serving)}\n`);
 }
 
+/** The file is only a cache, so an empty or torn one counts as missing. */
 export function readServers(dataDir: string): readonly string[] {
   return read(serversPath(dataDir), serversSchema)?.servers ?? [];
 }
@@ -47,7 +56,7 @@ export function otherServers({ dataDir, address, ports }: AgentConfig): readonly
 }
 
 export function writeServers(dataDir: string, servers: readonly string[]): void {
-  write(serversPath(dataDir), { v: 1, servers: [...servers] });
+  writeDurablySync(serversPath(dataDir), serversText(servers));
 }
 
 /** Writes the addresses of the servers when they change. A failure is only logged. */
@@ -55,12 +64,13 @@ export function rememberServers(dataDir: string, log: Log): (servers: readonly s
   let known = readServers(dataDir).join();
   return (servers) => {
     if (servers.length === 0 || servers.join() === known) return;
-    try {
-      writeServers(dataDir, servers);
-      known = servers.join();
-    } catch (error) {
+    known = servers.join();
+    // The cell must go on sending heartbeats while a busy disk takes its time.
+    const path = serversPath(dataDir);
+    writeDurably(path, serversText(servers), { draft: `${path}.learnt` }).catch((error: unknown) => {
+      known = '';
       log.warn('cell.servers_not_remembered', { reason: messageOf(error) });
-    }
+    });
   };
 }
 
@@ -81,23 +91,9 @@ export function asTold(config: AgentConfig): AgentConfig {
 }
 
 function read<S extends z.ZodType>(path: string, schema: S): z.output<S> | undefined {
-  if (!existsSync(path)) return undefined;
-  let json: unknown;
   try {
-    json = JSON.parse(readFileSync(path, 'utf8'));
+    return schema.parse(JSON.parse(readFileSync(path, 'utf8')));
   } catch {
-    // The error below covers this, too.
-    json = undefined;
+    return undefined;
   }
-  const parsed = schema.safeParse(json);
-  if (parsed.success) return parsed.data;
-  throw new SkepError('InvalidConfig', `${path} cannot be read`, {
-    hint: 'remove the file; the agent then uses the settings "server" and "join"',
-  });
-}
-
-/** Replaces the file in one step, so that a crash leaves the old or the new one. */
-function write(path: string, content: unknown): void {
-  writeFileSync(`${path}.new`, `${JSON.stringify(content)}\n`, { mode: 0o600 });
-  renameSync(`${path}.new`, path);
 }

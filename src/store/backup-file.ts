@@ -1,12 +1,13 @@
 /** A backup file on a disk. It is written completely or not at all, and read record by record with its checksum. */
+
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { open, rename, rm } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { open } from 'node:fs/promises';
 import { PassThrough } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createZstdDecompress } from 'node:zlib';
 import { messageOf, SkepError } from '../base/core/errors.ts';
+import { writeDurably } from '../base/durable.ts';
 import {
   type BackupHeader,
   type BackupRecord,
@@ -41,33 +42,13 @@ export async function writeBackupFile(
   bytes: AsyncIterable<Uint8Array>,
   signal: AbortSignal,
 ): Promise<void> {
-  const partial = `${path}.partial`;
-  const file = await open(partial, 'w', 0o600);
-  try {
-    try {
-      for await (const chunk of bytes) {
-        signal.throwIfAborted();
-        await file.appendFile(chunk);
-      }
-      await file.sync();
-    } finally {
-      await file.close();
+  async function* untilAborted(): AsyncIterable<Uint8Array> {
+    for await (const chunk of bytes) {
+      signal.throwIfAborted();
+      yield chunk;
     }
-    await rename(partial, path);
-    await syncFolder(dirname(path));
-  } catch (error) {
-    await rm(partial, { force: true });
-    throw error;
   }
-}
-
-async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path, 'r');
-  try {
-    await folder.sync();
-  } finally {
-    await folder.close();
-  }
+  await writeDurably(path, untilAborted(), { draft: `${path}.partial` });
 }
 
 /**

@@ -2,10 +2,12 @@
  * The backups that one server keeps on its own disk. The keeper makes them when they are due, reads each one back, and
  * removes old ones.
  */
-import { mkdir, readdir, rename, rm, statfs } from 'node:fs/promises';
+
+import { mkdir, readdir, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Clock, pause } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
+import { renameDurably } from '../base/durable.ts';
 import type { Log } from '../base/log.ts';
 import type { JournalEvent } from '../model/event.ts';
 import { inspectBackup, type VerifiedBackup, verifyBackup, writeBackupFile } from './backup-file.ts';
@@ -156,7 +158,7 @@ export class BackupKeeper implements Backups {
     try {
       const verified = await verifyBackup(raw, signal);
       const path = join(folder, backupName(at, verified.header.revision));
-      await rename(raw, path);
+      await renameDurably(raw, path);
       return { ...verified, path };
     } catch (error) {
       await rm(raw, { force: true });

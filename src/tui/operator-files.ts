@@ -2,11 +2,13 @@
  * The operator's own files: settings and earlier commands, keys.yaml, and the files that Ctrl-S saves. Their folders
  * follow the XDG rules.
  */
-import { mkdir, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
+
+import { mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { viewKinds } from '../api/core/view-shapes.ts';
 import { messageOf } from '../base/core/errors.ts';
+import { writeDurably } from '../base/durable.ts';
 import { decodeText } from '../base/read-text.ts';
 import type { KeyChanges } from './core/keymap.ts';
 import type { Settings } from './core/page.ts';
@@ -68,7 +70,8 @@ export function operatorFiles(env: Environment, now: () => number): OperatorFile
       next = undefined;
       try {
         await mkdir(stateFolder, { recursive: true, mode: 0o700 });
-        await replaceFile(stateFolder, statePath, text);
+        // Another UI may do the same at the same time.
+        await writeDurably(statePath, text, { draft: `${statePath}.${process.pid}.new` });
       } catch (error) {
         if (!isTold) onProblem(`cannot save the settings: ${messageOf(error)}`);
         isTold = true;
@@ -110,21 +113,10 @@ export function operatorFiles(env: Environment, now: () => number): OperatorFile
           .slice(0, 80) || 'page';
       const stamp = new Date(now()).toISOString().slice(0, 19).replaceAll(':', '');
       const path = join(folder, `${stem}-${stamp}.txt`);
-      await writeFile(path, text, { mode: 0o600 });
+      await writeDurably(path, text);
       return path;
     },
   };
-}
-
-/** Another UI may do the same at the same time: each writes in a folder of its own. */
-async function replaceFile(folder: string, path: string, text: string): Promise<void> {
-  const own = await mkdtemp(join(folder, '.new-'));
-  try {
-    await writeFile(join(own, 'ui.json'), text, { mode: 0o600 });
-    await rename(join(own, 'ui.json'), path);
-  } finally {
-    await rm(own, { recursive: true, force: true });
-  }
 }
 
 const keysSchema = z.record(z.string(), z.union([z.array(z.string()), z.string().transform((key) => [key])]));

@@ -69,6 +69,7 @@ describe.skipIf(because(noRegistry))('a disk with room for two large images', ()
     await before.ensureImage(one, { signal });
     await before.ensureImage(two, { signal });
     expect(asked).toEqual([]);
+    await expect.poll(() => imageMemory(files, silentLog).read()).toHaveLength(2);
     await agent().ensureImage(three, { signal });
     expect(asked.flat()).toEqual(expect.arrayContaining([one, two]));
     const held = async (image: string) => (await runtime.heldImage(image, { signal })) !== undefined;

@@ -25,6 +25,7 @@ type Answer = (request: IncomingMessage, response: ServerResponse) => void;
 let folder: string;
 let server: Server;
 let answer: Answer;
+let info: object | undefined;
 let requests: string[];
 let clock: VirtualClock;
 let runtime: Runtime;
@@ -33,10 +34,12 @@ const { signal } = new AbortController();
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'skep-engine-'));
   requests = [];
+  info = undefined;
   answer = (_, response) => void response.writeHead(500).end('{"message":"not expected"}');
   server = createServer((request, response) => {
     requests.push(`${request.method} ${decodeURIComponent(request.url ?? '')}`);
-    answer(request, response);
+    if (request.url === '/info' && info !== undefined) response.end(JSON.stringify(info));
+    else answer(request, response);
   });
   server.listen(join(folder, 'engine.sock'));
   await once(server, 'listening');
@@ -258,6 +261,7 @@ describe('a pull', () => {
 
   beforeEach(() => {
     pulling = undefined;
+    info = {};
     answer = (request, response) => {
       if (request.method === 'GET')
         return void response.writeHead(404).end('{"message":"No such image: app:1"}');
@@ -278,6 +282,19 @@ describe('a pull', () => {
     const pulled = pull();
     await vi.waitFor(() => expect(pulling).toBeDefined());
     expect(requests.at(-1)).toBe('POST /images/create?fromImage=app&tag=latest');
+    pulling?.end();
+    await pulled;
+  });
+
+  test('is over only when the files of the image are on the disk', async () => {
+    info = { DockerRootDir: folder };
+    writeFileSync(join(folder, 'sync'), '#!/bin/sh\necho "$*: Input/output error" >&2; exit 1', {
+      mode: 0o755,
+    });
+    vi.stubEnv('PATH', folder);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const pulled = expect(pull()).rejects.toThrow(`-f ${folder}: Input/output error`);
+    await vi.waitFor(() => expect(pulling).toBeDefined());
     pulling?.end();
     await pulled;
   });

@@ -76,8 +76,9 @@ export function dockerRuntime(options: DockerRuntimeOptions): Runtime {
       const { name, ...settings } = createOptions(spec, await info());
       return engine.call({ what, signal, deadlineMs: createDeadlineMs }, async (docker, abortSignal) => {
         // A copy that has begun must end before a container starts on it, so nothing cancels it.
-        await fillFolders(docker, spec.mounts ?? [], (...helper) => createOf(docker, spec.image, ...helper));
-        await keepAdopted(spec.mounts ?? [], (...helper) => createOf(docker, spec.image, ...helper));
+        const helper: Parameters<typeof keepAdopted>[1] = (...made) => createOf(docker, spec.image, ...made);
+        await fillFolders(docker, spec.mounts ?? [], helper, abortSignal);
+        await keepAdopted(spec.mounts ?? [], helper);
         return (await createOf(docker, spec.image, name, settings, abortSignal)).id;
       });
     },

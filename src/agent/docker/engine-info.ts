@@ -1,8 +1,10 @@
 /** Reads what the engine says about itself and its disk. */
+
 import { existsSync } from 'node:fs';
 import { readFile, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf } from '../../base/core/errors.ts';
+import { syncFileSystem } from '../../base/durable.ts';
 import { isLoopback } from '../../model/address.ts';
 import { isInSwarm } from '../core/swarm.ts';
 import type { RuntimeInfo } from '../runtime.ts';
@@ -133,6 +135,18 @@ export async function containersPath(info: InfoAnswer, settings = containerdSett
   const text = await readFile(settings, 'utf8').catch(() => '');
   const [beforeSections = ''] = text.split(/^\s*\[/m);
   return /^\s*root\s*=\s*["'](.+?)["']/m.exec(beforeSections)?.[1] ?? '/var/lib/containerd';
+}
+
+/** A slow disk needs minutes for a large image. */
+const syncDeadlineMs = 30 * 60_000;
+
+/** The engine syncs its list of images, but not their files. After a power cut it would list an image of empty files. */
+export async function syncImages(engine: Engine, signal: AbortSignal): Promise<void> {
+  const info = lastAnswers.get(engine) ?? (await askInfo(engine, signal));
+  if (info.DockerRootDir === undefined) return;
+  const call = { what: 'write the image to the disk', signal, deadlineMs: syncDeadlineMs };
+  for (const path of new Set([await containersPath(info), info.DockerRootDir]))
+    await engine.call(call, (_docker, abortSignal) => syncFileSystem(path, abortSignal));
 }
 
 /** What placement rules can ask for. It is sorted, so that equal answers are equal. */

@@ -11,6 +11,7 @@ import type { BaseImage, ImageEngine, ImageNames, LayerData } from '../copies/po
 import { copyName } from '../core/copy-name.ts';
 import type { DockerRuntimeOptions } from './docker-runtime.ts';
 import { connectEngine, type Engine, findEngine } from './engine.ts';
+import { syncImages } from './engine-info.ts';
 import { jsonLines } from './frames.ts';
 import { readArchive } from './image-archive.ts';
 import { findImage, idOf } from './image-store.ts';
@@ -33,10 +34,13 @@ export function imageEngine({ dockerHost, clock, log }: DockerRuntimeOptions, fo
           docker.getImage(found.Id).tag({ repo, tag, abortSignal }),
         );
       }
+      // It may have come a moment ago, from `docker build` or from an agent that ended before its sync.
+      await syncImages(engine, signal);
       return idOf(found.Id);
     },
     async load(content, names, layers, signal) {
       await load(engine, content, tagsOf(names), layers, signal);
+      await syncImages(engine, signal);
       const found = await findImage(engine, names.copyOf, signal);
       if (found !== undefined) return idOf(found.Id);
       throw new SkepError(

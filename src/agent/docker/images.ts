@@ -15,7 +15,7 @@ import type { Runtime } from '../runtime.ts';
 import { engineHint } from './docker-errors.ts';
 import type { Engine } from './engine.ts';
 import { addressText } from './engine.ts';
-import { readEngineInfo } from './engine-info.ts';
+import { readEngineInfo, syncImages } from './engine-info.ts';
 import { jsonLines } from './frames.ts';
 import { findImage, type ImageAnswer, idOf } from './image-store.ts';
 import { fromSources, type Way } from './registry-sources.ts';
@@ -138,6 +138,7 @@ async function pull(engine: Engine, image: string, options: PullOptions): Promis
     const said = `its cell could not get the login and settings of the registry: ${unasked}`;
     throw new StartError('Unavailable', `${messageOf(error)}; ${said}`, { code: 'image-unreachable', said });
   }
+  await syncImages(engine, signal);
   engine.log.info('image.pulled', { image });
 }
 

@@ -6,6 +6,7 @@
 import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import type Docker from 'dockerode';
+import { syncTree } from '../../base/durable.ts';
 import type { ContainerMount } from '../core/container.ts';
 import { engineStatus } from './docker-errors.ts';
 
@@ -47,6 +48,7 @@ export async function fillFolders(
   docker: Docker,
   mounts: readonly ContainerMount[],
   create: (name: string, settings: Docker.ContainerCreateOptions) => Promise<Docker.Container>,
+  signal: AbortSignal,
 ): Promise<void> {
   for (const mount of mounts) {
     if (mount.kind !== 'folder' || mount.isFilled !== true) continue;
@@ -62,6 +64,8 @@ export async function fillFolders(
     // An answer that nobody reads keeps its connection, and with it the agent, alive.
     if (answer instanceof Readable) answer.destroy();
     await remove();
+    // Nothing fills the directory a second time, so files that a power cut has emptied would stay empty.
+    await syncTree(mount.source, signal);
   }
 }
 

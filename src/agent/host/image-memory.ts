@@ -1,8 +1,10 @@
 /** The list of images that Skep pulled to this host: `images.json` in the folder of the agent. */
-import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { messageOf } from '../../base/core/errors.ts';
+import { writeDurably } from '../../base/durable.ts';
 import type { Log } from '../../base/log.ts';
 import type { ImageMemory } from '../pulled-images.ts';
 
@@ -24,9 +26,10 @@ export function imageMemory(dataDir: string, log: Log): ImageMemory {
       }
     },
     write(images) {
-      // In one step, so that a crash leaves the old list or the new one.
-      writeFileSync(`${path}.new`, `${JSON.stringify({ v: 1, images })}\n`, { mode: 0o600 });
-      renameSync(`${path}.new`, path);
+      // The cell must go on sending heartbeats while a busy disk takes its time.
+      writeDurably(path, `${JSON.stringify({ v: 1, images })}\n`).catch((error: unknown) =>
+        log.warn('image.not_remembered', { reason: messageOf(error) }),
+      );
     },
   };
 }

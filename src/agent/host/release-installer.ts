@@ -3,15 +3,17 @@
  * so it must survive it: it runs as its own systemd unit or process session. It writes its output and status to files, which
  * the next agent can read.
  */
+
 import { execFile, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdir, open, readFile, rm } from 'node:fs/promises';
+import { mkdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { UpgradeReport } from '../../api/core/server-shapes.ts';
 import { type Clock, withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { writeDurably } from '../../base/durable.ts';
 import type { Installer, InstallerAction } from '../host.ts';
 
 /** No installation takes this long. */
@@ -57,7 +59,7 @@ export function releaseInstaller(options: ReleaseInstallerOptions): Installer | 
       await mkdir(folder, { recursive: true, mode: 0o700 });
       await refuseSecond(folder);
       await rm(join(folder, 'status'), { force: true });
-      await (await open(join(folder, 'running'), 'w')).close();
+      await writeDurably(join(folder, 'running'), '');
       await launch(folder, [options.script, ...words(action, folder)]);
       return await ended(folder, clock, signal);
     },
@@ -90,20 +92,17 @@ async function receive(
   const path = join(folder, 'incoming.run');
   const hash = createHash('sha256');
   let left = bytes;
+  async function* announced(): AsyncIterable<Uint8Array> {
+    for await (const chunk of chunks) {
+      hash.update(chunk);
+      yield chunk;
+      left -= chunk.length;
+      if (left <= 0) break;
+    }
+  }
   try {
     await mkdir(folder, { recursive: true, mode: 0o700 });
-    const file = await open(path, 'w', 0o600);
-    try {
-      for await (const chunk of chunks) {
-        hash.update(chunk);
-        await file.writeFile(chunk);
-        left -= chunk.length;
-        if (left <= 0) break;
-      }
-      await file.sync();
-    } finally {
-      await file.close();
-    }
+    await writeDurably(path, announced());
   } catch (error) {
     await rm(path, { force: true });
     throw new SkepError(

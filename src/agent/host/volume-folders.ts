@@ -2,6 +2,7 @@
  * Keeps the sets of volumes on the disk of this host: `ROOT/ID/data`, with the label `ROOT/ID/set.json`. Large trees are
  * left to cp, du and rm, so the agent's thread stays free.
  */
+
 import { execFile } from 'node:child_process';
 import { constants } from 'node:fs';
 import * as fs from 'node:fs/promises';
@@ -9,6 +10,7 @@ import { dirname, join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { renameDurably, syncFolder, writeDurably } from '../../base/durable.ts';
 import { drawnIdSchema } from '../../model/volume.ts';
 import { type SetLabel, type SetNames, setLabelSchema } from '../core/set-label.ts';
 import type { VolumeDisk, VolumeFolders } from '../volumes/folders.ts';
@@ -75,8 +77,7 @@ class DiskFolders implements VolumeFolders {
       await this.#makeRoot();
       const [own, other] = await Promise.all([fs.stat(this.root), fs.stat(path)]);
       await fs.mkdir(this.#folderOf(names.id), { mode: 0o700 });
-      await fs.writeFile(adoptedMark(path, names.id), '', { flush: true });
-      await syncFolder(dirname(path));
+      await writeDurably(adoptedMark(path, names.id), '');
       const docker = { name, path, ...(own.dev !== other.dev && { isApart: true }) };
       await this.#write({ ...names, isComplete: true, hasCounted: true, docker });
     });
@@ -99,7 +100,7 @@ class DiskFolders implements VolumeFolders {
 
   async rename(id: string, newId: string): Promise<void> {
     await this.begin(await this.#existing(id));
-    await onDisk(`rename set ${id}`, () => fs.rename(this.#folderOf(id), this.#folderOf(newId)));
+    await onDisk(`rename set ${id}`, () => renameDurably(this.#folderOf(id), this.#folderOf(newId)));
   }
 
   async complete(id: string, { signal }: Call): Promise<void> {
@@ -198,13 +199,9 @@ class DiskFolders implements VolumeFolders {
   }
 
   async #write({ id, ...label }: Omit<SetLabel, 'at'>): Promise<void> {
-    const folder = this.#folderOf(id);
-    const next = join(folder, `${labelName}.new`);
-    await fs.writeFile(next, `${JSON.stringify({ ...label, at: this.#options.clock.now() })}\n`, {
-      flush: true,
-    });
-    await fs.rename(next, join(folder, labelName));
-    for (const path of [folder, this.root]) await syncFolder(path);
+    const text = `${JSON.stringify({ ...label, at: this.#options.clock.now() })}\n`;
+    await writeDurably(join(this.#folderOf(id), labelName), text);
+    await syncFolder(this.root);
   }
 
   /** The data folder remembers that the root was used. Without that, a new volume would land below an empty mount point. */
@@ -224,18 +221,9 @@ class DiskFolders implements VolumeFolders {
     await this.#requireMounted();
     if ((await orMissing(fs.readFile(this.#memory, 'utf8'))) === this.root) return;
     await fs.mkdir(this.root, { recursive: true, mode: 0o700 });
-    await fs.writeFile(join(this.root, markName), '', { flush: true });
-    for (const path of [this.root, dirname(this.root)]) await syncFolder(path);
-    await fs.writeFile(this.#memory, this.root, { flush: true });
-  }
-}
-
-async function syncFolder(path: string): Promise<void> {
-  const folder = await fs.open(path, 'r');
-  try {
-    await folder.sync();
-  } finally {
-    await folder.close();
+    await writeDurably(join(this.root, markName), '');
+    await syncFolder(dirname(this.root));
+    await writeDurably(this.#memory, this.root);
   }
 }
 

@@ -1,7 +1,9 @@
 /** `skep debug state`: writes down one server's copy of the state, for a bug report or for the simulator. */
-import { closeSync, openSync, writeSync } from 'node:fs';
+
 import { Command } from 'commander';
+import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { writeDurably } from '../../base/durable.ts';
 import { type Cli, runCli } from '../cli.ts';
 import { whileAnswering } from '../feeds.ts';
 import { withGlobals } from '../flags.ts';
@@ -43,25 +45,24 @@ async function state(cli: Cli, path: string | undefined): Promise<undefined> {
       },
     );
   }
-  const file = path === undefined ? undefined : create(path);
-  try {
-    const { records, revision } = await whileAnswering(cli, 'Reading the state', ({ signal }) =>
-      writePages(cli, file, signal),
-    );
-    cli.note(`${records} records of revision ${revision}, with the environments of LRPs`);
-  } finally {
-    if (file !== undefined) closeSync(file);
-  }
+  const read = { records: 0, revision: 0 };
+  await whileAnswering(cli, 'Reading the state', async ({ signal }) => {
+    const lines = pages(cli, read, signal);
+    if (path !== undefined) return await intoNewFile(path, lines);
+    for await (const line of lines) if (!io.stdout.write(line)) await drained(io, signal);
+  });
+  cli.note(`${read.records} records of revision ${read.revision}, with the environments of LRPs`);
   return undefined;
 }
 
 /** Only the owner may read it, and it never replaces a file. */
-function create(path: string): number {
+async function intoNewFile(path: string, lines: AsyncIterable<string>): Promise<void> {
   try {
-    return openSync(path, 'wx', 0o600);
+    await writeDurably(path, lines, { isNew: true });
   } catch (error) {
-    const exists = (error as NodeJS.ErrnoException).code === 'EEXIST';
-    const reason = exists ? 'this file exists already' : messageOf(error);
+    const errno = error instanceof SkepError ? undefined : errnoOf(error);
+    if (errno === undefined) throw error;
+    const reason = errno === 'EEXIST' ? 'this file exists already' : messageOf(error);
     throw new SkepError('InvalidRequest', `${path}: ${reason}`, {
       field: 'file',
       hint: 'name a new file',
@@ -71,22 +72,18 @@ function create(path: string): number {
 }
 
 /** Page by page, so that a large cluster fits in memory. */
-async function writePages(
-  cli: Cli,
-  file: number | undefined,
+async function* pages(
+  { client }: Cli,
+  read: { records: number; revision: number },
   signal: AbortSignal,
-): Promise<{ readonly records: number; readonly revision: number }> {
-  const { io, client } = cli;
-  let records = 0;
+): AsyncIterable<string> {
   for (let after: string | undefined; ; ) {
     const query = after === undefined ? {} : { after };
     const page = await client.call('debugState', { query }, { signal, deadlineMs: pageDeadlineMs });
-    const line = `${JSON.stringify(page)}\n`;
-    if (file !== undefined) writeSync(file, line);
-    else if (!io.stdout.write(line)) await drained(io, signal);
-    records += page.rows.length;
-    const { revision } = page;
-    if (page.next === undefined) return { records, revision };
+    yield `${JSON.stringify(page)}\n`;
+    read.records += page.rows.length;
+    read.revision = page.revision;
+    if (page.next === undefined) return;
     after = page.next;
   }
 }

@@ -1,5 +1,6 @@
 /** Reads this host's engine, writes the files, and gives the cluster the networks and secrets that they name. */
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+
+import { existsSync, mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { importProject } from '../../app/core/import/docker.ts';
 import { type ImportedFile, refuseTwins } from '../../app/core/import/draft.ts';
@@ -13,6 +14,7 @@ import {
 } from '../../app/core/import/engine.ts';
 import { importStack, type SwarmSecret, secretsOf } from '../../app/core/import/swarm.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { writeDurablySync } from '../../base/durable.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, isData, printData } from '../cli.ts';
 import { escapeData, escapeText } from '../core/escape.ts';
@@ -146,7 +148,7 @@ function write(cli: Cli, { application, text, others, notes }: ImportedFile, fol
   for (const one of all) {
     try {
       mkdirSync(dirname(one.path), { recursive: true, mode: 0o700 });
-      writeFileSync(one.path, one.data, { flag: 'wx', mode: 0o600 });
+      writeDurablySync(one.path, one.data, { isNew: true });
     } catch (error) {
       throw new SkepError('InvalidRequest', `cannot write ${one.path}: ${messageOf(error)}`, {
         hint: 'add --to FOLDER',

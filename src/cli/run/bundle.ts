@@ -2,13 +2,15 @@
  * `skep doctor --bundle`: an archive for somebody who looks for a fault. If a part cannot be read, the archive says
  * so. It holds no definition of an LRP or task, and every value of every environment is removed from all texts.
  */
+
 import { execFile } from 'node:child_process';
-import { open, writeFile } from 'node:fs/promises';
+import { open } from 'node:fs/promises';
 import { release, type } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { metricsPath } from '../../api/core/paths.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { writeDurably } from '../../base/durable.ts';
 import type { Cli } from '../cli.ts';
 import { redact, tarOf } from '../core/bundle.ts';
 import { defaultConfigPath } from './agent-config-file.ts';
@@ -40,7 +42,7 @@ export async function writeBundle(
   }));
   const archive = gzipSync(tarOf(files, examination.at));
   try {
-    await writeFile(path, archive, { mode: 0o600, flag: 'wx' });
+    await writeDurably(path, archive, { isNew: true });
   } catch (error) {
     throw new SkepError('InvalidRequest', `${path}: ${messageOf(error)}`, {
       field: '--bundle',

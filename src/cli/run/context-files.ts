@@ -2,9 +2,11 @@
  * Stores contexts as files: `~/.config/skep/contexts/NAME.json` (0600), and the name of the current one in
  * `current-context`.
  */
-import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+
+import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { writeDurablySync } from '../../base/durable.ts';
 import { readText } from '../../base/read-text.ts';
 import type { ContextFiles } from '../io.ts';
 
@@ -54,9 +56,7 @@ function textOf(file: string): string | undefined {
 
 function replace(file: string, text: string): void {
   // Two commands may renew the same context at the same moment.
-  const next = `${file}.${process.pid}.new`;
-  writeFileSync(next, text, { mode: 0o600, flush: true });
-  renameSync(next, file);
+  writeDurablySync(file, text, { draft: `${file}.${process.pid}.new` });
 }
 
 const isMissing = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'ENOENT';

@@ -1,8 +1,8 @@
 /** `skep volume export` and `skep volume import`, and how `skep up` fills a new volume from a folder. */
-import { open, rename, rm } from 'node:fs/promises';
+
+import { open } from 'node:fs/promises';
 import { PassThrough } from 'node:stream';
 import { json } from 'node:stream/consumers';
-import { pipeline } from 'node:stream/promises';
 import { Command } from 'commander';
 import { dataOf, silenceMaxMs } from '../../api/core/backup-asks.ts';
 import type { ExportQuery, ImportQuery } from '../../api/core/backup-routes.ts';
@@ -11,6 +11,7 @@ import { packFrame } from '../../api/core/stream-frames.ts';
 import { sizeText } from '../../api/core/volume-text.ts';
 import { untilAborted } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { writeDurably } from '../../base/durable.ts';
 import { incoming } from '../../base/incoming.ts';
 import { runProgram } from '../../base/run-program.ts';
 import type { Socket } from '../../base/socket.ts';
@@ -116,14 +117,10 @@ function written({ io, signal }: Cli, chunk: Uint8Array): Promise<void> | undefi
 
 /** The file gets its name only when it is complete. */
 async function intoFile(data: AsyncIterable<Uint8Array>, file: string): Promise<void> {
-  const part = `${file}.${process.pid}.part`;
   try {
-    // It is opened first, so that nothing is paused for a file that cannot be written.
-    const handle = await open(part, 'wx', 0o600);
-    await pipeline(data, handle.createWriteStream({ flush: true }));
-    await rename(part, file);
+    // It opens the file first, so nothing is paused for a file that cannot be written.
+    await writeDurably(file, data, { draft: `${file}.${process.pid}.part` });
   } catch (error) {
-    await rm(part, { force: true }).catch(() => undefined);
     throw fileError(file, error);
   }
 }

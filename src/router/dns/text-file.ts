@@ -1,8 +1,10 @@
 /** Files that name servers and containers read. Their modes are set by hand, because the agent creates private files. */
-import { chmod, mkdir, open, readFile, rename, stat } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
 
-/** Writes take turns, because two of one file would share their draft. */
+import { chmod, mkdir, readFile, stat } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { writeDurably } from '../../base/durable.ts';
+
+/** Writes take turns, so that each compares with what the one before it wrote. */
 let turn: Promise<unknown> = Promise.resolve();
 
 /** Replaces a file in one step, unless it has this text already. Returns whether it did. */
@@ -16,14 +18,7 @@ async function replace(path: string, text: string): Promise<boolean> {
   if ((await readText(path)) === text) return false;
   // Name servers pass over files that begin with a dot.
   const draft = join(dirname(path), `.${basename(path)}.new`);
-  const file = await open(draft, 'w');
-  try {
-    await file.chmod(0o644);
-    await file.writeFile(text);
-  } finally {
-    await file.close();
-  }
-  await rename(draft, path);
+  await writeDurably(path, text, { mode: 0o644, draft });
   return true;
 }
 

@@ -1,9 +1,10 @@
 /** The kernel of this host, through nft, ip, bridge, conntrack and ss. */
+
 import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
-import { rename, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
+import { writeDurably } from '../../base/durable.ts';
 import type { Log } from '../../base/log.ts';
 import { foreignRoutes } from '../core/foreign-routes.ts';
 import { nameServers } from '../core/names.ts';
@@ -54,7 +55,7 @@ export function linuxKernel(options: KernelOptions): Kernel {
       ]);
       session.close();
     },
-    save: (rules) => replaceFile(join(folder, 'rules.nft'), rules),
+    save: (rules) => writeDurably(join(folder, 'rules.nft'), rules, { mode: 0o640 }),
     allowHairpin,
     forget: async (flows, run) => {
       for (const one of flows) await forgetFlows(one, run);
@@ -123,7 +124,7 @@ async function prepare(
   const path = join(folder, 'range');
   const before = readOptional(path);
   if (before !== undefined && before !== line) await runProgram('sh', [script, folder, 'remove'], run);
-  if (before !== line) await replaceFile(path, line);
+  if (before !== line) await writeDurably(path, line, { mode: 0o640 });
   if (unit !== undefined && existsSync(unit)) await runProgram('systemctl', ['restart', basename(unit)], run);
   else await runProgram('sh', [script, folder], run);
 }
@@ -177,9 +178,4 @@ function readOptional(path: string): string | undefined {
   } catch {
     return undefined;
   }
-}
-
-async function replaceFile(path: string, text: string): Promise<void> {
-  await writeFile(`${path}.new`, text, { mode: 0o640, flush: true });
-  await rename(`${path}.new`, path);
 }

@@ -1,8 +1,10 @@
 /** The rules that lead visitors of an old proxy to HAProxy. Their file tells the next agent and the next boot of them. */
+
 import { existsSync } from 'node:fs';
-import { rename, rm, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { rm } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
+import { syncFolder, writeDurably } from '../../base/durable.ts';
 import { frontRules, noFrontRules } from '../core/haproxy-front.ts';
 import type { Kernel } from '../kernel-port.ts';
 
@@ -41,8 +43,7 @@ export class Front {
         () => false,
       );
     if (rules === this.#loaded && (await isThere())) return;
-    await writeFile(`${this.#path}.new`, rules, { mode: 0o600, flush: true });
-    await rename(`${this.#path}.new`, this.#path);
+    await writeDurably(this.#path, rules);
     await this.#nft(rules);
     this.#loaded = rules;
   }
@@ -52,5 +53,6 @@ export class Front {
     await this.#nft(noFrontRules);
     await this.#linger();
     await rm(this.#path, { force: true });
+    if (existsSync(dirname(this.#path))) await syncFolder(dirname(this.#path));
   }
 }

@@ -1,9 +1,11 @@
 /** The files of HAProxy. It can start from them at any moment, also after a loss of power: each is checked and whole. */
+
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { chmod, mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { EdgeList } from '../../api/core/edge-shapes.ts';
+import { writeDurably } from '../../base/durable.ts';
 import { type HeldCertificate, type ProxyConfig, pauseRules } from '../core/haproxy.ts';
 
 export const digest = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 32);
@@ -100,9 +102,15 @@ export class ProxyFolder {
     await mkdir(dirname(path), { recursive: true, mode: 0o700 });
     // The workers are no root, and connect to a socket here. The data folder is open for the name servers already.
     await chmod(this.#folder, 0o711);
-    await writeFile(`${path}.new`, text, { mode: 0o600, flush: true });
-    const complaint = await check?.(`${path}.new`);
-    if (complaint === undefined) await rename(`${path}.new`, path);
+    let complaint: string | undefined;
+    await writeDurably(path, text, {
+      async check(draft) {
+        complaint = await check?.(draft);
+        if (complaint !== undefined) throw new Error(complaint);
+      },
+    }).catch((error: unknown) => {
+      if (complaint === undefined) throw error;
+    });
     return complaint;
   }
 }

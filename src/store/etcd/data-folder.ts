@@ -2,11 +2,13 @@
  * The folder with etcd's data on this host: it is prepared, checked for a disk that cannot be written, and moved away
  * when its data are of no use.
  */
-import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
-import { access, constants, mkdir, open, readdir, rename, rm, writeFile } from 'node:fs/promises';
+
+import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { access, constants, mkdir, open, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isShortage } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { renameDurably, renameDurablySync, syncFolder, writeDurably } from '../../base/durable.ts';
 import { type EtcdMemberConfig, etcdDataFolder } from '../core/etcd-args.ts';
 import { hasNoVoters } from '../core/etcd-output.ts';
 import { logTail } from './hand-over.ts';
@@ -24,7 +26,7 @@ export function layDataAside(etcdFolder: string, now: number): string | undefine
     if (name.startsWith(prefix)) rmSync(join(etcdFolder, name), { recursive: true, force: true });
   }
   const aside = join(etcdFolder, `${prefix}${now}`);
-  renameSync(data, aside);
+  renameDurablySync(data, aside);
   return aside;
 }
 
@@ -41,19 +43,14 @@ While it is here, an etcd that cannot get up is moved aside and begun anew.
 /** Marks the first member of a new cluster before its first start. Does nothing for other members. */
 export async function markFirstStart(config: EtcdMemberConfig): Promise<void> {
   if (!isFounder(config) || (await readdir(etcdDataFolder(config.dataDir))).length > 0) return;
-  await writeFile(markerOf(config.dataDir), text, { mode: 0o600, flush: true });
+  await writeDurably(markerOf(config.dataDir), text);
 }
 
 /** Await this before anybody hears that the member serves. The result survives a power failure. */
 export async function markServed(dataDir: string): Promise<void> {
   // Without a marker there is nothing to remove, so a read-only disk does no harm here.
   if (await isMarked(dataDir)) await rm(markerOf(dataDir), { force: true });
-  const folder = await open(dataDir, 'r');
-  try {
-    await folder.sync();
-  } finally {
-    await folder.close();
-  }
+  await syncFolder(dataDir);
 }
 
 /** Whether this etcd never served and is not a member of any cluster. Its log begins at `logStart`. */
@@ -65,7 +62,7 @@ export async function isStillborn(config: EtcdMemberConfig, logStart: number): P
 /** Renames etcd's data folder, so that the next start creates a new one. Returns the new path. */
 export async function moveAside(dataDir: string, now: number): Promise<string> {
   const aside = `${dataDir}/data.never-served-${now}`;
-  await rename(etcdDataFolder(dataDir), aside);
+  await renameDurably(etcdDataFolder(dataDir), aside);
   return aside;
 }
 

@@ -2,14 +2,16 @@
  * Starts, finds and ends the etcd process of this host. etcd keeps running when the agent ends. A process is identified
  * by pid and start time, because the system uses pids again.
  */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { open, readdir, readFile, rename, writeFile } from 'node:fs/promises';
+import { open, readdir, readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { z } from 'zod';
 import type { Clock } from '../../base/clock.ts';
 import { isShortage } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { writeDurably } from '../../base/durable.ts';
 import { defaults } from '../../model/defaults.ts';
 import { etcdDataFolder } from '../core/etcd-args.ts';
 import type { EtcdExit } from '../core/etcd-output.ts';
@@ -228,8 +230,7 @@ async function writePidFile(dataDir: string, { pid, startTime, args }: EtcdProce
     args: readonly string[];
   });
   try {
-    await writeFile(`${pidFile(dataDir)}.new`, `${text}\n`, { mode: 0o600 });
-    await rename(`${pidFile(dataDir)}.new`, pidFile(dataDir));
+    await writeDurably(pidFile(dataDir), `${text}\n`);
   } catch (error) {
     if (!isShortage(error)) throw error;
   }

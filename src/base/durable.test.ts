@@ -1,0 +1,130 @@
+import { execFileSync } from 'node:child_process';
+import fs, {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { syncTree, writeDurably, writeDurablySync } from './durable.ts';
+
+/** The syncs and renames that reached the kernel, in their order. */
+const calls: string[] = [];
+function recordCalls(): void {
+  const { fsyncSync, renameSync } = fs;
+  const { open, rename } = fs.promises;
+  vi.spyOn(fs, 'fsyncSync').mockImplementation((file) => {
+    fsyncSync(file);
+    calls.push(`sync ${fs.readlinkSync(`/proc/self/fd/${file}`)}`);
+  });
+  vi.spyOn(fs, 'renameSync').mockImplementation((from, to) => {
+    renameSync(from, to);
+    calls.push(`rename ${String(to)}`);
+  });
+  vi.spyOn(fs.promises, 'open').mockImplementation(async (name, ...rest) => {
+    const file = await open(name, ...rest);
+    const sync = file.sync.bind(file);
+    return Object.assign(file, { sync: () => sync().then(() => void calls.push(`sync ${String(name)}`)) });
+  });
+  vi.spyOn(fs.promises, 'rename').mockImplementation((from, to) =>
+    rename(from, to).then(() => void calls.push(`rename ${String(to)}`)),
+  );
+  syncBuiltinESMExports();
+}
+
+let folder: string;
+let path: string;
+beforeEach(() => {
+  folder = realpathSync(mkdtempSync(join(tmpdir(), 'skep-durable-')));
+  path = join(folder, 'file');
+  calls.length = 0;
+  recordCalls();
+});
+afterEach(() => {
+  vi.unstubAllEnvs();
+  vi.restoreAllMocks();
+  syncBuiltinESMExports();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+describe.each([
+  ['writeDurably', writeDurably],
+  [
+    'writeDurablySync',
+    (...given: Parameters<typeof writeDurablySync>) =>
+      Promise.resolve().then(() => writeDurablySync(...given)),
+  ],
+])('%s', (_name, write) => {
+  it('syncs the content before the file gets its name, and the name before it returns', async () => {
+    await write(path, 'text');
+    expect(calls).toEqual([`sync ${path}.new`, `rename ${path}`, `sync ${folder}`]);
+    expect(readFileSync(path, 'utf8')).toBe('text');
+    expect(statSync(path).mode & 0o777).toBe(0o600);
+  });
+
+  it('writes over the draft that a cut has left, with the mode that was asked for', async () => {
+    writeFileSync(`${path}.new`, 'a longer text', { mode: 0o600 });
+    await write(path, 'text', { mode: 0o666 });
+    expect([readFileSync(path, 'utf8'), statSync(path).mode & 0o777]).toEqual(['text', 0o666]);
+    expect(readdirSync(folder)).toEqual(['file']);
+  });
+
+  it('syncs a new file, and never replaces one with it', async () => {
+    await write(path, 'first', { isNew: true });
+    expect(calls).toEqual([`sync ${path}`, `sync ${folder}`]);
+    await expect(write(path, 'second', { isNew: true })).rejects.toThrow('EEXIST');
+    expect(readFileSync(path, 'utf8')).toBe('first');
+  });
+
+  it('leaves no draft when it fails', async () => {
+    mkdirSync(path);
+    await expect(write(path, 'text')).rejects.toThrow('EISDIR');
+    expect(readdirSync(folder)).toEqual(['file']);
+  });
+});
+
+it('lets writes of one file take turns, and keeps the old file when a check fails', async () => {
+  const check = () => Promise.reject(new Error('refused'));
+  const writes = [
+    writeDurably(path, 'x'.repeat(1e6)),
+    writeDurably(path, 'last'),
+    writeDurably(path, 'bad', { check }),
+  ];
+  expect((await Promise.allSettled(writes)).map(({ status }) => status)).toEqual([
+    'fulfilled',
+    'fulfilled',
+    'rejected',
+  ]);
+  expect([readFileSync(path, 'utf8'), readdirSync(folder)]).toEqual(['last', ['file']]);
+});
+
+describe('syncTree', () => {
+  const { signal } = new AbortController();
+
+  it('syncs each file of a small tree, and opens no link and no pipe', async () => {
+    mkdirSync(join(path, 'below'), { recursive: true });
+    writeFileSync(join(path, 'below/a'), 'a');
+    symlinkSync(folder, join(path, 'link'));
+    execFileSync('mkfifo', [join(path, 'pipe')]);
+    await syncTree(path, signal);
+    expect(calls).toEqual([path, `${path}/below`, `${path}/below/a`, folder].map((one) => `sync ${one}`));
+  });
+
+  it('syncs the file system of a large tree, and fails when that fails', async () => {
+    mkdirSync(path);
+    for (let one = 0; one < 100; one++) writeFileSync(join(path, String(one)), '');
+    writeFileSync(join(folder, 'sync'), '#!/bin/sh\necho "$*: Input/output error" >&2; exit 1', {
+      mode: 0o755,
+    });
+    vi.stubEnv('PATH', folder);
+    await expect(syncTree(path, signal)).rejects.toThrow(`-f ${path}: Input/output error`);
+  });
+});

@@ -1,0 +1,87 @@
+/** There is one way to write a file that survives a power cut: src/base/durable.ts. This finds every other. */
+import { expect, test } from 'vitest';
+import { isTest, sources, withoutComments } from './sources.ts';
+
+/** File → the calls that it may make, and why a power cut does no harm there. */
+const exceptions: Readonly<Record<string, readonly [calls: string, reason: string]>> = {
+  'src/base/durable.ts': ['open rename writeFile', 'the one way'],
+  'src/agent/docker/image-archive.ts': ['open', 'a temporary file without a name'],
+  'src/agent/host/host-probe.ts': ['open', 'measures the disk'],
+  'src/agent/host/host-watch.ts': ['open', 'tries the disk'],
+  'src/agent/host/layer-spool.ts': ['open', 'a cache, compared with its digest before use'],
+  'src/agent/host/pty-shell.ts': ['writeFile', '/proc'],
+  'src/agent/host/rsync-copier.ts': ['writeFile', 'the input of one run of rsync'],
+  'src/agent/host/secret-folder.ts': ['writeFile', 'a tmpfs'],
+  'src/agent/host/volume-folders.ts': [
+    'copyFile rename writeFile',
+    'a probe, a removal, and notes of pauses, which a cut ends',
+  ],
+  'src/base/node/line-file.ts': ['appendFile rename', 'a log'],
+  'src/base/node/prove-user.ts': ['open', 'the proof for one connection'],
+  'src/base/processor-share.ts': ['writeFile', '/proc'],
+  'src/cli/run/local-cluster.ts': [
+    'open writeFile',
+    'logs and settings of `skep dev`, written at each start',
+  ],
+  'src/cli/run/process.ts': ['writeFile', '/proc'],
+  'src/router/dns/name-server.ts': ['open writeFile', 'a log and a pid'],
+  'src/router/kernel/keepalived.ts': ['open', 'a log'],
+  'src/server/data-folder.ts': ['writeFile', 'a probe and a pid'],
+  'src/server/recover.ts': ['cp', 'syncTree follows'],
+  'src/store/etcd/data-folder.ts': ['open', 'tries the disk'],
+  'src/store/etcd/etcd-process.ts': ['open', 'a log'],
+  'src/store/etcd/hand-over.ts': ['copyFile', 'a log'],
+  'src/tui/blessed/process-host.ts': ['writeFile', 'the report of a crash'],
+  'src/tui/blessed/writer.ts': ['open', 'the terminal'],
+  'src/tui/editor.ts': ['writeFile', 'a temporary file for the editor'],
+};
+
+const writers = /^(writeFile|appendFile|createWriteStream|copyFile|cp|rename|open)(?:Sync)?$/;
+const fsImports = /import\s+(?:(?:\*\s+as\s+)?(\w+)|\{([^}]*)\})\s+from\s+'node:fs(?:\/promises)?'/g;
+const onlyReads = /^[^,]*$|, 'r'$|, constants\.O_RDONLY\b/;
+
+/** Name in the file → the function of Node that it stands for. */
+function namesOfFs(code: string): [string, string][] {
+  return [...code.matchAll(fsImports)].flatMap(([, whole, list = '']): [string, string][] => {
+    if (whole !== undefined) {
+      const used = code.matchAll(new RegExp(`\\b${whole}\\.(?:promises\\.)?(\\w+)`, 'g'));
+      return [...used].map(([name, real = '']) => [name, real]);
+    }
+    return list.split(',').map((one) => {
+      const [real = '', name = real] = one.trim().split(/\s+as\s+/);
+      return [name, real];
+    });
+  });
+}
+
+/** The functions by which a file writes, without their ending `Sync`. */
+function writesOf(text: string): string {
+  const code = withoutComments(text);
+  const found = namesOfFs(code).flatMap(([name, real]) => {
+    const call = writers.exec(real)?.[1];
+    if (call !== 'open') return call ?? [];
+    const uses = [...code.matchAll(new RegExp(`(?<![.\\w])${name}\\(((?:[^()]|\\([^()]*\\))*)\\)`, 'g'))];
+    return uses.some(([, given = '']) => !onlyReads.test(given.replace(/\([^()]*\)/g, ''))) ? call : [];
+  });
+  return [...new Set(found)].sort().join(' ');
+}
+
+test('the program writes files through src/base/durable.ts, but for the listed exceptions', () => {
+  const found = sources('src')
+    .filter(({ path }) => !isTest(path))
+    .map(({ path, text }) => [path, writesOf(text)])
+    .filter(([, calls]) => calls !== '');
+  const listed = Object.entries(exceptions).map(([path, [calls]]) => [path, calls]);
+  expect(Object.fromEntries(found)).toEqual(Object.fromEntries(listed));
+});
+
+test.each([
+  ["import { renameSync, writeFileSync as put } from 'node:fs';", 'rename writeFile'],
+  ["import * as fs from 'node:fs/promises';\nawait fs.appendFile(a, b);", 'appendFile'],
+  ["import fs from 'node:fs';\nawait fs.promises.cp(a, b);", 'cp'],
+  ["import { open } from 'node:fs/promises';\nawait open(join(a, b), 'w');", 'open'],
+  ["import { openSync } from 'node:fs';\nopenSync(a, flags);", 'open'],
+  ["import { open, readFile } from 'node:fs/promises';\nawait open(join(a, b));\nawait open(a, 'r');", ''],
+])('sees how this writes: %s', (text, calls) => {
+  expect(writesOf(text)).toBe(calls);
+});
