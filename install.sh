@@ -79,7 +79,7 @@ has undone its changes.
 
 Examples:
   $ ${SUDO}$AGAIN --demo
-  $ ${SUDO}sh skep-0.1.0-linux-x64.run cell --join 10.0.0.11:7400 --token-file token
+  $ ${SUDO}sh skep-0.2.0-linux-x64.run cell --join 10.0.0.11:7400 --token-file token
 END
 }
 

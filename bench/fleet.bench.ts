@@ -139,7 +139,7 @@ async function desireAll(endpoint: string, units: number): Promise<void> {
       const part = lrps.slice(from, from + putsAtOnce);
       const mutations = part.map((lrp) => {
         const key = desiredKey(lrp.guid);
-        return { compare: [{ key, revision: 0 }], puts: [{ key, value: encode(lrp) }] };
+        return { compare: [{ key, revision: 0 }], puts: [{ key, value: encode('desired', lrp) }] };
       });
       await bbs.commit(mutations, { signal: AbortSignal.timeout(deadlineMs) });
     }

@@ -78,14 +78,15 @@ async function measureBrain(endpoint: string, units: number, say: BenchOptions['
 /** Cells, LRPs and an UNCLAIMED record for every instance. */
 async function load(bbs: EtcdBbs, units: number): Promise<void> {
   const domain = { v: 1, name: 'default', ttlSeconds: 0, updatedAt: mixBuiltAt } as const;
-  const puts: Put[] = [{ key: domainKey(domain.name), value: encode(domain) }];
-  for (const cell of mixCells(units)) puts.push({ key: presenceKey(cell.cellId), value: encode(cell) });
+  const puts: Put[] = [{ key: domainKey(domain.name), value: encode('domain', domain) }];
+  for (const cell of mixCells(units))
+    puts.push({ key: presenceKey(cell.cellId), value: encode('presence', cell) });
   for (const lrp of mixLrps(units)) {
-    puts.push({ key: desiredKey(lrp.guid), value: encode(lrp) });
+    puts.push({ key: desiredKey(lrp.guid), value: encode('desired', lrp) });
     for (let index = 0; index < lrp.instances; index++) {
       const { guid, domain: name, epoch } = lrp;
       const record = newActualLrp({ guid, index, domain: name }, mixBuiltAt, epoch);
-      puts.push({ key: actualKey(guid, index), value: encode(record) });
+      puts.push({ key: actualKey(guid, index), value: encode('actual', record) });
     }
   }
   const signal = AbortSignal.timeout(deadlineMs);
@@ -101,7 +102,7 @@ async function load(bbs: EtcdBbs, units: number): Promise<void> {
 /** Leads until the brain says that it has placed them all; seconds from the first to the last. */
 async function placeAll(bbs: EtcdBbs, replica: Replica, instances: number): Promise<number> {
   const signal = AbortSignal.timeout(deadlineMs);
-  const value = encode({ v: 1, server: 'bench', raftTerm: 1, since: systemClock.now() });
+  const value = encode('leader', { v: 1, server: 'bench', raftTerm: 1, since: systemClock.now() });
   const [outcome] = await bbs.commit([{ compare: [], puts: [{ key: leaderKey, value }] }], { signal });
   if (!outcome?.committed) throw new Error('the leader record was not written');
   const term = new AbortController();
@@ -130,7 +131,8 @@ function claimedPuts({ state }: Replica): Put[] {
   const puts: Put[] = [];
   for (const indexes of state.actual.values()) {
     for (const { ordinary } of indexes.values()) {
-      if (ordinary !== undefined) puts.push({ key: `/raw${ordinary.key}`, value: encode(ordinary.value) });
+      if (ordinary !== undefined)
+        puts.push({ key: `/raw${ordinary.key}`, value: encode('actual', ordinary.value) });
     }
   }
   return puts;

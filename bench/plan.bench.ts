@@ -106,11 +106,11 @@ async function serverOf(units: number, signal: AbortSignal): Promise<ApiContext>
   const knows = [newFields, serviceAddresses, volumeRecords];
   const cells = mixCells(units).map((cell) => ({
     key: presenceKey(cell.cellId),
-    value: encode({ ...cell, knows }),
+    value: encode('presence', { ...cell, knows }),
   }));
   const leader = {
     key: leaderKey,
-    value: encode({ v: 1, server: 'bench', raftTerm: 1, since: clock.now() }),
+    value: encode('leader', { v: 1, server: 'bench', raftTerm: 1, since: clock.now() }),
   };
   const puts = [...runningCluster(units), ...cells, leader];
   await bbs.commit(
@@ -192,7 +192,7 @@ async function run(context: ApiContext, spec: ApplicationSpec, signal: AbortSign
         ? start(claimed.next, { ...key, netInfo, containerId: 'c', routable: true }, 0)
         : claimed;
       if (!started.ok) throw new Error(started.refusal);
-      return { key: actualKey(guid, index), value: encode(started.next) };
+      return { key: actualKey(guid, index), value: encode('actual', started.next) };
     });
   await applyApplication(context, { params, body: { ...body, basis: plan.basis, message: '' } }, call);
   await context.bbs.commit([{ compare: [], puts }], { signal });

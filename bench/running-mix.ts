@@ -13,9 +13,9 @@ export function runningCluster(units: number): StoredRecord[] {
   const cells = mixCells(units);
   const lrps = mixLrps(units);
   const domain = { v: 1, name: 'default', ttlSeconds: 0, updatedAt: mixBuiltAt } as const;
-  const texts: (readonly [string, string])[] = [[domainKey('default'), encode(domain)]];
-  for (const cell of cells) texts.push([presenceKey(cell.cellId), encode(cell)]);
-  for (const lrp of lrps) texts.push([desiredKey(lrp.guid), encode(lrp)]);
+  const texts: (readonly [string, string])[] = [[domainKey('default'), encode('domain', domain)]];
+  for (const cell of cells) texts.push([presenceKey(cell.cellId), encode('presence', cell)]);
+  for (const lrp of lrps) texts.push([desiredKey(lrp.guid), encode('desired', lrp)]);
   let dealt = 0;
   for (const lrp of lrps) {
     for (let index = 0; index < lrp.instances; index++) {
@@ -33,5 +33,5 @@ function running({ guid, domain, epoch }: DesiredLrp, index: number, cell: CellP
   const report = { ...key, netInfo, containerId: `c-${guid}-${index}`, routable: true };
   const started = start(claimed.next, report, mixBuiltAt);
   if (!started.ok) throw new Error(started.refusal);
-  return [actualKey(guid, index), encode(started.next)] as const;
+  return [actualKey(guid, index), encode('actual', started.next)] as const;
 }

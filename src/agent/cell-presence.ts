@@ -1,6 +1,7 @@
 /** What a cell says about itself. */
 
-import { type CellPresence, newFields, serviceAddresses } from '../model/cell.ts';
+import { wordsOf } from '../model/capabilities.ts';
+import { type CellPresence, serviceAddresses } from '../model/cell.ts';
 import { volumeRecords } from '../model/volume.ts';
 import type { CellContext, CellOptions } from './cell-context.ts';
 import { capacityOf } from './core/capacity.ts';
@@ -32,11 +33,10 @@ export function presenceOf(
     os: facts.os,
     arch: facts.arch,
     engine: { ok, name, ...(reason === undefined ? {} : { reason }) },
-    knows: [
-      newFields,
-      ...(router?.isOn ? [serviceAddresses] : []),
-      ...(options.volumeFolders ? [volumeRecords] : []),
-    ],
+    knows: wordsOf('cells').filter(
+      (word) =>
+        (word !== serviceAddresses || router?.isOn) && (word !== volumeRecords || options.volumeFolders),
+    ),
     ...ofMounts,
     ...(serving === undefined ? {} : { serving }),
     ...(options.hostShell === undefined ? {} : { hostShell: true }),

@@ -26,7 +26,7 @@ const put = (key: string, value: string): Change => ({
 });
 const gone = (key: string): Change => ({ key, record: undefined });
 const claimed = (index: number, more: Partial<ActualLrp> = {}): string =>
-  encode({
+  encode('actual', {
     ...newActualLrp({ guid: web, index, domain: 'default' }, 1, 'e'),
     state: 'CLAIMED',
     cellId: cell,
@@ -34,7 +34,7 @@ const claimed = (index: number, more: Partial<ActualLrp> = {}): string =>
     ...more,
   });
 const desired = (env: string): string =>
-  encode({
+  encode('desired', {
     ...desireLrp(desiredLrpSpecSchema.parse({ guid: 'web', image: 'busybox', annotation: env }), 1, 'e'),
     generation: env.length + 1,
   });
@@ -62,9 +62,11 @@ test('a failed task is named until its record is gone, so that the cell keeps it
   begin();
   const ended = { state: 'COMPLETED', cellId: cell, attempt: 'a-1' } as const;
   const key = taskKey('job' as TaskGuid);
-  expect(tell(put(key, encode(buildTask({ ...ended, failed: false }))))).toMatchObject({ changed: false });
+  expect(tell(put(key, encode('task', buildTask({ ...ended, failed: false }))))).toMatchObject({
+    changed: false,
+  });
   const failed = buildTask({ ...ended, failed: true, result: 'long' });
-  const { tasks } = tell(put(key, encode(failed)));
+  const { tasks } = tell(put(key, encode('task', failed)));
   expect(tasks.map(({ guid, attempt, result }) => [guid, attempt, result])).toEqual([
     ['job', 'a-1', undefined],
   ]);

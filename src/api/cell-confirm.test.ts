@@ -25,18 +25,21 @@ import { answerCellRequest } from './cell-requests.ts';
 const s = cellRequests();
 
 test('confirm names what is still mine, in every slot, and what cannot be read', async () => {
-  await s().put(actualKey(web, 0), encode(s().claimed('i-0')));
-  await s().put(actualKey(web, 1), encode(s().claimed('i-1', other, 1)));
+  await s().put(actualKey(web, 0), encode('actual', s().claimed('i-0')));
+  await s().put(actualKey(web, 1), encode('actual', s().claimed('i-1', other, 1)));
   await s().put(
     actualKey(web, 2, 'suspect'),
-    encode(withPresence(s().claimed('i-2', cell, 2), 'SUSPECT', s().clock.now())),
+    encode('actual', withPresence(s().claimed('i-2', cell, 2), 'SUSPECT', s().clock.now())),
   );
   await s().put(actualKey(web, 3), 'broken');
   const leaving = withPresence(s().claimed('i-5', cell, 5), 'EVACUATING', s().clock.now());
-  await s().put(actualKey(web, 5, 'evacuating'), encode(leaving));
+  await s().put(actualKey(web, 5, 'evacuating'), encode('actual', leaving));
   const ref = (index: number) => ({ guid: 'web', index, instanceGuid: `i-${index}` });
   const task = desireTask(taskSpecSchema.parse({ guid: 't1', image: 'busybox' }), s().clock.now());
-  await s().put(taskKey('t1' as TaskGuid), encode({ ...task, state: 'RUNNING', cellId: cell, attempt: 'a' }));
+  await s().put(
+    taskKey('t1' as TaskGuid),
+    encode('task', { ...task, state: 'RUNNING', cellId: cell, attempt: 'a' }),
+  );
   const answer = await answerCellRequest(s().contextOf(), 'confirm', {
     instances: [ref(0), ref(1), ref(2), ref(3), ref(4), ref(5)],
     tasks: [
@@ -48,7 +51,7 @@ test('confirm names what is still mine, in every slot, and what cannot be read',
 });
 
 test('confirm names the images that an LRP needs, unless this server may not know all LRPs', async () => {
-  await s().put(desiredKey(web), encode(buildDesired({ image: 'web:1' })));
+  await s().put(desiredKey(web), encode('desired', buildDesired({ image: 'web:1' })));
   const asked = { instances: [], tasks: [], images: ['web:1', 'old:1'] };
   expect(await answerCellRequest(s().contextOf(), 'confirm', asked)).toEqual({
     result: { instances: [], tasks: [], images: ['web:1'], olderImages: [] },
@@ -61,7 +64,7 @@ test('confirm names the images that an LRP needs, unless this server may not kno
 
 test('confirm names the crashed containers whose LRP exists, also when this copy does not know it yet', async () => {
   const desired = buildDesired();
-  await s().put(desiredKey(web), encode(desired));
+  await s().put(desiredKey(web), encode('desired', desired));
   const ref = (guid: string, instanceGuid: string, definition?: string) => ({
     guid,
     index: 0,
@@ -87,7 +90,7 @@ describe('in a store that was restored from an older state', () => {
   const keepUntil = 9_000_000;
   const restored = { v: 1, from: 'backup', at, asOf, revision: 7, keepUntil } as const;
   beforeEach(async () => {
-    await s().put(restoredKey, encode(restored));
+    await s().put(restoredKey, encode('restored', restored));
     await s().clock.advance(at - s().clock.now() + 1_000);
   });
   const begun = (instanceGuid: string, startedAt?: number) => ({
@@ -112,7 +115,7 @@ describe('in a store that was restored from an older state', () => {
   });
 
   test('what began after that state was written down is kept and told once, for a time', async () => {
-    await s().put(actualKey(web, 0), encode(s().claimed('other', other)));
+    await s().put(actualKey(web, 0), encode('actual', s().claimed('other', other)));
     for (let times = 0; times < 2; times++) {
       const answer = await answerCellRequest(s().contextOf(), 'confirm', asked);
       expect(answer).toEqual({ result: { instances: ['between'], tasks: ['t1'] } });
@@ -135,7 +138,7 @@ describe('in a store that was restored from an older state', () => {
         clock.now(),
       );
       if (!move.ok) throw new Error(move.refusal);
-      await s().put(actualKey(web, 0), encode({ ...move.next, ...changes }));
+      await s().put(actualKey(web, 0), encode('actual', { ...move.next, ...changes }));
     };
     const lrp = desireLrp(desiredLrpSpecSchema.parse({ guid: 'web', image: 'x' }), 1, 'epoch-1');
     const surplus = { ...begun('between', asOf + 1), definition: definitionOf(lrp) };
@@ -147,8 +150,11 @@ describe('in a store that was restored from an older state', () => {
     const isKept = { result: { instances: ['between'], tasks: [] } };
     const ends = { result: { instances: [], tasks: [] } };
     beforeEach(async () => {
-      await s().put(desiredKey(web), encode(lrp));
-      await s().put(presenceKey(other), encode(cellPresenceSchema.parse({ ...presence, cellId: other })));
+      await s().put(desiredKey(web), encode('desired', lrp));
+      await s().put(
+        presenceKey(other),
+        encode('presence', cellPresenceSchema.parse({ ...presence, cellId: other })),
+      );
     });
 
     test('for ten minutes: it ends, and the journal says why', async () => {
@@ -177,7 +183,7 @@ describe('in a store that was restored from an older state', () => {
     });
 
     test('that belongs to its cell only because its LRP runs on every cell: it ends', async () => {
-      await s().put(desiredKey(web), encode({ ...lrp, everyCell: true, cells: [other] }));
+      await s().put(desiredKey(web), encode('desired', { ...lrp, everyCell: true, cells: [other] }));
       await replacement({ home: other });
       await s().clock.advance(replacedMs);
       expect(await confirmed()).toEqual(ends);
@@ -185,17 +191,17 @@ describe('in a store that was restored from an older state', () => {
 
     test('by the word of the backup alone: it is kept', async () => {
       await replacement();
-      await s().put(restoredKey, encode(restored));
+      await s().put(restoredKey, encode('restored', restored));
       await s().clock.advance(replacedMs);
       expect(await confirmed()).toEqual(isKept);
     });
 
     test('as the backup says, and its cell has said for ten minutes what it runs: it ends', async () => {
       await replacement();
-      await s().put(restoredKey, encode(restored));
+      await s().put(restoredKey, encode('restored', restored));
       const saidAt = s().clock.now();
       const said = { v: 1, cellId: other, epoch: at, saidAt, instances: [], tasks: [] } as const;
-      await s().put(straysKey(other), encode(said));
+      await s().put(straysKey(other), JSON.stringify(said));
       await s().clock.advance(replacedMs - 1);
       expect(await confirmed()).toEqual(isKept);
       await s().clock.advance(1);
@@ -230,7 +236,10 @@ describe('in a store that was restored from an older state', () => {
     };
     const all = { epoch: at };
     const known = (...known: string[]) =>
-      s().put(straysKey(cell), encode({ v: 1, cellId: cell, epoch: at, known, instances: [], tasks: [] }));
+      s().put(
+        straysKey(cell),
+        encode('strays', { v: 1, cellId: cell, epoch: at, known, instances: [], tasks: [] }),
+      );
     const left = (): string[] =>
       (s().replica.state.strays.get(cell)?.value.instances ?? []).map(({ instanceGuid }) => instanceGuid);
 
@@ -262,7 +271,7 @@ describe('in a store that was restored from an older state', () => {
     test('it ends with its LRP, and is of interest until it has ended', async () => {
       const [one, two] = [begun('one', asOf + 1), begun('two', asOf + 1)];
       expect(await names([one, two], all)).toEqual(['one', 'two']);
-      await s().put(strayEndKey(web), encode({ v: 1, guid: web, at }));
+      await s().put(strayEndKey(web), encode('strayEnd', { v: 1, guid: web, at }));
       expect(await names([one, two], all)).toEqual([]);
       expect(left()).toEqual(['one', 'two']);
       expect(await names([two], all)).toEqual([]);
@@ -279,13 +288,13 @@ describe('in a store that was restored from an older state', () => {
     });
 
     test('an LRP that was removed before its cell was heard of has none', async () => {
-      await s().put(strayEndKey(web), encode({ v: 1, guid: web, at }));
+      await s().put(strayEndKey(web), encode('strayEnd', { v: 1, guid: web, at }));
       expect(await names([begun('between', asOf + 1)], all)).toEqual([]);
     });
 
     test('its news of what was replaced is refused, which stops it at once', async () => {
       await names([], all);
-      await s().put(actualKey(web, 0), encode(s().claimed('new', other)));
+      await s().put(actualKey(web, 0), encode('actual', s().claimed('new', other)));
       const started = { ...begun('replaced'), netInfo, containerId: 'c', routable: true };
       expect(await s().ask('started', started)).toBe('ActualLRPCannotBeStarted');
     });
@@ -294,7 +303,7 @@ describe('in a store that was restored from an older state', () => {
   test('news of what it does not know is not refused, which would stop it', async () => {
     const started = { ...begun('between'), netInfo, containerId: 'c', routable: true };
     expect(await s().ask('started', started)).toBe('Unavailable');
-    await s().put(actualKey(web, 0), encode(s().claimed('mine')));
+    await s().put(actualKey(web, 0), encode('actual', s().claimed('mine')));
     expect(await s().ask('started', { ...started, instanceGuid: 'mine' })).toBe('');
     await s().clock.advance(keepUntil - s().clock.now());
     expect(await s().ask('started', started)).toBe('ActualLRPCannotBeStarted');

@@ -149,11 +149,11 @@ async function keepStrays(
     })),
     tasks: kept.tasks.map(({ guid, attempt }) => ({ guid, attempt })),
   };
-  if (before !== undefined && encode(before) === encode(after)) return kept;
+  if (before !== undefined && encode('strays', before) === encode('strays', after)) return kept;
   const key = straysKey(cellId);
   const decision = {
     compare: [{ key, revision: record?.revision ?? 0 }],
-    puts: [{ key, value: encode(after) }],
+    puts: [{ key, value: encode('strays', after) }],
   };
   const lines = [...keptLines(restored, before, kept), ...endedLines(endings, before, cellId)];
   const told = lines

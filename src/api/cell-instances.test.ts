@@ -22,7 +22,7 @@ const s = cellRequests();
 
 describe('started', () => {
   test('[diego 109, 291] makes the claim RUNNING and writes it into the journal; again changes nothing', async () => {
-    await s().put(actualKey(web, 0), encode(s().claimed()));
+    await s().put(actualKey(web, 0), encode('actual', s().claimed()));
     expect(await s().ask('started', started())).toBe('');
     expect(await s().actual()).toMatchObject({ state: 'RUNNING', containerId: 'c-1', netInfo });
     const revision = s().bbs.store.revision;
@@ -35,7 +35,7 @@ describe('started', () => {
     ['another instance guid', 'i-2', cell],
     ['another cell', 'i-1', other],
   ])('is refused for %s', async (_, instanceGuid, cellId) => {
-    await s().put(actualKey(web, 0), encode(s().claimed()));
+    await s().put(actualKey(web, 0), encode('actual', s().claimed()));
     expect(await s().ask('started', started(instanceGuid), s().contextOf(cellId))).toBe(
       'ActualLRPCannotBeStarted',
     );
@@ -57,15 +57,15 @@ describe('started', () => {
     void old.run(frozen.signal);
     await s().clock.settle();
     frozen.abort();
-    await s().put(actualKey(web, 0), encode(s().claimed()));
+    await s().put(actualKey(web, 0), encode('actual', s().claimed()));
     expect(await s().ask('started', started(), s().contextOf(cell, old))).toBe('');
     expect(await s().actual()).toMatchObject({ state: 'RUNNING' });
   });
 
   test('[diego 263] of a suspect is no news until the replacement runs, and refused then', async () => {
     const suspect = withPresence(s().claimed('i-1'), 'SUSPECT', s().clock.now());
-    await s().put(actualKey(web, 0, 'suspect'), encode(suspect));
-    await s().put(actualKey(web, 0), encode(s().claimed('i-2', other)));
+    await s().put(actualKey(web, 0, 'suspect'), encode('actual', suspect));
+    await s().put(actualKey(web, 0), encode('actual', s().claimed('i-2', other)));
     expect(await s().ask('started', started('i-1'))).toBe('');
     expect(await s().actual('suspect')).toMatchObject({ state: 'CLAIMED', presence: 'SUSPECT' });
     expect(await s().ask('started', started('i-2'), s().contextOf(other))).toBe('');
@@ -75,14 +75,14 @@ describe('started', () => {
   });
 
   test('of an evacuating one is written to its own record, and refused to none else', async () => {
-    await s().put(actualKey(web, 0), encode(s().claimed('i-1')));
+    await s().put(actualKey(web, 0), encode('actual', s().claimed('i-1')));
     expect(await s().ask('started', started('i-1'))).toBe('');
     const running = (await s().actual()) as ActualLrp;
     await s().put(
       actualKey(web, 0, 'evacuating'),
-      encode(withPresence(running, 'EVACUATING', s().clock.now())),
+      encode('actual', withPresence(running, 'EVACUATING', s().clock.now())),
     );
-    await s().put(actualKey(web, 0), encode(s().claimed('i-2', other)));
+    await s().put(actualKey(web, 0), encode('actual', s().claimed('i-2', other)));
     expect(await s().ask('started', { ...started('i-1'), routable: false, checkOutput: 'sick' })).toBe('');
     expect(await s().actual('evacuating')).toMatchObject({ routable: false, checkOutput: 'sick' });
     expect(await s().ask('started', started('i-2'), s().contextOf(other))).toBe('');
@@ -91,7 +91,7 @@ describe('started', () => {
 
   test('hundreds at once go in a few commits', async () => {
     for (let index = 0; index < 300; index++) {
-      await s().put(actualKey(web, index), encode(s().claimed(`i-${index}`, cell, index)));
+      await s().put(actualKey(web, index), encode('actual', s().claimed(`i-${index}`, cell, index)));
     }
     let commits = 0;
     const counted = {
@@ -109,7 +109,7 @@ describe('started', () => {
   });
 
   test('said again before it was answered is written once, and both are answered', async () => {
-    await s().put(actualKey(web, 0), encode(s().claimed()));
+    await s().put(actualKey(web, 0), encode('actual', s().claimed()));
     const written: number[] = [];
     const counted: MemoryBbs = {
       ...s().bbs,
@@ -128,7 +128,7 @@ describe('started', () => {
 
 describe('crashed', () => {
   test('[diego 143, 292] restarts by policy, with the reason in record and journal', async () => {
-    await s().put(actualKey(web, 0), encode(s().claimed()));
+    await s().put(actualKey(web, 0), encode('actual', s().claimed()));
     expect(await s().ask('crashed', crashed())).toBe('');
     expect(await s().actual()).toMatchObject({
       state: 'UNCLAIMED',
@@ -146,7 +146,7 @@ describe('crashed', () => {
       { code: 'exited', status: 3, line: 'cannot open /etc/mailer.conf' },
     ],
   ])('keeps the line that says why only where the output %j does not end with it', async (said, kept) => {
-    await s().put(actualKey(web, 0), encode(s().claimed()));
+    await s().put(actualKey(web, 0), encode('actual', s().claimed()));
     const crashCause = { code: 'exited', status: 3, said, line: 'cannot open /etc/mailer.conf' };
     expect(await s().ask('crashed', { ...crashed(), crashCause })).toBe('');
     expect([...s().replica.state.events.values()].map(({ cause }) => cause)).toEqual([kept]);
@@ -154,7 +154,7 @@ describe('crashed', () => {
 
   test('[diego 141] is refused for another instance, and not found where there is none', async () => {
     expect(await s().ask('crashed', crashed())).toBe('ResourceNotFound');
-    await s().put(actualKey(web, 0), encode(s().claimed('i-2')));
+    await s().put(actualKey(web, 0), encode('actual', s().claimed('i-2')));
     expect(await s().ask('crashed', crashed())).toBe('ActualLRPCannotBeCrashed');
     expect(await s().actual()).toMatchObject({ state: 'CLAIMED', instanceGuid: 'i-2' });
   });
@@ -162,9 +162,9 @@ describe('crashed', () => {
   test('[diego 264] of a suspect removes the suspect and leaves the replacement alone', async () => {
     await s().put(
       actualKey(web, 0, 'suspect'),
-      encode(withPresence(s().claimed('i-1'), 'SUSPECT', s().clock.now())),
+      encode('actual', withPresence(s().claimed('i-1'), 'SUSPECT', s().clock.now())),
     );
-    await s().put(actualKey(web, 0), encode(s().claimed('i-2', other)));
+    await s().put(actualKey(web, 0), encode('actual', s().claimed('i-2', other)));
     expect(await s().ask('crashed', crashed('i-1'))).toBe('');
     expect(await s().actual('suspect')).toBeUndefined();
     expect(await s().actual()).toMatchObject({ state: 'CLAIMED', instanceGuid: 'i-2' });
@@ -174,9 +174,9 @@ describe('crashed', () => {
     const running = { ...s().claimed('i-1'), state: 'RUNNING' } as const;
     await s().put(
       actualKey(web, 0, 'evacuating'),
-      encode(withPresence(running, 'EVACUATING', s().clock.now())),
+      encode('actual', withPresence(running, 'EVACUATING', s().clock.now())),
     );
-    await s().put(actualKey(web, 0), encode(s().claimed('i-2', other)));
+    await s().put(actualKey(web, 0), encode('actual', s().claimed('i-2', other)));
     expect(await s().ask('crashed', crashed('i-1'))).toBe('');
     expect(await s().actual('evacuating')).toBeUndefined();
     expect(await s().actual()).toMatchObject({ state: 'CLAIMED', instanceGuid: 'i-2' });
@@ -184,7 +184,7 @@ describe('crashed', () => {
 
   test('of one that was told to stop is the stop, not a crash', async () => {
     const move = retire(s().claimed(), { code: 'removed' }, s().clock.now());
-    await s().put(actualKey(web, 0), encode(move.ok ? move.next : s().claimed()));
+    await s().put(actualKey(web, 0), encode('actual', move.ok ? move.next : s().claimed()));
     expect(await s().ask('crashed', crashed())).toBe('');
     expect(await s().actual()).toBeUndefined();
     expect(s().events()).toEqual([]);
@@ -193,7 +193,7 @@ describe('crashed', () => {
 
 describe('stopped', () => {
   test('says when it had to be killed', async () => {
-    await s().put(actualKey(web, 0), encode(s().claimed()));
+    await s().put(actualKey(web, 0), encode('actual', s().claimed()));
     expect(await s().ask('stopped', { ...stopped(), killedAfterMs: 10_000 })).toBe('');
     expect(s().events()).toEqual([
       'instance.retired web/0: was killed: it had not ended 10 s after its stop signal',
@@ -201,7 +201,7 @@ describe('stopped', () => {
   });
 
   test('is not taken for done by a server whose copy does not know the record yet', async () => {
-    await s().put(actualKey(web, 0), encode(s().claimed()));
+    await s().put(actualKey(web, 0), encode('actual', s().claimed()));
     const old = createReplica({ bbs: s().bbs, clock: s().clock, log: silentLog });
     expect(await s().ask('stopped', stopped(), s().contextOf(cell, old))).toBe('');
     expect(await s().actual()).toBeUndefined();
@@ -211,7 +211,7 @@ describe('stopped', () => {
     const running = { ...s().claimed('i-1'), state: 'RUNNING' } as const;
     await s().put(
       actualKey(web, 0, 'evacuating'),
-      encode(withPresence(running, 'EVACUATING', s().clock.now())),
+      encode('actual', withPresence(running, 'EVACUATING', s().clock.now())),
     );
     expect(await s().ask('stopped', stopped('i-9'))).toBe('');
     expect(await s().actual('evacuating')).toBeDefined();
@@ -225,14 +225,14 @@ describe('stopped', () => {
       { code: 'removed' },
       s().clock.now(),
     );
-    await s().put(actualKey(web, 0), encode(move.ok ? move.next : s().claimed()));
+    await s().put(actualKey(web, 0), encode('actual', move.ok ? move.next : s().claimed()));
     expect(await s().ask('stopped', stopped())).toBe('');
     expect(await s().actual()).toMatchObject({ state: 'UNCLAIMED', home: cell, crashCount: 0 });
     expect(await s().actual()).not.toHaveProperty('retire');
   });
 
   test('[diego 108] deletes the record, and is fine when it has gone or is another', async () => {
-    await s().put(actualKey(web, 0), encode(s().claimed()));
+    await s().put(actualKey(web, 0), encode('actual', s().claimed()));
     expect(await s().ask('stopped', stopped('i-9'))).toBe('');
     expect(await s().actual()).toBeDefined();
     expect(await s().ask('stopped', stopped(), s().contextOf(other))).toBe('');

@@ -96,7 +96,10 @@ function decideEvacuatingStarted(
   if (!move.ok) return cannotStart(instanceName(params.guid, params.index), describe(record.value));
   if (!move.changed) return nothing;
   const compare = [{ key: record.key, revision: record.revision }];
-  return { kind: 'write', mutation: { compare, puts: [{ key: record.key, value: encode(move.next) }] } };
+  return {
+    kind: 'write',
+    mutation: { compare, puts: [{ key: record.key, value: encode('actual', move.next) }] },
+  };
 }
 
 const isUnreadable = ({ ordinary, suspect, evacuating }: Slots): boolean =>
@@ -118,7 +121,7 @@ function decideStarted(
   if (!move.ok) return cannotStart(name, describe(before));
   if (!move.changed && suspect === undefined) return nothing;
   const puts: Put[] = [];
-  if (move.changed) puts.push({ key: ordinary.key, value: encode(move.next) });
+  if (move.changed) puts.push({ key: ordinary.key, value: encode('actual', move.next) });
   if (before.state !== 'RUNNING') {
     puts.push(
       ...journalPuts(context, { type: 'instance.running', subject: name, message: runsWhere(move.next) }),
@@ -194,7 +197,7 @@ export function reportCrashed(context: CellContext, params: CellRequestParams<'c
     const message = params.reason;
     const cause = briefCause(params.crashCause);
     const event = { type: 'instance.crashed', subject: name, message, cause } as const;
-    const puts = [{ key: ordinary.key, value: encode(move.next) }, ...journalPuts(context, event)];
+    const puts = [{ key: ordinary.key, value: encode('actual', move.next) }, ...journalPuts(context, event)];
     const compare = [{ key: ordinary.key, revision: ordinary.revision }];
     return { kind: 'write', mutation: { compare, puts } };
   });
@@ -236,7 +239,7 @@ function removal(context: CellContext, subject: string, record: Versioned<Actual
   }
   // A sticky instance must go back to its volume, and only the record knows where that is. The same holds for what
   // has completed. If it is not wanted any more, the converger deletes the record.
-  const waiting = { key, value: encode(awaitingHome(value, context.clock.now())) };
+  const waiting = { key, value: encode('actual', awaitingHome(value, context.clock.now())) };
   return { kind: 'write', mutation: { compare, puts: [waiting, ...puts] } };
 }
 

@@ -47,7 +47,7 @@ export function createCellJournal({ commits, clock, rng, log, server }: CellJour
   let timer: Timer | undefined;
 
   function put(event: JournalEvent): Put {
-    return { key: eventKey(event.at, randomName(rng)), value: encode(event) };
+    return { key: eventKey(event.at, randomName(rng)), value: encode('event', event) };
   }
 
   async function sumUp(): Promise<void> {

@@ -51,9 +51,9 @@ describe('presence', () => {
       return (answer as { result: { leaseId: string; revision: number } }).result;
     };
     const cut = await register();
-    await s().put(serverKey('a'), encode(server));
+    await s().put(serverKey('a'), encode('server', server));
     expect(await s().ask('heartbeat', cut)).toBe('');
-    await s().put(serverKey('a'), encode({ ...server, knows: [rolloutRecords] }));
+    await s().put(serverKey('a'), encode('server', { ...server, knows: [rolloutRecords] }));
     expect(await s().ask('heartbeat', cut)).toBe('ResourceNotFound');
     expect(await s().ask('heartbeat', await register())).toBe('');
   });
@@ -110,7 +110,7 @@ describe('presence', () => {
 });
 
 test('a comparison that fails is tried again on fresh data, a lost answer is settled by asking again', async () => {
-  await s().put(actualKey(web, 0), encode(s().claimed()));
+  await s().put(actualKey(web, 0), encode('actual', s().claimed()));
   s().bbs.failNextCommit('after');
   expect(await s().ask('crashed', crashed())).toBe('Unavailable');
   expect(await s().actual()).toMatchObject({ state: 'UNCLAIMED', crashCount: 1 });

@@ -44,7 +44,10 @@ export async function recordConsole(
   const at = Math.min(params.at, context.clock.now());
   const line = { v: 1, at, type, subject, message, cellId, actor: by } as const;
   const unique = `${session}-${type.slice('console.'.length)}`;
-  await context.commits.commit({ compare: [], puts: [{ key: eventKey(at, unique), value: encode(line) }] });
+  await context.commits.commit({
+    compare: [],
+    puts: [{ key: eventKey(at, unique), value: encode('event', line) }],
+  });
 }
 
 type Handlers = {
@@ -168,7 +171,11 @@ async function register(context: CellContext, params: CellRequestParams<'registe
   const lives = params.leaseId !== undefined && (await extendLease(context, params.leaseId));
   const leaseId =
     lives && params.leaseId !== undefined ? params.leaseId : await context.bbs.grantLease(ttlMs, options);
-  const put = { key: presenceKey(context.cellId), value: encode({ ...presence, leaseId }), leaseId };
+  const put = {
+    key: presenceKey(context.cellId),
+    value: encode('presence', { ...presence, leaseId }),
+    leaseId,
+  };
   // It is written alone: if the lease has ended, the write fails, and so would all others with it.
   const [outcome] = await context.bbs.commit([{ compare: [], puts: [put] }], options);
   if (!outcome?.committed) throw new SkepError('Internal', 'the store refused a write without a condition');

@@ -25,7 +25,7 @@ describe('tasks', () => {
   const start = (attempt: string) => ({ guid: 't1', attempt });
 
   test('start once: the same attempt is told yes again, any other no', async () => {
-    await s().put(key, encode(pending()));
+    await s().put(key, encode('task', pending()));
     expect(await s().ask('startTask', start('a'))).toBe('');
     expect(await s().ask('startTask', start('a'))).toBe('');
     expect(await s().ask('startTask', start('b'))).toBe('InvalidStateTransition');
@@ -35,12 +35,12 @@ describe('tasks', () => {
   });
 
   test('of another cell are not started here', async () => {
-    await s().put(key, encode(pending(other)));
+    await s().put(key, encode('task', pending(other)));
     expect(await s().ask('startTask', start('a'))).toBe('RunningOnDifferentCell');
   });
 
   test('cancelled meanwhile: neither started from an old replica nor completed', async () => {
-    await s().put(key, encode(pending()));
+    await s().put(key, encode('task', pending()));
     await s().ask('startTask', start('a'));
     const old = createReplica({ bbs: s().bbs, clock: s().clock, log: silentLog });
     const frozen = new AbortController();
@@ -48,7 +48,7 @@ describe('tasks', () => {
     await s().clock.settle();
     frozen.abort();
     const move = failTask((await task()) ?? pending(), cancelReason, s().clock.now());
-    await s().put(key, encode(move.ok ? move.next : pending()));
+    await s().put(key, encode('task', move.ok ? move.next : pending()));
     expect(await s().ask('startTask', start('a'), s().contextOf(cell, old))).toBe('InvalidStateTransition');
     const done = { guid: 't1', failed: true, failureReason: 'x' };
     expect(await s().ask('completeTask', done, s().contextOf(other))).toBe('InvalidStateTransition');
@@ -56,7 +56,7 @@ describe('tasks', () => {
   });
 
   test('complete with their result, once', async () => {
-    await s().put(key, encode(pending()));
+    await s().put(key, encode('task', pending()));
     await s().ask('startTask', start('a'));
     const done = { guid: 't1', failed: false, exitCode: 0, result: 'out' };
     expect(await s().ask('completeTask', done, s().contextOf(other))).toBe('RunningOnDifferentCell');
@@ -67,7 +67,7 @@ describe('tasks', () => {
   });
 
   test('[diego 307] are rejected by the cell that has them, by the attempt it started', async () => {
-    await s().put(key, encode(pending()));
+    await s().put(key, encode('task', pending()));
     await s().ask('startTask', start('a'));
     const rejection = { guid: 't1', attempt: 'a', reason: 'no image' };
     expect(await s().ask('rejectTask', { ...rejection, attempt: 'b' })).toBe('RunningOnDifferentCell');

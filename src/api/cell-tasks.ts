@@ -110,7 +110,7 @@ function decide(
   if (!move.ok) return { kind: 'refuse', error: new SkepError(move.refusal, move.message) };
   if (!move.changed) return { kind: 'nothing' };
   const puts = [
-    { key: slot.key, value: encode(move.next) },
+    { key: slot.key, value: encode('task', move.next) },
     ...journalPuts(context, { type: event, subject: guid, message }),
   ];
   return { kind: 'write', mutation: { compare: [{ key: slot.key, revision: slot.revision }], puts } };

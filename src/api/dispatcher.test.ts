@@ -68,13 +68,16 @@ function claimed(index: number, instanceGuid = `i-${index}`): ActualLrp {
 }
 
 const desired = (instances = 1) =>
-  encode({ ...desireLrp(desiredLrpSpecSchema.parse({ guid: 'web', image: 'busybox' }), 1, 'e'), instances });
+  encode('desired', {
+    ...desireLrp(desiredLrpSpecSchema.parse({ guid: 'web', image: 'busybox' }), 1, 'e'),
+    instances,
+  });
 const guids = (message: Assignments | undefined) => message?.lrps.map((lrp) => lrp.actual.instanceGuid);
 
 test('a link begins with welcome and everything assigned, then hears differences', async () => {
   follow();
   await put(desiredKey(web), desired());
-  await put(actualKey(web, 0), encode(claimed(0)));
+  await put(actualKey(web, 0), encode('actual', claimed(0)));
   const link = dial();
   await clock.advance(50);
   expect(link.told[0]).toEqual({
@@ -89,7 +92,7 @@ test('a link begins with welcome and everything assigned, then hears differences
   expect(link.assignments()[0]).toMatchObject({ full: true, gone: [], tasks: [] });
   expect(guids(link.assignments()[0])).toEqual(['i-0']);
 
-  await put(actualKey(web, 1), encode(claimed(1)));
+  await put(actualKey(web, 1), encode('actual', claimed(1)));
   expect(guids(link.assignments()[1])).toEqual(['i-1']);
   expect(link.assignments()[1]).toMatchObject({ full: false, gone: [] });
 
@@ -101,7 +104,7 @@ test('a link begins with welcome and everything assigned, then hears differences
 test('a change of the instance count alone costs a cell nothing', async () => {
   follow();
   await put(desiredKey(web), desired());
-  await put(actualKey(web, 0), encode(claimed(0)));
+  await put(actualKey(web, 0), encode('actual', claimed(0)));
   const link = dial();
   await clock.advance(50);
   await put(desiredKey(web), desired(50));
@@ -110,7 +113,7 @@ test('a change of the instance count alone costs a cell nothing', async () => {
 
 test('before the first snapshot a cell is told nothing; then everything', async () => {
   await put(desiredKey(web), desired());
-  await put(actualKey(web, 0), encode(claimed(0)));
+  await put(actualKey(web, 0), encode('actual', claimed(0)));
   const link = dial();
   await clock.advance(50);
   expect(link.told).toEqual([]);
@@ -130,11 +133,11 @@ test('a server that cannot read the store sends its cells away, with the reason'
 test('a definition that becomes unreadable takes nothing away from the cell', async () => {
   follow();
   await put(desiredKey(web), desired());
-  await put(actualKey(web, 0), encode(claimed(0)));
+  await put(actualKey(web, 0), encode('actual', claimed(0)));
   const link = dial();
   await clock.advance(50);
   await put(desiredKey(web), '{broken');
-  await put(actualKey(web, 1), encode(claimed(1)));
+  await put(actualKey(web, 1), encode('actual', claimed(1)));
   await put(actualKey(web, 0), '{broken');
   await clock.advance(50);
   expect(link.assignments().flatMap((message) => message.gone)).toEqual([]);
@@ -146,7 +149,7 @@ test('a cell that reads slowly gets one difference, not a queue of them', async 
   const { left, right } = socketPair({ maxQueued: 1 });
   void dispatcher.serve(cell, left);
   await clock.advance(50);
-  for (let index = 0; index < 20; index++) await put(actualKey(web, index), encode(claimed(index)));
+  for (let index = 0; index < 20; index++) await put(actualKey(web, index), encode('actual', claimed(index)));
   const told: ServerMessage[] = [];
   void (async () => {
     for await (const data of right.messages) told.push(JSON.parse(String(data)) as ServerMessage);
@@ -233,10 +236,10 @@ test.each([
   async ({ waiting, afterMs }) => {
     follow();
     await put(desiredKey(web), desired());
-    await put(actualKey(web, 0), encode(claimed(0)));
+    await put(actualKey(web, 0), encode('actual', claimed(0)));
     const [link, busy] = [dial(), dial('cell-2' as CellId)];
     await clock.advance(50);
-    await put(actualKey(web, 0), encode({ ...claimed(0), state: 'RUNNING' }));
+    await put(actualKey(web, 0), encode('actual', { ...claimed(0), state: 'RUNNING' }));
     vi.spyOn(bbs, 'read').mockReturnValue(new Promise(() => undefined));
     for (let id = 0; id < waiting; id++) {
       const params = { guid: 'web', index: id, instanceGuid: 'other' };

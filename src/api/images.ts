@@ -5,6 +5,7 @@
 
 import { pause, untilAborted, withDeadline } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
+import { capabilities } from '../model/capabilities.ts';
 import type { CellPresence } from '../model/cell.ts';
 import { type Defined } from '../model/definition.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
@@ -64,7 +65,7 @@ export async function pinImage(
   const { images, clock } = context;
   if (isExact(image)) return undefined;
   const since = clock.monotonic();
-  const mayAsk = pull !== 'always' && pull !== 'never' && !hasOlderHost(state);
+  const mayAsk = pull !== 'always' && pull !== 'never' && !hasOlderHost(state, capabilities.definitions);
   // Ask the cells while the store answers. An election delays the store, and a dead host delays the cells.
   const asked = mayAsk ? images?.held(askable(context, state), image, signal) : undefined;
   // It fails only when the signal aborts, and a pushed image never waits for it.
@@ -132,7 +133,8 @@ export async function imageOutlook(
   signal: AbortSignal,
 ): Promise<ImageOutlook> {
   const { images } = context;
-  if (images === undefined || hasOlderHost(state)) return { warnings: [], deletes: [] };
+  if (images === undefined || hasOlderHost(state, capabilities.definitions))
+    return { warnings: [], deletes: [] };
   const isFree = after.imageDigest === undefined && !isExact(after.image);
   const [held, running] = await Promise.all([
     images.held(isFree ? askable(context, state) : [], after.image, signal),

@@ -1,6 +1,7 @@
 /** Refuses names and ports that an LRP cannot have. */
 
 import { SkepError } from '../base/core/errors.ts';
+import { capabilities } from '../model/capabilities.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
 import { chosenPorts, isChosen, whyReserved } from '../model/reserved-ports.ts';
 import { applicationZone, hasPorts, type ServiceSettings, serviceNames } from '../model/service.ts';
@@ -16,7 +17,8 @@ export type Reached = Pick<
 
 /** Throws when something speaks against the names or ports of an LRP. */
 export function refuseReached(state: ClusterState, lrp: Reached): void {
-  if ((lrp.service ?? lrp.expose) !== undefined) refuseOlderHosts(state, 'names and ports of services');
+  if ((lrp.service ?? lrp.expose) !== undefined)
+    refuseOlderHosts(state, capabilities.definitions, 'names and ports of services');
   refuseTwice(lrp);
   refuseContradiction(lrp);
   refuseRoutedPorts(state, lrp);

@@ -8,7 +8,7 @@ import { messageOf, SkepError } from '../base/core/errors.ts';
 import { randomName } from '../base/core/rng.ts';
 import type { EventType } from '../model/event.ts';
 import type { Mutation, Put, ReadResult, StoredRecord } from '../store/bbs.ts';
-import { decode, encode, type Noun } from '../store/core/codec.ts';
+import { decode, encodeAt, type Noun } from '../store/core/codec.ts';
 import { eventKey, type Key, leaderKey, turnKey } from '../store/core/keys.ts';
 import type { ClusterState } from '../store/core/state.ts';
 import { type ApiContext, type Call, replicaDeadlineMs } from './context.ts';
@@ -193,7 +193,7 @@ export function nounOf<K extends Key['kind']>(
 }
 
 export function put(key: string, noun: Noun, leaseId?: string): Put {
-  return { key, value: encode(noun), ...(leaseId === undefined ? {} : { leaseId }) };
+  return { key, value: encodeAt(key, noun), ...(leaseId === undefined ? {} : { leaseId }) };
 }
 
 /** A journal line. Write it together with the change that it describes. */

@@ -16,7 +16,7 @@ const desired = (): DesiredLrp | undefined => scene.api.replica.state.desired.ge
 /** What the brain writes. */
 async function fitting(...cells: string[]): Promise<void> {
   await vi.waitFor(() => expect(desired()).toBeDefined(), { timeout: 60_000, interval: 10 });
-  const value = encode(assignCells(desired() as DesiredLrp, cells as CellId[], Date.now()));
+  const value = encode('desired', assignCells(desired() as DesiredLrp, cells as CellId[], Date.now()));
   await scene.api.seed({ puts: [{ key: desiredKey(ship), value }] });
 }
 

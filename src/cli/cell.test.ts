@@ -78,7 +78,7 @@ test('after a restore, a cell that has not spoken is not ready, and its instance
     buildActual({ index, state: 'RUNNING', cellId, routable: true });
   await seed({ roster, desired: [buildDesired({ instances: 2 })], actual: [on('a', 0), on('h2', 1)] });
   const restored = { v: 1, from: 'backup', at, asOf: 1, revision: 1, keepUntil: at + 60_000 } as const;
-  await scene.api.seed({ puts: [{ key: restoredKey, value: encode(restored) }] });
+  await scene.api.seed({ puts: [{ key: restoredKey, value: encode('restored', restored) }] });
   expect((await skep(['cells'])).out).toMatch(/^h2 +not heard of +z .*since the restore, \ds ago/m);
   expect((await skep(['ps'])).out).toMatch(/^web +1\/2 +1 suspect/m);
   expect((await skep(['ps', 'web'])).out).toMatch(/^web\/1 +running \(suspect\) +h2/m);

@@ -88,8 +88,11 @@ test('a task is refused before its result is lost in a tmpfs', async () => {
 });
 
 test('an older release never gets to drop an option', async () => {
-  for (const record of [buildDesired({ readOnly: true }), buildTask({ gpus: 1 })])
-    expect(JSON.parse(encode(record))).toMatchObject({ v: 2 });
+  for (const text of [
+    encode('desired', buildDesired({ readOnly: true })),
+    encode('task', buildTask({ gpus: 1 })),
+  ])
+    expect(JSON.parse(text)).toMatchObject({ v: 2 });
   await scene.seed({ cells: [buildCell('old')] });
   for (const verb of ['run', 'task run'])
     expect((await skep(`${verb} web app -d --init`)).err).toContain('cell old runs an older release');

@@ -15,7 +15,7 @@ const web = 'web' as ProcessGuid;
 const desired = () => scene.api.replica.state.desired.get(web)?.value;
 const rollout = () => scene.api.replica.state.rollouts.get(web)?.value as Rollout;
 const end = (): Promise<void> => {
-  const value = encode(endRollout(rollout(), { done: 1, skipped: 0, of: 1 }, Date.now()));
+  const value = encode('rollout', endRollout(rollout(), { done: 1, skipped: 0, of: 1 }, Date.now()));
   return scene.api.seed({ puts: [{ key: rolloutKey(web), value }] });
 };
 
@@ -32,7 +32,7 @@ beforeEach(async () => {
   }
   const second = scene.api.replica.state.definitions.get(web)?.get(2)?.value as Definition;
   const failed = { ...second, failed: { at: 1, text: 'web/0 crashed: exit 3' } };
-  await scene.api.seed({ puts: [{ key: definitionKey(web, 2), value: encode(failed) }] });
+  await scene.api.seed({ puts: [{ key: definitionKey(web, 2), value: encode('definition', failed) }] });
 });
 
 test('history: what ran, what failed and why', async () => {

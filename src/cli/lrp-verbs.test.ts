@@ -40,7 +40,9 @@ describe('run and scale', () => {
     });
     expect(desired?.action).toMatchObject({ args: ['sleep', '9'] });
     const starting = buildActual({ state: 'CLAIMED', cellId: 'c-1' });
-    await scene.api.seed({ puts: [{ key: actualKey('web' as ProcessGuid, 0), value: encode(starting) }] });
+    await scene.api.seed({
+      puts: [{ key: actualKey('web' as ProcessGuid, 0), value: encode('actual', starting) }],
+    });
     await until(() => expect(run.err.text).toMatch(/web\/0 is starting on c-1/));
     await scene.api.seed({ puts: [runningPut('web', 0)] });
     await until(() => expect(run.err.text).toMatch(/web\/0 is running on c-1 at 10\.0\.0\.1:61001/));
@@ -93,7 +95,9 @@ describe('run and scale', () => {
       nearest: { cellId: 'c-1' as CellId, lacks: '1 GiB' },
     };
     const actual = buildActual({ guid: 'huge', placementError });
-    await scene.api.seed({ puts: [{ key: actualKey('huge' as ProcessGuid, 0), value: encode(actual) }] });
+    await scene.api.seed({
+      puts: [{ key: actualKey('huge' as ProcessGuid, 0), value: encode('actual', actual) }],
+    });
     expect(await run.code).toBe(5);
     expect(run.err.text).toMatch(/insufficient resources: memory; nearest: c-1 lacks 1 GiB/);
     expect(run.err.text).toMatch(/accepted it.*To take it back: skep rm huge/);
@@ -106,7 +110,7 @@ describe('run and scale', () => {
       expect(scene.api.replica.state.desired.get('web' as ProcessGuid)?.value.instances).toBe(2),
     );
     const placementError = { message: 'insufficient resources: memory', cells: 1, counts: { memory: 1 } };
-    const value = encode(buildActual({ guid: 'web', index: 1, placementError }));
+    const value = encode('actual', buildActual({ guid: 'web', index: 1, placementError }));
     await scene.api.seed({ puts: [{ key: actualKey('web' as ProcessGuid, 1), value }] });
     expect(await run.code).toBe(5);
     expect(run.err.text).toContain('To take it back: skep scale web 1');
@@ -127,7 +131,9 @@ describe('run and scale', () => {
         crashCount: 3,
         crashReason,
       });
-      await scene.api.seed({ puts: [{ key: actualKey('web' as ProcessGuid, 1), value: encode(crashed) }] });
+      await scene.api.seed({
+        puts: [{ key: actualKey('web' as ProcessGuid, 1), value: encode('actual', crashed) }],
+      });
       expect(await run.code).toBe(1);
       expect(run.err.text).toContain(`web/1 crashed 3 times: ${crashReason}`);
       expect(run.err.text.includes('skep task run')).toBe(isTask);
@@ -176,7 +182,9 @@ describe('stop and rm', () => {
   });
 
   test('stop of one instance retires it; an index out of range names those that are not', async () => {
-    await scene.api.seed({ puts: [{ key: presenceKey('c-1' as CellId), value: encode(buildCell('c-1')) }] });
+    await scene.api.seed({
+      puts: [{ key: presenceKey('c-1' as CellId), value: encode('presence', buildCell('c-1')) }],
+    });
     await seedLrp('web', 2);
     expect(await skep(['stop', 'web/1'])).toMatchObject({
       code: 0,
@@ -226,12 +234,15 @@ describe('stop and rm', () => {
     const on = (name: string, index: number) => {
       const instances = [{ guid: late, index, instanceGuid: `i${index}` as InstanceGuid }];
       const cellId = name as CellId;
-      return { key: straysKey(cellId), value: encode({ v: 1, cellId, epoch: at, instances, tasks: [] }) };
+      return {
+        key: straysKey(cellId),
+        value: encode('strays', { v: 1, cellId, epoch: at, instances, tasks: [] }),
+      };
     };
     const h4 = { zone: 'z', lostAt: at, awaitedSince: 0 };
     await scene.seed({ cells: ['h2'], roster: { v: 1, cells: { ['h4' as CellId]: h4 } } });
     await scene.api.seed({
-      puts: [{ key: restoredKey, value: encode(restored) }, on('h2', 0), on('h3', 1)],
+      puts: [{ key: restoredKey, value: encode('restored', restored) }, on('h2', 0), on('h3', 1)],
     });
     expect((await skep(['status'])).out).toMatch(
       /^NOTE +restored at \d\d:\d\d UTC; unknown containers still running: 1 \(late\/0\); skep rm late ends them$/m,

@@ -92,7 +92,7 @@ describe('usage', () => {
     await seedLrp('web', 1);
     expect(await skep(['--no-headers', '-o', 'name', 'ps'])).toEqual({ code: 0, out: 'web\n', err: '' });
     await scene.api.seed({
-      puts: [{ key: taskKey('t' as TaskGuid), value: encode(buildTask({ guid: 't' })) }],
+      puts: [{ key: taskKey('t' as TaskGuid), value: encode('task', buildTask({ guid: 't' })) }],
     });
     expect(await skep(['-o', 'name', 'task', 'ls'])).toMatchObject({ code: 0, out: 't\n' });
   });
@@ -122,7 +122,9 @@ describe('ps', () => {
       crashCount: 3,
       crashReason: 'Exited \u001b[2J 17',
     });
-    await scene.api.seed({ puts: [{ key: actualKey('web' as ProcessGuid, 1), value: encode(crashed) }] });
+    await scene.api.seed({
+      puts: [{ key: actualKey('web' as ProcessGuid, 1), value: encode('actual', crashed) }],
+    });
     const list = await skep(['ps']);
     expect(list.out).toMatch(/^NAME +READY +STATE/);
     expect(list.out).toMatch(/^web +1\/2 +1 crashed +busybox:latest/m);
@@ -177,7 +179,10 @@ describe('ps', () => {
 describe('the cluster', () => {
   test('cells, status, events, why and version', async () => {
     await seedLrp('web', 1);
-    const value = encode(buildCell('c-1', { engine: { ok: false, name: 'docker', reason: 'no socket' } }));
+    const value = encode(
+      'presence',
+      buildCell('c-1', { engine: { ok: false, name: 'docker', reason: 'no socket' } }),
+    );
     await scene.api.seed({ puts: [{ key: presenceKey('c-1' as CellId), value }] });
     await scene.api.seed({ puts: [{ key: desiredKey('bad' as ProcessGuid), value: '{' }] });
     await skep(['scale', 'web', '2', '-d']);

@@ -53,7 +53,9 @@ test('an instance that does not exist is not found, as by every other command', 
 test('ps -w NAME/INDEX shows that instance only', async () => {
   await seedLrp('web');
   const other = buildActual({ guid: 'web', index: 1, state: 'CLAIMED', cellId: 'c-1' });
-  await scene.api.seed({ puts: [{ key: actualKey('web' as ProcessGuid, 1), value: encode(other) }] });
+  await scene.api.seed({
+    puts: [{ key: actualKey('web' as ProcessGuid, 1), value: encode('actual', other) }],
+  });
   const run = runCli(['ps', '-w', 'web/1'], { server: scene.api.socketPath });
   await expect.poll(() => run.out.text, { timeout: 5_000 }).toContain('web/1');
   run.signal('SIGINT');
@@ -91,7 +93,10 @@ test('of three hundred instances the progress tells how many are how, not each',
     .toBe(300);
   const put = (index: number, state: 'CLAIMED' | 'RUNNING') => ({
     key: actualKey('web' as ProcessGuid, index),
-    value: encode(buildActual({ guid: 'web', index, state, cellId: 'c-1', routable: state === 'RUNNING' })),
+    value: encode(
+      'actual',
+      buildActual({ guid: 'web', index, state, cellId: 'c-1', routable: state === 'RUNNING' }),
+    ),
   });
   const indexes = Array.from({ length: 300 }, (_, index) => index);
   await scene.api.seed({ puts: indexes.map((index) => put(index, 'CLAIMED')) });

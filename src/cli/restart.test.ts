@@ -18,7 +18,7 @@ async function begun(guid = 'web'): Promise<Rollout> {
 }
 
 const put = (value: Rollout): Promise<void> =>
-  scene.api.seed({ puts: [{ key: rolloutKey(value.guid), value: encode(value) }] });
+  scene.api.seed({ puts: [{ key: rolloutKey(value.guid), value: encode('rollout', value) }] });
 
 const end = (value: Rollout, done: number, of: number, problem?: RolloutProblem): Promise<void> =>
   put(endRollout(value, { done, skipped: 0, of }, Date.now(), problem));

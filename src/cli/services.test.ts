@@ -39,7 +39,7 @@ test('each flag sets its field', async () => {
 test('--app makes the application, and leaves one alone that another system keeps up to date', async () => {
   const name = 'cf';
   await scene.api.seed({
-    puts: [{ key: domainKey(name), value: encode({ v: 1, name, ttlSeconds: 60, updatedAt: 1 }) }],
+    puts: [{ key: domainKey(name), value: encode('domain', { v: 1, name, ttlSeconds: 60, updatedAt: 1 }) }],
   });
   await run('--app', 'shop');
   expect(desired()).toMatchObject({ domain: 'shop' });

@@ -172,7 +172,9 @@ describe('streams', () => {
   test('exec into what does not run is refused with its state and reason', async () => {
     const crashed = buildActual({ state: 'CRASHED', crashCount: 3, crashReason: 'Exited with status 17' });
     await seedLrp('web', 0);
-    await scene.api.seed({ puts: [{ key: actualKey('web' as ProcessGuid, 0), value: encode(crashed) }] });
+    await scene.api.seed({
+      puts: [{ key: actualKey('web' as ProcessGuid, 0), value: encode('actual', crashed) }],
+    });
     const { code, err } = await skep(['exec', 'web/0', '--', 'true']);
     expect(code).toBe(4);
     expect(err).toMatch(/does not run now: it crashed[\s\S]*17/);

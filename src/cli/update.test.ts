@@ -28,7 +28,7 @@ async function begun(): Promise<Update> {
 }
 
 const put = (value: Rollout): Promise<void> =>
-  scene.api.seed({ puts: [{ key: rolloutKey(web), value: encode(value) }] });
+  scene.api.seed({ puts: [{ key: rolloutKey(web), value: encode('rollout', value) }] });
 const end = (value: Rollout, done = 2, problem?: RolloutChange['back']): Promise<void> =>
   put(endRollout(value, { done, skipped: 0, of: 2 }, Date.now(), problem?.problem));
 

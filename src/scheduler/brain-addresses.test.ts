@@ -18,7 +18,7 @@ test('a service has an address soon after it was created, until its last instanc
   const record = b.state.services.get(web);
   expect(record?.value.address).toMatch(/^198\.19\./);
   await runAll(b);
-  await b.change(desiredKey(web), encode(removeLrp(lrp, b.clock.now())));
+  await b.change(desiredKey(web), encode('desired', removeLrp(lrp, b.clock.now())));
   await b.clock.advance(soonMs);
   expect(ordinary(b.state)?.retire).toBeDefined();
   expect(b.state.services.get(web)).toEqual(record);
@@ -33,7 +33,7 @@ test('an LRP without an address is named once, and gets one when others go', asy
   const guid = 'greedy' as ProcessGuid;
   await b.put({ desired: [buildDesired({ guid, instances: 0, service: { nameInstances: true } })] });
   const taken = { v: 1 as const, guid, address: '198.19.1.0', instances };
-  await b.change(serviceKey(guid), encode(taken));
+  await b.change(serviceKey(guid), encode('service', taken));
   await b.put({ desired: [buildDesired({ instances: 0, ports: [80] })] });
   await b.lead();
   await b.clock.advance(120_000);

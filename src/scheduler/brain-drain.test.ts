@@ -33,7 +33,12 @@ async function playCells({ bbs, state, clock }: BrainBench): Promise<void> {
         if (record?.value.retire !== undefined) {
           await bbs.commit([{ compare: [], puts: [], deletes: [record.key] }], { signal });
         } else if (record?.value.state === 'CLAIMED') {
-          const value = encode({ ...record.value, state: 'RUNNING', routable: true, since: clock.now() });
+          const value = encode('actual', {
+            ...record.value,
+            state: 'RUNNING',
+            routable: true,
+            since: clock.now(),
+          });
           await bbs.commit([{ compare: [], puts: [{ key: record.key, value }] }], { signal });
         }
       }

@@ -64,7 +64,7 @@ async function playCells(b: BrainBench): Promise<void> {
       const isGone = retire !== undefined && !waits;
       const write = isGone
         ? { puts: [], deletes: [record.key] }
-        : { puts: [{ key: record.key, value: encode(next) }] };
+        : { puts: [{ key: record.key, value: encode('actual', next) }] };
       await bbs.commit([{ compare: [], ...write }], { signal: forever });
     }
   }
@@ -137,7 +137,7 @@ describe('one instance on every cell', () => {
     await lose(b, 'b');
     await settle(b);
     const { ['b' as CellId]: _gone, ...known } = b.state.roster?.value.cells ?? {};
-    await b.change(rosterKey, encode({ v: 1, cells: known }));
+    await b.change(rosterKey, encode('roster', { v: 1, cells: known }));
     await b.clock.advance(soonMs);
     expect(picture(b)).toEqual(['a: RUNNING', 'c: RUNNING']);
     expect(lrpOf(b)).toMatchObject({ instances: 2, cells: ['a', null, 'c'] });
@@ -206,7 +206,7 @@ describe('one instance on every cell', () => {
     const [running] = recordsOf(b);
     expect([picture(b), picture(b, web.guid)]).toEqual([['a: RUNNING'], ['-: UNCLAIMED']]);
     const retire = { reason: 'somebody asked to stop it', since: b.clock.now() };
-    await b.change(actualKey(shipper, 0), encode({ ...(running as ActualLrp), retire }));
+    await b.change(actualKey(shipper, 0), encode('actual', { ...(running as ActualLrp), retire }));
     await settle(b);
     expect([picture(b), picture(b, web.guid)]).toEqual([['a: RUNNING'], ['-: UNCLAIMED']]);
     expect(recordsOf(b)[0]?.instanceGuid).not.toBe(running?.instanceGuid);
@@ -234,11 +234,14 @@ describe('an update of it', () => {
     const change = { from: 1, to: 2, steadyMs: 1_000, watchMs: 1_000, stopFirst: false };
     const asked = { kind: 'update', by: 'ann', at: b.clock.now(), atOnce: 1, timeoutMs: 300_000 } as const;
     for (const lrp of [before, next]) {
-      await b.change(definitionKey(shipper, lrp.generation), encode(inlineDefinition(lrp, 'ann')));
+      await b.change(
+        definitionKey(shipper, lrp.generation),
+        encode('definition', inlineDefinition(lrp, 'ann')),
+      );
     }
-    await b.change(desiredKey(shipper), encode(next));
+    await b.change(desiredKey(shipper), encode('desired', next));
     const rollout = { v: 1, guid: shipper, id: 'r', turns: [], change, ...asked } as const;
-    await b.change(rolloutKey(shipper), encode(rollout));
+    await b.change(rolloutKey(shipper), JSON.stringify(rollout));
   };
 
   test('stops the old instance first, cell by cell, and waits for no cell that is away', async () => {

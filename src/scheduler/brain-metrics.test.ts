@@ -63,7 +63,7 @@ test('a write of a leader that is none any more is counted, and the brain leads 
   const { bench, lines } = await counted({ cells: ['a'] });
   const { ended } = await bench.lead();
   await bench.clock.advance(soonMs);
-  await bench.change(leaderKey, encode({ v: 1, server: 'server-b', raftTerm: 99, since: builtAt }));
+  await bench.change(leaderKey, encode('leader', { v: 1, server: 'server-b', raftTerm: 99, since: builtAt }));
   await bench.put({ desired: [buildDesired()] });
   await bench.clock.advance(soonMs);
   await ended;

@@ -44,7 +44,7 @@ describe('a term', () => {
     const b = await brainBench(onTestFinished, { cells: ['a'] });
     const { ended } = await b.lead();
     await b.clock.advance(soonMs);
-    await b.change(leaderKey, encode({ v: 1, server: 'server-b', raftTerm: 99, since: builtAt }));
+    await b.change(leaderKey, encode('leader', { v: 1, server: 'server-b', raftTerm: 99, since: builtAt }));
     await b.put({ desired: [buildDesired()] });
     await b.clock.advance(soonMs);
     await ended;
@@ -133,7 +133,7 @@ describe('time', () => {
 describe('the journal', () => {
   test('is cut to its bound in a sweep', async () => {
     const b = await brainBench(onTestFinished, { cells: ['a'] });
-    const line = encode({ v: 1, type: 'lrp.changed', at: builtAt, subject: 'web', message: 'x' });
+    const line = encode('event', { v: 1, type: 'lrp.changed', at: builtAt, subject: 'web', message: 'x' });
     const count = defaults.eventJournalMax + 500;
     const puts = Array.from({ length: count }, (_, i) => ({
       compare: [],

@@ -4,7 +4,7 @@ import { crowd } from '../../test/kit/plan-world.ts';
 import { type VirtualClock, virtualClock } from '../../test/kit/virtual-clock.ts';
 import { seededRng } from '../base/core/rng.ts';
 import type { CellId } from '../model/ids.ts';
-import { encode } from '../store/core/codec.ts';
+import { encodeAt } from '../store/core/codec.ts';
 import type { MutableState } from '../store/core/fold.ts';
 import { plan, planSteps, type WhatIf } from './core/plan.ts';
 import { createPlanner } from './planner.ts';
@@ -42,7 +42,7 @@ function become(state: MutableState, other: MutableState): void {
   const records = [...other.cells.values(), ...other.desired.values(), ...actual];
   state.replace({
     revision: state.revision + 1,
-    records: records.map(({ key, value, revision }) => ({ key, value: encode(value), revision })),
+    records: records.map(({ key, value, revision }) => ({ key, value: encodeAt(key, value), revision })),
   });
 }
 

@@ -7,7 +7,7 @@ import { seededRng } from '../base/core/rng.ts';
 import { silentLog } from '../base/log.ts';
 import { defaultBrainSettings } from '../model/cell-spec.ts';
 import { emptyQuorum } from '../model/quorum.ts';
-import { encode, type Noun } from '../store/core/codec.ts';
+import { encode, encodeAt, type Noun } from '../store/core/codec.ts';
 import { leaderKey, presenceKey, quorumKey, revokedKey, serverKey, settingsKey } from '../store/core/keys.ts';
 import { createReplica } from '../store/follow-replica.ts';
 import { type MemoryBbs, memoryBbs } from '../store/memory/memory-bbs.ts';
@@ -45,7 +45,7 @@ async function bench(...servers: string[]): Promise<Bench> {
   const members = fakeMembers(...servers);
   const ordered: string[] = [];
   const put = async (key: string, noun: Noun): Promise<void> => {
-    await bbs.commit([{ compare: [], puts: [{ key, value: encode(noun) }] }], { signal: forever });
+    await bbs.commit([{ compare: [], puts: [{ key, value: encodeAt(key, noun) }] }], { signal: forever });
     await clock.settle();
   };
   const rng = seededRng(3);
@@ -161,7 +161,7 @@ function revoking(it: Bench): ServerCertificates {
       } as const;
       return {
         compare: [{ key: `/host/${server}`, revision: host?.revision ?? 0 }],
-        puts: [{ key: revokedAt, value: encode(revocation) }],
+        puts: [{ key: revokedAt, value: encode('revoked', revocation) }],
         serials: ['S3'],
       };
     },

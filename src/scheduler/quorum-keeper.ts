@@ -143,7 +143,11 @@ class Keeper {
   async #keep(state: ClusterState, planned: Quorum, now: Millis): Promise<boolean> {
     const before = state.quorum;
     // The schema puts the fields into the order in which they are read back.
-    if (before !== undefined && encode(before.value) === encode(quorumSchema.parse(planned))) return true;
+    if (
+      before !== undefined &&
+      encode('quorum', before.value) === encode('quorum', quorumSchema.parse(planned))
+    )
+      return true;
     const begun =
       planned.change !== undefined && before?.value.change === undefined ? planned.change : undefined;
     const puts = begun === undefined ? [] : [this.#begun(begun, now)];
@@ -162,7 +166,7 @@ class Keeper {
   #line(type: EventType, subject: string, message: string, at: Millis, actor?: string): Put {
     const who = actor === undefined || actor === automatic ? {} : { actor };
     const event = { v: 1, type, at, subject, message, ...who } as const;
-    return { key: eventKey(at, randomName(this.#options.rng)), value: encode(event) };
+    return { key: eventKey(at, randomName(this.#options.rng)), value: encode('event', event) };
   }
 
   /** False, without a write, when a compared record has changed. */
@@ -171,7 +175,7 @@ class Keeper {
     const { fence, signal } = this.#term;
     const mutation = {
       compare: [{ key: quorumKey, revision }, ...(more.compare ?? [])],
-      puts: [{ key: quorumKey, value: encode(record) }, ...(more.puts ?? [])],
+      puts: [{ key: quorumKey, value: encode('quorum', record) }, ...(more.puts ?? [])],
       deletes: more.deletes ?? [],
     };
     const [outcome] = await bbs.commit([mutation], { fence, signal });

@@ -25,7 +25,10 @@ test('what was noted of a restore goes once nothing is kept because of it', asyn
   const at = clock.now();
   const restored = { v: 1, from: 'backup', at, asOf: 1, revision: 1, keepUntil: at + 10 } as const;
   const end = { v: 1, guid: 'web' as ProcessGuid, at } as const;
-  const raw = { [restoredKey]: encode(restored), [strayEndKey(end.guid)]: encode(end) };
+  const raw = {
+    [restoredKey]: encode('restored', restored),
+    [strayEndKey(end.guid)]: encode('strayEnd', end),
+  };
   const puts = Object.entries(raw).map(([key, value]) => ({ key, value }));
   await bbs.commit([{ compare: [], puts }], { signal });
   const left = async () => (await bbs.list(strayPrefix, { signal })).records.length;

@@ -130,7 +130,7 @@ export class TermWriter {
     // The count keeps lines of the same moment in order.
     const order = String(this.#lineCount % 1_000_000).padStart(6, '0');
     const key = eventKey(event.at, `${order}${randomName(this.#options.rng, 6)}`);
-    this.#lines.push({ key, value: encode(event) });
+    this.#lines.push({ key, value: encode('event', event) });
   }
 
   /** Deletes lines that are older than the newest ones that the journal keeps. */
@@ -153,7 +153,7 @@ export class TermWriter {
     const key = domainKey(defaultDomain);
     if (state.domains.has(defaultDomain) || state.corrupt.has(key)) return;
     const updatedAt = this.#options.clock.now();
-    const value = encode({ v: 1, name: defaultDomain, ttlSeconds: 0, updatedAt });
+    const value = encode('domain', { v: 1, name: defaultDomain, ttlSeconds: 0, updatedAt });
     await this.commit([key], () => ({ compare: [{ key, revision: 0 }], puts: [{ key, value }] }));
   }
 

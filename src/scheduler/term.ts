@@ -216,7 +216,7 @@ export class Term {
     if (wanted === undefined) return;
     const committed = await this.#writer.commit([wanted], (value) => ({
       compare: [{ key: rebalanceKey, revision: 0 }],
-      puts: [{ key: rebalanceKey, value: encode(value) }],
+      puts: [{ key: rebalanceKey, value: encode('rebalance', value) }],
     }));
     if (committed.length === 0) return;
     const message = `starts a rebalance by itself: ${wanted.asked} moves`;
@@ -268,7 +268,7 @@ export class Term {
     const paused = pausedCells(before?.value);
     const committed = await this.#writer.commit([after], (value) => ({
       compare: [{ key: rosterKey, revision: before?.revision ?? 0 }],
-      puts: [{ key: rosterKey, value: encode(value) }],
+      puts: [{ key: rosterKey, value: encode('roster', value) }],
     }));
     if (committed.length === 0) return;
     this.#writer.note(stormEvents(before?.value, after, now));

@@ -44,7 +44,7 @@ export function startBackups(
     },
     async note(event, options) {
       const key = eventKey(event.at, randomName(rng));
-      await store.bbs.commit([{ compare: [], puts: [{ key, value: encode(event) }] }], options);
+      await store.bbs.commit([{ compare: [], puts: [{ key, value: encode('event', event) }] }], options);
     },
   });
   metrics.read('skep_backup_newest_timestamp_seconds', async () => {

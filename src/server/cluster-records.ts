@@ -4,10 +4,8 @@ import { backoffMs } from '../base/core/backoff.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import { randomName } from '../base/core/rng.ts';
 import { withPort } from '../model/address.ts';
+import { wordsOf } from '../model/capabilities.ts';
 import type { JournalEvent } from '../model/event.ts';
-import { rolloutRecords } from '../model/rollout.ts';
-import { keptFailures } from '../model/task.ts';
-import { volumeRecords } from '../model/volume.ts';
 import type { Bbs } from '../store/bbs.ts';
 import { decode, encode } from '../store/core/codec.ts';
 import { eventKey, root, serverKey } from '../store/core/keys.ts';
@@ -51,7 +49,7 @@ export function announceServer(
   return persist(context, signal, async () => {
     const now = clock.now();
     const apiAddress = withPort(config.address, config.ports.api);
-    const knows = [rolloutRecords, keptFailures, volumeRecords];
+    const knows = wordsOf('servers');
     const [stored] = (await bbs.read([key], { signal })).records;
     const before = stored && decode('server', stored.value);
     const record = {
@@ -65,11 +63,11 @@ export function announceServer(
       recipient: before?.ok ? before.value.recipient : undefined,
     } as const;
     const revision = stored?.revision ?? 0;
-    const puts = [{ key, value: encode(record) }];
+    const puts = [{ key, value: encode('server', record) }];
     if (revision === 0) {
       const message = `server ${config.name} joined, its API answers at ${apiAddress}`;
       const event: JournalEvent = { v: 1, type: 'server.joined', at: now, subject: config.name, message };
-      puts.push({ key: eventKey(now, randomName(rng)), value: encode(event) });
+      puts.push({ key: eventKey(now, randomName(rng)), value: encode('event', event) });
     }
     const [outcome] = await bbs.commit([{ compare: [{ key, revision }], puts }], { signal });
     if (!outcome?.committed) throw new SkepError('ResourceConflict', `${key} changed while it was written`);

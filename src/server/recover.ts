@@ -74,7 +74,7 @@ async function settle(
   const { puts, deletes, dropped } = recoveryPlan(records, { server: name, revision, at });
   const message = `made the only server after the majority was lost; the state is of revision ${revision}`;
   const event = { v: 1, type: 'backup.restored', at, subject: name, message } as const;
-  const noted = { key: eventKey(at, randomName(systemRng)), value: encode(event) };
+  const noted = { key: eventKey(at, randomName(systemRng)), value: encode('event', event) };
   const mutations = [...puts, noted].map((put) => ({ compare: [], puts: [put] }));
   // The deletes come last, so that the command can be repeated if it is interrupted.
   await bbs.commit([...mutations, { compare: [], puts: [], deletes }], { signal });

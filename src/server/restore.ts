@@ -110,7 +110,7 @@ async function note(
   const message = `the state of ${new Date(header.at).toISOString()} (revision ${header.revision}) was restored from ${basename(backup.path)}`;
   const event = { v: 1, type: 'backup.restored', at: restored.at, subject: server, message } as const;
   const key = eventKey(restored.at, randomName(systemRng));
-  await bbs.commit([{ compare: [], puts: [{ key, value: encode(event) }] }], { signal });
+  await bbs.commit([{ compare: [], puts: [{ key, value: encode('event', event) }] }], { signal });
 }
 
 /** Renames two folders. If it is interrupted in between, there is no store, and the command can be repeated. */

@@ -42,7 +42,10 @@ function world() {
   /** Knows only what is on its disk, as after a restart. */
   const start = (server: string) => new ServerVault({ bbs, server, dataDir: dataDir(server) });
   const announce = (server: string) =>
-    put(serverKey(server), encode({ v: 1, server, apiAddress: '', memberId: '', version: '', startedAt: 0 }));
+    put(
+      serverKey(server),
+      encode('server', { v: 1, server, apiAddress: '', memberId: '', version: '', startedAt: 0 }),
+    );
   return {
     bbs,
     clock,
@@ -69,7 +72,10 @@ function world() {
     open: async (server: string, key = place) => start(server).open(key, await stored(key), call),
     doctor: async (server: string) => (await start(server).checks(call))[0],
     async trust(epoch: number, phase: TrustPhase) {
-      await put(trustKey, encode({ v: 1, epoch, phase, isBack: false, startedAt: 0, startedBy: '', at: 0 }));
+      await put(
+        trustKey,
+        encode('trust', { v: 1, epoch, phase, isBack: false, startedAt: 0, startedBy: '', at: 0 }),
+      );
       await clock.advance(1_000);
     },
     backup: async () => ({

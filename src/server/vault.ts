@@ -152,7 +152,7 @@ export class ServerVault implements Vault, BackupLock {
       const { value } = decoded;
       if (value.server !== server) servers.set(value.server, value.recipient);
       else if (!isDeepStrictEqual(value.recipient, own))
-        puts.push({ key, value: encode({ ...value, recipient: own }) });
+        puts.push({ key, value: encode('server', { ...value, recipient: own }) });
     }
     return { servers, puts, compare: records.map(({ key, revision }) => ({ key, revision })) };
   }

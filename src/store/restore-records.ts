@@ -66,7 +66,10 @@ export async function restoreRecords(options: RestoreOptions): Promise<RestoredR
     if (waiting.length >= portionRecords) await flush();
   }
   await flush();
-  const own = [...old.heritage(server, restored.at), { key: restoredKey, value: encode(restored) }];
+  const own = [
+    ...old.heritage(server, restored.at),
+    { key: restoredKey, value: encode('restored', restored) },
+  ];
   await commitAll(bbs, own, signal);
   await proveCount(bbs.pages, written + own.length, signal);
   return { records: written + renewed, leftOut, servers: old.servers };

@@ -88,13 +88,16 @@ function records(): [key: string, value: string][] {
     run(2, { placementError: refusal }),
   ];
   return [
-    [desiredKey('web' as never), encode(poison(desired, desiredLrpSchema))],
-    ...actual.map((one): [string, string] => [actualKey(one.guid, one.index), encode(one)]),
-    [taskKey('job' as never), encode(poison(task, taskSchema))],
-    ...['c-1', 'c-2'].map((id): [string, string] => [presenceKey(id as CellId), encode(cell(id))]),
-    [cellSpecKey('c-2' as CellId), encode(poison(buildDrained('c-2'), cellSpecSchema))],
-    [serverKey('host-a'), encode(poison(server, serverSchema))],
-    [leaderKey, encode(poison({ v: 1, server: 'host-a', raftTerm: 1, since: 1 }, leaderSchema))],
+    [desiredKey('web' as never), encode('desired', poison(desired, desiredLrpSchema))],
+    ...actual.map((one): [string, string] => [actualKey(one.guid, one.index), encode('actual', one)]),
+    [taskKey('job' as never), encode('task', poison(task, taskSchema))],
+    ...['c-1', 'c-2'].map((id): [string, string] => [
+      presenceKey(id as CellId),
+      encode('presence', cell(id)),
+    ]),
+    [cellSpecKey('c-2' as CellId), encode('cellSpec', poison(buildDrained('c-2'), cellSpecSchema))],
+    [serverKey('host-a'), encode('server', poison(server, serverSchema))],
+    [leaderKey, encode('leader', poison({ v: 1, server: 'host-a', raftTerm: 1, since: 1 }, leaderSchema))],
     ...eventTypes.map((type, i): [string, string] => {
       const event = {
         v: 1,
@@ -105,7 +108,7 @@ function records(): [key: string, value: string][] {
         actor: 'alice',
         cellId: 'c-1',
       };
-      return [eventKey(event.at, `e${i}`), encode(poison(event as never, journalEventSchema))];
+      return [eventKey(event.at, `e${i}`), encode('event', poison(event as never, journalEventSchema))];
     }),
     ['/skep/v1/desired/bad', `{"v":1,"guid":${JSON.stringify(trick)}}`],
   ];

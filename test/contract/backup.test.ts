@@ -55,8 +55,8 @@ test('a store that goes on is backed up at one revision, and restored as it was 
   await from.commit(
     [
       ...cluster.map(({ key, value }) => put(key, value, presence(key))),
-      put(leaderKey, encode({ v: 1, server: 'host-a', raftTerm: 1, since: 1 }), true),
-      put(domainKey('cf'), encode({ v: 1, name: 'cf', ttlSeconds: 60, updatedAt: 1 }), true),
+      put(leaderKey, encode('leader', { v: 1, server: 'host-a', raftTerm: 1, since: 1 }), true),
+      put(domainKey('cf'), encode('domain', { v: 1, name: 'cf', ttlSeconds: 60, updatedAt: 1 }), true),
       put(`${root}cluster`, 'skep-abc'),
     ],
     { signal },

@@ -98,7 +98,7 @@ export function electionContract(name: string, makeWorld: () => Promise<Election
       const leader: Leader = { v: 1, server: 'usurper', raftTerm: 99, since: 0 };
       const standing = await record();
       const compare = [{ key: leaderKey, revision: standing?.revision ?? 0 }];
-      const puts = [{ key: leaderKey, value: encode(leader) }];
+      const puts = [{ key: leaderKey, value: encode('leader', leader) }];
       await world.untilSettled(world.bbs.commit([{ compare, puts }], { signal: forever }));
     }
 

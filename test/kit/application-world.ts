@@ -140,7 +140,7 @@ export class ApplicationWorld {
   async setCell(cellId: string, isPresent: boolean): Promise<void> {
     const key = presenceKey(cellId as CellId);
     const change = isPresent
-      ? { puts: [{ key, value: encode(knowingCell(cellId)) }] }
+      ? { puts: [{ key, value: encode('presence', knowingCell(cellId)) }] }
       : { puts: [], deletes: [key] };
     await this.server.bbs.commit([{ compare: [], ...change }], { signal: this.server.life.signal });
     await this.server.clock.settle();
@@ -153,7 +153,10 @@ export class ApplicationWorld {
     this.#term = new AbortController();
     const signal = AbortSignal.any([life.signal, this.#term.signal]);
     const raftTerm = bbs.store.revision + 1;
-    await this.server.put(leaderKey, encode({ v: 1, server: 'host-a', raftTerm, since: clock.now() }));
+    await this.server.put(
+      leaderKey,
+      encode('leader', { v: 1, server: 'host-a', raftTerm, since: clock.now() }),
+    );
     await clock.settle();
     const brain = createBrain({
       bbs,

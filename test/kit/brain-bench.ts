@@ -88,7 +88,7 @@ export async function brainBench(
     },
     async lead() {
       const raftTerm = bbs.store.revision + 1;
-      const value = encode({ v: 1, server: 'server-a', raftTerm, since: clock.now() });
+      const value = encode('leader', { v: 1, server: 'server-a', raftTerm, since: clock.now() });
       const [outcome] = await bbs.commit([{ compare: [], puts: [{ key: leaderKey, value }] }], {
         signal: forever,
       });
@@ -124,7 +124,7 @@ export async function runAll({ bbs, state, clock }: BrainBench): Promise<void> {
   for (const indexes of state.actual.values()) {
     for (const { ordinary: record } of indexes.values()) {
       if (record?.value.state !== 'CLAIMED') continue;
-      const value = encode({ ...record.value, state: 'RUNNING', since: clock.now() });
+      const value = encode('actual', { ...record.value, state: 'RUNNING', since: clock.now() });
       await bbs.commit([{ compare: [], puts: [{ key: record.key, value }] }], { signal: forever });
     }
   }

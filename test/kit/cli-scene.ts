@@ -82,5 +82,5 @@ function buildRunning(guid: string, index: number, change: object = {}) {
 /** The write that makes an instance run, or changes one that does. */
 export function runningPut(guid: string, index: number, change: object = {}) {
   const key = actualKey(guid as ProcessGuid, index);
-  return { key, value: encode(buildRunning(guid, index, change)) };
+  return { key, value: encode('actual', buildRunning(guid, index, change)) };
 }

@@ -19,7 +19,7 @@ import type { CellId, ProcessGuid } from '../../src/model/ids.ts';
 import type { Volume } from '../../src/model/volume.ts';
 import { volumeIdOf } from '../../src/model/volume-use.ts';
 import { createExplainer } from '../../src/scheduler/planner.ts';
-import { encode, type Noun } from '../../src/store/core/codec.ts';
+import { encodeAt, type Noun } from '../../src/store/core/codec.ts';
 import { actualKey, desiredKey, leaderKey, presenceKey, volumeKey } from '../../src/store/core/keys.ts';
 import { volumeOf } from '../../src/store/core/volumes.ts';
 import { startApiServer } from './api-server.ts';
@@ -96,7 +96,7 @@ export async function copyWorld(lrp: Partial<Omit<DesiredLrp, 'guid'>> = {}) {
   const cell = (name: string) => copyCell(name, () => runsOn() === name, signal);
   const cells = { a: cell('a'), b: cell('b'), c: cell('c') };
   type Name = keyof typeof cells;
-  const put = (key: string, noun: Noun) => api.seed({ puts: [{ key, value: encode(noun) }] });
+  const put = (key: string, noun: Noun) => api.seed({ puts: [{ key, value: encodeAt(key, noun) }] });
   const volume = (name = 'data') => volumeOf(replica.state, volumeIdOf(name)) as Volume;
   const join = (name: Name) =>
     put(presenceKey(name as CellId), volumeCell(name, { volumeDisk, zone: name === 'c' ? 'far' : 'near' }));

@@ -111,12 +111,12 @@ export async function imageWorld() {
   });
   const puts = Object.keys(cells).map((name) => ({
     key: presenceKey(name as CellId),
-    value: encode(buildCell(name, { knows: [newFields], arch: 'x64' })),
+    value: encode('presence', buildCell(name, { knows: [newFields], arch: 'x64' })),
   }));
   await server.seed({ puts });
   async function assign(cellId: Name, image: string): Promise<void> {
     const task = buildTask({ guid: `on-${cellId}`, image, cellId });
-    await server.seed({ puts: [{ key: taskKey(task.guid), value: encode(task) }] });
+    await server.seed({ puts: [{ key: taskKey(task.guid), value: encode('task', task) }] });
   }
   return {
     ...cells,

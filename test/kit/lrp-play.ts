@@ -16,7 +16,7 @@ import { towardsTarget } from '../../src/scheduler/core/rebalance-step.ts';
 import { fullScope } from '../../src/scheduler/core/scope.ts';
 import { auctionCells } from '../../src/scheduler/core/usage.ts';
 import { lrpWork } from '../../src/scheduler/core/work.ts';
-import { encode, type Noun } from '../../src/store/core/codec.ts';
+import { encodeAt, type Noun } from '../../src/store/core/codec.ts';
 import { inlineDefinition, lrpToStart, newNumber } from '../../src/store/core/definitions.ts';
 import type { MutableState } from '../../src/store/core/fold.ts';
 import { definitionKey, desiredKey, presenceKey, rolloutKey } from '../../src/store/core/keys.ts';
@@ -141,7 +141,7 @@ export class LrpPlay {
     this.#write(
       value === undefined
         ? { compare: [], puts: [], deletes: [key] }
-        : { compare: [], puts: [{ key, value: encode(value) }] },
+        : { compare: [], puts: [{ key, value: encodeAt(key, value) }] },
     );
   }
 

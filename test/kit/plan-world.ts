@@ -109,11 +109,14 @@ function changesOf(state: MutableState, { lose = [], drain = [], scale }: Happen
   const texts: Text[] = lose.map((cellId) => [presenceKey(cellId), undefined]);
   for (const cellId of drain) {
     const by = { by: 'test', at: builtAt, reason: '' };
-    texts.push([cellSpecKey(cellId), encode({ v: 1, cellId, cordon: by, drain: { ...by, force: false } })]);
+    texts.push([
+      cellSpecKey(cellId),
+      encode('cellSpec', { v: 1, cellId, cordon: by, drain: { ...by, force: false } }),
+    ]);
   }
   const desired = scale === undefined ? undefined : state.desired.get(scale.guid)?.value;
   if (scale !== undefined && desired !== undefined) {
-    texts.push([desiredKey(scale.guid), encode({ ...desired, instances: scale.instances })]);
+    texts.push([desiredKey(scale.guid), encode('desired', { ...desired, instances: scale.instances })]);
   }
   return texts;
 }

@@ -1,6 +1,6 @@
 /** A replica in a test's hands: records are put and taken by key, and its listeners are told as the real one tells. */
 import type { Noun } from '../../src/store/core/codec.ts';
-import { encode } from '../../src/store/core/codec.ts';
+import { encodeAt } from '../../src/store/core/codec.ts';
 import { MutableState } from '../../src/store/core/fold.ts';
 import type { ClusterState, Touched } from '../../src/store/core/state.ts';
 import type { Replica, ReplicaListener } from '../../src/store/replica.ts';
@@ -56,7 +56,10 @@ export function stateReplica(records: ClusterRecords = {}): StateReplica {
     run: () => Promise.resolve(),
     write: (written) =>
       apply(
-        Object.entries(written).map(([key, noun]) => [key, noun === undefined ? undefined : encode(noun)]),
+        Object.entries(written).map(([key, noun]) => [
+          key,
+          noun === undefined ? undefined : encodeAt(key, noun),
+        ]),
       ),
     put: (added) => apply(clusterRecords(added)),
     replace,

@@ -14,7 +14,7 @@ import { claimMutation, decisionMutation, refuseLrpMutation } from '../../src/sc
 import { settledOptions } from '../../src/scheduler/core/plan-cells.ts';
 import { fullScope } from '../../src/scheduler/core/scope.ts';
 import { auctionCells } from '../../src/scheduler/core/usage.ts';
-import { encode, type Noun } from '../../src/store/core/codec.ts';
+import { encodeAt, type Noun } from '../../src/store/core/codec.ts';
 import { inlineDefinition } from '../../src/store/core/definitions.ts';
 import type { MutableState } from '../../src/store/core/fold.ts';
 import { definitionKey, desiredKey, rolloutKey } from '../../src/store/core/keys.ts';
@@ -57,7 +57,7 @@ export function playUpdate(state: MutableState, next: DesiredLrp, atOnce: number
   const context = () => ({ now, unique: () => `u${drawn++}` });
   const put = (key: string, value: Noun | undefined): void => {
     const revision = state.revision + 1;
-    const record = value === undefined ? undefined : { key, value: encode(value), revision };
+    const record = value === undefined ? undefined : { key, value: encodeAt(key, value), revision };
     state.apply([{ key, record }], revision);
   };
   const write = ({ puts, deletes = [] }: ReturnType<typeof decisionMutation>): void => {

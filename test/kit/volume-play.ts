@@ -8,7 +8,7 @@ import type { CellId, ProcessGuid } from '../../src/model/ids.ts';
 import type { Mount } from '../../src/model/mount.ts';
 import { newVolume, type Volume, volumeRecords } from '../../src/model/volume.ts';
 import { volumeIdOf } from '../../src/model/volume-use.ts';
-import { encode, type Noun } from '../../src/store/core/codec.ts';
+import { encode, encodeAt, type Noun } from '../../src/store/core/codec.ts';
 import { inlineDefinition } from '../../src/store/core/definitions.ts';
 import { definitionKey, desiredKey, presenceKey, rolloutKey, volumeKey } from '../../src/store/core/keys.ts';
 import { mountersOf, volumeOf } from '../../src/store/core/volumes.ts';
@@ -34,7 +34,7 @@ export function buildVolume(text: string, home: string | undefined, change: Part
 }
 
 export const volumeTexts = (...volumes: Volume[]): Record<string, string> =>
-  Object.fromEntries(volumes.map((volume) => [volumeKey(volume), encode(volume)]));
+  Object.fromEntries(volumes.map((volume) => [volumeKey(volume), encode('volume', volume)]));
 
 export const nfs = { name: 'local', options: { type: 'nfs', o: 'addr=nas', device: ':/shop' } };
 
@@ -59,7 +59,7 @@ export async function volumePlay(records: ClusterRecords, ...volumes: Volume[]) 
     }
   };
   const set = async (key: string, value: Noun | undefined): Promise<void> => {
-    await bench.change(key, value && encode(value));
+    await bench.change(key, value && encodeAt(key, value));
     await step();
   };
   await bench.lead();
@@ -90,7 +90,7 @@ export async function volumePlay(records: ClusterRecords, ...volumes: Volume[]) 
           updatedAt: clock.now(),
         } as const;
         if (value.retire !== undefined) await bench.change(key, undefined);
-        else if (value.state === 'CLAIMED') await bench.change(key, encode(running));
+        else if (value.state === 'CLAIMED') await bench.change(key, encode('actual', running));
       }
       await step();
     },
@@ -105,10 +105,13 @@ export async function volumePlay(records: ClusterRecords, ...volumes: Volume[]) 
       const raw = Object.fromEntries([
         ...[before, next].map((lrp) => [
           definitionKey(guid, lrp.generation),
-          encode(inlineDefinition(lrp, 'ann')),
+          encode('definition', inlineDefinition(lrp, 'ann')),
         ]),
-        [desiredKey(guid), encode(next)],
-        [rolloutKey(guid), encode({ v: 1, guid, id: `u${to}`, kind: 'update', by: 'ann', at, ...policy })],
+        [desiredKey(guid), encode('desired', next)],
+        [
+          rolloutKey(guid),
+          encode('rollout', { v: 1, guid, id: `u${to}`, kind: 'update', by: 'ann', at, ...policy }),
+        ],
       ]);
       await bench.put({ raw, domains: [] });
       await step();

@@ -8,7 +8,7 @@ import type { DesiredLrp } from '../../src/model/desired-lrp.ts';
 import type { HostMounts } from '../../src/model/host-mounts.ts';
 import type { ProcessGuid } from '../../src/model/ids.ts';
 import type { Volume } from '../../src/model/volume.ts';
-import { encode, type Noun } from '../../src/store/core/codec.ts';
+import { encodeAt, type Noun } from '../../src/store/core/codec.ts';
 import { actualKey, desiredKey, volumeKey } from '../../src/store/core/keys.ts';
 import { volumeOf } from '../../src/store/core/volumes.ts';
 import { buildActual, buildDesired } from './builders.ts';
@@ -91,7 +91,7 @@ export async function volumeWorld(allowed: Partial<HostMounts> = {}) {
     dispatcher.close();
     server.life.abort();
   });
-  const put = (key: string, noun: Noun) => server.put(key, encode(noun));
+  const put = (key: string, noun: Noun) => server.put(key, encodeAt(key, noun));
   return {
     server,
     clock,

@@ -6,11 +6,9 @@
 import type { Clock } from '../../src/base/clock.ts';
 import type { Rng } from '../../src/base/core/rng.ts';
 import { intBetween, seededRng } from '../../src/base/core/rng.ts';
+import { wordsOf } from '../../src/model/capabilities.ts';
 import type { CellPresence } from '../../src/model/cell.ts';
 import type { Resources } from '../../src/model/resources.ts';
-import { rolloutRecords } from '../../src/model/rollout.ts';
-import { keptFailures } from '../../src/model/task.ts';
-import { volumeRecords } from '../../src/model/volume.ts';
 import { encode } from '../../src/store/core/codec.ts';
 import { serverKey } from '../../src/store/core/keys.ts';
 import { MemoryStore } from '../../src/store/memory/memory-store.ts';
@@ -145,10 +143,10 @@ export class Cluster {
       memberId: name,
       version: '0.0.0',
       startedAt: 0,
-      knows: [rolloutRecords, keptFailures, volumeRecords],
+      knows: wordsOf('servers'),
     };
     this.store.commit(
-      [{ compare: [], puts: [{ key: serverKey(name), value: encode({ v: 1, ...record }) }] }],
+      [{ compare: [], puts: [{ key: serverKey(name), value: encode('server', { v: 1, ...record }) }] }],
       undefined,
     );
   }

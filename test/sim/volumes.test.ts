@@ -112,7 +112,7 @@ async function volumeScene() {
     setOn: (host: SimHost, id: string) => host.disk?.folders.sets.get(id) as FakeSet,
     put: (record: Volume) =>
       cluster.store.commit(
-        [{ compare: [], puts: [{ key: volumeKey(params), value: encode(record) }] }],
+        [{ compare: [], puts: [{ key: volumeKey(params), value: encode('volume', record) }] }],
         undefined,
       ),
   };

@@ -100,7 +100,7 @@ export class Workload {
       `run ${guid} ×${everyCell ? 'cells' : body.instances} of ${image}, ${body.memoryMb} MiB ${JSON.stringify(rules)}`,
       async (context, call) => {
         const { revision, desired } = await operations.desireLrp(context, { body }, call);
-        this.#cluster.checker.acknowledged(desiredKey(desired.guid), revision, encode(desired));
+        this.#cluster.checker.acknowledged(desiredKey(desired.guid), revision, encode('desired', desired));
       },
     );
   }
@@ -125,7 +125,7 @@ export class Workload {
     this.#client.call(`scale ${guid} ${instances}`, async (context, call) => {
       const input = { params: { guid }, query: {}, body: { instances } };
       const { revision, desired } = await operations.updateLrp(context, input, call);
-      this.#cluster.checker.acknowledged(desiredKey(guid), revision, encode(desired));
+      this.#cluster.checker.acknowledged(desiredKey(guid), revision, encode('desired', desired));
     });
   }
 
@@ -225,7 +225,7 @@ export class Workload {
     const body = taskSpecSchema.parse({ guid, image, memoryMb, diskMb: 10 });
     this.#client.call(`task run ${guid} of ${image}, ${memoryMb} MiB`, async (context, call) => {
       const { revision, task } = await operations.desireTask(context, { body }, call);
-      this.#cluster.checker.acknowledged(taskKey(task.guid), revision, encode(task));
+      this.#cluster.checker.acknowledged(taskKey(task.guid), revision, encode('task', task));
     });
   }
 

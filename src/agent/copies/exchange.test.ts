@@ -93,11 +93,11 @@ async function withHistory() {
     const desired = buildDesired({ image, imageDigest: made(image).id, generation });
     const definition = {
       key: definitionKey(desired.guid, generation),
-      value: encode(inlineDefinition(desired, 'ann')),
+      value: encode('definition', inlineDefinition(desired, 'ann')),
     };
     if (generation < 4)
       await world.server.seed({
-        puts: [definition, { key: desiredKey(desired.guid), value: encode(desired) }],
+        puts: [definition, { key: desiredKey(desired.guid), value: encode('desired', desired) }],
       });
   }
   const on = ({ engine }: typeof world.a) => [1, 2, 3, 4].filter((tag) => engine.find(`web:${tag}`));

@@ -183,7 +183,7 @@ test('it refuses what does not fit together, and what others own', async () => {
     ],
   ];
   for (const [spec, message] of cases) await expect(world.plan(spec)).rejects.toThrow(message);
-  await world.server.put(presenceKey('old' as CellId), encode(buildCell('old')));
+  await world.server.put(presenceKey('old' as CellId), encode('presence', buildCell('old')));
   await expect(world.plan(buildShop([web]))).rejects.toThrow(
     'cell old runs an older release, which does not know applications',
   );

@@ -1,9 +1,10 @@
 /** Finds an application, its revisions and what it owns. */
 import { SkepError } from '../../base/core/errors.ts';
-import { type Application, type Revision, revisionSchema } from '../../model/application-record.ts';
+import type { Application, Revision } from '../../model/application-record.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import type { Route } from '../../model/route.ts';
+import { decode } from '../../store/core/codec.ts';
 import { revisionKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext } from '../context.ts';
@@ -31,7 +32,11 @@ export async function readRevision(
       hint: `it has ${history.map((one) => one.number).join(', ')}: skep history --app ${name}`,
     });
   }
-  return revisionSchema.parse(JSON.parse(record.value));
+  const decoded = decode('revision', record.value);
+  if (decoded.ok) return decoded.value;
+  throw new SkepError('Internal', `revision ${number} of ${name} cannot be read: ${decoded.reason}`, {
+    hint: 'apply its file again: skep up',
+  });
 }
 
 /** Undefined: there is none, it is being removed, or somebody else has taken its name. */

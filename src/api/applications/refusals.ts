@@ -3,6 +3,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { type ApplicationSpec, specProblem } from '../../model/application.ts';
 import { applicationLimits } from '../../model/application-names.ts';
 import type { Application } from '../../model/application-record.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { routeName } from '../../model/route.ts';
@@ -11,14 +12,14 @@ import { applicationZone } from '../../model/service.ts';
 import { utf8Length } from '../../model/workload.ts';
 import { applicationKey, desiredKey } from '../../store/core/keys.ts';
 import { knownNetworks } from '../../store/core/networks.ts';
-import { refuseHostsWithoutVolumes } from '../../store/core/older-hosts.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState, Versioned } from '../../store/core/state.ts';
 import { targetsText } from '../core/route-text.ts';
 import { isOwnRoute } from './records.ts';
 import type { ComparedSecret } from './secrets.ts';
 
 export function refuseForm(state: ClusterState, name: string, spec: ApplicationSpec): void {
-  refuseHostsWithoutVolumes(state, 'applications');
+  refuseOlderHosts(state, capabilities.volumes, 'applications');
   const problem =
     spec.name === name ? specProblem(spec) : `the path names ${name}, and the body ${spec.name}`;
   if (problem !== undefined) throw new SkepError('InvalidRequest', problem, { field: 'spec' });

@@ -2,6 +2,7 @@
 import { messageOf } from '../../base/core/errors.ts';
 import { ImageWire, offered, pieceDeadlineMs } from '../../base/image-wire.ts';
 import type { Socket } from '../../base/socket.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { ImageContent } from '../../model/image-content.ts';
 import { repositoryOf } from '../../model/image-name.ts';
@@ -47,7 +48,7 @@ export async function servePush(
 /** By name, so that a push that is begun again chooses the cells that have its beginning. */
 async function pushCells(context: ApiContext, query: PushQuery, signal: AbortSignal): Promise<PushCell[]> {
   const state = await currentState(context, signal);
-  refuseOlderHosts(state, 'pushed images');
+  refuseOlderHosts(state, capabilities.definitions, 'pushed images');
   const unknown = [query.cell].flat().find((cellId) => !state.cells.has(cellId));
   if (unknown !== undefined) throw noSuchCell(state, unknown);
   const repository = repositoryOf(query.image);

@@ -13,7 +13,7 @@ import { pushedImageKey } from '../../store/core/keys.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { journal, readBeforeWrite, write } from '../write.ts';
 
-const pushedSchema = z.object({
+export const pushedSchema = z.object({
   v: z.literal(1),
   /** The name with its tag. */
   image: z.string(),

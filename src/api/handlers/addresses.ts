@@ -1,6 +1,7 @@
 /** Adds, lists and removes public addresses. */
 import { z } from 'zod';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import { publicAddressesMax, type WantedAddress } from '../../model/public-address.ts';
 import { defaultServiceRange } from '../../model/service.ts';
 import { edgeHosts } from '../../store/core/edge-hosts.ts';
@@ -22,7 +23,7 @@ export const listAddresses: Handler<'listAddresses'> = async (context, _input, c
 
 export const addAddress: Handler<'addAddress'> = async (context, { params: { address }, body }, call) => {
   const state = await currentState(context, call.signal);
-  refuseOlderHosts(state, 'public addresses');
+  refuseOlderHosts(state, capabilities.definitions, 'public addresses');
   refuseTaken(state, address);
   const wanted = { address, interface: body.interface };
   const isKnown = state.edge.addresses?.value.all.some((one) => one.address === address);

@@ -9,6 +9,7 @@ import { routeName, routeSpecSchema } from '../../model/route.ts';
 import { secretText, usesOf } from '../../model/secret-use.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { clipReason } from '../../model/workload.ts';
+import { encode } from '../../store/core/codec.ts';
 import { applicationKey, revisionKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { adoptVolumes } from '../applications/adopt.ts';
@@ -130,7 +131,7 @@ export const applyApplication: Handler<'applyApplication'> = async (
     return {
       puts: [
         put(applicationKey(name), next),
-        { key: revisionKey(name, target.number), value: JSON.stringify(target) },
+        { key: revisionKey(name, target.number), value: encode('revision', target) },
         journal(context, call, { type: 'application.applied', subject: name, message: appliedText(next) }),
       ],
       deletes: surplus.map(({ number }) => revisionKey(name, number)),

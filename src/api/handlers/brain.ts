@@ -1,5 +1,6 @@
 /** The settings of the brain, and rebalances. */
 import { SkepError } from '../../base/core/errors.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import { type BrainSettings, defaultBrainSettings } from '../../model/cell-spec.ts';
 import type { Millis } from '../../model/ids.ts';
 import { requestRebalance } from '../../model/rebalance.ts';
@@ -23,7 +24,7 @@ export const updateSettings: Handler<'updateSettings'> = async (context, { body 
     const before = nounOf('settings', record) ?? defaultBrainSettings;
     if (body.serviceRange !== undefined && body.serviceRange !== before.serviceRange)
       refuseOtherRange(state, before.serviceRange);
-    if (body.networks !== undefined) refuseOlderHosts(state, 'shared networks');
+    if (body.networks !== undefined) refuseOlderHosts(state, capabilities.definitions, 'shared networks');
     const settings = changed(before, body, context.clock.now());
     if (JSON.stringify(settings) === JSON.stringify(before)) return { result: before };
     const message = `set ${Object.entries(body)
@@ -37,7 +38,7 @@ export const updateSettings: Handler<'updateSettings'> = async (context, { body 
 
 /** All addresses would change, and programs remember them. */
 function refuseOtherRange(state: ClusterState, range: string): void {
-  refuseOlderHosts(state, 'another range of addresses');
+  refuseOlderHosts(state, capabilities.definitions, 'another range of addresses');
   const [first] = state.services.keys();
   if (first === undefined) return;
   const others = state.services.size - 1;

@@ -1,6 +1,7 @@
 /** Lists cells, and cordons, drains and forgets them. */
 
 import { SkepError } from '../../base/core/errors.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import type { CellSpec } from '../../model/cell-spec.ts';
 import type { EventType } from '../../model/event.ts';
 import { type CellId, instanceName } from '../../model/ids.ts';
@@ -139,7 +140,7 @@ const labelsMax = 64;
 /** Changes nothing when the cell has these labels already. */
 export const labelCell: Handler<'labelCell'> = async (context, { params: { id }, body }, call) => {
   const state = await currentState(context, call.signal);
-  refuseOlderHosts(state, 'labels that operators set on cells');
+  refuseOlderHosts(state, capabilities.definitions, 'labels that operators set on cells');
   let labels: Record<string, string> = {};
   const { revision } = await change(context, call, id, ({ labels: before = {}, ...spec }) => {
     const missing = body.remove.find((name) => !Object.hasOwn(before, name));

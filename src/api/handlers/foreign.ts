@@ -1,7 +1,8 @@
 /** Looks at what Swarm and Compose have on the cells, and takes secrets from Swarm's containers. */
 import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
-import { refuseHostsWithoutVolumes } from '../../store/core/older-hosts.ts';
+import { capabilities } from '../../model/capabilities.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { secretOf } from '../../store/core/secrets.ts';
 import { askCell } from '../ask-cell.ts';
 import { currentState, type Handler } from '../context.ts';
@@ -13,14 +14,14 @@ import { storeSecret } from './secrets.ts';
 const readDeadlineMs = 15_000;
 
 export const surveyEngines: Handler<'surveyEngines'> = async (context, { body }, { signal }) => {
-  refuseHostsWithoutVolumes(await currentState(context, signal), 'imports');
+  refuseOlderHosts(await currentState(context, signal), capabilities.volumes, 'imports');
   return await surveyCells(context, { ...body, isMeasured: false }, signal);
 };
 
 export const importSecret: Handler<'importSecret'> = async (context, { params: { name }, body }, call) => {
   if (call.caller !== undefined) authorize(call.caller, 'change');
   const state = await currentState(context, call.signal);
-  refuseHostsWithoutVolumes(state, 'imports');
+  refuseOlderHosts(state, capabilities.volumes, 'imports');
   const { cellId, ...where } = body;
   const id = { kind: 'secret', name } as const;
   if (secretOf(state, id) !== undefined)

@@ -1,5 +1,6 @@
 /** Lists, saves and deletes the certificates of routes, and sets where they come from. */
 import { SkepError } from '../../base/core/errors.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import {
   defaultHttpsSettings,
   httpsSettingsSchema,
@@ -8,7 +9,7 @@ import {
   sourceFor,
 } from '../../model/route-certificate.ts';
 import { httpsSettingsKey, routeCertificateKey, sealedKey } from '../../store/core/keys.ts';
-import { refuseHostsWithoutVolumes, refuseOlderHosts } from '../../store/core/older-hosts.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { certificateUses, httpsSettingsOf } from '../../store/core/route-certificates.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { readCertificates, readChain } from '../https/chain.ts';
@@ -29,9 +30,9 @@ export const listRouteCertificates: Handler<'listRouteCertificates'> = async (co
 
 export const addRouteCertificate: Handler<'addRouteCertificate'> = async (context, { body }, call) => {
   const state = await currentState(context, call.signal);
-  refuseOlderHosts(state, 'the certificates of routes');
+  refuseOlderHosts(state, capabilities.definitions, 'the certificates of routes');
   if (body.imported) {
-    refuseHostsWithoutVolumes(state, 'imported certificates');
+    refuseOlderHosts(state, capabilities.volumes, 'imported certificates');
     return await importCertificate(context, call, body);
   }
   const { held, pem, lacksIssuer } = readChain(body, 'own', context.clock.now());
@@ -97,7 +98,11 @@ export const getHttpsSettings: Handler<'getHttpsSettings'> = async (context, _in
   httpsSettingsOf(await currentState(context, call.signal));
 
 export const setHttpsSettings: Handler<'setHttpsSettings'> = async (context, { body }, call) => {
-  refuseOlderHosts(await currentState(context, call.signal), 'the certificates of routes');
+  refuseOlderHosts(
+    await currentState(context, call.signal),
+    capabilities.definitions,
+    'the certificates of routes',
+  );
   // Only the certificates, because every viewer can read them, and such files often have a key too.
   const ca = typeof body.ca === 'string' ? readCertificates(body.ca, 'CA').join('') : body.ca;
   const given = Object.entries({ ...body, ca }).filter(([, value]) => value !== undefined);

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { inSlices } from '../../base/slices.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import { newFields } from '../../model/cell.ts';
 import type { CellId } from '../../model/ids.ts';
 import { fullImageName, imageToRun, isExact } from '../../model/image-name.ts';
@@ -123,7 +124,7 @@ function* namersOf(state: ClusterState): Generator<void, ReadonlyMap<string, Rea
 
 export const removeImage: Handler<'removeImage'> = async (context, { body: { image, cell } }, call) => {
   const { signal } = call;
-  refuseOlderHosts(await currentState(context, signal), 'how to remove an image');
+  refuseOlderHosts(await currentState(context, signal), capabilities.definitions, 'how to remove an image');
   const { rows: all, silent } = await imagesOfCells(context, cell, signal);
   const rows = all.filter((row) => isImageMeant(image, row));
   const names = [...new Set(rows.flatMap((row) => [row.id, ...row.names]))];

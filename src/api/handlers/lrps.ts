@@ -2,6 +2,7 @@
 
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import {
   updateLrp as applyUpdate,
   type DesiredLrp,
@@ -79,14 +80,15 @@ export async function createLrp(
   call: Call,
 ): Promise<RouteOutput<'desireLrp'>> {
   const later = laterOptionOf(body);
-  if (later !== undefined) refuseOlderHosts(context.replica.state, later);
-  if (body.entrypoint !== undefined) refuseOlderHosts(context.replica.state, 'an entrypoint');
-  if (body.autoscale) refuseOlderHosts(context.replica.state, 'autoscaling');
+  if (later !== undefined) refuseOlderHosts(context.replica.state, capabilities.definitions, later);
+  if (body.entrypoint !== undefined)
+    refuseOlderHosts(context.replica.state, capabilities.definitions, 'an entrypoint');
+  if (body.autoscale) refuseOlderHosts(context.replica.state, capabilities.definitions, 'autoscaling');
   if (body.everyCell === true) await allowEveryCell(context, body, call);
   const notes = await admitService(context, body, undefined, call.signal);
   const key = desiredKey(body.guid);
   const { state } = context.replica;
-  if (body.pull !== undefined) refuseOlderHosts(state, 'a pull policy');
+  if (body.pull !== undefined) refuseOlderHosts(state, capabilities.definitions, 'a pull policy');
   const imageDigest = state.desired.has(body.guid) ? undefined : await pin();
   const uniques = [...uniquesOf(body), ...storageUniques(state, body)];
   const written = await write(context, call, [key, ...uniques], ([record]) => {
@@ -117,7 +119,11 @@ async function allowEveryCell(
   { instances }: HandlerInput<'desireLrp'>['body'],
   { signal }: Call,
 ): Promise<void> {
-  refuseOlderHosts(await currentState(context, signal), 'LRPs with one instance on every cell');
+  refuseOlderHosts(
+    await currentState(context, signal),
+    capabilities.definitions,
+    'LRPs with one instance on every cell',
+  );
   // The default is 1.
   if (instances === 1) return;
   throw new SkepError(
@@ -139,7 +145,7 @@ function refuseExisting(guid: string, record: StoredRecord | undefined): void {
 
 export const updateLrp: Handler<'updateLrp'> = async (context, { params, query, body }, call) => {
   const key = desiredKey(params.guid);
-  if (body.autoscale) refuseOlderHosts(context.replica.state, 'autoscaling');
+  if (body.autoscale) refuseOlderHosts(context.replica.state, capabilities.definitions, 'autoscaling');
   const shown = context.replica.state.desired.get(params.guid)?.value;
   const service = body.service ?? undefined;
   const notes = shown && service && (await admitService(context, { ...shown, service }, shown, call.signal));

@@ -1,6 +1,7 @@
 /** The handlers of `skep why` and `skep plan`. */
 
 import { SkepError } from '../../base/core/errors.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import type { Rollout } from '../../model/rollout.ts';
@@ -81,7 +82,7 @@ async function planUpdate(
   { guid, ...wish }: Extract<PlanRequest, { kind: 'update' }>,
   call: Call,
 ): Promise<Plan> {
-  refuseOlderHosts(state, 'updates');
+  refuseOlderHosts(state, capabilities.definitions);
   const desired = refuseRemoved(state, guid, state.desired.get(guid)?.value);
   const running = activeRollout(state, guid);
   const imageDigest = await pinWished(context, state, desired, wish, call.signal);

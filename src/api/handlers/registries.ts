@@ -2,6 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { z } from 'zod';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Registry, registrySchema, type Source } from '../../model/registry.ts';
 import { registryKey, registryPrefix, sealedKey } from '../../store/core/keys.ts';
@@ -24,7 +25,7 @@ export const listRegistries: Handler<'listRegistries'> = async (context, _input,
 
 export const setRegistry: Handler<'setRegistry'> = async (context, { params: { host }, body }, call) => {
   const { signal } = call;
-  refuseOlderHosts(await currentState(context, signal), 'the logins of registries');
+  refuseOlderHosts(await currentState(context, signal), capabilities.definitions, 'the logins of registries');
   const { login } = body;
   const change = { ...body, ca: typeof body.ca === 'string' ? certificatesOf(body.ca) : body.ca };
   const keys = [registryKey(host)];

@@ -1,12 +1,15 @@
 /** Begins and ends restarts. The brain carries them out. */
+
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import { type DesiredLrp, indexesText, isWanted, wantedInstances } from '../../model/desired-lrp.ts';
 import { instanceName } from '../../model/ids.ts';
 import { endRollout, type Rollout } from '../../model/rollout.ts';
 import type { Put, StoredRecord } from '../../store/bbs.ts';
 import { desiredKey, rolloutKey } from '../../store/core/keys.ts';
-import { rolloutCounts, serverWithoutRollouts } from '../../store/core/rollouts.ts';
+import { olderServer } from '../../store/core/older-hosts.ts';
+import { rolloutCounts } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { currentState, type Handler, type HandlerInput } from '../context.ts';
 import { goesOn, goingOn } from '../update-wish.ts';
@@ -54,7 +57,7 @@ function describe({ indexes }: Wish, desired: DesiredLrp, atOnce: number): strin
 }
 
 function refuseOldServers(state: ClusterState): void {
-  const older = serverWithoutRollouts(state);
+  const older = olderServer(state, capabilities.rollouts);
   if (older === undefined) return;
   const message = `server ${older} runs an older release, which would undo the restart`;
   throw new SkepError('InvalidStateTransition', message, {

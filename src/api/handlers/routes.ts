@@ -1,5 +1,6 @@
 /** Adds, lists, changes and removes routes, and chooses the edge hosts. */
 import { SkepError } from '../../base/core/errors.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import { whyReserved } from '../../model/reserved-ports.ts';
 import { type EdgeSettings, type Route, type RouteSpec, routeName } from '../../model/route.ts';
@@ -80,7 +81,7 @@ export async function admitRoute(
   signal: AbortSignal,
 ): Promise<string[]> {
   const state = await currentState(context, signal);
-  refuseOlderHosts(state, 'routes');
+  refuseOlderHosts(state, capabilities.definitions, 'routes');
   const { listen = 0, host } = place;
   const isWeb = listen === 80 || (listen === 443 && host === undefined);
   const why = isWeb ? 'HTTP routes use it' : whyReserved(listen);
@@ -192,7 +193,7 @@ export const removeRoute: Handler<'removeRoute'> = async (context, { query }, ca
 
 export const setEdge: Handler<'setEdge'> = async (context, { body }, call) => {
   const state = await currentState(context, call.signal);
-  refuseOlderHosts(state, 'edge hosts');
+  refuseOlderHosts(state, capabilities.definitions, 'edge hosts');
   const next =
     body.hosts === null ? ([...state.servers.keys()] as CellId[]) : [...new Set(body.hosts)].sort();
   const fresh = next.filter((cellId) => !chosenEdgeHosts(state).includes(cellId));

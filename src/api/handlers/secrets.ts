@@ -1,5 +1,6 @@
 /** Sets, lists and removes secrets and files. secrets/updater.ts brings new versions to their LRPs. */
 import { SkepError } from '../../base/core/errors.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import type { Secret, SecretVersion } from '../../model/secret.ts';
 import { type SecretId, secretMaxBytes, secretText, secretVersionsKept } from '../../model/secret-use.ts';
 import { secretKey, secretValueKey } from '../../store/core/keys.ts';
@@ -47,7 +48,7 @@ export const readFile: Handler<'readFile'> = async (context, { params, query }, 
 
 export const setSecret: Handler<'setSecret'> = async (context, { params, query, body }, call) => {
   const id = { ...query, ...params };
-  refuseOlderHosts(await currentState(context, call.signal), 'secrets and files');
+  refuseOlderHosts(await currentState(context, call.signal), capabilities.definitions, 'secrets and files');
   const skips: Storing['skips'] = (needs, number) =>
     needs.flatMap(({ guid, lrp }) =>
       lrp ? [{ guid, why: `version ${number} was set without an update` }] : [],

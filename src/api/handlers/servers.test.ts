@@ -21,10 +21,10 @@ afterEach(() => server.close());
 
 const host = (name: string, serving: { can: boolean; is: boolean; reason?: string }) =>
   server.seed({
-    puts: [{ key: presenceKey(name as never), value: encode(buildCell(name, { serving })) }],
+    puts: [{ key: presenceKey(name as never), value: encode('presence', buildCell(name, { serving })) }],
   });
 const keep = (quorum: Partial<Quorum>) =>
-  server.seed({ puts: [{ key: quorumKey, value: encode({ ...emptyQuorum, ...quorum }) }] });
+  server.seed({ puts: [{ key: quorumKey, value: encode('quorum', { ...emptyQuorum, ...quorum }) }] });
 const remove = (name: string, force = false) =>
   server.client.call('removeServer', { params: { server: name }, body: { force } }, call());
 const add = (name: string) => server.client.call('addServer', { params: { server: name } }, call());

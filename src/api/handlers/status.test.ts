@@ -24,7 +24,7 @@ async function answerOf(
   const bbs = memoryBbs({ clock });
   const puts = names.map((name) => ({
     key: serverKey(name),
-    value: encode({
+    value: encode('server', {
       v: 1,
       server: name,
       apiAddress: '127.0.0.1:7400',
@@ -33,10 +33,10 @@ async function answerOf(
       startedAt: 0,
     }),
   }));
-  puts.push({ key: leaderKey, value: encode({ v: 1, server: 'a', since: 0, raftTerm: 2 }) });
+  puts.push({ key: leaderKey, value: encode('leader', { v: 1, server: 'a', since: 0, raftTerm: 2 }) });
   for (const cellId of more.cells ?? []) {
     const cell = buildCell(cellId);
-    puts.push({ key: presenceKey(cell.cellId), value: encode(cell) });
+    puts.push({ key: presenceKey(cell.cellId), value: encode('presence', cell) });
   }
   await bbs.commit([{ compare: [], puts }], { signal: stop.signal });
   const replica = createReplica({ bbs, clock, log: silentLog });

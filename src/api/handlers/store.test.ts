@@ -35,7 +35,7 @@ async function answerOf(change: Partial<ApiContext>) {
       version: '0',
       startedAt: 0,
     };
-    return { key: serverKey(server), value: encode(record) };
+    return { key: serverKey(server), value: encode('server', record) };
   });
   await bbs.commit([{ compare: [], puts }], { signal: stop.signal });
   const replica = createReplica({ bbs, clock, log: silentLog });

@@ -1,6 +1,7 @@
 /** Creates, lists, cancels and deletes tasks. */
 
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { TaskGuid } from '../../model/ids.ts';
 import { imageToRun } from '../../model/image-name.ts';
@@ -51,11 +52,13 @@ export const getTask: Handler<'getTask'> = async (context, { params }, call) => 
  */
 export const desireTask: Handler<'desireTask'> = async (context, { body }, call) => {
   const later = laterOptionOf(body);
-  if (later !== undefined) refuseOlderHosts(context.replica.state, later);
-  if (body.entrypoint !== undefined) refuseOlderHosts(context.replica.state, 'an entrypoint');
+  if (later !== undefined) refuseOlderHosts(context.replica.state, capabilities.definitions, later);
+  if (body.entrypoint !== undefined)
+    refuseOlderHosts(context.replica.state, capabilities.definitions, 'an entrypoint');
   refuseSignals(body);
   refuseLostResult(body);
-  if (body.pull !== undefined) refuseOlderHosts(context.replica.state, 'a pull policy');
+  if (body.pull !== undefined)
+    refuseOlderHosts(context.replica.state, capabilities.definitions, 'a pull policy');
   const key = taskKey(body.guid);
   const image = imageToRun({ ...body, imageDigest: await pushedId(context, body.image, call.signal) });
   const now = context.clock.now();

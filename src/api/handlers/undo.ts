@@ -2,11 +2,12 @@
 
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import type { Volume } from '../../model/volume.ts';
 import { latestEpoch } from '../../model/volume-disk.ts';
 import { isSameVolume, type VolumeId, volumeText } from '../../model/volume-use.ts';
 import { discardKey, volumeKey } from '../../store/core/keys.ts';
-import { refuseHostsWithoutVolumes } from '../../store/core/older-hosts.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf, volumeOf } from '../../store/core/volumes.ts';
 import { currentState, type Handler } from '../context.ts';
@@ -28,7 +29,7 @@ export const planUndo: Handler<'planUndo'> = async (context, { params: { guid },
 
 export const startUndo: Handler<'startUndo'> = async (context, { params: { guid }, body }, call) => {
   const state = await currentState(context, call.signal);
-  refuseHostsWithoutVolumes(state);
+  refuseOlderHosts(state, capabilities.volumes);
   const desired = refuseRemoved(state, guid, state.desired.get(guid)?.value);
   const { from, to, volumes } = undoPlan(state, desired, body.to);
   const snapshots = volumes.flatMap(({ snapshot }) => snapshot?.id ?? []);
@@ -112,7 +113,7 @@ function foundText({ cellId, folder, hasCounted, replacedIn, at }: Found, now: n
 
 export const useVolumeSet: Handler<'useVolumeSet'> = async (context, { params, body }, call) => {
   const state = await currentState(context, call.signal);
-  refuseHostsWithoutVolumes(state);
+  refuseOlderHosts(state, capabilities.volumes);
   const now = context.clock.now();
   const subject = volumeText(params);
   const set = usableSet(state, params, body.set, now);

@@ -1,6 +1,7 @@
 /** Changes what an LRP runs. The brain replaces the instances and judges the new ones. */
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { Rollout, RolloutChange } from '../../model/rollout.ts';
 import { lrpAt, newNumber } from '../../store/core/definitions.ts';
@@ -31,7 +32,7 @@ interface Begun {
 
 export const startUpdate: Handler<'startUpdate'> = async (context, { params: { guid }, body }, call) => {
   const state = await currentState(context, call.signal);
-  refuseOlderHosts(state, 'updates');
+  refuseOlderHosts(state, capabilities.definitions);
   const shown = state.desired.get(guid)?.value;
   if (shown === undefined) throw noSuchLrp(state, guid);
   const imageDigest = await pinWished(context, state, shown, body, call.signal);

@@ -1,11 +1,12 @@
 /** Lists, creates and removes volumes. */
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import { isFull } from '../../model/volume-disk.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { backupKeysKey, discardKey, volumeKey } from '../../store/core/keys.ts';
-import { refuseHostsWithoutVolumes } from '../../store/core/older-hosts.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { currentState, type Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
@@ -31,7 +32,7 @@ export const getVolume: Handler<'getVolume'> = async (context, { params }, call)
 
 export const createVolume: Handler<'createVolume'> = async (context, { params, body }, call) => {
   const state = await currentState(context, call.signal);
-  refuseHostsWithoutVolumes(state);
+  refuseOlderHosts(state, capabilities.volumes);
   const key = volumeKey(params);
   const now = context.clock.now();
   const { revision, result } = await write(context, call, [key], ([record]) => {

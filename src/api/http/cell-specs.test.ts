@@ -263,11 +263,15 @@ describe('labels', () => {
     ]) {
       const body = { guid: 'web', image: 'nginx', ...more };
       await expect(server.client.call('desireLrp', { body }, limits)).rejects.toThrow('older release');
-      expect(JSON.parse(encode({ ...buildDesired(), ...desiredLrpSpecSchema.parse(body) }))).toMatchObject({
+      expect(
+        JSON.parse(encode('desired', { ...buildDesired(), ...desiredLrpSpecSchema.parse(body) })),
+      ).toMatchObject({
         v: 2,
       });
     }
-    expect(JSON.parse(encode({ v: 1, cellId: a, labels: { disk: 'ssd' } }))).toMatchObject({ v: 2 });
-    expect(JSON.parse(encode(buildCell('a')))).toMatchObject({ v: 1 });
+    expect(JSON.parse(encode('cellSpec', { v: 1, cellId: a, labels: { disk: 'ssd' } }))).toMatchObject({
+      v: 2,
+    });
+    expect(JSON.parse(encode('presence', buildCell('a')))).toMatchObject({ v: 1 });
   });
 });

@@ -57,8 +57,11 @@ test('a browser’s page cannot read them', async () => {
 test('records, links, the store and its size are looked up at a scrape', async () => {
   await api.seed({
     puts: [
-      { key: desiredKey('web' as ProcessGuid), value: encode(buildDesired()) },
-      ...['a', 'b'].map((name) => ({ key: presenceKey(name as never), value: encode(buildCell(name)) })),
+      { key: desiredKey('web' as ProcessGuid), value: encode('desired', buildDesired()) },
+      ...['a', 'b'].map((name) => ({
+        key: presenceKey(name as never),
+        value: encode('presence', buildCell(name)),
+      })),
     ],
   });
   const metrics = metricRegistry(new Set(['server']));

@@ -57,7 +57,7 @@ test('one that stopped by itself shows why until somebody has seen it', async ()
   await begin({ guid: web });
   const rollout = server.replica.state.rollouts.get(web)!.value;
   const problem = { code: 'crashed', index: 0, text: 'the replacement of web/0 crashed' };
-  const value = encode(endRollout(rollout, { done: 1, skipped: 0, of: 2 }, Date.now(), problem));
+  const value = encode('rollout', endRollout(rollout, { done: 1, skipped: 0, of: 2 }, Date.now(), problem));
   await server.seed({ puts: [{ key: rolloutKey(web), value }] });
   expect((await changes())?.at(-1)).toMatchObject({ name: 'web', done: 1, problem: problem.text });
   await stop(web);
@@ -86,7 +86,9 @@ test('either all begin, one after the other, or none', async () => {
 test('a server of an older release would undo it, so it is refused and the server is named', async () => {
   const record = { v: 1, apiAddress: 'x:1', memberId: 'm', version: '0.1.0', startedAt: 1 } as const;
   const put = (name: string, more = {}) =>
-    server.seed({ puts: [{ key: serverKey(name), value: encode({ ...record, server: name, ...more }) }] });
+    server.seed({
+      puts: [{ key: serverKey(name), value: encode('server', { ...record, server: name, ...more }) }],
+    });
   await put('host-a', { knows: [rolloutRecords] });
   await put('host-b');
   expect(await refusal(begin({ guid: web }))).toMatchObject({

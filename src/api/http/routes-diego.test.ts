@@ -21,13 +21,13 @@ const desireTask = (guid: string, change: object = {}) =>
 const desireLrp = (guid: string, change: object = {}) =>
   server.client.call('desireLrp', { body: { guid, image: 'demo', ...change } }, limits);
 const seedTask = (task: ReturnType<typeof buildTask>) =>
-  server.seed({ puts: [{ key: taskKey(task.guid), value: encode(task) }] });
+  server.seed({ puts: [{ key: taskKey(task.guid), value: encode('task', task) }] });
 const seedInstance = (guid: string, index: number, domain: string) =>
   server.seed({
     puts: [
       {
         key: actualKey(guid as ProcessGuid, index),
-        value: encode(buildActual({ guid, index, domain, state: 'RUNNING', cellId: 'a' })),
+        value: encode('actual', buildActual({ guid, index, domain, state: 'RUNNING', cellId: 'a' })),
       },
     ],
   });
@@ -205,7 +205,10 @@ test('[diego 285] each call begins the time of a domain anew, and may end its li
 
 test('[diego 301, 363] the list of cells is every presence, in full', async () => {
   const cells = ['a', 'b'].map((id) => buildCell(id, { zone: `zone-${id}` }));
-  const puts = cells.map((cell) => ({ key: presenceKey(cell.cellId as CellId), value: encode(cell) }));
+  const puts = cells.map((cell) => ({
+    key: presenceKey(cell.cellId as CellId),
+    value: encode('presence', cell),
+  }));
   await server.seed({ puts });
   const { rows } = await server.client.call('listCells', { query: {} }, limits);
   expect(rows.map(({ presence }) => presence)).toEqual(cells);

@@ -43,10 +43,10 @@ const running = (lrp: ActualLrp): ActualLrp =>
       3,
     ),
   );
-const putActual = (lrp: ActualLrp) => ({ key: actualKey(lrp.guid, lrp.index), value: encode(lrp) });
+const putActual = (lrp: ActualLrp) => ({ key: actualKey(lrp.guid, lrp.index), value: encode('actual', lrp) });
 const presence = {
   key: presenceKey(cellId),
-  value: encode({
+  value: JSON.stringify({
     v: 1,
     cellId,
     bootId: 'b',
@@ -269,7 +269,7 @@ describe('tasks', () => {
     const fresh = desireTask(taskSpecSchema.parse({ guid: 'job', image: 'demo' }), 1);
     const move = startTask({ ...fresh, cellId }, cellId, 'attempt-1', 2);
     if (!move.ok) throw new Error(move.message);
-    return server.seed({ puts: [{ key: taskKey(task), value: encode(move.next) }] });
+    return server.seed({ puts: [{ key: taskKey(task), value: encode('task', move.next) }] });
   };
   const get = () => server.client.call('getTask', { params: { guid: task } }, limits);
 

@@ -163,7 +163,7 @@ test('the range of addresses changes only while there are no services', async ()
   expect((await set('10.66.0.0/16')).settings.serviceRange).toBe('10.66.0.0/16');
   expect(await refusal(set('8.8.0.0/16'))).toMatchObject({ field: 'serviceRange' });
   const guid = 'web' as ProcessGuid;
-  const service = encode({ v: 1, guid, address: '10.66.1.0' });
+  const service = encode('service', { v: 1, guid, address: '10.66.1.0' });
   await server.seed({ puts: [{ key: serviceKey(guid), value: service }] });
   await set('10.66.0.0/16');
   expect(await refusal(set('10.67.0.0/16'))).toMatchObject({

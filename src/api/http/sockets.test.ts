@@ -41,7 +41,9 @@ function crashed(index: number): ActualLrp {
   return lrp;
 }
 const seed = (...lrps: ActualLrp[]) =>
-  server.seed({ puts: lrps.map((lrp) => ({ key: actualKey(lrp.guid, lrp.index), value: encode(lrp) })) });
+  server.seed({
+    puts: lrps.map((lrp) => ({ key: actualKey(lrp.guid, lrp.index), value: encode('actual', lrp) })),
+  });
 
 async function next<T>(iterator: AsyncIterator<T>): Promise<T> {
   const { value, done } = await iterator.next();
@@ -206,8 +208,8 @@ describe('streams', () => {
     } as const;
     await server.seed({
       puts: [
-        { key: eventKey(5, 'x'), value: encode(event) },
-        { key: presenceKey(cellId), value: encode(presence) },
+        { key: eventKey(5, 'x'), value: encode('event', event) },
+        { key: presenceKey(cellId), value: JSON.stringify(presence) },
       ],
     });
     await open({ kind: 'logs', arg: [] });

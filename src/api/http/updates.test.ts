@@ -6,7 +6,7 @@ import { refusal } from '../../../test/kit/refusal.ts';
 import { newFields } from '../../model/cell.ts';
 import type { ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import { rolloutRecords } from '../../model/rollout.ts';
-import { encode, type Noun } from '../../store/core/codec.ts';
+import { encode, encodeAt, type Noun } from '../../store/core/codec.ts';
 import {
   actualKey,
   definitionKey,
@@ -46,7 +46,7 @@ const history = async () =>
 const restart = () => server.client.call('restart', { body: { lrps: [{ guid: web }] } }, limits);
 const rollout = () => server.replica.state.rollouts.get(web)?.value;
 const wanted = () => server.replica.state.desired.get(web)?.value;
-const seed = (key: string, noun: Noun) => server.seed({ puts: [{ key, value: encode(noun) }] });
+const seed = (key: string, noun: Noun) => server.seed({ puts: [{ key, value: encodeAt(key, noun) }] });
 const messages = (): string[] => [...server.replica.state.events.values()].map(({ message }) => message);
 const second = { change: { image: 'web:2' } };
 
@@ -310,10 +310,13 @@ test('the last 20 definitions are kept, and those that something runs or returns
       puts: [
         {
           key: actualKey(web, 0, 'ordinary'),
-          value: encode(buildActual({ cellId: 'a', state: 'RUNNING', definition: number })),
+          value: encode('actual', buildActual({ cellId: 'a', state: 'RUNNING', definition: number })),
         },
-        { key: actualKey(web, 1, 'ordinary'), value: encode(now) },
-        { key: rolloutKey(web), value: encode({ ...latest, ended: { at: 1, done: 2, skipped: 0, of: 2 } }) },
+        { key: actualKey(web, 1, 'ordinary'), value: encode('actual', now) },
+        {
+          key: rolloutKey(web),
+          value: encode('rollout', { ...latest, ended: { at: 1, done: 2, skipped: 0, of: 2 } }),
+        },
       ],
     });
   }

@@ -33,7 +33,7 @@ const seed = (...lrps: ActualLrp[]) =>
   server.seed({
     puts: lrps.map((lrp) => ({
       key: actualKey(lrp.guid, lrp.index, lrp.presence.toLowerCase() as 'ordinary'),
-      value: encode(lrp),
+      value: encode('actual', lrp),
     })),
   });
 const running = (index: number, cellId = 'cell-1', guid = 'web'): ActualLrp =>
@@ -148,7 +148,7 @@ describe('a view', () => {
     await server.seed({
       puts: ['cell-2', 'cell-10'].map((id) => ({
         key: presenceKey(buildCell(id).cellId),
-        value: encode(buildCell(id)),
+        value: encode('presence', buildCell(id)),
       })),
     });
     await seed(running(0, 'cell-2'), running(1, 'gone'));
@@ -165,7 +165,8 @@ describe('a view', () => {
 
   test('shows LRPs with their counts, and only the faulty ones when asked', async () => {
     const lrps = ['good', 'bad'].map((guid) => buildDesired({ guid, instances: 2 }));
-    await server.seed({ puts: lrps.map((lrp) => ({ key: desiredKey(lrp.guid), value: encode(lrp) })) });
+    const puts = lrps.map((lrp) => ({ key: desiredKey(lrp.guid), value: encode('desired', lrp) }));
+    await server.seed({ puts });
     const crashed = buildActual({ guid: 'bad', index: 1, state: 'CRASHED', crashCount: 3 });
     await seed(running(0, 'c', 'good'), running(1, 'c', 'good'), running(0, 'c', 'bad'), crashed);
     const { reader, feed } = await open(query('lrps'));
@@ -186,7 +187,7 @@ describe('a view', () => {
     };
     const lrp = buildDesired({ routes });
     const put = (value: DesiredLrp) =>
-      server.seed({ puts: [{ key: desiredKey(lrp.guid), value: encode(value) }] });
+      server.seed({ puts: [{ key: desiredKey(lrp.guid), value: encode('desired', value) }] });
     await put(lrp);
     const { reader, feed } = await open(query('routes'));
     const message = await reader.rows();
@@ -212,8 +213,8 @@ describe('a view', () => {
     const service: Service = { v: 1, guid: 'web' as ProcessGuid, address: '198.19.1.1' };
     await server.seed({
       puts: [
-        ...lrps.map((lrp) => ({ key: desiredKey(lrp.guid), value: encode(lrp) })),
-        { key: serviceKey(service.guid), value: encode(service) },
+        ...lrps.map((lrp) => ({ key: desiredKey(lrp.guid), value: encode('desired', lrp) })),
+        { key: serviceKey(service.guid), value: encode('service', service) },
       ],
     });
     await seed(running(0));
@@ -235,11 +236,11 @@ describe('a view', () => {
     const task = buildTask({ state: 'COMPLETED', failed: true, failureReason: 'exited with status 1' });
     const event = (at: number, subject: string) => ({
       key: eventKey(at, 'x'),
-      value: encode({ v: 1, type: 'lrp.desired', at, subject, message: `at ${at}` }),
+      value: encode('event', { v: 1, type: 'lrp.desired', at, subject, message: `at ${at}` }),
     });
     await server.seed({
       puts: [
-        { key: taskKey(task.guid), value: encode(task) },
+        { key: taskKey(task.guid), value: encode('task', task) },
         event(10, 'web'),
         event(30, 'other'),
         event(20, 'web/1'),
@@ -343,7 +344,7 @@ describe('hostile clients', () => {
       puts: [
         {
           key: presenceKey(buildCell('c').cellId),
-          value: encode(buildCell('c', { version: 'a'.repeat(5_000) })),
+          value: encode('presence', buildCell('c', { version: 'a'.repeat(5_000) })),
         },
       ],
     });

@@ -1,5 +1,6 @@
 /** Checks the secrets and files that an LRP or a task names, and fills in their versions. */
 import { SkepError } from '../../base/core/errors.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import type { SecretUse } from '../../model/secret.ts';
 import {
   type KnownUse,
@@ -32,7 +33,8 @@ type Work = SecretUser & { readonly env: readonly EnvVar[] };
 /** Throws when a container could not get one of them. An empty list becomes none. */
 export function pinSecrets<T extends Work>(state: ClusterState, work: T): T {
   const { secrets = [], files = [], ...rest } = work;
-  if (secrets.length + files.length > 0) refuseOlderHosts(state, 'secrets and files');
+  if (secrets.length + files.length > 0)
+    refuseOlderHosts(state, capabilities.definitions, 'secrets and files');
   refuseClash(work);
   return {
     ...(rest as T),

@@ -15,7 +15,7 @@ const whyOf = (event: Partial<JournalEvent>): unknown => {
     message,
     ...event,
   };
-  const state = buildState({ raw: { [eventKey(1, 'x')]: encode(crash) } });
+  const state = buildState({ raw: { [eventKey(1, 'x')]: encode('event', crash) } });
   const [id = ''] = state.events.keys();
   return eventsSource().values(state, id)?.['why'];
 };

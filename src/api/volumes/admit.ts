@@ -1,11 +1,12 @@
 /** Checks the mounts of an LRP or a task, and the volumes that somebody asks for. All of it is pure. */
 import { SkepError } from '../../base/core/errors.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { boundFolder } from '../../model/host-mounts.ts';
 import type { Mount } from '../../model/mount.ts';
 import { newVolume, type Volume } from '../../model/volume.ts';
 import { type Mounting, type VolumeId, volumeMounts, volumeText } from '../../model/volume-use.ts';
-import { refuseHostsWithoutVolumes } from '../../store/core/older-hosts.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf, volumeOf } from '../../store/core/volumes.ts';
 import type { Unique } from '../write.ts';
@@ -30,7 +31,7 @@ export function admitMounts<T extends Mounting>(
   if (work.mounts === undefined) return work;
   const { mounts, ...rest } = work;
   if (mounts.length === 0) return rest as T;
-  refuseHostsWithoutVolumes(state);
+  refuseOlderHosts(state, capabilities.volumes);
   const admitted = mounts.map((mount): Mount => {
     if (mount.kind === 'host') return mount;
     const id = { domain: work.domain, name: mount.volume };

@@ -61,7 +61,7 @@ function scene(generation: number, volumes: Volume[], mounts = [mountOf('data')]
   const desired = buildDesired({ guid: 'db', generation, instances: 2, mounts });
   const definitions = [1, 2, 3].map((number) => [
     definitionKey(desired.guid, number),
-    encode(inlineDefinition({ ...desired, generation: number }, '')),
+    encode('definition', inlineDefinition({ ...desired, generation: number }, '')),
   ]);
   const volumeDisk = { folder: '/v', canSnapshot: false };
   const state = buildState({

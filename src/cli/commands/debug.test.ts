@@ -17,7 +17,10 @@ beforeAll(async () => {
   api = await startApiServer();
   folder = mkdtempSync(join(tmpdir(), 'skep-debug-'));
   const guids = ['a', 'b', 'c'].map((guid) => guid as ProcessGuid);
-  const puts = guids.map((guid) => ({ key: desiredKey(guid), value: encode(buildDesired({ guid })) }));
+  const puts = guids.map((guid) => ({
+    key: desiredKey(guid),
+    value: encode('desired', buildDesired({ guid })),
+  }));
   await api.seed({ puts });
 });
 afterAll(async () => {

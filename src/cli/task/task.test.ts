@@ -13,7 +13,7 @@ const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout:
 
 describe('tasks', () => {
   const put = (change: object) => ({
-    puts: [{ key: taskKey('t1' as TaskGuid), value: encode(buildTask({ guid: 't1', ...change })) }],
+    puts: [{ key: taskKey('t1' as TaskGuid), value: encode('task', buildTask({ guid: 't1', ...change })) }],
   });
 
   test('run waits for the end and has its exit status and result', async () => {

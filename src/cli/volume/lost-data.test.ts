@@ -47,8 +47,8 @@ test('the next leader gives up a job that has lost one of its volumes', async ()
   const leader = { v: 1, server: 'host-a', since: 0, raftTerm: 9 } as const;
   await world.api.seed({
     puts: [
-      { key: volumeKey(wal), value: encode(wal) },
-      { key: leaderKey, value: encode(leader) },
+      { key: volumeKey(wal), value: encode('volume', wal) },
+      { key: leaderKey, value: encode('leader', leader) },
     ],
   });
   expect([await run.code, standbyCopyOf(world.volume())]).toEqual([1, undefined]);

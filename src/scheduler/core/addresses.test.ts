@@ -43,7 +43,7 @@ function change(state: MutableState, key: string, value: string | undefined): vo
 const named = (instances: number, nameInstances = true): DesiredLrp =>
   buildDesired({ instances, ports: [80], service: { nameInstances } });
 const serviceRecords = (...services: Omit<Service, 'v'>[]): ClusterRecords['raw'] =>
-  Object.fromEntries(services.map((one) => [serviceKey(one.guid), encode({ v: 1, ...one })]));
+  Object.fromEntries(services.map((one) => [serviceKey(one.guid), encode('service', { v: 1, ...one })]));
 const web = 'web' as ProcessGuid;
 const every = (services: Record<string, Omit<Service, 'v' | 'guid'>>): string[] =>
   Object.values(services).flatMap(({ address, instances = [] }) => [address, ...instances]);
@@ -73,7 +73,7 @@ describe('an LRP has an address', () => {
     expect(settle(state)).toEqual({});
     const exposed = [{ containerPort: 6379, hostPort: 30_001, protocol: 'tcp' as const }];
     const netInfo = { address: '10.0.0.1', instanceAddress: '172.17.0.2', ports: [], exposed };
-    change(state, '/skep/v1/actual/web/1', encode({ ...actual, netInfo }));
+    change(state, '/skep/v1/actual/web/1', encode('actual', { ...actual, netInfo }));
     const scope = emptyScope();
     markIndex(scope, web, 1);
     expect(Object.keys(settle(state, scope))).toEqual(['web']);
@@ -84,7 +84,7 @@ describe('an address', () => {
   test('stays while the LRP or an instance exists, also without ports', () => {
     const state = buildState({ desired: [buildDesired({ ports: [80] })], actual: [buildActual()] });
     const first = settle(state);
-    change(state, desiredKey(web), encode(buildDesired()));
+    change(state, desiredKey(web), encode('desired', buildDesired()));
     expect(settle(state)).toEqual(first);
     change(state, desiredKey(web), undefined);
     expect(settle(state)).toEqual(first);
@@ -100,7 +100,7 @@ describe('an address', () => {
     const { web: first } = settle(state);
     change(state, desiredKey(web), undefined);
     settle(state);
-    change(state, desiredKey(web), encode(buildDesired({ ports: [81] })));
+    change(state, desiredKey(web), encode('desired', buildDesired({ ports: [81] })));
     expect(settle(state)['web']).toEqual(first);
   });
 
@@ -119,7 +119,8 @@ describe('an address', () => {
     const state = buildState({ desired: Array.from({ length: 3_000 }, (_, i) => lrpOf(i, i % 5)) });
     const before = settle(state);
     for (let i = 0; i < 3_000; i += 3) change(state, desiredKey(lrpOf(i, 0).guid), undefined);
-    for (let i = 3_000; i < 5_000; i++) change(state, desiredKey(lrpOf(i, 0).guid), encode(lrpOf(i, 4)));
+    for (let i = 3_000; i < 5_000; i++)
+      change(state, desiredKey(lrpOf(i, 0).guid), encode('desired', lrpOf(i, 4)));
     const after = settle(state);
     expect(Object.keys(after)).toHaveLength(4_000);
     expect(new Set(every(after)).size).toBe(every(after).length);
@@ -148,20 +149,20 @@ describe('addresses of instances', () => {
     const state = buildState({ desired: [named(2)] });
     const { web: two } = settle(state);
     expect(two?.instances).toHaveLength(2);
-    change(state, desiredKey(web), encode(named(4)));
+    change(state, desiredKey(web), encode('desired', named(4)));
     const { web: four } = settle(state);
     expect(four).toEqual({
       ...two,
       instances: [...(two?.instances ?? []), expect.any(String), expect.any(String)],
     });
-    change(state, desiredKey(web), encode(named(1)));
+    change(state, desiredKey(web), encode('desired', named(1)));
     expect(settle(state)['web']).toEqual(four);
   });
 
   test('go when instances have no names any more', () => {
     const state = buildState({ desired: [named(2)] });
     const address = settle(state)['web']?.address;
-    change(state, desiredKey(web), encode(named(2, false)));
+    change(state, desiredKey(web), encode('desired', named(2, false)));
     expect(settle(state)).toEqual({ web: { address } });
   });
 });
@@ -171,12 +172,12 @@ test('says who gets nothing when all addresses are taken', () => {
   const state = buildState({ desired: full });
   // 32 LRPs have 1,001 each, and 480 are left.
   settle(state);
-  change(state, desiredKey(web), encode(named(1_000)));
+  change(state, desiredKey(web), encode('desired', named(1_000)));
   const { changes, short } = decide(state);
   expect(changes[0]?.after?.instances).toHaveLength(servicePlaces - 32 * 1_001 - 1);
   expect(short).toEqual([web]);
   settle(state);
   const late = 'late' as ProcessGuid;
-  change(state, desiredKey(late), encode(buildDesired({ guid: late, ports: [80] })));
+  change(state, desiredKey(late), encode('desired', buildDesired({ guid: late, ports: [80] })));
   expect(decide(state)).toEqual({ changes: [], short: expect.arrayContaining([web, late]) });
 });

@@ -166,6 +166,6 @@ class Pool {
 export function addressMutation({ guid, before, after }: AddressChange): Mutation {
   const key = serviceKey(guid);
   const compare: Comparison[] = [{ key, revision: before?.revision ?? 0 }];
-  if (after !== undefined) return { compare, puts: [{ key, value: encode(after) }] };
+  if (after !== undefined) return { compare, puts: [{ key, value: encode('service', after) }] };
   return { compare: [...compare, { key: desiredKey(guid), revision: 0 }], puts: [], deletes: [key] };
 }

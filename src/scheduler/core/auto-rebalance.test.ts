@@ -26,7 +26,7 @@ test('some moves at a time', () => {
   });
 });
 
-const underWay = encode({ v: 1, by: 'x', at: 1, asked: 0, moves: [] });
+const underWay = encode('rebalance', { v: 1, by: 'x', at: 1, asked: 0, moves: [] });
 test.each([
   ['the cells are even', buildState({ ...lump, actual: [] })],
   ['one is under way', buildState({ ...lump, raw: { [rebalanceKey]: underWay } })],

@@ -116,7 +116,10 @@ describe('removal', () => {
     } as const;
     const instances = [{ guid: removed.guid, index: 0, instanceGuid: 'i' as InstanceGuid }];
     const strays = { v: 1, cellId: 'a' as CellId, epoch: 5, instances, tasks: [] } as const;
-    const raw = { [restoredKey]: encode(restored), [straysKey(strays.cellId)]: encode(strays) };
+    const raw = {
+      [restoredKey]: encode('restored', restored),
+      [straysKey(strays.cellId)]: JSON.stringify(strays),
+    };
     expect(words(run({ desired: [removed], cells: ['a'], raw }))).toEqual([]);
     expect(words(run({ desired: [removed], cells: [], raw }))).toEqual(['forget']);
     expect(words(run({ desired: [removed], cells: ['a'], raw }, now + minutes(10)))).toEqual(['forget']);

@@ -35,7 +35,7 @@ import {
   type TaskMove,
   unassignTask,
 } from '../../model/task.ts';
-import { encode } from '../../store/core/codec.ts';
+import { encode, encodeAt } from '../../store/core/codec.ts';
 import { actualKey, presenceKey } from '../../store/core/keys.ts';
 import type { Comparison, Mutation, Put } from '../../store/core/records.ts';
 import type { Versioned } from '../../store/core/state.ts';
@@ -67,7 +67,7 @@ function withConditions(mutation: Mutation, { lostCell, drainedBy }: Decision): 
 const asRead = ({ key, revision }: Versioned<unknown>): Comparison => ({ key, revision });
 const absent = (key: string): Comparison => ({ key, revision: 0 });
 
-const putOf = (key: string, noun: ActualLrp | Task): Put => ({ key, value: encode(noun), noun });
+const putOf = (key: string, noun: ActualLrp | Task): Put => ({ key, value: encodeAt(key, noun), noun });
 
 const handlers: Handlers = {
   create({ guid, index, domain, definition, former }, { now, unique }) {
@@ -87,16 +87,16 @@ const handlers: Handlers = {
     const key = actualKey(record.value.guid, record.value.index, 'suspect');
     return {
       compare: [asRead(record), absent(key)],
-      puts: [{ key, value: encode(withPresence(record.value, 'SUSPECT', now)) }],
+      puts: [{ key, value: encode('actual', withPresence(record.value, 'SUSPECT', now)) }],
       deletes: [record.key],
     };
   },
   evacuate({ record }, { now, unique }) {
     const key = actualKey(record.value.guid, record.value.index, 'evacuating');
-    const moved = { key, value: encode(withPresence(record.value, 'EVACUATING', now)) };
+    const moved = { key, value: encode('actual', withPresence(record.value, 'EVACUATING', now)) };
     const compare = [asRead(record), absent(key)];
     if (record.value.presence === 'SUSPECT') return { compare, puts: [moved], deletes: [record.key] };
-    const fresh = { key: record.key, value: encode(replacement(record.value, now, unique())) };
+    const fresh = { key: record.key, value: encode('actual', replacement(record.value, now, unique())) };
     return { compare, puts: [moved, fresh] };
   },
   turnAway: ({ record }, { now }) => rewrite(record, next(turnAway(record.value, now))),
@@ -107,7 +107,7 @@ const handlers: Handlers = {
     const key = actualKey(suspect.value.guid, suspect.value.index);
     return {
       compare: [asRead(suspect), ordinary === undefined ? absent(key) : asRead(ordinary)],
-      puts: [{ key, value: encode(welcomeBack(suspect.value, now)) }],
+      puts: [{ key, value: encode('actual', welcomeBack(suspect.value, now)) }],
       deletes: [suspect.key],
     };
   },
@@ -115,8 +115,8 @@ const handlers: Handlers = {
     return {
       compare: [asRead(old), asRead(ordinary)],
       puts: [
-        { key: ordinary.key, value: encode(welcomeBack(old.value, now)) },
-        { key: old.key, value: encode(withPresence(ordinary.value, 'EVACUATING', now)) },
+        { key: ordinary.key, value: encode('actual', welcomeBack(old.value, now)) },
+        { key: old.key, value: encode('actual', withPresence(ordinary.value, 'EVACUATING', now)) },
       ],
     };
   },
@@ -132,12 +132,12 @@ const handlers: Handlers = {
   finishDrain({ spec }, { now }) {
     const { drain } = spec.value;
     if (drain === undefined) throw new SkepError('Internal', `cell ${spec.value.cellId} is not drained`);
-    const value = encode({ ...spec.value, drain: { ...drain, doneAt: now } });
+    const value = encode('cellSpec', { ...spec.value, drain: { ...drain, doneAt: now } });
     return { compare: [asRead(spec)], puts: [{ key: spec.key, value }] };
   },
   progressRebalance({ rebalance, moves }) {
     if (moves.length === 0) return remove(rebalance);
-    const value = encode({ ...rebalance.value, moves: [...moves] });
+    const value = encode('rebalance', { ...rebalance.value, moves: [...moves] });
     return { compare: [asRead(rebalance)], puts: [{ key: rebalance.key, value }] };
   },
   stepRollout({ rollout, next: value, redefined, failed }) {
@@ -146,13 +146,13 @@ const handlers: Handlers = {
     return {
       compare: [asRead(rollout), ...others.map(({ record }) => asRead(record))],
       puts: [
-        { key: rollout.key, value: encode(value) },
-        ...others.map((other) => ({ key: other.record.key, value: encode(other.value) })),
+        { key: rollout.key, value: encode('rollout', value) },
+        ...others.map((other) => ({ key: other.record.key, value: encodeAt(other.record.key, other.value) })),
       ],
     };
   },
   assignCells({ desired, cells }, { now }) {
-    const value = encode(assignCells(desired.value, cells, now));
+    const value = encode('desired', assignCells(desired.value, cells, now));
     return { compare: [asRead(desired)], puts: [{ key: desired.key, value }] };
   },
   failTask: ({ task, because }, { now }) =>

@@ -34,7 +34,7 @@ function world(): MutableState {
       buildActual({ index, cellId: 'c1', state: 'RUNNING', routable: true, instanceGuid }),
     ),
     cells: ['c1', 'c2', buildCell('c3')],
-    raw: { [rebalanceKey]: encode(rebalance) },
+    raw: { [rebalanceKey]: encode('rebalance', rebalance) },
   });
 }
 
@@ -70,7 +70,7 @@ const slotsOf = (state: MutableState, index: number) => state.actual.get(web)?.g
 const moving = (state: MutableState): number[] =>
   [...(state.actual.get(web) ?? [])].flatMap(([index, { evacuating }]) => (evacuating ? [index] : []));
 const put = (state: MutableState, key: string, lrp: ActualLrp): void =>
-  write(state, { compare: [], puts: [{ key, value: encode(lrp) }] });
+  write(state, { compare: [], puts: [{ key, value: encode('actual', lrp) }] });
 
 /** The replacement runs on the cell, and the old instance has stopped once it is told to. */
 function finish(state: MutableState, index: number, cellId = 'c2' as CellId): void {

@@ -1,7 +1,9 @@
 /**
  * Whose turn it is in a rollout. A problem ends a restart, and lets an update return to the definition before.
  */
+
 import type { ActualLrp } from '../../model/actual-lrp.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import { hasStarted } from '../../model/crash-cause.ts';
 import { defaults } from '../../model/defaults.ts';
 import { wantedInstances } from '../../model/desired-lrp.ts';
@@ -15,12 +17,8 @@ import {
   type RolloutChange,
   type RolloutProblem,
 } from '../../model/rollout.ts';
-import {
-  hasNoPlace,
-  rolloutCounts,
-  rolloutIndexes,
-  serverWithoutRollouts,
-} from '../../store/core/rollouts.ts';
+import { olderServer } from '../../store/core/older-hosts.ts';
+import { hasNoPlace, rolloutCounts, rolloutIndexes } from '../../store/core/rollouts.ts';
 import type { ActualSlots } from '../../store/core/state.ts';
 import { isLost } from './cell-watch.ts';
 import { fitsWhenEmpty } from './plan-cells.ts';
@@ -95,7 +93,7 @@ function beforehand(work: Work): Next | RolloutProblem | undefined {
     // After a problem everything may become as it should be by itself. Then there is nothing to decide any more.
     return { turns: [], isWaiting: pause.problem === undefined || isUnfinished(work) };
   }
-  const older = serverWithoutRollouts(state);
+  const older = olderServer(state, capabilities.rollouts);
   if (older !== undefined) {
     return problemOf('older-server', `server ${older} runs an older release that cannot replace instances`);
   }

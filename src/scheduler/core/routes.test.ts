@@ -12,7 +12,7 @@ import { fullScope } from './scope.ts';
 
 const web = 'web' as ProcessGuid;
 const now = builtAt;
-const service = { [serviceKey(web)]: encode({ v: 1, guid: web, address: '198.19.1.1' }) };
+const service = { [serviceKey(web)]: encode('service', { v: 1, guid: web, address: '198.19.1.1' }) };
 const openPort = { containerPort: 80, hostPort: 20_001 };
 
 const runs = (index: number, cellId: string, ports = [] as (typeof openPort)[]) =>

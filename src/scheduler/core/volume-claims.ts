@@ -23,7 +23,7 @@ export function withVolumes(
   const homes = storage.fresh.map((id) => {
     const known = volumeOf(state, id);
     const volume = known === undefined ? newVolume({ ...id, home }, now, unique) : { ...known, home };
-    return { key: volumeKey(id), value: encode(volume) };
+    return { key: volumeKey(id), value: encode('volume', volume) };
   });
   return { ...claim, compare: [...claim.compare, ...storage.read], puts: [...claim.puts, ...homes] };
 }

@@ -83,7 +83,7 @@ export function recoveryPlan(
   const puts = [
     ...old.heritage(server, at),
     ...unbegunTasks(records, at),
-    { key: restoredKey, value: encode(restored) },
+    { key: restoredKey, value: encode('restored', restored) },
   ];
   const written = new Set(puts.map(({ key }) => key));
   const deletes = records.flatMap(({ key }) => (isOver(key) && !written.has(key) ? [key] : []));

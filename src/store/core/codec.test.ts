@@ -25,9 +25,9 @@ test('what is encoded is decoded as it was', () => {
     5,
     'e',
   );
-  expect(decode('desired', encode(lrp))).toEqual({ ok: true, value: lrp });
+  expect(decode('desired', encode('desired', lrp))).toEqual({ ok: true, value: lrp });
   const actual = newActualLrp({ guid: 'web' as ProcessGuid, index: 3, domain: 'default' }, 5, 'e');
-  expect(decode('actual', encode(actual))).toEqual({ ok: true, value: actual });
+  expect(decode('actual', encode('actual', actual))).toEqual({ ok: true, value: actual });
 });
 
 describe('the digest of an image', () => {
@@ -36,11 +36,11 @@ describe('the digest of an image', () => {
   const lrp = { ...desireLrp(spec, 5, 'e'), imageDigest };
 
   test('is decoded as it was', () => {
-    expect(decode('desired', encode(lrp))).toEqual({ ok: true, value: lrp });
+    expect(decode('desired', encode('desired', lrp))).toEqual({ ok: true, value: lrp });
   });
 
   test('stays when a release that does not know the field writes the record again', () => {
-    const { imageDigest: _unknown, ...known } = JSON.parse(encode(lrp)) as Record<string, unknown>;
+    const { imageDigest: _unknown, ...known } = JSON.parse(encode('desired', lrp)) as Record<string, unknown>;
     const decoded = decode('desired', JSON.stringify({ ...known, instances: 3 }));
     expect(decoded.ok && imageToRun(decoded.value)).toBe(imageToRun(lrp));
   });
@@ -59,7 +59,7 @@ describe('what an older release would drop makes format 2, which it leaves alone
     ['the usual range of addresses', 'settings', defaultBrainSettings, 1],
     ['another range', 'settings', settings('10.66.0.0/16'), 2],
   ])('%s', (_what, kind, value, format) => {
-    const text = encode(value);
+    const text = encode(kind, value);
     expect(JSON.parse(text)).toMatchObject({ v: format });
     expect(decode(kind, text)).toEqual({ ok: true, value });
   });

@@ -3,7 +3,7 @@ import { buildActual, buildDesired, buildState } from '../../../test/kit/builder
 import type { Definition } from '../../model/definition.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import type { Rollout } from '../../model/rollout.ts';
-import { decode, encode } from './codec.ts';
+import { decode, encode, encodeAt } from './codec.ts';
 import {
   historyOf,
   inlineDefinition,
@@ -26,7 +26,7 @@ const state = (rollout?: Partial<Rollout>) => {
   ] as const;
   const changes = records.map(([key, value]) => ({
     key: key as string,
-    record: { key: key as string, value: encode(value as never), revision: 9 },
+    record: { key: key as string, value: encodeAt(key as string, value as never), revision: 9 },
   }));
   built.apply(changes, 9);
   return built;
@@ -73,8 +73,12 @@ test('the history has the definition of an LRP that was never updated, and numbe
 
 test('older releases leave a record alone that depends on a number', () => {
   const [lrp, actual] = [buildDesired({ generation: 2 }), buildActual({ definition: 2 })];
-  expect([encode(lrp), encode(actual)].map((text) => JSON.parse(text).v)).toEqual([2, 2]);
-  expect([encode(buildDesired()), encode(buildActual())].map((text) => JSON.parse(text).v)).toEqual([1, 1]);
-  expect(decode('desired', encode(lrp))).toEqual({ ok: true, value: lrp });
-  expect(decode('actual', encode(actual))).toEqual({ ok: true, value: actual });
+  expect([encode('desired', lrp), encode('actual', actual)].map((text) => JSON.parse(text).v)).toEqual([
+    2, 2,
+  ]);
+  expect(
+    [encode('desired', buildDesired()), encode('actual', buildActual())].map((text) => JSON.parse(text).v),
+  ).toEqual([1, 1]);
+  expect(decode('desired', encode('desired', lrp))).toEqual({ ok: true, value: lrp });
+  expect(decode('actual', encode('actual', actual))).toEqual({ ok: true, value: actual });
 });

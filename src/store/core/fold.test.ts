@@ -8,7 +8,7 @@ import { type DesiredLrp, desiredLrpSpecSchema, desireLrp } from '../../model/de
 import type { JournalEvent } from '../../model/event.ts';
 import type { CellId, InstanceGuid, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import { desireTask, type Task, taskSpecSchema } from '../../model/task.ts';
-import { encode, type Noun } from './codec.ts';
+import { encode, encodeAt, type Noun } from './codec.ts';
 import { MutableState } from './fold.ts';
 import {
   actualKey,
@@ -31,7 +31,7 @@ let revision = 1;
 /** A put of a noun (or of raw text) at the next revision. */
 const put = (key: string, value: Noun | string): Change => ({
   key,
-  record: { key, value: typeof value === 'string' ? value : encode(value), revision: ++revision },
+  record: { key, value: typeof value === 'string' ? value : encodeAt(key, value), revision: ++revision },
 });
 const gone = (key: string): Change => ({ key, record: undefined });
 const apply = (state: MutableState, ...changes: Change[]) => state.apply(changes, revision);
@@ -133,7 +133,11 @@ describe('records', () => {
     const state = new MutableState();
     apply(state, put(actualKey(web, 0), claimed(0, cellA, 'i')));
     const records = Array.from({ length: 2_500 }, (_, index) => {
-      return { key: actualKey(web, index), value: encode(claimed(index, cellA, `n${index}`)), revision: 9 };
+      return {
+        key: actualKey(web, index),
+        value: encode('actual', claimed(index, cellA, `n${index}`)),
+        revision: 9,
+      };
     });
     const before = contentOf(state);
     const steps = state.replaceSteps({ revision: 99, records });
@@ -150,7 +154,7 @@ describe('records', () => {
 describe('what this process writes itself', () => {
   const key = actualKey(web, 0);
   const noun = claimed(0, cellA, 'one');
-  const own = { compare: [], puts: [{ key, value: encode(noun), noun }] };
+  const own = { compare: [], puts: [{ key, value: encode('actual', noun), noun }] };
 
   test('is not read again, once, when it comes back', () => {
     const state = new MutableState();
@@ -171,7 +175,7 @@ describe('what this process writes itself', () => {
     apply(state, put(actualKey(web, 1), noun));
     expect(state.corrupt.get(actualKey(web, 1))).toContain('index');
     const other = actualKey(web, 2);
-    state.expect([{ compare: [], puts: [{ key: other, value: encode(noun), noun }] }]);
+    state.expect([{ compare: [], puts: [{ key: other, value: encode('actual', noun), noun }] }]);
     apply(state, put(other, noun));
     expect(state.corrupt.get(other)).toContain('index');
   });
@@ -257,10 +261,13 @@ describe('corrupt records', () => {
 
   test.each([
     ['{', 'is not JSON'],
-    ['{"v":3}', 'v: '],
-    [encode(actual(1)), 'index: is 1 under the key of 0'],
-    [encode(actual(0, {}, 'other' as ProcessGuid)), 'guid: is "other" under the key of "web"'],
-    [encode(actual(0, { presence: 'SUSPECT' })), 'presence: is "SUSPECT" under the key of "ORDINARY"'],
+    ['{"v":99}', 'v: '],
+    [encode('actual', actual(1)), 'index: is 1 under the key of 0'],
+    [encode('actual', actual(0, {}, 'other' as ProcessGuid)), 'guid: is "other" under the key of "web"'],
+    [
+      encode('actual', actual(0, { presence: 'SUSPECT' })),
+      'presence: is "SUSPECT" under the key of "ORDINARY"',
+    ],
   ])('%s leaves the maps for `corrupt` with its reason', (text, reason) => {
     const state = new MutableState();
     apply(state, put(key, claimed(0, cellA, 'one')), put(actualKey(web, 1), actual(1)));
@@ -311,6 +318,7 @@ test('following changes gives what a snapshot of their result gives', () => {
     .map(([at, where, is, on, n]): [string, string] => [
       actualKey(web, at, where),
       encode(
+        'actual',
         actual(at, {
           presence: where === 'suspect' ? 'SUSPECT' : 'ORDINARY',
           state: is,
@@ -327,16 +335,16 @@ test('following changes gives what a snapshot of their result gives', () => {
     )
     .map(([guid, is, cellId]): [string, string] => [
       taskKey(guid as TaskGuid),
-      encode(task(guid, { state: is, cellId })),
+      encode('task', task(guid, { state: is, cellId })),
     ]);
   const other = fc.constantFrom<[string, string]>(
-    [desiredKey(web), encode(desired())],
-    [presenceKey(cellA), encode(presence(cellA))],
+    [desiredKey(web), encode('desired', desired())],
+    [presenceKey(cellA), encode('presence', presence(cellA))],
     [actualKey(web, 0), 'corrupt'],
     [taskKey('t' as TaskGuid), '{}'],
-    [eventKey(1, 'a'), encode(event(1))],
-    [eventKey(2, 'b'), encode(event(2))],
-    [leaderKey, encode({ v: 1, server: 's', raftTerm: 1, since: 1 })],
+    [eventKey(1, 'a'), encode('event', event(1))],
+    [eventKey(2, 'b'), encode('event', event(2))],
+    [leaderKey, encode('leader', { v: 1, server: 's', raftTerm: 1, since: 1 })],
   );
   const step = fc.tuple(fc.oneof(actualChange, taskChange, other), fc.boolean());
   fc.assert(

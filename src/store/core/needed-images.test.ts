@@ -21,7 +21,9 @@ test('the newest two definitions need their images, and so does what instances r
   const definitions = [1, 2, 3, 4, 5].map((generation) =>
     inlineDefinition(buildDesired({ image: `web:${generation}`, generation }), 'ann'),
   );
-  const raw = Object.fromEntries(definitions.map((one) => [definitionKey(web, one.number), encode(one)]));
+  const raw = Object.fromEntries(
+    definitions.map((one) => [definitionKey(web, one.number), encode('definition', one)]),
+  );
   const desired = [buildDesired({ image: 'web:1', generation: 1 })];
   const actual = [buildActual({ state: 'RUNNING', cellId: 'a', definition: 2 })];
   const state = buildState({ desired, actual, raw });

@@ -61,12 +61,12 @@ export class OldCluster {
     const others = this.#servers.filter((name) => name !== server);
     const cellIds = new Set([...this.#zones.keys(), ...this.#known.keys()]);
     return [
-      { key: rosterKey, value: encode(this.#awaitedRoster(at)) },
-      { key: quorumKey, value: encode(quorumAwaiting(others, at)) },
+      { key: rosterKey, value: encode('roster', this.#awaitedRoster(at)) },
+      { key: quorumKey, value: encode('quorum', quorumAwaiting(others, at)) },
       ...[...cellIds].map((cellId) => {
         const known = this.#known.get(cellId) ?? [];
         const strays: Strays = { v: 1, cellId, epoch: at, known, instances: [], tasks: [] };
-        return { key: straysKey(cellId), value: encode(strays) };
+        return { key: straysKey(cellId), value: encode('strays', strays) };
       }),
     ];
   }

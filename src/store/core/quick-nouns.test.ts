@@ -84,7 +84,7 @@ test.each(kinds)('%s: whatever happens to a record, nothing is read but what the
 });
 
 test('equal placement rules, and empty lists, are one object', () => {
-  const read = quickReads.desired;
+  const read = quickReads['desired'];
   const [a, b] = ['a', 'b'].map((guid) => read?.(copy(buildDesired({ guid }))) as Record<string, unknown>);
   expect(a?.['placement']).toBe(b?.['placement']);
   expect(a?.['env']).toBe(b?.['checks']);

@@ -5,7 +5,6 @@
 import { type ActualLrp, actualLrpSchema, actualStates, presences } from '../../model/actual-lrp.ts';
 import { type DesiredLrp, desiredLrpSchema } from '../../model/desired-lrp.ts';
 import { maxInstances } from '../../model/ids.ts';
-import type { Key } from './keys.ts';
 import {
   isBoolean,
   isEmptyList,
@@ -99,4 +98,4 @@ const desired = quickReader<DesiredLrp>(
   ['placement', 'action'],
 );
 
-export const quickReads: { readonly [K in Key['kind']]?: QuickRead<unknown> } = { actual, desired };
+export const quickReads: Readonly<Record<string, QuickRead<unknown>>> = { actual, desired };

@@ -9,15 +9,15 @@ const key = `${root}task/t1`;
 const pending = desireTask(taskSpecSchema.parse({ guid: 't1', image: 'busybox' }), 1);
 
 test('a task that had not begun fails, since it may have run; any other stays as it was', () => {
-  const failed = decode('task', restoredValue(key, encode(pending), 9));
+  const failed = decode('task', restoredValue(key, encode('task', pending), 9));
   expect(failed).toMatchObject({
     ok: true,
     value: { state: 'COMPLETED', failed: true, failureReason: expect.stringContaining('restored') },
   });
-  const running = encode({ ...pending, state: 'RUNNING', cellId: 'a' as never, attempt: 'x' });
+  const running = encode('task', { ...pending, state: 'RUNNING', cellId: 'a' as never, attempt: 'x' });
   expect(restoredValue(key, running, 9)).toBe(running);
   expect(restoredValue(key, 'broken', 9)).toBe('broken');
-  expect(restoredValue(`${root}desired/t1`, encode(pending), 9)).toBe(encode(pending));
+  expect(restoredValue(`${root}desired/t1`, encode('task', pending), 9)).toBe(encode('task', pending));
 });
 
 test('who lived then and what admits newcomers is left out, the rest is put or renewed', () => {

@@ -69,5 +69,5 @@ export function restoredValue(key: string, value: string, now: number): string {
   const task = decode('task', value);
   if (!task.ok || task.value.state !== 'PENDING') return value;
   const failed = failTask(task.value, 'the state of the cluster was restored: it may have run since', now);
-  return failed.ok ? encode(failed.next) : value;
+  return failed.ok ? encode('task', failed.next) : value;
 }

@@ -2,14 +2,7 @@
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { cellOfIndex, type DesiredLrp, isWanted, wantedIndexes } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
-import {
-  hasTurn,
-  isOutdated,
-  markOf,
-  type Rollout,
-  type RolloutCounts,
-  rolloutRecords,
-} from '../../model/rollout.ts';
+import { hasTurn, isOutdated, markOf, type Rollout, type RolloutCounts } from '../../model/rollout.ts';
 import { isOpen } from './claims.ts';
 import type { ClusterState } from './state.ts';
 
@@ -58,11 +51,3 @@ export function rolloutCounts(state: ClusterState, rollout: Rollout): RolloutCou
 /** Whether no cell can take an instance with the new definition. So a rollout has nothing left to do for it. */
 export const hasNoPlace = (rollout: Rollout, lrp: ActualLrp | undefined): boolean =>
   lrp?.state === 'UNCLAIMED' && lrp.placementError !== undefined && !isOutdated(rollout, lrp);
-
-/** A server of an older release. As the leader, it would take every replacement back. */
-export function serverWithoutRollouts({ servers }: ClusterState): string | undefined {
-  for (const { value } of servers.values()) {
-    if (value.knows?.includes(rolloutRecords) !== true) return value.server;
-  }
-  return undefined;
-}

@@ -95,7 +95,7 @@ function agent(server: string, lead: (term: LeaderTerm) => Promise<void> = until
 }
 
 async function takeRecord(server: string): Promise<void> {
-  const value = encode({ v: 1, server, raftTerm, since: clock.now() });
+  const value = encode('leader', { v: 1, server, raftTerm, since: clock.now() });
   await bbs.commit([{ compare: [], puts: [{ key: leaderKey, value }] }], { signal: forever });
 }
 
@@ -153,7 +153,7 @@ describe('follows Raft', () => {
   });
 
   test('an own record of an earlier life is replaced, not trusted', async () => {
-    const old = encode({ v: 1, server: 'a', raftTerm: 6, since: 0 });
+    const old = encode('leader', { v: 1, server: 'a', raftTerm: 6, since: 0 });
     await bbs.commit([{ compare: [], puts: [{ key: leaderKey, value: old }] }], { signal: forever });
     const before = (await bbs.read([leaderKey], { signal: forever })).records[0];
     const a = agent('a');

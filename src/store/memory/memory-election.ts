@@ -88,7 +88,7 @@ class LeaseCandidate implements MemoryElection {
     const since = this.#clock.now();
     const leader: Leader = { v: 1, server: this.#name, raftTerm: (found?.revision ?? 0) + 1, since };
     const compare = [{ key: leaderKey, revision: found?.revision ?? 0 }];
-    const puts = [{ key: leaderKey, value: encode(leader), leaseId }];
+    const puts = [{ key: leaderKey, value: encode('leader', leader), leaseId }];
     const [outcome] = await this.#bbs.commit([{ compare, puts }], { signal });
     if (outcome?.committed) return { leaseId, fence: { key: leaderKey, revision: outcome.revision } };
     await this.#bbs.revokeLease(leaseId, { signal });

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
+import { capabilities } from '../../../model/capabilities.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { newVolume, switchData, type Volume } from '../../../model/volume.ts';
 import type { JobOf } from '../../../model/volume-job.ts';
@@ -9,7 +10,7 @@ import { type VolumeId, volumeText } from '../../../model/volume-use.ts';
 import { clipReason } from '../../../model/workload.ts';
 import type { Put } from '../../../store/bbs.ts';
 import { backupKeysKey, discardKey, volumeKey } from '../../../store/core/keys.ts';
-import { refuseHostsWithoutVolumes } from '../../../store/core/older-hosts.ts';
+import { refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { kinOf, mountersOf, volumeOf } from '../../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../../context.ts';
@@ -30,7 +31,7 @@ const pollMs = 200;
 
 /** The record of the volume, or the one that it gets when the job begins. */
 export function volumeOrNew({ replica, clock, rng }: ApiContext, id: VolumeId): Volume {
-  refuseHostsWithoutVolumes(replica.state);
+  refuseOlderHosts(replica.state, capabilities.volumes);
   const volume = volumeOf(replica.state, id) ?? newVolume(id, clock.now(), () => randomName(rng));
   refuseDriver(volume);
   return volume;

@@ -1,0 +1,48 @@
+/**
+ * What later releases know and earlier ones do not. Hosts say their words in `knows`.
+ *
+ * A new field or enum value of a stored record needs a row here; test/repo/stored-fields.test.ts fails without one.
+ * 1. Add a row with a new word, and list the field.
+ * 2. Give it `format: newestFormat`. Older releases then leave each record alone that has the field. Only a field
+ *    that does no harm when it is lost, such as one of a presence or an event, keeps `format: 1`.
+ * 3. Call `refuseOlderHosts(state, capabilities.NAME)` before the first write, or ask `hasOlderHost`.
+ */
+import { newFields, serviceAddresses } from './cell.ts';
+import { rolloutRecords } from './rollout.ts';
+import { keptFailures } from './task.ts';
+import { volumeRecords } from './volume.ts';
+
+/** This release reads all formats up to this one. The first row with a format after a release raises it. */
+export const newestFormat = 3;
+
+export interface Capability {
+  /** The word that each server must know. Absent: servers need none. */
+  readonly servers?: string;
+  /** The word that each cell must know. Absent: cells need none. */
+  readonly cells?: string;
+  /** Ends the sentence "… runs an older release, which does not know". */
+  readonly what: string;
+  /** The format of a record that has one of `fields`. */
+  readonly format: number;
+  /**
+   * By the kind of record, such as `{ volume: ['backup.label', 'job.kind=rename'] }`. A path goes through lists without
+   * a sign, and through maps with `*`. Formats 1 and 2 list none: store/core/formats.ts has their rules.
+   */
+  readonly fields?: Readonly<Record<string, readonly string[]>>;
+}
+
+export const capabilities = {
+  // As the leader, an older server would take every replacement back.
+  rollouts: { servers: rolloutRecords, what: 'restarts', format: 1 },
+  keptFailures: { servers: keptFailures, what: 'failed tasks that are kept', format: 1 },
+  definitions: { servers: rolloutRecords, cells: newFields, what: 'updates', format: 2 },
+  services: { cells: serviceAddresses, what: 'the addresses of services', format: 2 },
+  volumes: { servers: volumeRecords, cells: volumeRecords, what: 'volumes and mounts', format: 2 },
+} as const satisfies Record<string, Capability>;
+
+export const allCapabilities: readonly Capability[] = Object.values(capabilities);
+
+/** What a server or a cell of this release knows. */
+export const wordsOf = (hosts: 'servers' | 'cells'): string[] => [
+  ...new Set(allCapabilities.flatMap((capability) => capability[hosts] ?? [])),
+];

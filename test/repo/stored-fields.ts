@@ -1,0 +1,50 @@
+/**
+ * The fields and enum values of every stored record, as paths.
+ * After a release: `sh scripts/node.sh test/repo/stored-fields.ts >test/repo/released-fields.txt`.
+ */
+import { z } from 'zod';
+import { pushedSchema } from '../../src/api/copies/pushed.ts';
+import * as auth from '../../src/model/auth.ts';
+import { keyringSchema } from '../../src/model/keyring.ts';
+import { registrySchema } from '../../src/model/registry.ts';
+import { schemas } from '../../src/store/core/codec.ts';
+
+/** These do not pass through the codec, so they cannot have a later format. Move one there before it gets a field. */
+export const plainRecords = {
+  pushedImage: pushedSchema,
+  registry: registrySchema,
+  keyring: keyringSchema,
+  authorities: auth.authoritiesSchema,
+  token: auth.tokenSchema,
+  certificate: auth.certificateSchema,
+  user: auth.userSchema,
+  trustConfirmation: auth.trustConfirmationSchema,
+};
+
+function pathsOf(schema: z.core.$ZodType, path: string): string[] {
+  const below = (name: string, inner: z.core.$ZodType): string[] => {
+    const next = path === '' ? name : `${path}.${name}`;
+    return [next, ...pathsOf(inner, next)];
+  };
+  const all = (inner: readonly z.core.$ZodType[]): string[] => inner.flatMap((one) => pathsOf(one, path));
+  if (schema instanceof z.ZodObject)
+    return Object.entries(schema.shape).flatMap(([name, one]) => below(name, one));
+  if (schema instanceof z.ZodRecord) return below('*', schema.valueType);
+  if (schema instanceof z.ZodEnum) return schema.options.map((value) => `${path}=${value}`);
+  if (schema instanceof z.ZodLiteral) return [...schema.values].map((value) => `${path}=${value}`);
+  if (schema instanceof z.ZodUnion) return all(schema.options);
+  if (schema instanceof z.ZodTuple) return all(schema.def.items);
+  if (schema instanceof z.ZodIntersection) return all([schema.def.left, schema.def.right]);
+  if (schema instanceof z.ZodPipe) return all([schema.in, schema.out]);
+  return 'unwrap' in schema && typeof schema.unwrap === 'function' ? all([schema.unwrap()]) : [];
+}
+
+/** Lines such as `volume job.kind=move`. */
+export const storedFields = (
+  records: Record<string, z.ZodType> = { ...schemas, ...plainRecords },
+): string[] =>
+  Object.entries(records).flatMap(([kind, schema]) =>
+    [...new Set(pathsOf(schema, ''))].sort().map((path) => `${kind} ${path}`),
+  );
+
+if (import.meta.main) process.stdout.write(`${storedFields().join('\n')}\n`);
