@@ -42,8 +42,8 @@ accept_no_more() {
 }
 
 # Only what has passed the rules finds the way to a container. So without them nobody gets in, however he asks.
-from_host() { ip rule "$1" pref 90 iif lo to "$range" lookup main; }
-unmarked() { ip rule "$1" pref 91 fwmark "0/$mark" to "$range" blackhole; }
+from_host() { ip rule "$@" pref 90 iif lo to "$range" lookup main; }
+unmarked() { ip rule "$@" pref 91 fwmark "0/$mark" to "$range" blackhole; }
 
 # A host that looks where packets come from (rp_filter=1) would drop all that its containers send.
 let_marked_in() {
@@ -62,8 +62,9 @@ load() {
     ip address replace "$address/32" dev lo || problem "the address $address cannot be added"
   done
   ip route replace "$range" dev lo || problem "the route to $range cannot be added"
-  from_host add 2>/dev/null
-  unmarked add 2>/dev/null
+  # When systemd-networkd starts, it deletes all rules but its own and those of the kernel.
+  from_host add protocol kernel 2>/dev/null
+  unmarked add protocol kernel 2>/dev/null
   ip rule show pref 91 | grep -q blackhole || problem "the routing rules for $range cannot be added"
   let_marked_in
   if command -v iptables >/dev/null; then accept; fi

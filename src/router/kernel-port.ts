@@ -42,7 +42,7 @@ export interface Kernel {
   /** False when somebody has flushed the rules. */
   hasRules(options: Options): Promise<boolean>;
   /**
-   * Calls `rules` when a table of rules was removed, and `links` when a network interface changed. Also when something may
+   * Calls `rules` when a table or a routing rule was removed, and `links` when a network interface changed. Also when something may
    * have been missed. Resolves when the signal has aborted.
    */
   watch(changed: { rules(): void; links(): void }, options: Options): Promise<void>;

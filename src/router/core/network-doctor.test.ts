@@ -6,6 +6,7 @@ const well: NetworkProbe = {
   missing: { found: [] },
   foreignRoutes: { found: [] },
   hasRules: { found: true },
+  hasRouting: { found: true },
   silentNames: { found: [] },
   dropping: { found: [] },
   sourceCheck: { found: { isOn: true, minds: true } },
@@ -17,6 +18,7 @@ test.each<[string, Partial<NetworkProbe>, string, string]>([
   ['a program', { missing: { found: ['nft', 'dnsmasq'] } }, 'network.programs', 'nftables dnsmasq-base'],
   ['another way', { foreignRoutes: { found: ['198.18.0.0/15 dev tun0'] } }, 'network.range', 'serviceRange='],
   ['no rules', { hasRules: { found: false } }, 'network.rules', 'restart skep-rules'],
+  ['no routing rules', { hasRouting: { found: false } }, 'network.rules', 'restart skep-rules'],
   [
     'two silent name servers',
     { silentNames: { found: ['198.19.0.1', '198.19.0.2'] } },

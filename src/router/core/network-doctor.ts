@@ -19,6 +19,8 @@ export interface NetworkProbe {
   readonly foreignRoutes: Found<readonly string[]>;
   /** Whether the rules of Skep are in the kernel. */
   readonly hasRules: Found<boolean>;
+  /** Whether the routing rules are there that keep other machines from containers when those rules are flushed. */
+  readonly hasRouting: Found<boolean>;
   /** Name servers of this host that do not answer. */
   readonly silentNames: Found<readonly string[]>;
   /** Chains of somebody else that drop what nobody accepts, with all rules of their tables. */
@@ -70,15 +72,21 @@ const rangeCheck = ({ range, foreignRoutes }: NetworkProbe): Check =>
     ),
   );
 
-const rulesCheck = ({ hasRules }: NetworkProbe): Check =>
-  asked('network.rules', hasRules, (has) =>
-    check(
-      'network.rules',
-      has ? 'ok' : 'bad',
-      has ? 'loaded' : 'the kernel has no rules for services, so nobody reaches them from here',
-      'systemctl restart skep-rules; journalctl -u skep -n 50   # the agent loads them again by itself',
-    ),
+function rulesCheck({ hasRules, hasRouting }: NetworkProbe): Check {
+  const id = 'network.rules';
+  const remedy =
+    'systemctl restart skep-rules; journalctl -u skep -n 50   # the agent loads them again by itself';
+  const noRules = 'the kernel has no rules for services, so nobody reaches them from here';
+  const noRouting =
+    'the routing rules 90 and 91 are not both there, so a flushed firewall may let other machines reach containers';
+  return asked(id, hasRules, (has) =>
+    has
+      ? asked(id, hasRouting, (isLocked) =>
+          check(id, isLocked ? 'ok' : 'bad', isLocked ? 'loaded' : noRouting, remedy),
+        )
+      : check(id, 'bad', noRules, remedy),
   );
+}
 
 const namesCheck = ({ silentNames }: NetworkProbe): Check =>
   asked('network.resolvers', silentNames, (silent) => {

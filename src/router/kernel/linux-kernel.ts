@@ -12,6 +12,7 @@ import type { Flows, Kernel } from '../kernel-port.ts';
 import { NftSession } from './nft-session.ts';
 import { listenTo, type RunOptions, runProgram } from './program.ts';
 import { readConnections, readListeners, readRoutes } from './read-tools.ts';
+import { deletesRoutingRule, hasRoutingRules } from './routing-rules.ts';
 
 export interface KernelOptions {
   /** Holds the rules for the next start of the host. */
@@ -49,9 +50,13 @@ export function linuxKernel(options: KernelOptions): Kernel {
     hasRules,
     watch: async ({ rules, links }, { signal }) => {
       const watching = { clock, log, signal };
+      const linksOrRules = (text?: string): void => {
+        links();
+        if (text === undefined || deletesRoutingRule(text)) rules();
+      };
       await Promise.all([
         listenTo('nft', ['monitor', 'destroy', 'tables'], rules, watching),
-        listenTo('ip', ['-oneline', 'monitor', 'link'], links, watching),
+        listenTo('ip', ['-oneline', 'monitor', 'link', 'rule'], linksOrRules, watching),
       ]);
       session.close();
     },
@@ -87,14 +92,15 @@ async function obstacle(run: RunOptions): Promise<string | undefined> {
 
 /**
  * nft reads all rules before it lists one, so we flush an empty chain instead. iptables or its chain may be missing.
- * One shell runs all three commands, because the agent needs up to 10 ms to start a program.
+ * One shell runs all commands, because the agent needs up to 10 ms to start a program.
  */
 const lookAtRules = `nft 'flush chain ip skep loaded' || exit
+ip -4 rule show
 iptables -w 5 -S INPUT
 iptables -w 5 -S DOCKER-ISOLATION-STAGE-1
 true`;
 
-/** Asks both for the table and for the rules beside it, which a firewall may flush alone. */
+/** Asks both for the table and for the rules beside it, which a firewall or a network manager may flush alone. */
 async function hasRules(run: RunOptions): Promise<boolean> {
   let listed: string;
   try {
@@ -103,6 +109,7 @@ async function hasRules(run: RunOptions): Promise<boolean> {
     if (run.signal.aborted) throw error;
     return false;
   }
+  if (!hasRoutingRules(listed)) return false;
   if (rulesOf('INPUT', listed)?.some((rule) => rule.includes(ours)) === false) return false;
   // Docker puts its own rules in front of ours, and they drop what ours would accept.
   const apart = rulesOf('DOCKER-ISOLATION-STAGE-1', listed);

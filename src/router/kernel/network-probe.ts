@@ -11,6 +11,7 @@ import { nameServers } from '../core/names.ts';
 import type { NetworkProbe } from '../core/network-doctor.ts';
 import { type RunOptions, runProgram } from './program.ts';
 import { readDroppingChains, readRoutes } from './read-tools.ts';
+import { hasRoutingRules } from './routing-rules.ts';
 
 export interface NetworkProbeOptions {
   /** The addresses of services. */
@@ -29,25 +30,28 @@ const nameTries = 3;
 export async function probeNetwork(options: NetworkProbeOptions): Promise<NetworkProbe> {
   const { range, answers } = options;
   const find = <T>(work: (run: RunOptions) => Promise<T>) => found(options, work);
-  const [missing, routes, hasRules, silentNames, dropping, sourceCheck, hasDockerRules] = await Promise.all([
-    find(missingPrograms),
-    find(async (run) =>
-      foreignRoutes(
-        range,
-        readRoutes(await runProgram('ip', ['-4', '-json', 'route', 'show', 'table', 'all'], run)),
+  const [missing, routes, hasRules, hasRouting, silentNames, dropping, sourceCheck, hasDockerRules] =
+    await Promise.all([
+      find(missingPrograms),
+      find(async (run) =>
+        foreignRoutes(
+          range,
+          readRoutes(await runProgram('ip', ['-4', '-json', 'route', 'show', 'table', 'all'], run)),
+        ),
       ),
-    ),
-    find((run) => isThere('nft', ['list', 'chain', 'ip', 'skep', 'loaded'], /No such file/, run)),
-    find(() => silentAmong(nameServers(range), answers)),
-    find(droppingChains),
-    find(readSourceCheck),
-    find(hasDocker),
-  ]);
+      find((run) => isThere('nft', ['list', 'chain', 'ip', 'skep', 'loaded'], /No such file/, run)),
+      find(async (run) => hasRoutingRules(await runProgram('ip', ['-4', 'rule', 'show'], run))),
+      find(() => silentAmong(nameServers(range), answers)),
+      find(droppingChains),
+      find(readSourceCheck),
+      find(hasDocker),
+    ]);
   return {
     range,
     missing,
     foreignRoutes: routes,
     hasRules,
+    hasRouting,
     silentNames,
     dropping,
     sourceCheck,

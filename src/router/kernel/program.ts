@@ -43,13 +43,13 @@ function reasonOf(error: ExecFileException, complaint: string): string {
 const restartMs = 1_000;
 
 /**
- * Runs a program that reports events, for as long as the signal allows. `heard` is also called when it has ended, because
- * events may be lost then.
+ * Runs a program that reports events, for as long as the signal allows. `heard` gets what it prints. It is also called,
+ * without a text, when the program has ended, because events may be lost then.
  */
 export async function listenTo(
   program: string,
   args: readonly string[],
-  heard: () => void,
+  heard: (text?: string) => void,
   { clock, log, signal }: { readonly clock: Clock; readonly log: Log; readonly signal: AbortSignal },
 ): Promise<void> {
   while (!signal.aborted) {
@@ -57,7 +57,7 @@ export async function listenTo(
       const child = spawn(program, [...args], { stdio: ['ignore', 'pipe', 'ignore'] });
       const stop = (): void => void child.kill();
       signal.addEventListener('abort', stop, { once: true });
-      child.stdout.on('data', heard);
+      child.stdout.setEncoding('utf8').on('data', heard);
       child.on('error', ({ message }) => resolve(message));
       child.on('close', (status, killer) => resolve(`ended with ${killer ?? status}`));
       child.on('close', () => signal.removeEventListener('abort', stop));

@@ -1,0 +1,11 @@
+/**
+ * The two routing rules of packaging/network.sh. They keep all packets from containers that the rules of nft have not
+ * marked, so a flushed firewall lets nobody in.
+ */
+
+/** Reads what `ip -4 rule show` prints. */
+export const hasRoutingRules = (listed: string): boolean =>
+  /^90:.* iif lo lookup /m.test(listed) && /^91:.* fwmark 0\/0x1000 blackhole/m.test(listed);
+
+/** Reads what `ip monitor rule` prints. */
+export const deletesRoutingRule = (heard: string): boolean => /\bDeleted 9[01]:/.test(heard);
