@@ -82,8 +82,12 @@ function answers(path: string): Promise<boolean> {
   });
 }
 
-/** The number of the group. Undefined: there is no such group. */
+/**
+ * The number of the group that shares the socket. Undefined: there is no such group, or the agent is not root. The
+ * socket of such an agent is only for its own user.
+ */
 export function groupIdOf(name: string): number | undefined {
+  if (process.getuid?.() !== 0) return undefined;
   for (const line of readFileSync('/etc/group', 'utf8').split('\n')) {
     const [group, , id] = line.split(':');
     if (group === name && id !== undefined) return Number(id);
