@@ -7,6 +7,7 @@ import { messageOf, SkepError } from '../base/core/errors.ts';
 import { type AsksRights, howToAllow, isAllowed, rightsOf, rightText } from '../model/container-rights.ts';
 import type { KnownCause } from '../model/crash-cause.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
+import { killedStatus } from '../model/exit-status.ts';
 import { imageToRun } from '../model/image-name.ts';
 import { endingOf } from '../model/one-shot.ts';
 import { startFailure } from '../model/start-failure.ts';
@@ -37,8 +38,6 @@ export function requireRights({ config }: Pick<CellContext, 'config'>, work: Ask
 }
 
 const maxPortTries = 8;
-/** 128 plus the number of SIGKILL. */
-const killedStatus = 137;
 
 type StepOf<K extends InstanceStep['kind']> = Extract<InstanceStep, { readonly kind: K }>;
 

@@ -18,6 +18,9 @@ const signals: Readonly<Record<number, { readonly name: string; readonly fault?:
 /** When a signal ended the process, engines report 128 plus the number of the signal, as shells do. */
 const behind = (status: number) => signals[status - 128];
 
+/** The status after SIGKILL, which the kernel also sends when a process uses too much memory. */
+export const killedStatus = 137;
+
 /** `SIGSEGV` for 139. */
 export const signalOf = (status: number): string | undefined => behind(status)?.name;
 

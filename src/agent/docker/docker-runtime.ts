@@ -29,6 +29,7 @@ import {
 } from './image-store.ts';
 import { ensureImage } from './images.ts';
 import { KnownContainers } from './known-containers.ts';
+import { MemoryKills } from './memory-kills.ts';
 import { fillFolders, keepAdopted } from './mounts.ts';
 import { testSource } from './registry-sources.ts';
 import { besideSwarm } from './swarm-share.ts';
@@ -54,13 +55,16 @@ export function dockerRuntime(options: DockerRuntimeOptions): Runtime {
   });
   const info = rememberedInfo(engine);
   const known = new KnownContainers();
+  const kills = new MemoryKills();
   const ports = new ExposedPorts(engine);
   return {
     ...besideSwarm(engine),
-    list: (owner) => listContainers(engine, known, owner),
-    inspect: (id, { signal }) => {
+    list: async (owner) =>
+      Promise.all((await listContainers(engine, known, owner)).map((one) => kills.completed(one))),
+    inspect: async (id, { signal }) => {
       known.forget(id);
-      return inspectContainer(engine, id, signal);
+      const container = await inspectContainer(engine, id, signal);
+      return container && kills.completed(container);
     },
     ensureImage: (image, pullOptions) =>
       ensureImage(engine, image, pullOptions, (found) => ports.learn(image, found)),
@@ -89,6 +93,7 @@ export function dockerRuntime(options: DockerRuntimeOptions): Runtime {
         (c, s) => c.start({ abortSignal: s }),
       ),
     stop: (id, { graceMs, signal }) => {
+      kills.stopping(id);
       // The engine counts in whole seconds. A process never gets less time than it was promised.
       const t = Math.ceil(graceMs / 1_000);
       const call = { what: 'stop', id, signal, deadlineMs: t * 1_000 + callDeadlineMs, harmless: [304, 404] };

@@ -17,3 +17,12 @@ test.each([
 ])('of a registry that does not answer, its name and the last cause: %s', (said, text) => {
   expect(crashText({ code: 'image-unreachable', said })).toBe(`its image cannot be pulled: ${text}`);
 });
+
+test.each([
+  [{ status: 137, signal: 'SIGKILL', line: 'Killed' }, 1, 'out of memory'],
+  [{}, 2, 'out of memory twice'],
+  [{ status: 3, line: 'the import has failed' }, 1, 'out of memory, then exit 3: the import has failed'],
+  [{ status: 0 }, 3, 'out of memory 3 times, then exit 0'],
+])('a kill for memory does not hide how the main process ended: %o', (end, count, text) => {
+  expect(crashText({ code: 'out-of-memory', ...end }, count)).toBe(text);
+});

@@ -1,5 +1,6 @@
 /** Why something crashed, in a few words. The CLI uses this too, so nothing here loads the schemas. */
 import type { CrashCause, CrashCode } from '../../model/crash-cause.ts';
+import { killedStatus } from '../../model/exit-status.ts';
 import { lastWords } from '../../model/last-words.ts';
 
 /** `exit 3: cannot open /etc/mailer.conf`. || @param count how often it crashed */
@@ -19,6 +20,13 @@ function exitedText(cause: CrashCause): string {
   return andSaid(how, wordsOf(cause));
 }
 
+/** The kernel may have killed only a child. Then the main process ends with a status of its own. */
+function outOfMemoryText(cause: CrashCause, count: number): string {
+  const text = `out of memory${count < 2 ? '' : ` ${often(count)}`}`;
+  if (cause.status === undefined || cause.status === killedStatus) return text;
+  return `${text}, then ${exitedText(cause)}`;
+}
+
 /** `registry.example.com: no such host` of `Get "https://registry.example.com/v2/": dial tcp: lookup …: no such host`. */
 function registryText(said: string): string {
   const [, host, chain] = /^(?:Get|Head) "?https?:\/\/([^/"\s]+)[^"\s]*?"?: (.+)$/.exec(said) ?? [];
@@ -27,7 +35,7 @@ function registryText(said: string): string {
 
 const crashes: Readonly<Record<CrashCode, (cause: CrashCause, count: number) => string>> = {
   exited: exitedText,
-  'out-of-memory': (_cause, count) => `out of memory${count < 2 ? '' : ` ${often(count)}`}`,
+  'out-of-memory': outOfMemoryText,
   vanished: () => 'its container was removed by somebody else',
   'start-timeout': (cause) => andSaid('its check never passed', wordsOf(cause)),
   'check-failed': (cause) => andSaid('its check fails', wordsOf(cause)),

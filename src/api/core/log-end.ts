@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { lastCrash } from '../../model/crash-cause.ts';
+import { killedStatus } from '../../model/exit-status.ts';
 import type { Millis } from '../../model/ids.ts';
 import { nextStartOf } from '../../model/restart-policy.ts';
 
@@ -22,9 +23,6 @@ export const logEndSchema = z.object({
   nextTryAt: z.number().optional(),
 });
 export type LogEnd = z.infer<typeof logEndSchema>;
-
-/** The status after SIGKILL, which the kernel sends when a process uses too much memory. */
-const killedCode = 137;
 
 /** What the record of an instance says. It may still be about the crash before. */
 type Recorded = Pick<
@@ -59,7 +57,7 @@ export function describeEnd(end: LogEnd, { name, cellId, record, now, timeOf }: 
 
 function reasonBeside(code: number | undefined, record: Recorded | undefined): string | undefined {
   if (code === undefined) return record?.crashReason;
-  const isOutOfMemory = code === killedCode && lastCrash(record ?? {})?.code === 'out-of-memory';
+  const isOutOfMemory = code === killedStatus && lastCrash(record ?? {})?.code === 'out-of-memory';
   return isOutOfMemory ? 'out of memory' : undefined;
 }
 

@@ -292,6 +292,9 @@ function crashHint(lrp: ActualLrp, isReadable: boolean): string {
   // A process that never started has no output.
   if (neverRan(cause))
     return `fix what the reason names; Skep then tries again. To try at once: skep stop ${name}`;
+  // Without a journal, a cell cannot know every kill for memory.
+  if (cause?.code === 'exited' && cause.signal === 'SIGKILL')
+    return `something killed it, perhaps the kernel for using too much memory. To raise the limit: ${update} -m SIZE${output}`;
   if (endedByItself(cause))
     return `its program ended without an error. If it should end by itself, run it as a task (skep task run)${output}`;
   return isReadable

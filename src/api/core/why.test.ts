@@ -204,6 +204,7 @@ describe('what to do about a crash', () => {
       'Exited with status 137 (out of memory)',
       /raise the limit: skep update web -m SIZE\. .*skep logs web\/0 --previous/,
     ],
+    ['Exited with status 137', /perhaps the kernel for using too much memory.*skep update web -m SIZE/],
     ['Exited with status 3; last output: bad', /^see its last output: skep logs web\/0 --previous$/],
   ])('%s', (reason, hint) => expect(crashed(reason)).toMatch(hint));
   test.each([

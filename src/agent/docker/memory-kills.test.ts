@@ -1,0 +1,48 @@
+import { expect, test } from 'vitest';
+import type { Container } from '../runtime.ts';
+import { MemoryKills } from './memory-kills.ts';
+
+const id = 'f00d'.repeat(16);
+const killed = { id, state: 'exited', exitCode: 137, oomKilled: false, finishedAt: 100_000 } as Container;
+const killIn = (group: string, task = 'sh'): string =>
+  `oom-kill:constraint=CONSTRAINT_MEMCG,nodemask=(null),cpuset=x,mems_allowed=0,oom_memcg=${group},task_memcg=${group},task=${task},pid=812,uid=0\n`;
+
+function withLog(log: string) {
+  const reads: number[] = [];
+  const kills = new MemoryKills(async (since) => {
+    reads.push(since);
+    return log;
+  });
+  return { kills, reads };
+}
+
+test.each([
+  `/system.slice/docker-${id}.scope`,
+  `/docker/${id}`,
+  `/machine.slice/libpod-${id}.scope/container`,
+])('a kill that only the kernel has logged is named: %s', async (group) => {
+  const { kills } = withLog(killIn('/system.slice/other.service') + killIn(group));
+  expect(await kills.completed(killed)).toEqual({ ...killed, oomKilled: true });
+});
+
+test('the kill of another process is not the reason, whatever that process calls itself', async () => {
+  const { kills } = withLog(killIn('/docker/beef', `,task_memcg=${id}`));
+  expect(await kills.completed(killed)).toEqual(killed);
+});
+
+test('the log is read once for a container, and a later stop does not change the answer', async () => {
+  const { kills, reads } = withLog(killIn(`/docker/${id}`));
+  await Promise.all([kills.completed(killed), kills.completed(killed)]);
+  kills.stopping(id);
+  expect((await kills.completed(killed)).oomKilled).toBe(true);
+  expect(reads).toEqual([40_000]);
+});
+
+test('the log is not read when the engine knows, when the status is another, or when Skep stops it', async () => {
+  const { kills, reads } = withLog(killIn(`/docker/${id}`));
+  expect((await kills.completed({ ...killed, oomKilled: true })).oomKilled).toBe(true);
+  expect((await kills.completed({ ...killed, exitCode: 1 })).oomKilled).toBe(false);
+  kills.stopping(id);
+  expect((await kills.completed(killed)).oomKilled).toBe(false);
+  expect(reads).toEqual([]);
+});
