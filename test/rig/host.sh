@@ -1,6 +1,6 @@
 #!/bin/bash
 # What a host of the rig is, how it boots and dies, and its network. Sourced by rig.sh; runs itself again as
-# "__supervise NAME" (in the machine's own namespaces) and "__init NAME" (as PID 1 of the host).
+# "__supervise NAME" (in the machine's own namespaces), "__unshare NAME" and "__init NAME" (as PID 1 of the host).
 #
 # A host has its own network, mount, pid, uts, ipc and cgroup namespaces:
 #   net      eth0 with a fixed address and MAC, a leg into a bridge in a network namespace of its own ($RIG-sw).
@@ -8,7 +8,7 @@
 #   mount    / is an overlay: below it this machine's /, above it the host's own disk image (ext4 on a loop
 #            device); /var/lib/docker lies directly on the image, because overlay2 does not stack on overlay.
 #   pid      one SIGKILL of PID 1 ends every process of the host, containers included.
-#   cgroup   /sys/fs/cgroup/CONTROLLER/$RIG/HOST (cgroup v1): freeze, and what dockerd sees.
+#   cgroup   the group $RIG/HOST (cgroups.sh): freeze, and what dockerd sees.
 # The disk outlives a power loss; namespaces, /run, /tmp, iptables and processes do not.
 set -uo pipefail
 export LC_ALL=C
@@ -22,21 +22,14 @@ export LC_ALL=C
 export RIG RIG_NET RIG_DIR RIG_DISK RIG_LIVE_RESTORE RIG_SHARE
 
 switch=$RIG-sw
-cgroups=/sys/fs/cgroup
+# shellcheck source=/dev/null
+. "$(dirname "${BASH_SOURCE[0]}")/cgroups.sh"
 
 die() {
   echo "rig: $*" >&2
   exit 1
 }
 note() { echo "rig: $*" >&2; }
-
-controllers() {
-  local folder
-  for folder in "$cgroups"/*/; do
-    folder=${folder%/}
-    if [ ! -L "$folder" ] && [ -f "$folder/cgroup.procs" ]; then echo "${folder##*/}"; fi
-  done
-}
 
 dir_of() { echo "$RIG_DIR/hosts/$1"; }
 list_hosts() { find "$RIG_DIR/hosts" -mindepth 1 -maxdepth 1 -printf '%f\n' 2>/dev/null | sort -V; }
@@ -91,7 +84,9 @@ switch_up() {
   on_switch link add br0 type bridge stp_state 0 forward_delay 0
   on_switch addr add "$RIG_NET.1/24" dev br0
   on_switch link set br0 up
-  # Frames that cross the bridge are not filtered by iptables. Where the machine has no such filter, fine.
+  # Frames that cross the bridge are not filtered by iptables. Where the machine has no such filter, fine. Where
+  # it is a module, it must be there now: a host's Docker would load it later, switched on.
+  modprobe -q br_netfilter 2>/dev/null
   # shellcheck disable=SC2016 # the inner shell's variables
   ip netns exec "$switch" sh -c '
     for family in arptables iptables ip6tables; do echo 0 >"/proc/sys/net/bridge/bridge-nf-call-$family"; done
@@ -144,36 +139,6 @@ loss_rule() { # add|delete HOST PROBABILITY; in the raw table, before Docker's c
   ip netns exec "$RIG-$2" iptables -t raw "$1" PREROUTING -i eth0 -m statistic --mode random --probability "$3" -j DROP
 }
 
-# --- cgroups -------------------------------------------------------------------------------------------------
-
-make_cgroups() {
-  local controller folder file
-  for controller in $(controllers); do
-    for folder in "$cgroups/$controller/$RIG" "$cgroups/$controller/$RIG/$1"; do
-      mkdir -p "$folder"
-      [ "$controller" = cpuset ] || continue
-      # A v1 cpuset is unusable until both are filled in.
-      for file in cpuset.cpus cpuset.mems; do
-        [ -n "$(cat "$folder/$file")" ] || cat "${folder%/*}/$file" >"$folder/$file"
-      done
-      echo 1 >"$folder/cgroup.clone_children"
-    done
-  done
-}
-enter_cgroups() {
-  local controller
-  for controller in $(controllers); do echo 0 >"$cgroups/$controller/$RIG/$1/cgroup.procs" || return 1; done
-}
-remove_cgroups() { # [HOST]: or the whole rig's
-  local controller folder
-  for controller in $(controllers); do
-    folder=$cgroups/$controller/$RIG${1:+/$1}
-    [ ! -d "$folder" ] || find "$folder" -depth -type d -exec rmdir {} \; 2>/dev/null
-  done
-}
-freezer_of() { echo "$cgroups/freezer/$RIG/$1/freezer.state"; }
-thaw_host() { if [ -e "$(freezer_of "$1")" ]; then echo THAWED >"$(freezer_of "$1")"; fi; }
-
 # --- boot and death, seen from outside -----------------------------------------------------------------------
 
 define_host() { # NAME ADDRESS host|plain (plain: without Docker)
@@ -219,10 +184,8 @@ supervise() { # one turn for each boot of the host
     within 10 disk_is_free "$name" || note "the disk image of $name is still attached"
     rm -f "$folder/init.pid"
     (
-      enter_cgroups "$name" || exit 99
-      exec nsenter --net="/run/netns/$RIG-$name" \
-        unshare --mount --uts --ipc --pid --cgroup --fork --propagation private \
-        bash "$RIG_DIR/program/host.sh" __init "$name"
+      enter_top_cgroups "$name" || exit 99
+      exec unshare --cgroup bash "$RIG_DIR/program/host.sh" __unshare "$name"
     ) &
     wait $!
     status=$?
@@ -235,6 +198,13 @@ supervise() { # one turn for each boot of the host
   done
   remove_cgroups "$name"
   rm -f "$folder/supervisor.pid"
+}
+
+# The cgroup namespace comes first: under version 2 no process may stay in its root, not even unshare itself.
+unshare_rest() { # NAME
+  make_room_for_docker "$1" || exit 99
+  exec nsenter --net="/run/netns/$RIG-$1" unshare --mount --uts --ipc --pid --fork --propagation private \
+    bash "$RIG_DIR/program/host.sh" __init "$1"
 }
 
 # Power loss. The link goes first: else the kernel would close the sockets and peers would get a FIN or RST, which
@@ -330,20 +300,6 @@ END
   mount -t mqueue mqueue "$1/dev/mqueue"
 }
 
-# From inside the cgroup namespace: the host sees its own part of each hierarchy and nothing else.
-mount_cgroups() { # ROOT
-  local controller
-  mount -t tmpfs -o mode=755,size=1m tmpfs "$1/sys/fs/cgroup"
-  for controller in $2; do
-    mkdir "$1/sys/fs/cgroup/$controller"
-    case $controller in
-      unified) mount -t cgroup2 cgroup2 "$1/sys/fs/cgroup/$controller" ;;
-      systemd) mount -t cgroup -o none,name=systemd cgroup "$1/sys/fs/cgroup/$controller" ;;
-      *) mount -t cgroup -o "$controller" cgroup "$1/sys/fs/cgroup/$controller" ;;
-    esac
-  done
-}
-
 first_boot() { # NAME ROOT
   rm -f "$2/etc/resolv.conf" "$2/etc/machine-id"
   echo "nameserver $RIG_NET.1" >"$2/etc/resolv.conf"
@@ -355,16 +311,15 @@ first_boot() { # NAME ROOT
 }
 
 init() {
-  local name=$1 folder root pid share kind known
+  local name=$1 folder root pid share kind
   folder=$(dir_of "$name")
   root=$folder/root
   kind=$(kind_of "$name")
-  known=$(controllers)
   # /proc is still this machine's: our pid as seen from outside.
   read -r pid _ </proc/self/stat
   mount_root "$folder" "$root"
   mount_devices "$root"
-  mount_cgroups "$root" "$known"
+  mount_cgroups "$root"
   mkdir -p "$root/var/lib/docker" "$root/var/lib/containerd"
   mount --bind "$folder/disk/docker" "$root/var/lib/docker"
   mount --bind "$folder/disk/containerd" "$root/var/lib/containerd"
@@ -411,6 +366,7 @@ serve() {
 if [ "${BASH_SOURCE[0]}" = "$0" ]; then
   case ${1:-} in
     __supervise) supervise "$2" ;;
+    __unshare) unshare_rest "$2" ;;
     __init) init "$2" ;;
     *) die 'use rig.sh' ;;
   esac

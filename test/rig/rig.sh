@@ -14,6 +14,7 @@
 #   rig.sh load FILE.tar [HOST...]   docker load, on all hosts unless named
 #   rig.sh ip|pid|sock|root HOST     address; PID 1; DOCKER_HOST and the root folder, seen from this machine
 #   rig.sh hosts                     the names of those with Docker
+#   rig.sh weigh N                   on a busy machine, all hosts together count as N processes and not as one
 #
 #   rig.sh kill HOST                 power loss: silence on the wire, everything dead, the disk stays
 #   rig.sh start HOST                power on: same disk, same address
@@ -34,7 +35,7 @@ set -uo pipefail
 here=$(dirname "$(readlink -f "$0")")
 # shellcheck source=/dev/null
 . "$here/host.sh"
-: "${switch:?}" "${cgroups:?}"
+: "${switch:?}"
 
 image=skep-test/busybox:1
 
@@ -46,7 +47,7 @@ docker_hosts() {
 }
 
 check() {
-  local command missing=
+  local command obstacle missing=
   [ "$(id -u)" = 0 ] || die 'only root can make hosts out of namespaces'
   for command in ip ebtables iptables nsenter unshare losetup mkfs.ext4 containerd dockerd docker runc curl flock busybox; do
     command -v "$command" >/dev/null || missing="$missing $command"
@@ -54,8 +55,8 @@ check() {
   [ -z "$missing" ] || die "missing commands:$missing (Debian: iproute2 iptables ebtables util-linux e2fsprogs docker.io curl busybox-static)"
   unshare --mount --uts --ipc --pid --net --cgroup --fork true 2>/dev/null ||
     die 'this machine allows no new namespaces (in a container: run it privileged)'
-  [ -d "$cgroups/freezer" ] ||
-    die "$cgroups has no cgroup v1 hierarchies: boot with systemd.unified_cgroup_hierarchy=0"
+  obstacle=$(cgroups_obstacle)
+  [ -z "$obstacle" ] || die "$obstacle"
   losetup -f >/dev/null 2>&1 || die 'there is no free loop device'
   [ ${#RIG} -le 6 ] || die "the name $RIG is too long: 6 letters at most"
 }
@@ -85,7 +86,7 @@ up() {
   mkdir -p "$RIG_DIR/program"
   # scripts/sweep.sh takes the hosts down when the run of tests that made them ends too early.
   [ -f "$RIG_DIR/run" ] || echo "${TMPDIR:-}" >"$RIG_DIR/run"
-  for name in host.sh docker-service.sh; do
+  for name in host.sh cgroups.sh docker-service.sh; do
     [ -f "$RIG_DIR/program/$name" ] || cp "$here/$name" "$RIG_DIR/program/$name"
   done
   switch_up
@@ -114,7 +115,7 @@ leftovers() {
   local found
   found=$(
     ip netns list 2>/dev/null | awk -v prefix="$RIG-" 'index($1, prefix) == 1 { print "network namespace " $1 }'
-    for name in $(controllers); do if [ -d "$cgroups/$name/$RIG" ]; then echo "cgroup $name/$RIG"; fi; done
+    for top in $(hierarchies); do if [ -d "$top/$RIG" ]; then echo "cgroup $top/$RIG"; fi; done
     losetup -l -n -O NAME,BACK-FILE 2>/dev/null | grep -F "$RIG_DIR/"
     grep -sF "$RIG_DIR/" /proc/mounts
     if [ -d "$RIG_DIR" ]; then echo "folder $RIG_DIR"; fi
@@ -135,7 +136,7 @@ status() {
     state=down docker=-
     if is_up "$name"; then
       state=up
-      [ "$(cat "$(freezer_of "$name")")" = THAWED ] || state=frozen
+      if is_frozen "$name"; then state=frozen; fi
       if [ "$state" = up ] && [ "$(kind_of "$name")" = host ]; then
         docker=down
         if DOCKER_HOST=$(socket_of "$name") timeout 3 docker version >/dev/null 2>&1; then docker=up; fi
@@ -231,6 +232,7 @@ case $command in
   leftovers) leftovers ;;
   status) status ;;
   hosts) docker_hosts ;;
+  weigh) weigh_hosts "${1:?weigh needs a number}" ;;
   heal) heal "$@" ;;
   load)
     file=$1
@@ -265,7 +267,7 @@ case $command in
         if [ "${2:-}" = --hard ]; then power_off "$1"; else shut_down "$1"; fi
         power_on "$1"
         ;;
-      freeze) echo FROZEN >"$(freezer_of "$1")" ;;
+      freeze) freeze_host "$1" ;;
       thaw) thaw_host "$1" ;;
       stop-docker) run_in "$1" sh /run/docker-service dockerd stop ;;
       kill-docker) run_in "$1" sh /run/docker-service dockerd kill ;;

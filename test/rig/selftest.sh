@@ -35,7 +35,14 @@ get() { $rig exec "$1" curl -fsS -m "${3:-1}" "http://$2:8080/"; } # FROM TO
 carrier() { [ "$($rig exec "$1" cat /sys/class/net/eth0/carrier)" = "$2" ]; }
 container() { $rig exec h1 docker inspect -f '{{.Id}} {{.State.StartedAt}} {{.State.Pid}}' web; }
 same_container() { [ "$before" = "$(container)" ]; }
-no_process_of() { [ -z "$(find "/sys/fs/cgroup/freezer/$RIG/$1" -name cgroup.procs -exec cat {} + 2>/dev/null)" ]; }
+processes_of() { find /sys/fs/cgroup -path "*/$RIG/$1/*" -name cgroup.procs -exec cat {} + 2>/dev/null | grep -q .; }
+is() { $rig status | grep -E "^$1 +[0-9.]+ +$2 "; } # HOST STATE
+# The files of cgroup v1, or else those of v2.
+limited() {
+  [ "$($rig exec h1 docker run --rm -m 48m --pids-limit 33 skep-test/busybox:1 sh -c \
+    'cd /sys/fs/cgroup; cat memory/memory.limit_in_bytes pids/pids.max 2>/dev/null || cat memory.max pids.max' | xargs)" = '50331648 33' ]
+}
+weighs() { grep -qsxE '2048|200' "/sys/fs/cgroup/cpu/$RIG/cpu.shares" "/sys/fs/cgroup/$RIG/cpu.weight"; }
 # shellcheck disable=SC2016 # awk's variables
 echoes() { $rig exec h1 awk '/^Icmp:/ && !/InMsgs/ { print $10 }' /proc/net/snmp; }
 pings_arrive() { # from h2 at h1, although no answer comes back
@@ -54,6 +61,9 @@ done
 try 'up again changes nothing' $rig up 3
 before=$(container)
 try 'which is so' same_container
+try 'a container gets its limits' limited
+try 'weigh 2' $rig weigh 2
+try 'the hosts have that weight' weighs
 
 try 'partition h1' $rig partition h1
 try 'nobody reaches it' not get client h1
@@ -87,7 +97,9 @@ try 'rate h1 none' $rig rate h1 none
 try 'it is reached' soon get client h1
 try 'freeze h1' $rig freeze h1
 try 'nothing answers' not get client h1
+try 'status says so' is h1 frozen
 try 'thaw h1' $rig thaw h1
+try 'status says so' is h1 up
 try 'it is reached' soon get client h1
 
 before=$(container)
@@ -102,8 +114,9 @@ try 'the container was not touched' same_container
 try 'a listener on h2' $rig spawn h2 listener busybox nc -ll -p 9000 -e cat
 try 'a connection to it' $rig spawn client connection sh -c 'sleep 60 | busybox nc h2 9000'
 try 'is established' soon established
+try 'h2 has processes' processes_of h2
 try 'kill h2' $rig kill h2
-try 'no process of it is left' no_process_of h2
+try 'none of them is left' not processes_of h2
 try 'its peer was told nothing' established
 try 'nobody reaches it' not get client h2
 try 'start h2' $rig start h2
