@@ -16,6 +16,8 @@ export interface ProgramOptions {
   readonly input?: AsyncIterable<Uint8Array> | undefined;
   /** The program waits while this does. */
   readonly onOutput?: ((chunk: Buffer) => Promise<void> | void) | undefined;
+  /** Gets its standard error as it comes. If this throws, the program is ended. */
+  readonly onSaid?: ((chunk: Buffer) => void) | undefined;
   /** Throws `error` when the program has read next to nothing for so long. */
   readonly silence?: { readonly ms: number; readonly error: Error } | undefined;
 }
@@ -37,7 +39,7 @@ const progressBytes = 32 * 1_024;
 export async function runProgram(
   program: string,
   args: readonly string[],
-  { clock, signal, cwd, env, input, onOutput, silence }: ProgramOptions,
+  { clock, signal, cwd, env, input, onOutput, onSaid, silence }: ProgramOptions,
 ): Promise<ProgramEnd> {
   signal.throwIfAborted();
   const variables = { PATH: process.env['PATH'], LC_ALL: 'C', TZ: 'UTC', ...env };
@@ -61,6 +63,11 @@ export async function runProgram(
   let said = '';
   child.stderr.on('data', (chunk: Buffer) => {
     said = `${said}${chunk.toString()}`.slice(-saidMaxChars);
+    try {
+      onSaid?.(chunk);
+    } catch (error) {
+      fail(error);
+    }
   });
   // A program that ends early closes its input. Its status then says why.
   pipeline(reporting(input, fail), child.stdin).catch(() => undefined);

@@ -1,134 +1,40 @@
-/** The cell's part of backups, exports and imports, with the real restic, tar and rsync. Only the engine is played. */
+/** Backups and restores on a cell, with the restic of the search path. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { buffer } from 'node:stream/consumers';
-import { gzipSync } from 'node:zlib';
-import tar from 'tar-stream';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { BackupService } from '../../src/agent/backups/service.ts';
-import { type ResticOptions, resticRepositories } from '../../src/agent/host/restic.ts';
-import { secretFolder } from '../../src/agent/host/secret-folder.ts';
-import { volumeFiles } from '../../src/agent/host/volume-files.ts';
-import { volumeFolders } from '../../src/agent/host/volume-folders.ts';
-import type { Runtime } from '../../src/agent/runtime.ts';
-import { CellVolumes } from '../../src/agent/volumes/cell-volumes.ts';
+import { beforeEach, describe, expect, test } from 'vitest';
+import { type ResticOptions } from '../../src/agent/host/restic.ts';
+import { type AskOf, type Listing, type Made } from '../../src/api/core/backup-asks.ts';
+import type { BackupKeys } from '../../src/model/volume-backup.ts';
 import {
-  type AskOf,
-  type BackupAsk,
-  dataOf,
-  type Listing,
-  type Made,
-} from '../../src/api/core/backup-asks.ts';
-import { packFrame } from '../../src/api/core/stream-frames.ts';
-import { incoming } from '../../src/base/incoming.ts';
-import { silentLog as log } from '../../src/base/log.ts';
-import { systemClock as clock } from '../../src/base/node/system-clock.ts';
-import { systemRng as rng } from '../../src/base/node/system-rng.ts';
+  adoptData,
+  beginCell,
+  cell,
+  files,
+  folders,
+  inNext,
+  serve,
+  set,
+  sets,
+  shell,
+  signal,
+  volume,
+  write,
+} from '../kit/backup-cell.ts';
 import { eventually } from '../kit/e2e-cluster.ts';
+import { fakeS3 } from '../kit/fake-s3.ts';
 import { cheapPassword, cheapRepository } from '../kit/restic.ts';
-import { socketPair } from '../kit/socket-pair.ts';
 
-const { signal } = new AbortController();
-const names = { domain: 'default', name: 'data', epoch: 1 };
-const volume = { id: 'v', data: 'now', ...names };
-const set = { id: 'next', volumeId: 'v', ...names };
-const files = volumeFiles(clock);
+let repository: { target: string; keys: BackupKeys };
 
-let root: string;
-let data: string;
-let repository: { target: string; keys: { password: string } };
-/** What the container does just before it is paused. */
-let lastWrite: () => void;
-let commands: string[];
-let isPaused: boolean;
-let canSnapshot: boolean;
-let freeBytes: number;
-
-const folders = () => volumeFolders({ dataDir: root, clock });
-const write = (name: string, text: string): void => fs.writeFileSync(join(data, name), text);
-const inNext = (name: string): string => join(folders().pathOf(set.id), name);
-const sets = async () => (await folders().list()).map(({ id }) => id).sort();
-
-beforeEach(async () => {
-  root = fs.mkdtempSync(join(tmpdir(), 'skep-backups-'));
-  await folders().begin({ ...set, id: volume.data });
-  await folders().stamp(volume.data, { isComplete: true } as never);
-  data = folders().pathOf(volume.data);
-  freeBytes = 2 ** 40;
-  write('ledger', 'first');
-  repository = { target: cheapRepository(join(root, 'backups/data')), keys: { password: cheapPassword } };
-  [lastWrite, commands, isPaused, canSnapshot] = [() => undefined, [], false, false];
+beforeEach(beginCell);
+beforeEach(() => {
+  repository = {
+    target: cheapRepository(join(cell.root, 'backups/data')),
+    keys: { password: cheapPassword },
+  };
 });
-afterEach(() => fs.rmSync(root, { recursive: true, force: true }));
-
-const container = () => ({
-  id: 'c',
-  state: 'running',
-  isPaused,
-  identity: { instanceGuid: 'i', volumes: [{ volumeId: 'v' }] },
-});
-const runtime = {
-  list: async () => [container()],
-  inspect: async () => container(),
-  async pause() {
-    lastWrite();
-    isPaused = true;
-  },
-  async unpause() {
-    isPaused = false;
-  },
-  async exec(_id: string, { args }: { args: string[] }) {
-    commands.push(args[2] ?? '');
-    return {
-      output: [{ data: Buffer.from('it said so') }],
-      exitCode: Promise.resolve(args[2] === 'false' ? 1 : 0),
-    };
-  },
-} as unknown as Runtime;
-
-/** @param input the frames that the client sends before it leaves, or before it waits for the answer */
-async function serve(
-  ask: BackupAsk,
-  options: Partial<ResticOptions> = {},
-  input: Uint8Array[] = [],
-): Promise<Buffer> {
-  const disk = folders();
-  const copy = disk.copy.bind(disk);
-  disk.disk = async () => ({ totalBytes: 2 ** 40, freeBytes, canSnapshot });
-  disk.copy = (from, to) => copy(from, to, { isSnapshot: false, signal });
-  const volumes = new CellVolumes({
-    volumeFolders: disk,
-    runtime,
-    clock,
-    log,
-    signal,
-    owner: () => ({}) as never,
-  });
-  const keyFolder = secretFolder({ socket: join(root, 'socket'), dataDir: root });
-  const repositories = resticRepositories({
-    backupFolders: [join(root, 'backups')],
-    cacheFolder: join(root, 'cache'),
-    keyFolder,
-    clock,
-    rng,
-    ...options,
-  });
-  const secrets = { hider: () => (text: string) => text };
-  const service = new BackupService(
-    { volumes, runtime, secrets, clock, rng, log, signal },
-    { repositories, files },
-  );
-  const { left, right } = socketPair();
-  for (const frame of input) void left.send(frame).catch(() => undefined);
-  if (input.length === 1) left.close();
-  const answer = buffer(dataOf(incoming(left, 'the cell', clock, 180_000)));
-  answer.catch(() => undefined);
-  await service.serve(right, ask, signal).finally(() => right.close());
-  return await answer;
-}
 
 const backUp = async (
   more: Partial<AskOf<'backUp'>> = {},
@@ -160,13 +66,13 @@ describe('a backup', () => {
   test.each([false, true])(
     'holds the last write before the pause, and retention thins it out (snapshots: %s)',
     async (isOn) => {
-      canSnapshot = isOn;
-      fs.writeFileSync(join(data, 'large'), Buffer.alloc(1_000, 'x'), { mode: 0o640 });
+      cell.canSnapshot = isOn;
+      fs.writeFileSync(join(cell.data, 'large'), Buffer.alloc(1_000, 'x'), { mode: 0o640 });
       const writers = [{ guid: 'db', definition: 3, image: 'registry:5000/postgres:17@sha256:00' }];
       await backUp();
-      lastWrite = () => write('ledger', 'later');
+      cell.lastWrite = () => write('ledger', 'later');
       const { backup, isLocal } = await backUp({ writers });
-      expect({ ...backup, isLocal, isPaused }).toMatchObject({
+      expect({ ...backup, isLocal, isPaused: cell.isPaused }).toMatchObject({
         bytes: 1_005,
         writers,
         isLocal: true,
@@ -183,13 +89,13 @@ describe('a backup', () => {
   );
 
   test('holds files on another device, as overlayfs and subvolumes of btrfs have them, and so does an export', async () => {
-    const inner = join(data, 'inner');
+    const inner = join(cell.data, 'inner');
     fs.mkdirSync(inner);
     await withTmpfs(inner, 'rw', async () => {
       write('inner/file', 'rows');
       expect((await backUp()).backup.bytes).toBe('first'.length + 'rows'.length);
-      await files.mirror(data, join(root, 'mirror'), undefined, signal);
-      expect(fs.readFileSync(join(root, 'mirror/inner/file'), 'utf8')).toBe('rows');
+      await files.mirror(cell.data, join(cell.root, 'mirror'), undefined, signal);
+      expect(fs.readFileSync(join(cell.root, 'mirror/inner/file'), 'utf8')).toBe('rows');
     });
   });
 
@@ -199,14 +105,14 @@ describe('a backup', () => {
       commands: { instanceGuid: 'i', before: 'lock', after: 'unlock' },
     });
     await expect(failing).rejects.toThrow('was too short');
-    expect([commands, isPaused, await listed()]).toEqual([['lock', 'unlock'], false, []]);
+    expect([cell.commands, cell.isPaused, await listed()]).toEqual([['lock', 'unlock'], false, []]);
     expect(snapshotCount()).toBeGreaterThan(0);
   });
 
   test('fails when the first command does, and only reports a failure of the last', async () => {
     const failing = backUp({ commands: { instanceGuid: 'i', before: 'false', after: 'tidy' } });
     await expect(failing).rejects.toThrow('the command before the backup failed: status 1: it said so');
-    expect([commands, snapshotCount()]).toEqual([['false', 'tidy'], 0]);
+    expect([cell.commands, snapshotCount()]).toEqual([['false', 'tidy'], 0]);
     expect((await backUp({ commands: { instanceGuid: 'i', after: 'false' } })).afterFailure).toContain(
       'status 1',
     );
@@ -242,6 +148,103 @@ describe('a backup', () => {
   });
 });
 
+describe('a restore', () => {
+  const restore = (backupId: string, options: Partial<ResticOptions> = {}) =>
+    serve({ action: 'fetchBackup', set, repository, backupId }, options);
+  const listing = `find . -printf '%p %y %m %U:%G %l\\n' -type f -printf '%p %n %T@\\n' -exec cksum {} ';' | sort`;
+  /** A restic that runs the script after a restore, in its target. */
+  const resticThat = (script: string) => {
+    const program = join(cell.root, 'restic');
+    const after = `for word; do case $word in --target=*) cd "\${word#*=}"; ${script};; esac; done`;
+    fs.writeFileSync(program, `#!/bin/sh -e\nrestic "$@"\n${after}\n`, { mode: 0o755 });
+    return { program };
+  };
+
+  test.each([false, true])('brings back an adopted Docker volume whole (snapshots: %s)', async (isOn) => {
+    cell.canSnapshot = isOn;
+    await adoptData();
+    shell(`mkdir -p _data data/empty; ln ledger data/hard; ln -s /etc soft; mkfifo pipe; mknod null c 1 3; touch none
+      echo x >"$(printf 'n\\nl\\377')"; echo y >grün; chown 70:71 . ledger; chmod 700 .`);
+    await restore((await backUp()).backup.id);
+    expect(shell(listing, inNext('.'))).toBe(shell(listing));
+    expect(fs.readdirSync(inNext('..')).sort()).toEqual(['data', 'set.json']);
+  });
+
+  test('brings back a volume that is empty', async () => {
+    shell('rm ledger; chown 70 .');
+    await restore((await backUp()).backup.id);
+    expect([fs.readdirSync(inNext('.')), fs.statSync(inNext('.')).uid]).toEqual([[], 70]);
+  });
+
+  test('brings back the files of a volume that an admin has put behind a link', async () => {
+    shell('mv data ../../-elsewhere; ln -s ../../-elsewhere data', join(cell.data, '..'));
+    await restore((await backUp()).backup.id);
+    expect(fs.readFileSync(inNext('ledger'), 'utf8')).toBe('first');
+  });
+
+  test('keeps the holes of a sparse file, from restic 0.15 on', async () => {
+    shell('truncate -s 20M sparse');
+    await restore((await backUp()).backup.id);
+    const { size, blocks } = fs.statSync(inNext('sparse'));
+    expect([size, blocks < 100]).toEqual([20 * 2 ** 20, !shell('restic version').includes('restic 0.14')]);
+  });
+
+  test.each([
+    ['rm -r *', 'wrote no directory'],
+    ['mv data ../away; ln -s ../away data', 'wrote no directory'],
+    ['rm data/ledger', '(0 entries with 0 bytes) differs from backup'],
+    ['mv data/ledger data/other', 'differs from backup'],
+  ])('fails and leaves no set when restic ends well after: %s', async (script, refusal) => {
+    await expect(restore((await backUp()).backup.id, resticThat(script))).rejects.toThrow(refusal);
+    expect(await sets()).toEqual(['now']);
+  });
+
+  test.each([
+    ['ln -s ../volumes data', 'a symlink'],
+    ['touch data', 'a file'],
+    ['mkdir data; touch set.json', 'several entries'],
+  ])('refuses a backup of: %s', async (script, what) => {
+    const restic = `RESTIC_PASSWORD=${cheapPassword} restic --no-cache -r ${repository.target}`;
+    shell(`mkdir odd; cd odd; ${script}; ${restic} backup --tag skep-backup *`, cell.root);
+    const [id = ''] = await listed();
+    await expect(restore(id)).rejects.toThrow(`holds ${what} in place of the directory`);
+    expect(await sets()).toEqual(['now']);
+  });
+
+  test('is not completed when its data has become a link', async () => {
+    await restore((await backUp()).backup.id);
+    shell('mv data away; ln -s away data', inNext('..'));
+    await expect(folders().complete(set.id, { signal })).rejects.toThrow('is a link');
+    expect((await folders().read(set.id))?.isComplete).toBe(false);
+  });
+});
+
+describe('a target on S3', () => {
+  async function onS3(keyId = 'right') {
+    const s3 = await fakeS3('right');
+    repository = { target: `s3:${s3.url}/bucket`, keys: { password: 'p', s3: { keyId, secret: 'secret' } } };
+    return s3;
+  }
+
+  test('gets its bucket with the first backup', async () => {
+    await onS3();
+    await expect(backUp()).rejects.toThrow('holds no repository');
+    const { backup } = await backUp({ mayCreate: true });
+    await serve({ action: 'fetchBackup', set, repository, backupId: backup.id });
+    expect(fs.readFileSync(inNext('ledger'), 'utf8')).toBe('first');
+  }, 180_000);
+
+  test('that refuses the key says so', async () => {
+    await onS3('wrong');
+    await expect(listed()).rejects.toThrow('refuses the access key');
+  });
+
+  test('that is down says so', async () => {
+    await (await onS3()).close();
+    await expect(listed()).rejects.toThrow('connection refused');
+  });
+});
+
 describe('a target', () => {
   test('that is gone is not made again', async () => {
     fs.rmSync(repository.target, { recursive: true });
@@ -250,14 +253,32 @@ describe('a target', () => {
   });
 
   test('that is read-only says why it may be', async () => {
-    await withTmpfs(join(root, 'backups'), 'ro', async () => {
+    await withTmpfs(join(cell.root, 'backups'), 'ro', async () => {
       await expect(backUp({ mayCreate: true })).rejects.toThrow('Under systemd');
     });
   });
 
   test('that refuses the password says so', async () => {
-    repository.keys.password = 'wrong';
+    repository.keys = { password: 'wrong' };
     await expect(backUp({ mayCreate: true })).rejects.toThrow('refuses the password');
+  });
+
+  test('that has become read-only says so', async () => {
+    const folder = repository.target;
+    execFileSync('mount', ['--bind', '-o', 'ro', folder, folder]);
+    await expect(backUp().finally(() => execFileSync('umount', [folder]))).rejects.toThrow('is read-only');
+  });
+
+  test('that is damaged says so in words', async () => {
+    fs.truncateSync(join(repository.target, 'config'));
+    await expect(listed()).rejects.toThrow(/data: config file has zero size, invalid repository\?$/);
+  });
+
+  test('that fails again and again is given up with its last reason', async () => {
+    const program = join(cell.root, 'restic');
+    const line = 'Save(<data/00>) returned error, retrying after 1s: 503 Slow Down';
+    fs.writeFileSync(program, `#!/bin/sh\necho '${line}' >&2; exec sleep 600\n`, { mode: 0o755 });
+    await expect(backUp({}, { program, silenceMs: 2_000 })).rejects.toThrow(`restic said last: ${line}`);
   });
 
   test('that does not answer is given up', async () => {
@@ -279,112 +300,9 @@ describe('a target', () => {
     ['backups/link/x', 'only to folders below'],
     ['backups/full', 'holds other files'],
   ])('in the folder %s is refused', async (path, refusal) => {
-    fs.symlinkSync(data, join(root, 'backups/link'));
-    fs.cpSync(data, join(root, 'backups/full'), { recursive: true });
-    repository.target = join(root, path);
+    fs.symlinkSync(cell.data, join(cell.root, 'backups/link'));
+    fs.cpSync(cell.data, join(cell.root, 'backups/full'), { recursive: true });
+    repository.target = join(cell.root, path);
     await expect(backUp({ mayCreate: true })).rejects.toThrow(refusal);
   });
-});
-
-test('a file that was written since the last flush is read again, although its size and time are the same', async () => {
-  const [ledger, copy] = [join(data, 'ledger'), join(root, 'copy')];
-  const since = await files.flush(data, signal);
-  write('ledger', 'first');
-  await files.mirror(data, copy, undefined, signal);
-  const before = fs.statSync(ledger, { bigint: true });
-  await files.flush(data, signal);
-  await files.markWritten(data, since, signal);
-  const after = fs.statSync(ledger, { bigint: true });
-  expect([after.ctimeNs > before.ctimeNs, after.mtimeNs, after.mode]).toEqual([
-    true,
-    before.mtimeNs,
-    before.mode,
-  ]);
-  // As a write through a shared mapping does.
-  write('ledger', 'other');
-  execFileSync('touch', ['-r', join(copy, 'ledger'), ledger]);
-  await files.mirror(data, copy, since, signal);
-  expect(fs.readFileSync(join(copy, 'ledger'), 'utf8')).toBe('other');
-});
-
-const end = packFrame('control', Buffer.from('{"kind":"endInput"}'));
-const importing = (archive: Uint8Array, more = [end]) =>
-  serve({ action: 'import', set }, {}, [packFrame('stdin', archive), ...more]);
-
-function archiveOf(...entries: tar.Headers[]): Promise<Buffer> {
-  const pack = tar.pack();
-  for (const entry of entries) pack.entry(entry, entry.type === undefined ? Buffer.alloc(2_048) : '');
-  pack.finalize();
-  return buffer(pack);
-}
-
-test('an export holds the last write, and an import keeps owners, modes, links and attributes', async () => {
-  const xattr = { 'SCHILY.xattr.user.colour': 'green' };
-  const owner = process.getuid?.() === 0 ? 70 : process.getuid?.();
-  const first = await archiveOf(
-    { name: 'dir', type: 'directory', mode: 0o2750, uid: owner },
-    { name: 'dir/file', mode: 0o600, uid: owner, pax: xattr } as tar.Headers,
-    { name: 'hard', type: 'link', linkname: 'dir/file' },
-    { name: 'soft', type: 'symlink', linkname: '/etc/nowhere' },
-  );
-  await files.unpack(
-    data,
-    (async function* () {
-      yield first;
-    })(),
-    signal,
-  );
-  lastWrite = () => write('ledger', 'later');
-  const exported = await serve({ action: 'export', volume, pauseLimitMs: 170_000 });
-  expect([exported.includes('SCHILY.xattr.user.colour=green'), await sets()]).toEqual([true, ['now']]);
-  await importing(gzipSync(exported));
-  expect(fs.readFileSync(inNext('ledger'), 'utf8')).toBe('later');
-  expect(fs.statSync(inNext('dir'))).toMatchObject({ uid: owner, mode: 0o42750 });
-  expect(fs.statSync(inNext('hard'))).toMatchObject({ uid: owner, mode: 0o100600, nlink: 2 });
-  expect(fs.readlinkSync(inNext('soft'))).toBe('/etc/nowhere');
-});
-
-test.each<[string, (whole: Buffer) => Uint8Array]>([
-  ['nothing', () => Buffer.alloc(0)],
-  ['text', () => Buffer.alloc(2_000, 'no tar ')],
-  ['a tar that ends in a file', (whole) => whole.subarray(0, 1_024)],
-  ['a tar that ends after a file of zeros', (whole) => whole.subarray(0, 2_560)],
-  ['a tar.gz without its checksum', (whole) => gzipSync(whole).subarray(0, -4)],
-])('an import of %s leaves no set', async (_, spoil) => {
-  await expect(importing(spoil(await archiveOf({ name: 'a' }, { name: 'b' })))).rejects.toThrow(
-    'no complete tar',
-  );
-  expect(await sets()).toEqual(['now']);
-});
-
-test('an import waits for the end of the stream, also when tar has ended before', async () => {
-  const padding = Array.from({ length: 16 }, () => packFrame('stdin', Buffer.alloc(2 ** 18)));
-  await importing(await archiveOf({ name: 'a' }), [...padding, end]);
-  expect(fs.statSync(inNext('a')).size).toBe(2_048);
-});
-
-test('neither an import nor an export fills the disk', async () => {
-  freeBytes = 1_000;
-  const part = packFrame('stdin', Buffer.alloc(1));
-  await expect(importing(Buffer.alloc(1), [part])).rejects.toThrow('does not fit');
-  await expect(serve({ action: 'export', volume, pauseLimitMs: 170_000 })).rejects.toThrow('MiB are free');
-  expect(await sets()).toEqual(['now']);
-});
-
-test('an import whose client leaves before it says that this was all leaves no set', async () => {
-  await expect(importing(await archiveOf({ name: 'a' }), [])).rejects.toThrow('was lost');
-  expect(await sets()).toEqual(['now']);
-});
-
-test.each<[string, () => tar.Headers[]]>([
-  ['".."', () => [{ name: '../../now/data/ledger' }]],
-  ['an absolute link', () => [{ name: 'out', type: 'symlink', linkname: data }, { name: 'out/ledger' }]],
-  [
-    'a relative link',
-    () => [{ name: 'out', type: 'symlink', linkname: '../../now/data' }, { name: 'out/ledger' }],
-  ],
-  ['a hard link', () => [{ name: 'out', type: 'link', linkname: join(data, 'ledger') }]],
-])('an entry does not leave the set by %s', async (_, entries) => {
-  await expect(importing(await archiveOf(...entries()))).rejects.toThrow('the archive');
-  expect([fs.readFileSync(join(data, 'ledger'), 'utf8'), await sets()]).toEqual(['first', ['now']]);
 });

@@ -32,7 +32,7 @@ export interface OpenRepository {
   thin(volume: string, keep: Retention, unfinished: readonly string[]): Promise<void>;
   /** Deletes data that no snapshot needs. Then it checks the structure, and reads a part of the data. */
   verify(percent: number): Promise<void>;
-  /** Fills an empty folder, and reads it again to compare. */
+  /** Fills an empty folder, and reads it again. Throws unless it then holds what the backup does. */
   restore(id: string, folder: string): Promise<void>;
 }
 

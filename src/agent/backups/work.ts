@@ -60,7 +60,7 @@ export async function withSnapshot<T>(
 ): Promise<T | undefined> {
   const { cell, signal } = work;
   const { folders } = cell.volumes;
-  if (!(await folders.disk()).canSnapshot) return undefined;
+  if (!(await cell.volumes.canSnapshot(volume.data))) return undefined;
   return await withScratch(work, volume, async (id) => {
     work.tell('makes a snapshot');
     // A reflink writes the dirty pages of each file, and that should not happen in the pause.

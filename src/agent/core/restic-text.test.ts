@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isOnNetworkDisk, resticFailure, resticVariables } from './restic-text.ts';
+import { isOnNetworkDisk, lastingFailure, resticFailure, resticVariables } from './restic-text.ts';
 
 test.each([
   ['Fatal: EOF', '@@@\nHost key verification failed.\r\n', 'another host key'],
@@ -17,8 +17,24 @@ test.each([
     'holds no repository',
   ],
   ['ignoring error for /data/x: no space\nFatal: There were 1 errors\n', '', 'no space; There were 1 errors'],
+  [
+    '{"message_type":"exit_error","code":1,"message":"it is odd\\nmain.open\\n\\t/a.go:1"}\n',
+    '',
+    'T: it is odd',
+  ],
+  ['{"message_type":"error","error":{"message":"read x: bad"},"item":"x"}\n', '', 'T: error: read x: bad'],
 ])('restic says %j, and ssh %j', (said, sshSaid, meaning) => {
   expect(resticFailure('T', said, sshSaid).message).toContain(meaning);
+});
+
+test.each([
+  ['Stat(<config/0000000000>)', 'Stat: The specified bucket does not exist', 'T holds no repository'],
+  ['Stat(<config/0000000000>)', 'Stat: dial tcp: connection refused', 'connection refused'],
+  ['Save(<data/12>)', 'The request signature we calculated does not match', 'T refuses the access key'],
+  ['Save(<data/12>)', 'dial tcp: connection refused', 'it goes on'],
+])('restic repeats %s after: %s', (request, reason, meaning) => {
+  const line = `${request} returned error, retrying after 1.2s: ${reason}`;
+  expect(lastingFailure('T', line, () => '')?.message ?? 'it goes on').toContain(meaning);
 });
 
 test('a target on S3 never runs on the keys of the host', () => {

@@ -154,14 +154,42 @@ const failures = [
     'ResourceNotFound',
     'holds no repository. Is its disk mounted?',
   ],
-  [/create repository.*read-only file system/, 'InvalidRequest', `is read-only. ${readOnlyPlaces}`],
+  [/read-only file system/, 'InvalidRequest', `is read-only. ${readOnlyPlaces}`],
 ] as const;
 
+const errorLineSchema = z.union([
+  z.object({ message: z.string() }).transform(({ message }) => message),
+  z.object({ error: z.object({ message: z.string() }) }).transform(({ error }) => `error: ${error.message}`),
+]);
+
+/** With `--json`, newer versions write their errors as JSON too. */
+function plain(line: string): string {
+  try {
+    return errorLineSchema.parse(JSON.parse(line));
+  } catch {
+    return line;
+  }
+}
+
+/**
+ * restic repeats a request for up to 15 minutes, and says why at each try. This is the failure if the line shows that
+ * waiting is of no use: the very first request has failed, or the reason does not pass by itself.
+ */
+export function lastingFailure(target: string, line: string, sshSaid: () => string): SkepError | undefined {
+  const [, request, reason = ''] = /^(.*) returned error, retrying after \S+: (.*)/.exec(line) ?? [];
+  if (request?.startsWith('Stat(<config'))
+    return resticFailure(target, `unable to open config file: ${reason}`, sshSaid());
+  const lasts = /signature we calculated|Access Key Id|read-only file system|no space left/i.test(reason);
+  return lasts ? resticFailure(target, reason) : undefined;
+}
+
 /** Why restic has failed, from the end of its standard error and from the log of ssh. */
-export function resticFailure(target: string, said: string, sshSaid = ''): SkepError {
+export function resticFailure(target: string, raw: string, sshSaid = ''): SkepError {
+  const said = raw.split('\n').map(plain).join('\n');
   const [, code, text] = failures.find(([pattern]) => pattern.test(sshSaid + said)) ?? [];
   if (code !== undefined) return new SkepError(code, `${target} ${text}`);
-  const lines = said.trim().split('\n');
+  // Some errors end with a stack trace.
+  const lines = said.split('\n').filter((line) => !/^(\t.*|\S+\.\S+|)$/.test(line));
   const last = lines.find((line) => line.startsWith('Fatal:')) ?? lines.at(-1);
   // A line about one file says more than the last one, which only says that it has failed.
   const reasons = new Set([lines.find((line) => /error/i.test(line)) ?? last, last]);

@@ -1,21 +1,24 @@
 /** Runs restic on one repository. */
 import { lookup } from 'node:dns/promises';
-import { readFile } from 'node:fs/promises';
+import { readdir, readFile, realpath } from 'node:fs/promises';
 import { networkInterfaces } from 'node:os';
-import { basename, dirname } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Rng, randomName } from '../../base/core/rng.ts';
+import { renameDurably } from '../../base/durable.ts';
 import { inLines, type ProgramOptions, runProgram } from '../../base/run-program.ts';
 import { isLoopback } from '../../model/address.ts';
 import { type BackupTarget, parseTarget } from '../../model/backup-target.ts';
 import type { BackupKeys, Repository, Retention } from '../../model/volume-backup.ts';
 import type { OpenRepository, Pass, PassOptions, Repositories } from '../backups/ports.ts';
+import { Contents, restoredFormat } from '../core/backup-contents.ts';
 import {
   backupTag,
   bytesTag,
   isOnNetworkDisk,
   keepFlags,
+  lastingFailure,
   passLine,
   resticFailure,
   resticVariables,
@@ -149,10 +152,9 @@ class Restic implements OpenRepository {
   }
 
   async snapshots() {
-    const chunks: Buffer[] = [];
-    await this.#run(['snapshots', '--json', '--no-lock'], { onOutput: (chunk) => void chunks.push(chunk) });
+    const output = await this.#output(['snapshots', '--json', '--no-lock']);
     // A note about the cache may come first.
-    return snapshotsIn(/^(\[|null).*/m.exec(Buffer.concat(chunks).toString())?.[0] ?? '');
+    return snapshotsIn(/^(\[|null).*/m.exec(output)?.[0] ?? '');
   }
 
   async create(): Promise<void> {
@@ -167,7 +169,9 @@ class Restic implements OpenRepository {
     await this.#run(['init']);
   }
 
-  async pass(folder: string, { notes, parent, of, onProgress, signal }: PassOptions): Promise<Pass> {
+  async pass(path: string, { notes, parent, of, onProgress, signal }: PassOptions): Promise<Pass> {
+    // An admin may have put a link in its place, and restic would save only that link.
+    const folder = await realpath(path);
     const time = (at: number): string => new Date(at).toISOString().slice(0, 23).replace('T', ' ');
     // With --one-file-system, restic would skip all files on overlayfs, and every subvolume on btrfs.
     const args = [
@@ -177,6 +181,7 @@ class Restic implements OpenRepository {
       parent === undefined ? '--force' : `--parent=${parent}`,
       ...(typeof of === 'string' ? [] : ['--ignore-inode', '--ignore-ctime', `--time=${time(of.copy)}`]),
       ...tagsOf(notes).map((tag) => `--tag=${tag}`),
+      '--',
       // A relative path is the same in every set and on every cell.
       basename(folder),
     ];
@@ -213,15 +218,28 @@ class Restic implements OpenRepository {
   }
 
   /** It takes no lock, so neither the lock of a dead host nor a target that is read-only holds it up. */
-  restore(id: string, folder: string): Promise<void> {
-    return this.#run([
-      'restore',
-      '--no-lock',
-      '--verify',
-      `--target=${dirname(folder)}`,
-      `--include=/${basename(folder)}`,
-      id,
-    ]);
+  async restore(id: string, folder: string): Promise<void> {
+    const [held, restored] = [new Contents(), new Contents()];
+    await this.#run(['ls', '--json', '--no-lock', id], { onOutput: inLines((line) => held.addListed(line)) });
+    held.requireOneDirectory(id);
+    const sparse = (await this.#output(['restore', '--help'])).includes('--sparse') ? ['--sparse'] : [];
+    // Inside the folder, no name in the backup can hit what lies beside it.
+    await this.#run(['restore', '--no-lock', '--verify', ...sparse, `--target=${folder}`, id]);
+    const [top] = await readdir(folder, { withFileTypes: true });
+    if (top?.isDirectory() !== true)
+      throw new SkepError('ResourceConflict', `restic wrote no directory for backup ${id}`);
+    await renameDurably(join(folder, top.name), `${folder}.restored`);
+    await renameDurably(`${folder}.restored`, folder);
+    const onOutput = inLines((entry) => restored.addRestored(entry), '\0');
+    const call = { clock: this.#options.clock, signal: this.#signal, onOutput };
+    await runProgram('find', [folder, '-printf', restoredFormat], call);
+    held.requireSame(id, restored);
+  }
+
+  async #output(args: readonly string[]): Promise<string> {
+    const chunks: Buffer[] = [];
+    await this.#run(args, { onOutput: (chunk) => void chunks.push(chunk) });
+    return Buffer.concat(chunks).toString();
   }
 
   /** `unlock` removes only the locks of processes that are gone, or that were not renewed for 30 minutes. */
@@ -241,13 +259,26 @@ class Restic implements OpenRepository {
   ): Promise<void> {
     const { clock, program = 'restic', silenceMs = defaultSilenceMs } = this.#options;
     const { target, keys } = this.#repository;
-    const error = new SkepError('Timeout', `${target} has taken and sent nothing for ${silenceMs / 1_000} s`);
+    const silent = new SkepError(
+      'Timeout',
+      `${target} has taken and sent nothing for ${silenceMs / 1_000} s`,
+    );
+    let last = '';
+    const onSaid = inLines((line) => {
+      if (line.includes('returned error')) last = line;
+      const failure = lastingFailure(target, line, this.#sshSaid);
+      if (failure !== undefined) throw failure;
+    });
     const { status, said } = await runProgram(program, [...this.#flags, ...args], {
       ...running,
       clock,
       signal,
+      onSaid,
       env: { ...resticVariables(this.#target, keys), RESTIC_PROGRESS_FPS: '0.5' },
-      silence: { ms: silenceMs, error },
+      silence: { ms: silenceMs, error: silent },
+    }).catch((error: unknown) => {
+      if (error !== silent || last === '') throw error;
+      throw new SkepError('Timeout', `${silent.message}. restic said last: ${last.slice(0, 500)}`);
     });
     if (status !== 0 && status !== alsoGood) throw resticFailure(target, said, this.#sshSaid());
   }

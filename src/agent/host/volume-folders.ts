@@ -105,7 +105,11 @@ class DiskFolders implements VolumeFolders {
 
   async complete(id: string, { signal }: Call): Promise<void> {
     const label = await this.#existing(id);
-    await run('sync', ['--file-system', this.pathOf(id)], signal);
+    const path = this.pathOf(id);
+    // A link would let containers mount whatever it leads to.
+    if (!(await onDisk(`read set ${id}`, () => fs.lstat(path))).isDirectory())
+      throw new SkepError('InvalidStateTransition', `${path} is a link, and no directory`);
+    await run('sync', ['--file-system', path], signal);
     await onDisk(`complete set ${id}`, () => this.#write({ ...label, isComplete: true }));
   }
 

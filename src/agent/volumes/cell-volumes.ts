@@ -87,6 +87,12 @@ export class CellVolumes {
     }
   }
 
+  /** An adopted Docker volume may lie on another disk than the sets, and a snapshot cannot cross disks. */
+  async canSnapshot(setId: string): Promise<boolean> {
+    const { folders } = this;
+    return (await folders.disk()).canSnapshot && (await folders.read(setId))?.docker?.isApart !== true;
+  }
+
   isUsed(setId: string): boolean {
     return this.#users.has(setId);
   }

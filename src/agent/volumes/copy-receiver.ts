@@ -70,7 +70,7 @@ async function prepare(copying: Copying, sets: readonly Wanted[]): Promise<CopyM
     needed += Math.max(0, set.bytes - (held?.bytes ?? 0));
     plans.push({ set, spare, held });
   }
-  const { freeBytes, totalBytes, canSnapshot } = await folders.disk();
+  const { freeBytes, totalBytes } = await folders.disk();
   if (needed > 0 && needed + reserveOf(totalBytes) > freeBytes) {
     const message = `it has ${sizeText(freeBytes)} free, but the copy needs ${sizeText(needed)} and leaves ${sizeText(reserveOf(totalBytes))} free`;
     throw new SkepError('InsufficientResources', message, {
@@ -82,7 +82,8 @@ async function prepare(copying: Copying, sets: readonly Wanted[]): Promise<CopyM
     if (spare !== undefined) await folders.rename(spare, set.id);
     await folders.begin(set);
     const seed = spare === undefined ? await first([set.seed], set) : undefined;
-    if (seed !== undefined) await folders.copy(seed, set.id, { isSnapshot: canSnapshot, signal });
+    if (seed !== undefined)
+      await folders.copy(seed, set.id, { isSnapshot: await volumes.canSnapshot(seed), signal });
     ready.push({ origin: spare ?? seed, hasLinks: (held ?? (await survey(set.id))).hasLinks });
   }
   return ready;

@@ -67,7 +67,8 @@ class Sender {
       sizes.push(await copier.survey(path, { since: 0, isLive: true }, signal));
     }
     const isSmall = sizes.reduce((sum, { entries }) => sum + entries, 0) <= snapshotEntriesMax;
-    const bySnapshot = ask.maySnapshot && isSmall && (await volumes.folders.disk()).canSnapshot;
+    const canSnapshot = await Promise.all(ask.volumes.map(({ data }) => volumes.canSnapshot(data)));
+    const bySnapshot = ask.maySnapshot && isSmall && canSnapshot.every(Boolean);
     await wire.send({ kind: 'offer', bytes: sizes.map(({ bytes }) => bytes) });
     const { sets } = await wire.receive('targets');
     for (const source of this.#sources) Object.assign(source, sets[source.set]);

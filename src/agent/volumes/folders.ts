@@ -33,7 +33,7 @@ export interface VolumeFolders {
   adopt(names: SetNames, volume: { readonly name: string; readonly path: string }): Promise<void>;
   /** Gives a set another id, and makes it incomplete. It refuses what `begin` refuses. */
   rename(id: string, newId: string): Promise<void>;
-  /** Writes all data of the set to the disk, and then marks it as complete. */
+  /** Writes all data of the set to the disk, and then marks it as complete. Refuses data that is a link. */
   complete(id: string, call: Call): Promise<void>;
   /** Changes the label durably. */
   stamp(id: string, change: Partial<Pick<SetLabel, 'epoch' | 'hasCounted' | 'replacedIn'>>): Promise<void>;

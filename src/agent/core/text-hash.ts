@@ -1,0 +1,18 @@
+/** Hashes that fit into a number, so that millions of them are cheap. They find mistakes, and need not resist an attack. */
+
+const range = 2 ** 52;
+
+/** 52 bits, and never 0. */
+export function textHash(text: string): number {
+  let [low, high] = [1, 2];
+  // The last rounds spread the last characters over all bits.
+  for (let at = 0; at < text.length + 3; at++) {
+    const code = at < text.length ? text.charCodeAt(at) : text.length;
+    low = Math.imul(low ^ code ^ (high >>> 15), 0x9e3779b1);
+    high = Math.imul(high ^ (low >>> 13), 0x85ebca6b) + low;
+  }
+  return (high >>> 12) * 2 ** 32 + (low >>> 0) || 1;
+}
+
+/** A hash of texts in any order. It begins with 0. */
+export const withText = (sum: number, text: string): number => (sum + textHash(text)) % range;

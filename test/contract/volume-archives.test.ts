@@ -1,0 +1,126 @@
+/** Exports and imports on a cell, with the real tar and rsync. */
+import { execFileSync } from 'node:child_process';
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { gzipSync } from 'node:zlib';
+import tar from 'tar-stream';
+import { beforeEach, expect, test } from 'vitest';
+import { packFrame } from '../../src/api/core/stream-frames.ts';
+import {
+  beginCell,
+  cell,
+  files,
+  inNext,
+  serve,
+  set,
+  sets,
+  signal,
+  volume,
+  write,
+} from '../kit/backup-cell.ts';
+
+beforeEach(beginCell);
+
+test('a file that was written since the last flush is read again, although its size and time are the same', async () => {
+  const [ledger, copy] = [join(cell.data, 'ledger'), join(cell.root, 'copy')];
+  const since = await files.flush(cell.data, signal);
+  write('ledger', 'first');
+  await files.mirror(cell.data, copy, undefined, signal);
+  const before = fs.statSync(ledger, { bigint: true });
+  await files.flush(cell.data, signal);
+  await files.markWritten(cell.data, since, signal);
+  const after = fs.statSync(ledger, { bigint: true });
+  expect([after.ctimeNs > before.ctimeNs, after.mtimeNs, after.mode]).toEqual([
+    true,
+    before.mtimeNs,
+    before.mode,
+  ]);
+  // As a write through a shared mapping does.
+  write('ledger', 'other');
+  execFileSync('touch', ['-r', join(copy, 'ledger'), ledger]);
+  await files.mirror(cell.data, copy, since, signal);
+  expect(fs.readFileSync(join(copy, 'ledger'), 'utf8')).toBe('other');
+});
+
+const end = packFrame('control', Buffer.from('{"kind":"endInput"}'));
+const importing = (archive: Uint8Array, more = [end]) =>
+  serve({ action: 'import', set }, {}, [packFrame('stdin', archive), ...more]);
+
+function archiveOf(...entries: tar.Headers[]): Promise<Buffer> {
+  const pack = tar.pack();
+  for (const entry of entries) pack.entry(entry, entry.type === undefined ? Buffer.alloc(2_048) : '');
+  pack.finalize();
+  return buffer(pack);
+}
+
+test('an export holds the last write, and an import keeps owners, modes, links and attributes', async () => {
+  const xattr = { 'SCHILY.xattr.user.colour': 'green' };
+  const owner = process.getuid?.() === 0 ? 70 : process.getuid?.();
+  const first = await archiveOf(
+    { name: 'dir', type: 'directory', mode: 0o2750, uid: owner },
+    { name: 'dir/file', mode: 0o600, uid: owner, pax: xattr } as tar.Headers,
+    { name: 'hard', type: 'link', linkname: 'dir/file' },
+    { name: 'soft', type: 'symlink', linkname: '/etc/nowhere' },
+  );
+  await files.unpack(
+    cell.data,
+    (async function* () {
+      yield first;
+    })(),
+    signal,
+  );
+  cell.lastWrite = () => write('ledger', 'later');
+  const exported = await serve({ action: 'export', volume, pauseLimitMs: 170_000 });
+  expect([exported.includes('SCHILY.xattr.user.colour=green'), await sets()]).toEqual([true, ['now']]);
+  await importing(gzipSync(exported));
+  expect(fs.readFileSync(inNext('ledger'), 'utf8')).toBe('later');
+  expect(fs.statSync(inNext('dir'))).toMatchObject({ uid: owner, mode: 0o42750 });
+  expect(fs.statSync(inNext('hard'))).toMatchObject({ uid: owner, mode: 0o100600, nlink: 2 });
+  expect(fs.readlinkSync(inNext('soft'))).toBe('/etc/nowhere');
+});
+
+test.each<[string, (whole: Buffer) => Uint8Array]>([
+  ['nothing', () => Buffer.alloc(0)],
+  ['text', () => Buffer.alloc(2_000, 'no tar ')],
+  ['a tar that ends in a file', (whole) => whole.subarray(0, 1_024)],
+  ['a tar that ends after a file of zeros', (whole) => whole.subarray(0, 2_560)],
+  ['a tar.gz without its checksum', (whole) => gzipSync(whole).subarray(0, -4)],
+])('an import of %s leaves no set', async (_, spoil) => {
+  await expect(importing(spoil(await archiveOf({ name: 'a' }, { name: 'b' })))).rejects.toThrow(
+    'no complete tar',
+  );
+  expect(await sets()).toEqual(['now']);
+});
+
+test('an import waits for the end of the stream, also when tar has ended before', async () => {
+  const padding = Array.from({ length: 16 }, () => packFrame('stdin', Buffer.alloc(2 ** 18)));
+  await importing(await archiveOf({ name: 'a' }), [...padding, end]);
+  expect(fs.statSync(inNext('a')).size).toBe(2_048);
+});
+
+test('neither an import nor an export fills the disk', async () => {
+  cell.freeBytes = 1_000;
+  const part = packFrame('stdin', Buffer.alloc(1));
+  await expect(importing(Buffer.alloc(1), [part])).rejects.toThrow('does not fit');
+  await expect(serve({ action: 'export', volume, pauseLimitMs: 170_000 })).rejects.toThrow('MiB are free');
+  expect(await sets()).toEqual(['now']);
+});
+
+test('an import whose client leaves before it says that this was all leaves no set', async () => {
+  await expect(importing(await archiveOf({ name: 'a' }), [])).rejects.toThrow('was lost');
+  expect(await sets()).toEqual(['now']);
+});
+
+test.each<[string, () => tar.Headers[]]>([
+  ['".."', () => [{ name: '../../now/data/ledger' }]],
+  ['an absolute link', () => [{ name: 'out', type: 'symlink', linkname: cell.data }, { name: 'out/ledger' }]],
+  [
+    'a relative link',
+    () => [{ name: 'out', type: 'symlink', linkname: '../../now/data' }, { name: 'out/ledger' }],
+  ],
+  ['a hard link', () => [{ name: 'out', type: 'link', linkname: join(cell.data, 'ledger') }]],
+])('an entry does not leave the set by %s', async (_, entries) => {
+  await expect(importing(await archiveOf(...entries()))).rejects.toThrow('the archive');
+  expect([fs.readFileSync(join(cell.data, 'ledger'), 'utf8'), await sets()]).toEqual(['first', ['now']]);
+});
