@@ -75,7 +75,7 @@ Exit status: 0 done, 1 other failure, 2 wrong usage, 3 another run is at work, 4
 machine cannot run Skep, 5 the release file was refused, 10 not confirmed. Failed: 6
 Docker or etcd, 7 the program, 8 settings or service, 9 the start of the agent, 11 the
 demo, 12 the removal. After 2 to 5 and 10 nothing has changed. After 6 to 9 the script
-has undone its changes.
+has undone its changes, unless the host has joined a cluster: then everything stays.
 
 Examples:
   $ ${SUDO}$AGAIN --demo
@@ -247,7 +247,7 @@ places() {
 
 load() {
   # parts: begin (a built install.sh has them here)
-  for part in say journal check release packages engine choices join program agent service services demo rollback volumes uninstall; do
+  for part in say disk journal check release packages engine choices join program agent service services demo rollback volumes uninstall; do
     if [ ! -r "$HERE/packaging/install/$part.sh" ]; then
       echo "install.sh: $HERE/packaging/install/$part.sh is missing: run install.sh from a whole checkout" >&2
       exit 1

@@ -21,3 +21,4 @@ awk "!/$mark\$/" "$file" >"$new"
 if [ -n "$ours" ]; then printf '%s\n' "$ours" >>"$new"; fi
 sync "$new"
 mv "$new" "$file"
+sync "$(dirname "$file")"

@@ -155,7 +155,11 @@ step_agent() {
 # The data folder also holds the releases, which are not part of the cluster's state.
 has_state() { [ -n "$(find "$1" -mindepth 1 -maxdepth 1 ! -name releases 2>/dev/null | head -n 1)" ]; }
 
-remove_state() { find "$1" -mindepth 1 -maxdepth 1 ! -name releases ! -name volumes -exec rm -rf -- {} + 2>/dev/null || true; }
+# The keys of a join without an answer stay. The server may have taken it, and with them the token works again.
+remove_state() {
+  find "$1" -mindepth 1 -maxdepth 1 ! -name releases ! -name volumes ! -name pki -exec rm -rf -- {} + 2>/dev/null || true
+  if [ ! -f "$1/pki/joining.json" ] || [ -n "${ended:-}" ]; then rm -rf -- "$1/pki"; fi
+}
 
 agent_is_current() {
   [ "$(cat "$STATE/started" 2>/dev/null)" = "$wanted_stamp" ] && agent_runs &&
@@ -171,14 +175,14 @@ step_answer() {
   fi
   restarts_before=$(restarts)
   ended=
-  within 90 answered_or_ended || true
-  if [ -n "$ended" ] || ! cluster_answers; then
+  if ! within 90 answered_or_ended || [ -n "$ended" ]; then
     agent_log_tail
-    reason="the cluster does not answer after 90 s: $(head -n 1 "$WORK/status")"
-    if [ -n "$ended" ]; then reason='the agent ended'; fi
+    reason='the agent ended'
+    if [ -z "$ended" ]; then reason="the cluster does not answer after 90 s: $(head -n 1 "$WORK/status")"; fi
     fail "$reason" "fix what the agent's log says (settings: $CONFIG), then run this again" "$WORK/agent.log"
   fi
-  printf '%s\n' "$wanted_stamp" >"$STATE/started"
+  printf '%s\n' "$wanted_stamp" >"$WORK/started"
+  if ! same_file "$WORK/started" "$STATE/started"; then write_file "$WORK/started" "$STATE/started" 644; fi
   if [ "$BEFORE" != "$RELEASE" ]; then warm_up; fi
   step_ok "agent pid $(agent_pid)"
 }
@@ -206,13 +210,22 @@ restarts() {
 }
 
 # Whether a server leads and this host's cell is present. A host that is only a cell has no API to ask.
+# If not, $WORK/status says why.
 cluster_answers() {
   if set_as_cell; then
     cell_registered
     return
   fi
   timeout 15 "$CURRENT/node" "$CURRENT/skep.mjs" --server "$(setting socket "$RUN/skep.sock")" status -o json \
-    >"$WORK/status.json" 2>"$WORK/status" 9>&- || return 1
+    >"$WORK/status.json" 2>"$WORK/status" 9>&- || {
+    # This line counts only when the command has said nothing.
+    asked=$?
+    case $asked in
+      124) echo 'the agent does not answer "skep status" within 15 s' ;;
+      *) echo "\"skep status\" ended with status $asked" ;;
+    esac >>"$WORK/status"
+    return 1
+  }
   if ! grep -q '^  "leader": {' "$WORK/status.json"; then
     echo 'no server leads yet' >"$WORK/status"
     return 1
@@ -225,7 +238,10 @@ cluster_answers() {
 
 # A host that is only a cell says in its log that the servers know it, unless its settings hide that.
 cell_registered() {
-  agent_runs || return 1
+  agent_runs || {
+    echo 'the agent does not run' >"$WORK/status"
+    return 1
+  }
   case $(setting logLevel info) in warn | error) return 0 ;; esac
   agent_log_since_start | grep -qF presence.registered || {
     echo 'the cell is not registered with a server yet' >"$WORK/status"

@@ -21,10 +21,10 @@ choices_text() {
   printf '%s\t%s\n' role "$ROLE" join "$JOIN" address "$ADDRESS" zone "$ZONE" labels "$LABELS" init "$INIT"
 }
 
-# remember_choices: for the next run.
+# Before the agent starts: a run without options after a power cut must not turn a host that has joined into a founder.
 remember_choices() {
-  choices_text >"$CHOICES.new"
-  mv -f "$CHOICES.new" "$CHOICES"
+  choices_text >"$WORK/choices"
+  if [ -z "$DRY_RUN" ] && ! same_file "$WORK/choices" "$CHOICES"; then put_file "$WORK/choices" "$CHOICES" 644; fi
 }
 
 is_server() { [ "$ROLE" = both ] || [ "$ROLE" = server ]; }

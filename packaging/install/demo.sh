@@ -161,7 +161,9 @@ next_without_demo() {
 }
 
 next_of_every_host() {
-  hint "${SUDO}$CURRENT/install.sh --rollback" 'go back to the previous release'
+  if [ -n "$(release_before "$RELEASE")" ]; then
+    hint "${SUDO}$CURRENT/install.sh --rollback" 'go back to the previous release'
+  fi
   hint "${SUDO}$CURRENT/install.sh --uninstall" 'remove Skep (--purge: its data too)'
 }
 

@@ -7,6 +7,7 @@ DOCKERD_PID=$RUN/dockerd.pid
 DOCKERD_LOG=$(dirname "$LOG")/dockerd.log
 
 PODMAN_SOCKET=/run/podman/podman.sock
+ENGINE=
 
 # find_engine: true when one answers; $ENGINE is its command, $ENGINE_NAME is for people.
 find_engine() {

@@ -2,8 +2,8 @@
 # Remembers what a run did, in two files in $STATE:
 # - `made` lists what Skep installed on this machine, so that --uninstall can remove it.
 # - `undo` lists how to take back each change of this run. It exists only while the run goes on.
-# A line is written before its change. If a step fails, the run takes back all changes. If the run is killed, the next
-# run keeps the lines and goes on from there, because every step first looks at what is done already.
+# A line is on the disk before its change. If a step fails, the run takes back all changes. After a kill or a power cut,
+# the next run keeps the lines and goes on from there, because every step first looks at what is done already.
 
 TAB=$(printf '\t')
 UNDO=
@@ -57,12 +57,15 @@ interrupted() {
 open_journal() {
   if [ -n "$DRY_RUN" ]; then return 0; fi
   BEFORE=$(current_release)
+  mend_lines "$STATE/made" "$STATE/undo" "$HISTORY"
   go_on_from_cut_short
   make_folder "$STATE" 700
   touch "$STATE/made"
   chmod 600 "$STATE/made"
   # A run that was killed at this point may have made them without noting it.
   for folder in $NEW_FOLDERS "$STATE"; do made folder "$folder"; done
+  # A cut may have emptied the history. An upgrade would then delete the release that a rollback needs.
+  if [ -n "$BEFORE" ] && [ ! -s "$HISTORY" ]; then remember_release "$BEFORE"; fi
   UNDO=$STATE/undo
   touch "$UNDO"
   if [ ! -s "$UNDO" ] && agent_runs; then undo_by agent-back; fi
@@ -81,10 +84,7 @@ go_on_from_cut_short() {
     rm -f "$STATE/undo"
   else
     # The cluster may have used the data since then. Only an operator may remove them (--purge).
-    if [ ! -e "$(data_folder)/etcd/never-served" ]; then
-      { grep -v '^data' "$STATE/undo" || true; } >"$STATE/undo.new"
-      mv -f "$STATE/undo.new" "$STATE/undo"
-    fi
+    if [ ! -e "$(data_folder)/etcd/never-served" ]; then drop_lines "$STATE/undo" '^data'; fi
     switched_from=$(grep '^point' "$STATE/undo" | head -n 1)
     if [ -n "$switched_from" ]; then BEFORE=${switched_from#*"$TAB"}; fi
   fi
@@ -99,7 +99,7 @@ set_started_aside() {
     rm -f "$STATE/started"
   elif [ -f "$STATE/started" ]; then
     undo_by restore "$STATE/started"
-    mv -f "$STATE/started" "$STATE/started.skep-before"
+    move_file "$STATE/started" "$STATE/started.skep-before"
   fi
 }
 
@@ -108,16 +108,14 @@ HISTORY=$STATE/releases
 
 # remember_release RELEASE: makes it the newest.
 remember_release() {
-  { grep -vxF "$1" "$HISTORY" 2>/dev/null || true; } >"$HISTORY.new"
-  printf '%s\n' "$1" >>"$HISTORY.new"
-  mv -f "$HISTORY.new" "$HISTORY"
+  if [ "$(tail -n 1 "$HISTORY" 2>/dev/null)" = "$1" ]; then return 0; fi
+  { grep -vxF "$1" "$HISTORY" 2>/dev/null || true; printf '%s\n' "$1"; } >"$WORK/history"
+  write_file "$WORK/history" "$HISTORY" 644
 }
 
 # made KIND NAME: notes what --uninstall must remove.
 made() {
-  if [ ! -f "$STATE/made" ] || ! grep -qxF "$1$TAB$2" "$STATE/made"; then
-    printf '%s\t%s\n' "$1" "$2" >>"$STATE/made"
-  fi
+  was_made "$1" "$2" || add_line "$STATE/made" "$1$TAB$2"
 }
 
 was_made() { [ -f "$STATE/made" ] && grep -qxF "$1$TAB$2" "$STATE/made"; }
@@ -127,14 +125,11 @@ all_made() {
   if [ -f "$STATE/made" ]; then awk -F '\t' -v kind="$1" '$1 == kind { print $2 }' "$STATE/made"; fi
 }
 
-forget() {
-  awk -F '\t' -v kind="$1" -v name="$2" '!($1 == kind && $2 == name)' "$STATE/made" >"$STATE/made.new"
-  mv "$STATE/made.new" "$STATE/made"
-}
+forget() { drop_lines "$STATE/made" -xF "$1$TAB$2"; }
 
 # undo_by VERB [ARGUMENT]: notes how to take back the next change.
 undo_by() {
-  if [ -n "$UNDO" ]; then printf '%s\t%s\n' "$1" "${2:-}" >>"$UNDO"; fi
+  if [ -n "$UNDO" ]; then add_line "$UNDO" "$1$TAB${2:-}"; fi
 }
 
 # make_folder PATH MODE: also makes its parents. --uninstall removes those that are empty. open_journal notes the folders
@@ -150,21 +145,20 @@ make_folder() {
     undo_by rmdir "$folder"
     if [ -d "$STATE" ]; then made folder "$folder"; else NEW_FOLDERS="$NEW_FOLDERS $folder"; fi
     if [ "$folder" = "$1" ]; then mkdir -m "$2" "$folder"; else mkdir "$folder"; fi
+    sync_folders "${folder%/*}/"
   done
 }
 
 # put_file SOURCE PATH MODE: replaces PATH in one step. Undo brings the old file back.
 put_file() {
   make_folder "$(dirname "$2")" 755
-  if [ ! -e "$2" ]; then
+  if [ ! -e "$2" ] || is_blank "$2"; then
     undo_by remove "$2"
   elif ! is_kept "$2"; then
-    cp -p "$2" "$2.skep-before"
+    write_file "$2" "$2.skep-before"
     undo_by restore "$2"
   fi
-  cp "$1" "$2.skep-new"
-  chmod "$3" "$2.skep-new"
-  mv -f "$2.skep-new" "$2"
+  write_file "$1" "$2" "$3"
 }
 
 # is_kept PATH: the undo file already knows how to bring back what was there first.
@@ -177,18 +171,23 @@ commit_run() {
   if [ -z "$UNDO" ]; then return 0; fi
   if [ "$MODE" = install ]; then
     remember_release "$RELEASE"
-    remember_choices
     rm -f "$STATE/install.sh"
   fi
+  close_journal
+  COMMITTED=1
+  prune_releases
+}
+
+close_journal() {
+  sync_places
   # This line decides: if the run is killed before it, a later failure takes back its changes; after it, never.
   rm -f "$UNDO"
   UNDO=
-  COMMITTED=1
-  for file in "$CONFIG" "$CONFIG.new" "$TOKEN" "$LAUNCHER" "$UNIT" "$RULES_UNIT" "$DNS_UNIT" "$OPENRC_SCRIPT" \
-    "$STATE/started" "$STATE/config.sum"; do
-    rm -f "$file.skep-before" "$file.skep-new"
+  sync_folders "$STATE"
+  for file in "$CONFIG" "$CONFIG.new" "$TOKEN" "$LAUNCHER" "$OPENRC_SCRIPT"; do
+    set -- "$@" "$file".skep-*
   done
-  prune_releases
+  rm -f "$@" "${UNIT%/*}"/skep*.service.skep-* "$STATE"/*.skep-*
 }
 
 end_run() {
@@ -199,7 +198,7 @@ end_run() {
   if [ "$status" -ne 0 ] && [ -n "$STEP_OPEN" ]; then unexpected_end "$status"; fi
   if [ "$status" -ne 0 ] && [ -n "$DEMO_UNDO" ]; then undo_demo; fi
   if [ "$status" -ne 0 ] && [ -n "$UNDO" ]; then
-    undo_all >&2
+    keep_if_joined >&2 || undo_all >&2
   elif [ "$status" -ne 0 ] && [ -n "$COMMITTED" ]; then
     echo '  Skep itself is installed and works; only the demo failed.' >&2
   fi
@@ -218,8 +217,34 @@ unexpected_end() {
   } >&2
 }
 
+# The cluster counts on a host that has joined, maybe as a voter, and its token is used up. So nothing is taken back.
+keep_if_joined() {
+  if ! is_joining; then return 1; fi
+  if [ ! -f "$(data_folder)/pki/host.json" ]; then
+    # It may join at this very moment. Only when it has ended is that certain.
+    stop_agent
+    if [ ! -f "$(data_folder)/pki/host.json" ]; then return 1; fi
+    start_agent
+  fi
+  remember_release "$(current_release)"
+  close_journal
+  host=$(setting name host)
+  echo "  Nothing was undone, because $host has joined the cluster."
+  if agent_runs; then echo '  Its agent goes on trying.'; fi
+  echo "  To go on, without a new token: ${SUDO}$CURRENT/install.sh"
+  if is_server; then leave="skep server rm $host; "; else leave=; fi
+  echo "  To give up, first on another server: ${leave}skep cert revoke $host"
+  echo "    and then here: ${SUDO}$CURRENT/install.sh --uninstall --purge --no-drain"
+}
+
+# Whether this run has started the host's first agent, with settings that name a cluster.
+is_joining() {
+  grep -q '^agent-started' "$UNDO" && { [ -z "$BEFORE" ] || grep -q '^data' "$UNDO"; } &&
+    sed 's/#.*//' "$CONFIG" | grep '^join:' | grep -qv '\[ *\]'
+}
+
 undo_all() {
-  reversed=$(awk '{ line[NR] = $0 } END { for (i = NR; i > 0; i--) print line[i] }' "$UNDO")
+  reversed=$(whole_lines "$UNDO" | awk '{ line[NR] = $0 } END { for (i = NR; i > 0; i--) print line[i] }')
   UNDO=
   rm -f "$STATE/undo"
   printf '%s\n' "$reversed" >"$WORK/undo"
@@ -237,6 +262,7 @@ undo_all() {
       forget_everything
     fi
   fi
+  sync_places
 }
 
 undo_one() {
@@ -245,18 +271,19 @@ undo_one() {
     rmdir) if [ "$2" != "$STATE" ]; then rmdir -- "$2" 2>/dev/null; fi ;;
     restore)
       rm -f "$2.skep-new"
-      if [ -e "$2.skep-before" ]; then mv -f "$2.skep-before" "$2"; fi
+      if has_text "$2.skep-before"; then move_file "$2.skep-before" "$2"; else rm -f "$2.skep-before"; fi
       ;;
     point) point_current "$2" ;;
     group) groupdel "$2" 2>/dev/null && forget group "$2" ;;
     data)
-      stop_left_etcd
+      undo_first_agent
       remove_state "$2"
       rm -f "$LOG"
       ;;
     agent-started)
       if [ -n "$BEFORE" ]; then announce_restart; fi
       stop_agent
+      if [ -z "$BEFORE" ]; then undo_first_agent; fi
       ;;
     agent-back)
       agent_runs || start_agent
@@ -268,6 +295,12 @@ undo_one() {
     '') ;;
     *) echo "install.sh: the journal has an unknown line: $1 $2" ;;
   esac
+}
+
+# What an agent starts outlives it: etcd, name servers, rules and addresses.
+undo_first_agent() {
+  stop_left_etcd
+  remove_services
 }
 
 # Removes the journal and the folders that were made for it, the innermost first.

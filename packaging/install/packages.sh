@@ -20,6 +20,8 @@ apt_try() {
     forget_absent "$kind"
     return 1
   }
+  # dpkg syncs the files of a package, but not what its scripts write.
+  sync -f /etc /var/lib/dpkg
 }
 
 apt_failed() {

@@ -69,8 +69,7 @@ step_program() {
       fail "the program does not run" "fix what it says, or use another version" "$WORK/step.log"
     undo_by remove "$RELEASE_PATH"
     rm -rf "$RELEASE_PATH"
-    sync
-    mv "$STAGE" "$RELEASE_PATH"
+    move_tree "$STAGE" "$RELEASE_PATH"
   fi
   step_ok "$RELEASE"
 }
@@ -173,7 +172,7 @@ point_current() {
     make_folder "$OPT" 755
     rm -f "$OPT/.current.new"
     ln -s "$RELEASES/$1" "$OPT/.current.new"
-    mv -fT "$OPT/.current.new" "$CURRENT"
+    move_file "$OPT/.current.new" "$CURRENT"
   fi
 }
 

@@ -36,13 +36,10 @@ rollback_skep() {
 # release_before RELEASE: the newest one in the history that is still there, other than that.
 release_before() {
   if [ ! -f "$HISTORY" ]; then return 0; fi
-  { grep -vxF "$1" "$HISTORY" || true; } | while read -r name; do
+  whole_lines "$HISTORY" | { grep -vxF "$1" || true; } | while read -r name; do
     if [ -d "$RELEASES/$name" ]; then printf '%s\n' "$name"; fi
   done | tail -n 1
 }
 
 # forget_release RELEASE: a second rollback goes further back, and not here again.
-forget_release() {
-  { grep -vxF "$1" "$HISTORY" || true; } >"$HISTORY.new"
-  mv -f "$HISTORY.new" "$HISTORY"
-}
+forget_release() { drop_lines "$HISTORY" -xF "$1"; }

@@ -4,6 +4,7 @@
 step_settings() {
   step 'Group and settings' 8
   make_group
+  remember_choices
   write_settings
   write_token
   firewall_note
@@ -27,7 +28,8 @@ write_settings() {
   settings_text >"$WORK/agent.yaml"
   CONFIG_SUM=$(sum_of "$WORK/agent.yaml")
   installed_sum=$(cat "$STATE/config.sum" 2>/dev/null) || installed_sum=
-  if [ ! -e "$CONFIG" ] || [ "$(sum_of "$CONFIG")" = "$installed_sum" ] || same_file "$WORK/agent.yaml" "$CONFIG"; then
+  if is_blank "$CONFIG"; then note "$CONFIG is empty, as after a power cut, so it gets the options of this run"; fi
+  if ! has_text "$CONFIG" || [ "$(sum_of "$CONFIG")" = "$installed_sum" ] || same_file "$WORK/agent.yaml" "$CONFIG"; then
     if ! same_file "$WORK/agent.yaml" "$CONFIG"; then
       change "write $CONFIG" || return 0
       put_file "$WORK/agent.yaml" "$CONFIG" 644
@@ -100,6 +102,7 @@ step_service() {
   fi
   UNIT_SUM=none
   if [ "$ROLE" = cli ]; then
+    remember_choices
     step_ok
     return 0
   fi
@@ -132,7 +135,7 @@ launcher_text() {
   printf 'exec %s/node %s/skep.mjs "$@"\n' "$CURRENT" "$CURRENT"
 }
 
-is_our_launcher() { grep -qF '# The command skep, from install.sh.' "$LAUNCHER"; }
+is_our_launcher() { is_blank "$LAUNCHER" || grep -qF '# The command skep, from install.sh.' "$LAUNCHER"; }
 
 # install_unit TEMPLATE PATH MODE
 install_unit() {

@@ -31,6 +31,17 @@ service_packages() {
   for daemon in haproxy keepalived; do
     if [ -z "${DRY_RUN:-}" ] && was_made package-service $daemon; then disable_package_service $daemon; fi
   done
+  haproxy_note
+}
+
+# Ubuntu 22.04 brings 2.4, which lacks words of Skep's configuration.
+haproxy_note() {
+  found=$(haproxy -v 2>/dev/null | awk 'NR == 1 { print $3 }')
+  case $found in
+    1.* | 2.[0-5][.-]*)
+      note "routes do not work here: HAProxy is ${found%%-*}, and Skep needs 2.6 or later. Install a newer one: https://haproxy.debian.net"
+      ;;
+  esac
 }
 
 # restic reaches an SFTP server through ssh.
@@ -98,6 +109,7 @@ remove_services() {
     # shellcheck disable=SC2086 # a list of names
     systemctl disable --now $SERVICE_UNITS >/dev/null 2>&1 || true
     systemctl stop 'skep-port-*.socket' 'skep-port-*.service' >/dev/null 2>&1 || true
+    systemctl revert 'system-skep\x2ddns.slice' >/dev/null 2>&1 || true
     for file in "$RULES_UNIT" "$DNS_UNIT"; do rm -f "$file" "$file.skep-before" "$file.skep-new"; done
     systemctl daemon-reload
   fi

@@ -30,6 +30,7 @@ uninstall_skep() {
     remove_data
     remove_debian_packages
   fi
+  if [ -z "$DRY_RUN" ]; then sync_places; fi
   farewell
 }
 
@@ -150,10 +151,11 @@ remove_program() {
   if change "remove $OPT and $RELEASES"; then
     # The only install.sh that is left, where it was this release's: with --purge it takes the rest away.
     if [ -z "$PURGE" ] && is_installed_release; then
-      cp "$SELF" "$STATE/install.sh"
+      write_file "$SELF" "$STATE/install.sh"
       AGAIN="sh $STATE/install.sh"
     fi
-    rm -rf "$OPT" "$RELEASES"
+    remove_but_volumes "$OPT"
+    rm -rf "$RELEASES"
     rm -f "$STATE/started" "$STATE/undo" "$HISTORY"
     # The pid file of a dockerd that we started is needed as long as it runs.
     if [ ! -e "$DOCKERD_PID" ]; then rm -rf "$RUN"; else rm -rf "$RUN"/skep.sock* "$PID_FILE"; fi
@@ -167,7 +169,7 @@ remove_data() {
     if [ -n "$DELETE_VOLUMES" ]; then delete_volumes; fi
     remove_but_volumes "$(data_folder)"
     remove_but_volumes "$DATA"
-    rm -rf "$(dirname "$CONFIG")"
+    remove_but_volumes "$(dirname "$CONFIG")"
     if [ ! -e "$DOCKERD_PID" ]; then rm -rf "$(dirname "$LOG")"; else rm -f "$LOG"; fi
   fi
   step_ok

@@ -1,18 +1,36 @@
 # shellcheck shell=sh disable=SC2034,SC2153 # the parts share their variables; install.sh loads them all
 # The volumes of this host when Skep is removed. They may be the only copy of their data, so --yes alone deletes none.
 
-# The agent notes the folder that it uses. The usual one may still hold volumes from before cell.volumeDir was set.
+# The agent notes the directory that it uses. Others may still hold volumes from before cell.volumeDir was changed, so
+# this also searches everything that a removal deletes.
 find_volumes() {
   USUAL_VOLUMES=$(data_folder)/volumes
   VOLUMES=$(cat "$(data_folder)/volume-folder" 2>/dev/null) || VOLUMES=
   case $VOLUMES in /?*) ;; *) VOLUMES=$USUAL_VOLUMES ;; esac
+  VOLUME_ROOTS=$({
+    readlink -m "$VOLUMES" "$USUAL_VOLUMES"
+    for place in "$(data_folder)" "$DATA" "$OPT" "${CONFIG%/*}"; do marked_below "$place"; done
+  } | sort -u)
+}
+
+# marked_below DIRECTORY: those that the agent has marked as holding volumes. It does not look into them.
+marked_below() {
+  if [ -e "$1/.skep-volumes" ]; then
+    readlink -f "$1"
+    return 0
+  fi
+  for below in "$1"/* "$1"/.[!.]*; do
+    if [ -d "$below" ] && { [ ! -L "$below" ] || [ -e "$below/.skep-volumes" ]; }; then marked_below "$below"; fi
+  done
 }
 
 # The folder of each set of data, one in each line.
 volume_sets() {
-  for label in "$VOLUMES"/*/set.json "$USUAL_VOLUMES"/*/set.json; do
-    if [ -f "$label" ]; then dirname "$label"; fi
-  done | sort -u
+  printf '%s\n' "$VOLUME_ROOTS" | while IFS= read -r root; do
+    for label in "$root"/*/set.json; do
+      if [ -f "$label" ]; then dirname "$label"; fi
+    done
+  done
 }
 
 list_volumes() {
@@ -42,7 +60,7 @@ ask_about_volumes() {
 # The folder itself may be a mount point, with other people's files in it.
 delete_volumes() {
   volume_sets | while IFS= read -r set; do rm -rf -- "$set"; done
-  rm -f "$VOLUMES/.skep-volumes"
+  printf '%s\n' "$VOLUME_ROOTS" | while IFS= read -r root; do rm -f -- "$root/.skep-volumes"; done
 }
 
 is_mount_point() { [ ! -L "$1" ] && mountpoint -q "$1" 2>/dev/null; }
@@ -63,11 +81,18 @@ remove_but_volumes() {
   if [ -e "$1/.skep-volumes" ]; then return 0; fi
   for entry in "$1"/* "$1"/.[!.]*; do
     if is_mount_point "$entry"; then continue; fi
-    if [ -z "$(volume_sets)" ] || [ -z "$(find -H "$entry" -maxdepth 5 -name .skep-volumes -o -name set.json 2>/dev/null | head -n 1)" ]; then
-      rm -rf -- "$entry"
-    fi
+    if [ -z "$(volume_sets)" ] || ! leads_to_volumes "$entry"; then rm -rf -- "$entry"; fi
   done
   rmdir "$1" 2>/dev/null || true
+}
+
+# leads_to_volumes PATH: it holds sets, or it is the note by which the next removal finds those in another place.
+leads_to_volumes() {
+  if [ "${1##*/}" = volume-folder ]; then
+    [ "$VOLUMES" != "$USUAL_VOLUMES" ]
+  else
+    [ -n "$(marked_below "$1")$(find -H "$1" -maxdepth 5 -name set.json 2>/dev/null | head -n 1)" ]
+  fi
 }
 
 volumes_farewell() {

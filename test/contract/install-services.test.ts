@@ -119,6 +119,18 @@ describe('the packages for services', () => {
     ]);
   });
 
+  it.each([
+    ['HA-Proxy version 1.8.27', '1.8.27'],
+    ['HAProxy version 2.4.24-0ubuntu0.22.04.2 2025/04/10', '2.4.24'],
+    ['HAProxy version 2.6.12-1+deb12u1 2023/12/16', undefined],
+    ['HAProxy version 3.0.11', undefined],
+  ])('are judged by their version: %s', (version, old) => {
+    const said = run(`haproxy() { echo '${version}'; }; service_packages`);
+    expect(said).toEqual(
+      old ? [expect.stringContaining(`HAProxy is ${old}, and Skep needs 2.6 or later`)] : [],
+    );
+  });
+
   it('are not for a host whose settings say so', () => {
     writeFileSync(join(folder, 'agent.yaml'), 'address: 10.0.0.1\ncell:\n  services: false # by hand\n');
     expect(run('service_packages', { COMMANDS: '' })).toEqual([]);
@@ -144,6 +156,10 @@ describe('the units for services', () => {
     expect(run(`cat "$DNS_UNIT" "$RULES_UNIT" "$PROXY_UNIT"`).join('\n')).not.toMatch(/@[A-Z]+@/);
     expect(run('service_units', { INIT: 'systemd' }).filter((line) => line.includes('write'))).toEqual([]);
   });
+});
+
+it.each(['skep', 'skep-proxy', 'skep-address'])('%s.service weighs more than ten containers', (name) => {
+  expect(readFileSync(join(packaging, `${name}.service`), 'utf8')).toMatch(/^CPUWeight=\d{4}$/m);
 });
 
 it('completes an upgrade when the install.sh of the older release has ended', () => {

@@ -11,6 +11,7 @@ import { systemClock } from '../../src/base/node/system-clock.ts';
 const parts = fileURLToPath(new URL('../../packaging/install', import.meta.url));
 const script = `
 . "$PARTS/volumes.sh"; . "$PARTS/uninstall.sh"
+OPT=$DATA-opt
 data_folder() { printf '%s' "$DATA"; }
 step() { :; }; step_ok() { :; }; change() { :; }
 find_volumes; announce_volumes; ask_about_volumes; remove_data`;
@@ -48,6 +49,38 @@ test.each([
   expect(said).toContain(`shop/db  ${folders.pathOf('s1')}`);
   expect([existsSync(folders.pathOf('s1')), existsSync(at('data/pki'))]).toEqual([isKept, false]);
   expect(existsSync(at('disk/other'))).toBe(place === 'disk');
+});
+
+test.each([
+  ['inside the data directory', 'data/data-volumes', true],
+  ['inside it, and an older release has removed the note', 'data/a/b/c/d/e/f', false],
+  ['on another disk', 'disk', true],
+])('a second purge lists and keeps the volumes %s', async (_name, place, hasNote) => {
+  const root = mkdtempSync(join(tmpdir(), 'skep-purge-'));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const data = join(root, 'data');
+  mkdirSync(data);
+  const folders = volumeFolders({ dataDir: data, volumeDir: join(root, place), clock: systemClock });
+  await folders.begin({ id: 's1', volumeId: 'v1', domain: 'shop', name: 'db', epoch: 1 });
+  if (!hasNote) rmSync(join(data, 'volume-folder'));
+  const paths = { CONFIG: `${root}/etc/a`, LOG: `${root}/log/a`, DOCKERD_PID: `${root}/pid` };
+  const env = {
+    PATH: process.env['PATH'],
+    PARTS: parts,
+    DATA: data,
+    PURGE: '1',
+    YES: '1',
+    DRY_RUN: '',
+    ...paths,
+  };
+  for (const deletes of ['', '', '1']) {
+    const said = execFileSync('sh', ['-euc', script], {
+      env: { ...env, DELETE_VOLUMES: deletes },
+    }).toString();
+    expect(said).toContain(`shop/db  ${folders.pathOf('s1')}`);
+    expect(existsSync(folders.pathOf('s1'))).toBe(deletes === '');
+  }
+  expect(existsSync(data)).toBe(false);
 });
 
 test.each([

@@ -1,6 +1,10 @@
-/** There is one way to write a file that survives a power cut: src/base/durable.ts. This finds every other. */
+/**
+ * The program has one way to write a file that survives a power cut, src/base/durable.ts. The installer has
+ * packaging/install/disk.sh. This finds every other.
+ */
+import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { isTest, sources, withoutComments } from './sources.ts';
+import { isTest, root, sources, withoutComments } from './sources.ts';
 
 /** File → the calls that it may make, and why a power cut does no harm there. */
 const exceptions: Readonly<Record<string, readonly [calls: string, reason: string]>> = {
@@ -84,4 +88,50 @@ test.each([
   ["import { open, readFile } from 'node:fs/promises';\nawait open(join(a, b));\nawait open(a, 'r');", ''],
 ])('sees how this writes: %s', (text, calls) => {
   expect(writesOf(text)).toBe(calls);
+});
+
+/** What a line of the installer may write to by itself, and why. */
+const looseTargets: readonly (readonly [target: RegExp, reason: string])[] = [
+  [/^\$WORK\b|^\/dev\/null$/, 'lasts for one run'],
+  [/^\$(LOG|LOG_FILE|DOCKERD_LOG|PID_FILE|DOCKERD_PID)$/, 'a log or a pid'],
+  [/^\$(STAGE|BUILD)\b|^\$OPT\/\.current\.new$/, 'a draft; move_tree or move_file follows'],
+  [/^\$(UNDO|STATE\/made)$/, 'only touched; add_line syncs it'],
+];
+
+/** The paths that a script writes to, by a redirection or as the last word of a command that writes. */
+function targetsOf(script: string): string[] {
+  const code = script.replace(/^\s*#.*$/gm, '').replace(/'[^'\n]*'/g, "''");
+  const redirected = [...code.matchAll(/>>? ?("[^"]*"|[$/][^\s;)]*)/g)];
+  const commands = [
+    ...code.matchAll(
+      /(?:^|[;&|({]|then|else|do|quietly)\s*(?:cp|mv|ln|tee|touch|dd|install -\w+|sed -i) ([^;&|\n]*)/gm,
+    ),
+  ];
+  return [...redirected, ...commands].map(([, words = '']) =>
+    (
+      words
+        .replace(/ \d?>.*/, '')
+        .trim()
+        .split(' ')
+        .at(-1) ?? ''
+    ).replace(/"\)?/g, ''),
+  );
+}
+
+test('the installer writes files through packaging/install/disk.sh, but for the listed exceptions', () => {
+  const parts = readdirSync(`${root}packaging/install`).filter((name) => name !== 'disk.sh');
+  const loose = ['install.sh', ...parts.map((name) => `packaging/install/${name}`)].flatMap((path) =>
+    targetsOf(readFileSync(`${root}${path}`, 'utf8'))
+      .filter((target) => !looseTargets.some(([allowed]) => allowed.test(target)))
+      .map((target) => `${path}: ${target}`),
+  );
+  expect(loose).toEqual([]);
+});
+
+test.each([
+  ['echo a >"$CONFIG"', ['$CONFIG']],
+  ['if a; then mv -f "$WORK/a" "$UNIT"; fi', ['$UNIT']],
+  ['a | tee /etc/b >>$STATE/c 2>&1', ['$STATE/c', '/etc/b']],
+])('sees where this writes: %s', (line, targets) => {
+  expect(targetsOf(line)).toEqual(targets);
 });

@@ -1,0 +1,64 @@
+# shellcheck shell=sh disable=SC2034,SC2153 # the parts share their variables; install.sh loads them all
+# The one way to write a file that must survive a power cut; test/repo/durable.test.ts finds every other. It syncs single
+# files and directories, because a sync of everything waits for every writer of a busy host.
+
+# write_file SOURCE PATH [MODE]: a cut leaves the old file or the new one, and after the call the new one.
+write_file() {
+  cp -p "$1" "$2.skep-new" &&
+    { [ -z "${3:-}" ] || chmod "$3" "$2.skep-new"; } &&
+    sync "$2.skep-new" &&
+    move_file "$2.skep-new" "$2"
+}
+
+# move_file FROM TO: within one directory, for what is on the disk already.
+move_file() { mv -fT "$1" "$2" && sync "${2%/*}"; }
+
+# move_tree FROM TO: the same for a directory that another program has filled.
+move_tree() { find "$1" ! -type l -exec sync {} + && move_file "$1" "$2"; }
+
+# add_line FILE LINE: a cut during the call may tear this line, but none before it.
+add_line() { printf '%s\n' "$2" >>"$1" && sync "$1" "${1%/*}"; }
+
+# drop_lines FILE GREP-ARGUMENTS...: takes out the lines that match.
+drop_lines() {
+  dropped_from=$1
+  shift
+  { grep -av "$@" "$dropped_from" || [ $? = 1 ]; } >"$WORK/lines" && write_file "$WORK/lines" "$dropped_from" 600
+}
+
+# sync_folders PATH...: makes durable what was created or removed in those that exist.
+sync_folders() {
+  for synced; do
+    shift
+    if [ -d "$synced" ]; then set -- "$@" "$synced"; fi
+  done
+  if [ $# -gt 0 ]; then sync "$@"; fi
+}
+
+# Where this script and the programs that it calls create and remove things.
+sync_places() {
+  sync_folders "$STATE" "${STATE%/*}" "$DATA" "$RELEASES" "$OPT" "${OPT%/*}" "${CONFIG%/*}" "$ROOT/etc" "${LAUNCHER%/*}" \
+    "${UNIT%/*}" "${UNIT%/*}/multi-user.target.wants" "${OPENRC_SCRIPT%/*}" "$ROOT/etc/runlevels/default"
+}
+
+# Earlier releases did not sync, so a cut may have left their files empty or full of zeroes.
+has_text() { [ -f "$1" ] && LC_ALL=C grep -aq '[[:graph:]]' "$1"; }
+
+is_blank() { [ -f "$1" ] && ! has_text "$1"; }
+
+# whole_lines FILE: without a line that has zeroes or no end. Half a line of the journal would name the wrong path.
+whole_lines() {
+  tr '\0' '\r' <"$1" | while IFS= read -r whole; do
+    case $whole in *"$RETURN"*) ;; *) printf '%s\n' "$whole" ;; esac
+  done
+}
+RETURN=$(printf '\r')
+
+# mend_lines FILE...: takes out what a cut has torn.
+mend_lines() {
+  for mended; do
+    if [ ! -f "$mended" ]; then continue; fi
+    whole_lines "$mended" >"$WORK/lines"
+    if ! cmp -s "$WORK/lines" "$mended"; then write_file "$WORK/lines" "$mended" 600; fi
+  done
+}
