@@ -18,7 +18,11 @@ export interface CellNotice {
 /** `skep doctor` recognises a healthy cell by this field of the error. */
 export const cellOnlyField = 'server';
 
-export function cellNotice({ config, log }: Pick<AgentContext, 'config' | 'log'>): CellNotice {
+/** @param other the answer of a host that has no API for another reason */
+export function cellNotice(
+  { config, log }: Pick<AgentContext, 'config' | 'log'>,
+  other?: SkepError,
+): CellNotice {
   let server: Server | undefined;
   let last: Promise<void> = Promise.resolve();
   const inTurn = (work: () => Promise<void>): Promise<void> => {
@@ -30,9 +34,8 @@ export function cellNotice({ config, log }: Pick<AgentContext, 'config' | 'log'>
       inTurn(async () => {
         const next = createServer((request, response) => {
           request.resume();
-          const refusal = cellOnly(config.name, [
-            ...new Set([...readServers(config.dataDir), ...config.join]),
-          ]);
+          const refusal =
+            other ?? cellOnly(config.name, [...new Set([...readServers(config.dataDir), ...config.join])]);
           response.writeHead(refusal.status, { 'content-type': 'application/json', connection: 'close' });
           response.end(JSON.stringify({ error: refusal.toBody() }));
         });

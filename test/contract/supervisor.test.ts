@@ -251,9 +251,9 @@ test('a taken port is refused with the process that has it', async () => {
   expect(etcdsOn(options.dataDir)).toEqual([]);
 });
 
-test('an address that is not of this host is refused', async () => {
+test('an address that is not of this host is refused, but may still come', async () => {
   const error = await refusal({ ...bed.member('one'), clientUrl: 'http://192.0.2.1:17401' });
-  expect(error.code).toBe('InvalidConfig');
+  expect(error.code).toBe('Unavailable');
   expect(error.message).toContain('192.0.2.1');
 });
 

@@ -23,6 +23,7 @@ import { preparePki } from '../../server/certificates.ts';
 import type { AgentContext, BaseContext } from '../../server/context.ts';
 import type { AgentConfig } from '../../server/core/agent-config.ts';
 import { lockDataFolder, openDataFolder } from '../../server/data-folder.ts';
+import { untilOwnAddress } from '../../server/own-address.ts';
 import { hostRole, type StartServer } from '../../server/role.ts';
 import { type ConfigOverrides, loadAgentConfig } from './agent-config-file.ts';
 import { runCell } from './cell.ts';
@@ -108,6 +109,7 @@ async function run(
   mkdirSync(dirname(config.socket), { recursive: true });
   mkdirSync(join(config.dataDir, 'etcd'), { recursive: true, mode: 0o700 });
   log.info('agent.starting', { version: base.version, server: config.server, address: config.address });
+  await untilOwnAddress(base, signal);
   const certificates = await preparePki(base, signal);
   const context: AgentContext = { ...base, certificates };
   const listener = await openMetrics(context);

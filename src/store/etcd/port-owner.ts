@@ -8,8 +8,8 @@ import { splitPort, withPort } from '../../model/address.ts';
 import { listenerInode } from '../core/proc.ts';
 
 /**
- * Throws `Unavailable` when another process listens there, and names the process if possible. Throws `InvalidConfig`
- * when this host does not have the address, or the agent is not allowed to use the port.
+ * Throws `Unavailable` when another process listens there, which it names if possible, or when this host does not have
+ * the address now. Throws `InvalidConfig` when the agent is not allowed to use the port.
  */
 export async function assertPortFree(url: string, field: string): Promise<void> {
   const { host: hostname = '', port = 0 } = splitPort(new URL(url).host) ?? {};
@@ -43,7 +43,7 @@ async function explain(
     );
   }
   if (cause.code === 'EADDRNOTAVAIL') {
-    return new SkepError('InvalidConfig', `${address} is not an address of this host`, {
+    return new SkepError('Unavailable', `${address} is not an address of this host`, {
       field,
       hint: '`ip address` shows what this host has',
       cause,

@@ -1,0 +1,53 @@
+/** A server listens on the address of its host. That of a VPN may come long after the agent has started. */
+import { once } from 'node:events';
+import { createServer } from 'node:net';
+import { errnoOf } from '../base/core/errno.ts';
+import { SkepError } from '../base/core/errors.ts';
+import { splitPort } from '../model/address.ts';
+import { cellNotice } from './cell-notice.ts';
+import type { BaseContext } from './context.ts';
+
+const lookEveryMs = 1_000;
+const looksPerWarning = 60;
+
+/**
+ * Resolves when the host has its address. Until then the log and the local socket say what the agent waits for. It has no
+ * deadline, because nothing would start an agent that gave up.
+ */
+export async function untilOwnAddress(
+  context: Pick<BaseContext, 'config' | 'clock' | 'log'>,
+  signal: AbortSignal,
+  isHere = hasAddress,
+): Promise<void> {
+  const { config, clock, log } = context;
+  const { name, address } = config;
+  const listens = config.server || splitPort(config.metricsListen ?? '')?.host === address;
+  if (!listens || (await isHere(address))) return;
+  const reason = `the agent of ${name} waits for its address ${address}, which this host does not have`;
+  const hint =
+    'start the network or VPN that brings it (`ip address` shows what is here), or correct the setting "address"';
+  const notice = cellNotice(context, new SkepError('Unavailable', reason, { field: 'address', hint }));
+  await notice.open();
+  try {
+    for (let looks = 0; !(await isHere(address)); looks++) {
+      if (looks % looksPerWarning === 0) log.warn('agent.waits_for_address', { reason, hint });
+      await clock.sleep(lookEveryMs, signal);
+    }
+  } finally {
+    await notice.close();
+  }
+  log.info('agent.address_came', { address });
+}
+
+/** Only a try shows it: an IPv6 address is listed before it can be used. Other errors are left to the server. */
+async function hasAddress(host: string): Promise<boolean> {
+  const server = createServer();
+  try {
+    await once(server.listen({ host, port: 0 }), 'listening');
+    return true;
+  } catch (error) {
+    return errnoOf(error) !== 'EADDRNOTAVAIL';
+  } finally {
+    server.close();
+  }
+}
