@@ -215,6 +215,7 @@ class RunningCell implements Cell {
         ...this.#options,
         links: this.#links,
         units: () => [this.#instances, this.#tasks],
+        volumes: () => this.#assigned.volumes.records,
       }),
       volumes,
       adopted: new AdoptedVolumes(this.#options.foreign, () => this.#cell),

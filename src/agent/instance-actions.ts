@@ -3,7 +3,7 @@
  * and the worker tries again.
  */
 
-import { messageOf, SkepError } from '../base/core/errors.ts';
+import { SkepError } from '../base/core/errors.ts';
 import { type AsksRights, howToAllow, isAllowed, rightsOf, rightText } from '../model/container-rights.ts';
 import type { KnownCause } from '../model/crash-cause.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
@@ -19,7 +19,7 @@ import { type Health, lastOutput, startHealth } from './core/health.ts';
 import { withHealthcheck } from './core/healthcheck.ts';
 import type { Deed } from './core/instance-doing.ts';
 import type { InstanceStep } from './core/instance-step.ts';
-import { causeOf } from './core/start-error.ts';
+import { hiddenError, type StartError } from './core/start-error.ts';
 import { isNoAnswer } from './engine.ts';
 import { monitorHealth } from './health-monitor.ts';
 import { crashCountAt, type Instance, sawContainer, stopMonitor } from './instance.ts';
@@ -73,7 +73,8 @@ export class InstanceActions {
       );
     } catch (error) {
       if (unwanted.aborted || (await cell.engine.isAwayAfter(error))) return;
-      if (error instanceof SecretAway || (instance.container !== undefined && isNoAnswer(error))) throw error;
+      if (error instanceof SecretAway) throw error;
+      if (instance.container !== undefined && isNoAnswer(error)) throw this.#hidden(instance, error);
       const what = instance.container === undefined ? 'create' : 'run';
       this.#notStarted(instance, what, error);
     } finally {
@@ -91,7 +92,7 @@ export class InstanceActions {
       await this.#start(instance, containerId);
     } catch (error) {
       if (await this.#cell.engine.isAwayAfter(error)) return;
-      if (isNoAnswer(error)) throw error;
+      if (isNoAnswer(error)) throw this.#hidden(instance, error);
       if (isPortConflict(error)) await this.#removeForAnother(instance, containerId, error);
       else this.#notStarted(instance, 'run', error);
     } finally {
@@ -223,7 +224,10 @@ export class InstanceActions {
 
   async #removeForAnother(instance: Instance, id: string, error: unknown): Promise<void> {
     const { runtime, signal, log } = this.#cell;
-    log.info('instance.port_taken', { instance: instance.label, reason: messageOf(error) });
+    log.info('instance.port_taken', {
+      instance: instance.label,
+      reason: this.#hidden(instance, error).message,
+    });
     await runtime.remove(id, { signal });
     sawContainer(instance, undefined);
     instance.hadContainer = false;
@@ -269,10 +273,13 @@ export class InstanceActions {
     instance.launchedAt = undefined;
   }
 
-  /** The engine quotes the command, which may hold a secret. */
+  #hidden({ key }: Instance, error: unknown): StartError {
+    return hiddenError(error, this.#cell.secrets.errorHider(key));
+  }
+
   #notStarted(instance: Instance, what: 'create' | 'run', error: unknown): void {
-    const hide = this.#cell.secrets.hider(instance.key);
-    this.#crashed(instance, startFailure(what, hide(messageOf(error))), causeOf(error, hide));
+    const { message, crashCause } = this.#hidden(instance, error);
+    this.#crashed(instance, startFailure(what, message), crashCause);
   }
 
   #crashed(instance: Instance, reason: string, cause: KnownCause): void {

@@ -7,7 +7,7 @@ import type { CellContext } from './cell-context.ts';
 import type { Container } from './core/container.ts';
 import { taskSpec } from './core/container-spec.ts';
 import { exitReason } from './core/exit-reason.ts';
-import { causeOf } from './core/start-error.ts';
+import { hiddenError } from './core/start-error.ts';
 import type { TaskStep, TaskView } from './core/task-step.ts';
 import { isNoAnswer } from './engine.ts';
 import { requireRights } from './instance-actions.ts';
@@ -82,15 +82,10 @@ export class TaskActions {
       });
     } catch (error) {
       if (unwanted.aborted || (await engine.isAwayAfter(error))) return;
-      if (isNoAnswer(error)) throw error;
-      // The engine quotes the command, which may hold a secret.
-      const hide = this.#cell.secrets.hider(attempt.key);
-      const reason = hide(messageOf(error));
-      attempt.outcome = {
-        failed: true,
-        failureReason: startFailure('run', reason),
-        crashCause: causeOf(error, hide),
-      };
+      const hidden = hiddenError(error, this.#cell.secrets.errorHider(attempt.key, task));
+      if (isNoAnswer(hidden)) throw hidden;
+      const { message: reason, crashCause } = hidden;
+      attempt.outcome = { failed: true, failureReason: startFailure('run', reason), crashCause };
       log.warn('task.run_failed', { task: task.guid, reason });
     } finally {
       attempt.launch = undefined;
@@ -157,9 +152,10 @@ export class TaskActions {
     } catch (error) {
       if (attempt.started) throw error;
       if (unwanted.aborted || (await engine.isAwayAfter(error))) return;
-      attempt.rejection = startFailure('create', messageOf(error));
-      attempt.crashCause = causeOf(error);
-      log.warn('task.rejected', { task: task.guid, reason: messageOf(error) });
+      const hidden = hiddenError(error, this.#cell.secrets.errorHider(attempt.key, task));
+      attempt.rejection = startFailure('create', hidden.message);
+      attempt.crashCause = hidden.crashCause;
+      log.warn('task.rejected', { task: task.guid, reason: hidden.message });
     }
   }
 

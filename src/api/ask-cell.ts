@@ -4,6 +4,7 @@ import { withDeadline } from '../base/clock.ts';
 import { isErrorCode, SkepError } from '../base/core/errors.ts';
 import type { Socket } from '../base/socket.ts';
 import type { CellId } from '../model/ids.ts';
+import { parseReasons } from '../model/quoted-options.ts';
 import type { ApiContext, Dispatcher } from './context.ts';
 import type { StreamRequest } from './core/cell-protocol.ts';
 import { controlSchema, unpackFrame } from './core/stream-frames.ts';
@@ -63,7 +64,7 @@ function readAs<T>(schema: z.ZodType<T>, payload: Uint8Array): T {
 /** Undefined when the text is not JSON. The schema then refuses it. */
 function parsedJson(payload: Uint8Array): unknown {
   try {
-    return JSON.parse(new TextDecoder().decode(payload)) as unknown;
+    return parseReasons(new TextDecoder().decode(payload));
   } catch {
     return undefined;
   }

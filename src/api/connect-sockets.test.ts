@@ -6,6 +6,7 @@ import { silentLog } from '../base/log.ts';
 import type { Socket } from '../base/socket.ts';
 import { readStream } from './client/stream.ts';
 import { connectSockets, serveWithArguments } from './connect-sockets.ts';
+import { packFrame } from './core/stream-frames.ts';
 
 const settle = () => new Promise((resolve) => setImmediate(resolve));
 
@@ -81,4 +82,18 @@ describe('late arguments', () => {
   ])('arguments that are %s', async (_, first, code) => {
     expect(await toldAfter(first, 10_000)).toMatchObject({ kind: 'error', code });
   });
+});
+
+test('the error of an older cell loses the options of a log driver', async () => {
+  const { client, cell, done } = joined();
+  const error = (url: string) => ({
+    kind: 'error',
+    code: 'Unavailable',
+    message: `cannot read the log of c1: Options "${url}": EOF`,
+  });
+  await cell.left.send(packFrame('control', Buffer.from(JSON.stringify(error('https://t0ken@logs.test/x')))));
+  cell.left.close();
+  const { value } = await readStream(client.left).next();
+  expect(value).toEqual({ kind: 'control', control: error('https://logs.test') });
+  await done;
 });

@@ -5,9 +5,10 @@ import { errorBodyOf, messageOf, SkepError } from '../base/core/errors.ts';
 import type { Log } from '../base/log.ts';
 import type { Socket } from '../base/socket.ts';
 import { defaults } from '../model/defaults.ts';
+import { withoutQuotedOptions } from '../model/quoted-options.ts';
 import type { ApiContext, Call } from './context.ts';
 import type { StreamQuery } from './core/routes.ts';
-import { packFrame } from './core/stream-frames.ts';
+import { channels, controlSchema, packFrame } from './core/stream-frames.ts';
 import { validate } from './core/validation.ts';
 import { journal, write } from './write.ts';
 
@@ -15,13 +16,29 @@ import { journal, write } from './write.ts';
  * Passes messages both ways until one end closes. Then it closes the other end with the same code and reason. It reads
  * the next message only when the last one was taken, so a slow end slows only its own stream.
  */
-export async function connectSockets(left: Socket, right: Socket, log: Log): Promise<void> {
-  await Promise.all([pass(left, right, log), pass(right, left, log)]);
+export async function connectSockets(client: Socket, cell: Socket, log: Log): Promise<void> {
+  await Promise.all([pass(client, cell, log), pass(cell, client, log, withoutOptions)]);
 }
 
-async function pass(from: Socket, to: Socket, log: Log): Promise<void> {
+type Message = string | Uint8Array;
+
+/** The error of an older cell may quote the options of a log driver, and viewers read logs. */
+function withoutOptions(message: Message): Message {
+  if (typeof message === 'string' || message[0] !== channels.control) return message;
+  const control = controlSchema.safeParse(parseJson(new TextDecoder().decode(message.subarray(1)))).data;
+  if (control?.kind !== 'error') return message;
+  const shown = JSON.stringify({ ...control, message: withoutQuotedOptions(control.message) });
+  return packFrame('control', new TextEncoder().encode(shown));
+}
+
+async function pass(
+  from: Socket,
+  to: Socket,
+  log: Log,
+  change = (message: Message) => message,
+): Promise<void> {
   try {
-    for await (const message of from.messages) await to.send(message);
+    for await (const message of from.messages) await to.send(change(message));
     const { code, reason } = await from.closed;
     to.close(code, reason);
   } catch (error) {

@@ -119,5 +119,9 @@ export const secretRequest = {
     name: secretNameSchema,
     version: secretVersionSchema.optional(),
   }),
-  result: z.object({ base64: z.string() }),
+  result: z.object({
+    base64: z.string(),
+    /** For a secret of an application: the names of that and of its services. Logs show a value that is only a name. */
+    names: z.array(z.string()).optional(),
+  }),
 };

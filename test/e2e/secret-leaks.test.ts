@@ -5,12 +5,12 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:http';
+import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join, relative } from 'node:path';
 import { Readable } from 'node:stream';
 import { gunzipSync } from 'node:zlib';
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { secretFolder } from '../../src/agent/host/secret-folder.ts';
 import { createClient } from '../../src/api/client.ts';
 import { metricsPath } from '../../src/api/core/paths.ts';
@@ -20,12 +20,16 @@ import type { SkepError } from '../../src/base/core/errors.ts';
 import { proveUser } from '../../src/base/node/prove-user.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import { wsDial } from '../../src/base/node/ws-socket.ts';
+import { x509Maker } from '../../src/base/node/x509-maker.ts';
 import { secretsIn } from '../../src/server/backup-secrets.ts';
 import type { SecretsKeyFile } from '../../src/server/pki-files.ts';
 import { inspectBackup, readBackup } from '../../src/store/backup-file.ts';
 import { docker } from '../kit/docker.ts';
 import { ensureTestImage, eventually, run, testImage } from '../kit/e2e-cluster.ts';
+import { control, marker, Planter } from '../kit/plant-passwords.ts';
+import { hiddenFields } from '../kit/text-fields.ts';
 import { type TlsCluster, tlsCluster } from '../kit/tls-cluster.ts';
+import { ViewerAnswers, viewerTargets } from '../kit/viewer-answers.ts';
 
 const draw = (): string => `x${randomBytes(16).toString('base64url')}`;
 const [secret, password, passphrase] = [draw(), draw(), draw()] as const;
@@ -42,12 +46,15 @@ const waitMs = 120_000;
 const seen: [place: string, text: string][] = [];
 
 /** It wants a login, and has no image. */
-const registry = createServer(({ url, headers: { authorization } }, answer) => {
-  seen.push(['registry', authorization ?? '']);
+const serveNoImage: RequestListener = ({ url, headers: { authorization } }, answer) => {
   const status = authorization === undefined ? 401 : url === '/v2/' ? 200 : 404;
   answer
     .writeHead(status, { 'www-authenticate': 'Basic realm="test"', 'content-type': 'application/json' })
     .end('{}');
+};
+const registry = createServer((request, answer) => {
+  seen.push(['registry', request.headers.authorization ?? '']);
+  serveNoImage(request, answer);
 });
 
 /** Inside a longer text, base64 has three forms. Their first and last characters depend on the neighbours. */
@@ -160,6 +167,57 @@ test('a host with an empty disk restores the secrets only with the passphrase', 
   await until('listCells', '"presence"');
   await expectOpens('restored');
 }, 600_000);
+
+async function viewerAnswers(): Promise<ViewerAnswers> {
+  const { key, request } = await x509Maker.request('vera');
+  const body = { name: 'vera', role: 'viewer', console: false, ttlMs: 3_600_000, request } as const;
+  const { ca, certificate } = await client().call('addUser', { body }, limits);
+  return new ViewerAnswers(`127.0.0.1:${cluster.ports.api}`, { current: () => ({ ca, certificate, key }) });
+}
+
+async function hostOf(server: Server): Promise<string> {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+test('a viewer gets no password, whatever fails', async () => {
+  const planter = new Planter(client(), {
+    registry: await hostOf(createServer(serveNoImage)),
+    rude: await hostOf(createServer((request) => request.socket.destroy())),
+    backupFolder: at('a/backups'),
+  });
+  const viewer = await viewerAnswers();
+  onTestFinished(() => viewer.close());
+  const names = ['shop', 'share', 'data', 'pw', 'web.test', 'shop.test'];
+  const named = { lrps: [], tasks: [], cell: 'a', domains: ['default', 'shop'], names };
+  await viewer.ask(
+    named,
+    viewerTargets().filter(({ isSocket }) => isSocket),
+  );
+  await planter.plant();
+  await ask('cordonCell', { params: { id: 'a' }, body: { reason: control } });
+  await viewer.ask({ ...named, lrps: planter.lrps, tasks: planter.tasks });
+  await ask('uncordonCell', { params: { id: 'a' } });
+
+  const routesWith = (text: string) =>
+    [...viewer.seen].flatMap(([name, all]) => (all.includes(text) ? name : []));
+  const streams = viewerTargets().flatMap(({ name, isSocket }) => (isSocket ? name : []));
+  await eventually('each stream has sent', waitMs, async () =>
+    expect(routesWith(control)).toEqual(
+      expect.arrayContaining([...streams, 'why', 'listEvents', 'debugState']),
+    ),
+  );
+  const found = new RegExp(`.{0,200}${marker}.{0,20}`);
+  const leaks = routesWith(marker).map((name) => `${name}: ${found.exec(viewer.seen.get(name) ?? '')?.[0]}`);
+  expect([...leaks, ...routesWith(btoa(marker))]).toEqual([]);
+  expect(cluster.log(cluster.agent('a'))).not.toContain(marker);
+  expect(hiddenFields.filter((field) => !planter.planted.has(field))).toEqual([]);
+  // These log somebody in, or need a copy of a volume. Any other route here needs its input in viewer-answers.ts.
+  const refused = viewerTargets().flatMap(({ name }) => (viewer.answered.has(name) ? [] : name));
+  expect(refused.sort()).toEqual(['challenge', 'enter', 'getTakeover', 'join', 'planUndo', 'renewUser']);
+  await planter.remove();
+}, 900_000);
 
 test('a server that joins gets the key, and deletes it when it is removed', async () => {
   const token = await cluster.token('server', 'token');

@@ -60,7 +60,12 @@ export class TlsCluster {
       dataDir: join(agent.folder, 'data'),
       socket: join(agent.folder, 's.sock'),
     };
-    writeFileSync(config, JSON.stringify({ ...settings, cell: { memoryMb: 512 } }));
+    const cell = {
+      memoryMb: 512,
+      backupFolders: [join(agent.folder, 'backups')],
+      allowOptions: ['log-driver=*'],
+    };
+    writeFileSync(config, JSON.stringify({ ...settings, cell }));
     const log = openSync(join(agent.folder, 'agent.log'), 'a', 0o600);
     const [command, ...args] = skepProgram;
     agent.process = spawn(command, [...args, 'agent', '--config', config, ...more], {

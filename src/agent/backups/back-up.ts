@@ -1,8 +1,10 @@
 /** Makes one backup of a volume whose home this cell is. */
+
 import type { AskOf, Made } from '../../api/core/backup-asks.ts';
 import { withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { commandHider } from '../core/hide-options.ts';
 import { backupsAmong, type Snapshot } from '../core/restic-text.ts';
 import type { Paused } from '../volumes/pauses.ts';
 import type { OpenRepository, Pass, PassOptions } from './ports.ts';
@@ -120,8 +122,7 @@ async function runCommand(
   const { status, output } = await withDeadline(cell.clock, commandDeadlineMs, signal, late, (within) =>
     exec(cell, container.id, command, within),
   );
-  const words = cell.secrets
-    .hider(commands.instanceGuid)(output)
+  const words = commandHider(command)(cell.secrets.hider(commands.instanceGuid)(output))
     .trim()
     .split('\n')
     .slice(-2)

@@ -12,8 +12,14 @@ export class StartError extends SkepError {
   }
 }
 
-export function causeOf(error: unknown, hide: Hide = (text) => text): KnownCause {
-  const cause: KnownCause =
-    error instanceof StartError ? error.crashCause : { code: 'refused', said: messageOf(error) };
-  return cause.said === undefined ? cause : { ...cause, said: hide(cause.said) };
+export function causeOf(error: unknown): KnownCause {
+  return error instanceof StartError ? error.crashCause : { code: 'refused', said: messageOf(error) };
+}
+
+/** The same error, fit for records, logs and viewers. */
+export function hiddenError(error: unknown, hide: Hide): StartError {
+  const cause = causeOf(error);
+  const { code = 'Internal', hint } = error instanceof SkepError ? error : {};
+  const hidden = cause.said === undefined ? cause : { ...cause, said: hide(cause.said) };
+  return new StartError(code, hide(messageOf(error)), hidden, { hint });
 }

@@ -64,6 +64,7 @@ export function secretFolder({
       const path = pathOf(owner, name);
       return isPrivate(root) && isFile(path) ? readFileSync(path) : undefined;
     },
+    readFolder: (owner, name) => (isPrivate(root) ? filesBelow(pathOf(owner, name)) : undefined),
     write(owner, name, content, { uid = -1, gid = -1, mode } = { mode: 0o600 }) {
       const path = pathOf(owner, name);
       makeRoot(root);
@@ -108,6 +109,14 @@ export function secretFolder({
       if (readdirSync(root).length === 0) rmdirSync(root);
     },
   };
+}
+
+/** It follows no link. */
+function filesBelow(path: string): Buffer[] | undefined {
+  if (lstatSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) return undefined;
+  return readdirSync(path)
+    .map((name) => join(path, name))
+    .flatMap((below) => (isFile(below) ? [readFileSync(below)] : (filesBelow(below) ?? [])));
 }
 
 const isFile = (path: string): boolean => lstatSync(path, { throwIfNoEntry: false })?.isFile() === true;

@@ -18,6 +18,7 @@ import type { Addresses } from '../../router/addresses.ts';
 import type { Router } from '../../router/ports.ts';
 import type { Container } from '../core/container.ts';
 import type { Hide } from '../core/hide-secrets.ts';
+import { hiddenError } from '../core/start-error.ts';
 import { takenBesideSwarm } from '../core/swarm.ts';
 import type { Witness } from '../host.ts';
 import type { ProcessStream, Runtime } from '../runtime.ts';
@@ -41,7 +42,7 @@ export interface StreamsOptions {
   readonly signal: AbortSignal;
   readonly stats: StreamService<StatsRequest>;
   readonly consoles: StreamService<ConsoleRequest>;
-  readonly secrets: { hider(instanceGuid: string): Hide };
+  readonly secrets: Record<'hider' | 'errorHider', (instanceGuid: string) => Hide>;
   readonly upgrades: StreamService<UpgradeRequest>;
   readonly images?: StreamService<Extract<StreamRequest, { kind: 'imageCopy' }>> | undefined;
   readonly volumes?: StreamService<VolumeAsk> | undefined;
@@ -100,7 +101,12 @@ export function serveStreams(options: StreamsOptions): Streams {
       if (count > maxStreams) throw new SkepError('Busy', `this cell serves ${maxStreams} streams already`);
       await serveKind(options, socket, request, ended);
     } catch (error) {
-      await sendError(socket, error).catch(() => undefined);
+      // To read a log, the engine may start the log driver again.
+      const shown =
+        request.kind === 'logs'
+          ? hiddenError(error, options.secrets.errorHider(request.instanceGuid))
+          : error;
+      await sendError(socket, shown).catch(() => undefined);
     } finally {
       socket.close(1000, 'the stream has ended');
     }
@@ -250,7 +256,7 @@ async function serveLogs(
   request: LogsRequest,
   signal: AbortSignal,
 ): Promise<void> {
-  await sendControl(socket, { kind: 'opened' });
+  await sendControl(socket, { kind: 'opened', startedAt: container.startedAt });
   const { follow, tail, since } = request;
   const encoder = new TextEncoder();
   void drain(socket);

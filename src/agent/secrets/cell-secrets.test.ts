@@ -147,6 +147,27 @@ test.each([false, true])('last words hide the secret; the host has restarted: %s
   expect(JSON.stringify([world.servers.received, world.log])).not.toContain('value of db');
 });
 
+const quoting = { secrets: [db], logging: { driver: 'local', options: { tag: 'hunter1' } } };
+
+test.each([
+  ['create', 'InvalidRequest'],
+  ['start', 'InvalidRequest'],
+  ['start', 'Unavailable'],
+] as const)('an engine that fails to %s with %s quotes no secret and no option', async (step, code) => {
+  const world = await scene(quoting);
+  const fail = () => world.runtime.failNext(step, new SkepError(code, 'bad: hunter1, value of db'));
+  const told = () => JSON.stringify([world.servers.received, world.log]);
+  fail();
+  world.servers.claim('web');
+  await world.clock.advance(10_000);
+  expect(told()).toContain('bad: [option tag], [secret db]');
+  fail();
+  world.servers.task({ guid: 'job', image: 'app', ...quoting });
+  await world.clock.advance(10_000);
+  expect(told()).toMatch(/job[^"]*bad: \[option tag\], \[secret db\]/);
+  expect(told()).not.toMatch(/hunter|value of db/);
+});
+
 test('the output of a check hides the secret', async () => {
   const checks = [{ kind: 'command' as const, args: ['login'] }];
   const world = await scene({ checks }, { execs: () => ({ code: 1, output: 'value of db is wrong' }) });

@@ -3,6 +3,7 @@
  * crashed instance can restart while no server answers.
  */
 import type { InstanceDoing } from '../../api/core/instance-doing.ts';
+import type { ToldVolume } from '../../api/core/volume-protocol.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Rng } from '../../base/core/rng.ts';
@@ -11,9 +12,11 @@ import type { Log } from '../../base/log.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
 import { defaults } from '../../model/defaults.ts';
 import { hasSecrets, type KnownUse, type SecretUser, secretText, usesOf } from '../../model/secret-use.ts';
+import { isSameVolume, type Mounting, volumesOf } from '../../model/volume-use.ts';
 import { clipReason } from '../../model/workload.ts';
 import type { ContainerSpec } from '../core/container.ts';
-import type { Hide } from '../core/hide-secrets.ts';
+import { optionHider, type WithOptions } from '../core/hide-options.ts';
+import type { Hide, Work } from '../core/hide-secrets.ts';
 import type { InstanceView } from '../core/instance-step.ts';
 import { isDefinite, type Links } from '../links/links.ts';
 import type { Runtime } from '../runtime.ts';
@@ -42,6 +45,7 @@ interface Options {
   readonly log: Log;
   readonly signal: AbortSignal;
   units(): readonly [Instances, Owners];
+  volumes(): readonly ToldVolume[];
 }
 
 /** `owner` is the instance guid of a container, or the attempt of a task. */
@@ -58,7 +62,7 @@ export class CellSecrets {
   }
 
   /** Makes sure that this host has all values. Throws `SecretAway`, or the reason why it will not get one. */
-  async ensure(owner: string, work: SecretUser, signal: AbortSignal): Promise<void> {
+  async ensure(owner: string, work: SecretUser & Work, signal: AbortSignal): Promise<void> {
     if (!hasSecrets(work)) return;
     const held = this.#heldBy(owner);
     const uses = usesOf(work);
@@ -68,6 +72,7 @@ export class CellSecrets {
     const values = await this.#fetch([...uses.entries()], signal);
     held.fill(
       await Promise.all(values.map(async (one) => ({ ...one, entries: await entriesOf(one) }))),
+      work,
       stamp,
     );
   }
@@ -88,6 +93,16 @@ export class CellSecrets {
   hider(owner: string): Hide {
     const held = this.#held.get(owner);
     return (text) => held?.hider()(text) ?? text;
+  }
+
+  /** For an error of the engine, which may also quote variables and the options of drivers. */
+  errorHider(owner: string, task?: WithOptions & Mounting): Hide {
+    const hide = this.hider(owner);
+    const work = task ?? this.#options.units()[0].get(owner)?.desired;
+    if (work === undefined) return hide;
+    const uses = volumesOf(work);
+    const volumes = this.#options.volumes().filter((one) => uses.some((use) => isSameVolume(one, use)));
+    return (text) => optionHider(work, volumes)(hide(text));
   }
 
   /** Why a running instance does not have the newest values. */
@@ -118,8 +133,12 @@ export class CellSecrets {
     for (const [at, use] of uses) {
       const { kind, name, version } = use;
       try {
-        const { base64 } = await this.#options.links.request('secret', { kind, name, version }, { signal });
-        values.push({ at, use, value: Buffer.from(base64, 'base64') });
+        const { base64, names } = await this.#options.links.request(
+          'secret',
+          { kind, name, version },
+          { signal },
+        );
+        values.push({ at, use, value: Buffer.from(base64, 'base64'), names });
       } catch (cause) {
         if (isDefinite(cause)) throw cause;
         const hint = cause instanceof SkepError && cause.hint !== undefined ? ` (${cause.hint})` : '';

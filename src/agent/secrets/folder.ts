@@ -24,6 +24,8 @@ export interface SecretFolder {
     entries: readonly FolderEntry[],
     access: Omit<FileAccess, 'mode'>,
   ): void;
+  /** The content of each file below a folder. Undefined: there is no such folder. */
+  readFolder(owner: string, name: string): Uint8Array[] | undefined;
   /** The path on the host. */
   pathOf(owner: string, name: string): string;
   /** Removes all files of this owner. */

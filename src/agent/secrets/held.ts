@@ -9,12 +9,14 @@ import type { FolderEntry } from '../../base/folder-archive.ts';
 import { fillReferences } from '../../model/references.ts';
 import { type KnownUse, pathOf, secretText } from '../../model/secret-use.ts';
 import type { ContainerSpec } from '../core/container.ts';
-import { type Hide, hiderOf } from '../core/hide-secrets.ts';
+import { type Hide, hiderOf, isPasswordRef, valuesIn, type Work } from '../core/hide-secrets.ts';
 import type { FileAccess, SecretFolder } from './folder.ts';
 
 const noteSchema = z.object({
   /** What is hidden in the output of the container. */
   hidden: z.array(z.object({ file: z.string(), name: z.string(), isRef: z.boolean().optional() })),
+  /** The names of its application and of the services in that. */
+  names: z.array(z.string()).optional(),
   /** The stamp of the assignment that the files follow. */
   stamp: z.string().optional(),
   /** Signals that the container has yet to get. */
@@ -30,6 +32,8 @@ export interface Fetched {
   readonly at: number;
   readonly use: KnownUse;
   readonly value: Uint8Array;
+  /** For a secret of an application: the names of that and of its services. */
+  readonly names?: readonly string[] | undefined;
   /** What is in it, if it is a folder. */
   readonly entries?: readonly FolderEntry[] | undefined;
 }
@@ -61,20 +65,21 @@ export class HeldSecrets {
     );
   }
 
-  fill(values: readonly Fetched[], stamp: string | undefined): void {
+  fill(values: readonly Fetched[], work: Work, stamp: string | undefined): void {
     for (const one of values) this.#write(one);
-    const hidden = values.flatMap(({ at, use: { kind, name, ref } }) =>
-      kind === 'secret' ? [{ file: `${at}`, name, isRef: ref !== undefined }] : [],
-    );
-    this.#save({ hidden, stamp, owed: [] });
+    const hidden = values
+      .filter((one) => one.use.kind === 'secret' && !isOnlyAName(one, work))
+      .map(({ at, use: { name, ref } }) => ({ file: `${at}`, name, isRef: ref !== undefined }));
+    const names = [...new Set(values.flatMap((one) => one.names ?? []))];
+    this.#save({ hidden, names, stamp, owed: [] });
   }
 
   /** Returns the signals to send. They are noted first, so that an agent that dies here loses none. */
   rewrite(values: readonly Fetched[]): readonly string[] {
-    const { hidden = [], stamp, owed: before = [] } = this.#note ?? {};
+    const before = this.#note?.owed ?? [];
     const changed = values.filter(({ at, value }) => !this.#read(`${at}`).equals(value));
     const owed = [...new Set([...before, ...changed.flatMap(({ use }) => use.signal ?? [])])];
-    this.#save({ hidden, stamp, owed });
+    this.#save({ hidden: [], ...this.#note, owed });
     for (const one of changed) {
       // The log may still have the value before.
       if (one.use.kind === 'secret')
@@ -85,7 +90,7 @@ export class HeldSecrets {
   }
 
   signalled(stamp: string): void {
-    this.#save({ hidden: this.#note?.hidden ?? [], stamp, owed: [] });
+    this.#save({ hidden: [], ...this.#note, stamp, owed: [] });
   }
 
   /** The container with its mounts and variables. */
@@ -124,9 +129,13 @@ export class HeldSecrets {
   }
 
   hider(): Hide {
+    const { hidden = [], names = [] } = this.#note ?? {};
     this.#hide ??= hiderOf(
-      (this.#note?.hidden ?? []).flatMap(({ file, name, isRef }) =>
-        [file, `${file}.old`].map((one) => ({ name, isRef, text: this.#read(one).toString() })),
+      hidden.flatMap(({ file, name, isRef }) =>
+        this.#textsOf(file).flatMap((text) => [
+          { name, isRef, text },
+          ...valuesIn(text, names).map((value) => ({ name, isRef: true, text: value })),
+        ]),
       ),
     );
     return this.#hide;
@@ -136,6 +145,12 @@ export class HeldSecrets {
     // Somebody may still be reading the end of the log.
     this.hider();
     this.#folder.remove(this.#owner);
+  }
+
+  /** The value and the one before it, or the files of a folder. */
+  #textsOf(file: string): string[] {
+    const files = this.#folder.readFolder(this.#owner, `${file}.d`)?.filter((one) => isUtf8(one));
+    return (files ?? [this.#read(file), this.#read(`${file}.old`)]).map((one) => Buffer.from(one).toString());
   }
 
   #read(name: string): Buffer {
@@ -153,6 +168,10 @@ export class HeldSecrets {
     this.#hide = undefined;
   }
 }
+
+/** `POSTGRES_DB=shop` of the application `shop`. Its mask would spoil the log, and tell every reader the value. */
+const isOnlyAName = ({ use: { ref }, value, names = [] }: Fetched, work: Work): boolean =>
+  ref !== undefined && names.includes(Buffer.from(value).toString()) && !isPasswordRef(ref, work);
 
 /** Without an owner everybody in the container may read it, because many programs give up root. */
 function accessOf({ uid, gid, mode }: KnownUse): FileAccess {

@@ -6,7 +6,10 @@ import {
   buildService,
   buildShop,
 } from '../../../test/kit/application-world.ts';
+import { testVault } from '../../../test/kit/vault.ts';
 import { pushedImageKey } from '../../store/core/keys.ts';
+import type { CellContext } from '../cell-report.ts';
+import { valueForCell } from '../secrets/values.ts';
 
 const params = { name: 'shop' };
 const name = 'shop_password';
@@ -89,4 +92,30 @@ test('the plan tells when a folder has got its first files', async () => {
     buildShop(services, { volumes: [{ name, fill: { folder: 'plugins', digest: '1' } }] }),
   );
   expect(plan.volumes).toMatchObject([{ name, action: 'outdated' }]);
+});
+
+test('a cell gets the names of the application and its services with a secret that came with them', async () => {
+  const world = await ApplicationWorld.begin();
+  await world.call('setSecret', { params: { name: 'other' }, body: { base64: btoa('shop') } });
+  const db = buildService('db', {
+    secrets: [
+      { name, ref: 'A' },
+      { name: 'other', ref: 'B' },
+    ],
+  });
+  const secrets = [buildSecret(name, 'shop'), { kind: 'secret' as const, name: 'other', external: true }];
+  await world.up(buildShop([db, buildService('web')], { secrets }));
+  const { bbs, replica, life } = world.server;
+  const context = {
+    bbs,
+    replica,
+    signal: life.signal,
+    vault: testVault(),
+    cellId: world.instance('db')?.cellId,
+  };
+  const namesWith = async (secret: string) =>
+    (await valueForCell(context as unknown as CellContext, { kind: 'secret', name: secret, version: 1 }))
+      .names;
+  expect(await namesWith(name)).toEqual(['shop', 'db', 'web']);
+  expect(await namesWith('other')).toBeUndefined();
 });

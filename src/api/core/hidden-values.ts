@@ -1,4 +1,5 @@
 /** Variables often hold passwords. So only those who may change them see their values, and viewers see the names. */
+import type { ContainerOptions } from '../../model/container-options.ts';
 import type { Definition } from '../../model/definition.ts';
 import type { EnvVar } from '../../model/workload.ts';
 import type { Difference } from './plan-shapes.ts';
@@ -12,28 +13,43 @@ export interface HiddenValues {
   readonly envSince?: readonly number[] | undefined;
 }
 
+type Parts = Record<string, unknown>;
+
+/** The names stay. So does the `type` of a volume, by which lists describe it. */
+const withoutOptions = (driver: { readonly options?: object | undefined }, kept?: string): object => ({
+  ...driver,
+  options: Object.fromEntries(
+    Object.entries(driver.options ?? {}).map(([name, value]) => [name, name === kept ? value : hidden]),
+  ),
+});
+
+/** An LRP, a definition or a task. The options of a log driver may hold the token of a log service. */
+function workWithoutValues(work: Parts, env: readonly EnvVar[]): Parts {
+  const logging = work['logging'] as ContainerOptions['logging'];
+  if (env.length === 0 && logging?.options === undefined) return work;
+  return {
+    ...work,
+    ...(env.length > 0 && { env: env.map(({ name }) => ({ name, value: '' })), envHidden: true }),
+    ...(logging?.options && { logging: withoutOptions(logging) }),
+  };
+}
+
 /**
- * Empties the variables wherever they are in an answer, so that no route can forget it. It copies only what it
+ * Hides what can hold a password wherever it is in an answer, so that no route can forget it. It copies only what it
  * changes.
  */
 export function withoutValues(answer: unknown): unknown {
   if (typeof answer !== 'object' || answer === null) return answer;
-  const parts = answer as Record<string, unknown>;
+  const parts = answer as Parts;
   const { env } = parts;
-  if (Array.isArray(env)) {
-    if (env.length === 0) return answer;
-    return { ...answer, env: env.map(({ name }: EnvVar) => ({ name, value: '' })), envHidden: true };
-  }
+  if (Array.isArray(env)) return workWithoutValues(parts, env);
   // A route may log in to its instances with a header. An empty value only removes one.
   const headers = parts['requestHeaders'] as readonly EnvVar[] | undefined;
   if (Array.isArray(headers) && 'targets' in parts && 'https' in parts)
     return { ...parts, requestHeaders: headers.map((one) => (one?.value ? { ...one, value: hidden } : one)) };
   // The options of a volume's driver may hold the password of a file server.
-  const options = (parts['driver'] as { options?: object } | undefined)?.options;
-  if (typeof options === 'object') {
-    const shown = Object.entries(options).map(([name, value]) => [name, name === 'type' ? value : hidden]);
-    return { ...parts, driver: { ...(parts['driver'] as object), options: Object.fromEntries(shown) } };
-  }
+  const driver = parts['driver'] as { options?: object } | undefined;
+  if (typeof driver?.options === 'object') return { ...parts, driver: withoutOptions(driver, 'type') };
   // The commands around a backup may name a password.
   if ('pauseLimitMs' in parts && 'target' in parts)
     return {
@@ -76,5 +92,8 @@ export function shownEnv({ env, envHidden, envSince }: HiddenValues): readonly E
 
 export function hiddenDifference(difference: Difference): Difference {
   const { field, before, after } = difference;
+  // The options follow the name of the driver. A long text may begin among them.
+  const driverOf = (text: string | undefined) => text?.replace(/(^…| ).*/s, ` ${hidden}`).trim();
+  if (field === 'log driver') return { field, before: driverOf(before), after: driverOf(after) };
   return field.startsWith('env ') ? { field, before: before && hidden, after: after && hidden } : difference;
 }

@@ -26,6 +26,8 @@ export const controlSchema = z.discriminatedUnion('kind', [
     /** For `attach`: the main process has a terminal. */
     tty: z.boolean().optional(),
     size: sizeSchema.optional(),
+    /** For logs: when the container started. Older cells do not say. */
+    startedAt: z.number().optional(),
   }),
   /**
    * From the client: the size of its terminal. In a console, the client that typed last decides the size. From the

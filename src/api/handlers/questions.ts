@@ -66,10 +66,10 @@ export const plan: Handler<'plan'> = async (context, { body }, call) => {
   const state = await currentState(context, call.signal);
   if (body.kind !== 'update') return planOf(context, state, body, call);
   if (seesValues(call.caller)) return planUpdate(context, state, body, call);
-  if (body.change?.env !== undefined) {
-    const message =
-      'a viewer may not plan a change of variables, because the plan would give their values away';
-    throw new SkepError('Unauthorized', message, { hint: 'leave the variables out, or ask an operator' });
+  if ((body.change?.env ?? body.change?.logging?.options) !== undefined) {
+    const what = body.change?.env === undefined ? 'log options' : 'variables';
+    const message = `a viewer may not plan a change of ${what}, because the plan would give their values away`;
+    throw new SkepError('Unauthorized', message, { hint: `leave the ${what} out, or ask an operator` });
   }
   const planned = await planUpdate(context, state, body, call);
   return { ...planned, differences: planned.differences?.map(hiddenDifference) };

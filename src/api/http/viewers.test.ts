@@ -1,7 +1,9 @@
 /** Viewers see the names of variables, and never a value. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { buildActual } from '../../../test/kit/builders.ts';
 import { refusal } from '../../../test/kit/refusal.ts';
 import { startTlsServer, type TlsServer } from '../../../test/kit/tls-server.ts';
+import { actualKey, eventKey } from '../../store/core/keys.ts';
 import type { Client } from '../client.ts';
 import { differencesOf, differenceText } from '../core/definition-diff.ts';
 import { viewKinds } from '../core/view-shapes.ts';
@@ -90,4 +92,53 @@ test('a viewer still sees which variable an update changed', async () => {
 test.each(['hunter2', 'wrong'])('a plan does not tell a viewer whether the value is %s', async (guess) => {
   const asked = viewer.call('plan', { body: { ...update, change: { env: envOf(guess) } } }, limits);
   expect(await refusal(asked)).toMatchObject({ code: 'Unauthorized' });
+});
+
+const logging = (url: string) => ({ driver: 'loki', options: { 'loki-url': url } });
+
+test('a viewer gets the names of log options, also in a plan, and cannot guess their values', async () => {
+  const params = { guid: 'logged' };
+  await operator.call('desireLrp', { body: { ...params, image, logging: logging('hunter5') } }, limits);
+  expect((await viewer.call('getLrp', { params }, limits)).desired.logging).toEqual(logging('(hidden)'));
+  expect((await operator.call('getLrp', { params }, limits)).desired.logging).toEqual(logging('hunter5'));
+  const plan = (to: ReturnType<typeof logging> | null) =>
+    viewer.call('plan', { body: { ...update, ...params, change: { logging: to } } }, limits);
+  expect((await plan(null)).differences?.map(differenceText)).toEqual([
+    'log driver loki (hidden) → json-file',
+  ]);
+  expect(await refusal(plan(logging('hunter5')))).toMatchObject({ code: 'Unauthorized' });
+});
+
+test('what an older release has stored of a failed mount has no options, even without the volume', async () => {
+  const said =
+    'failed to mount local volume: mount //nas/x:/v, data: user=ann,password=hunter6: no such device';
+  const crashReason = `failed to run container: ${said}`;
+  const crashCause = { code: 'refused', said };
+  const actual = buildActual({
+    guid: 'web',
+    index: 0,
+    state: 'CRASHED',
+    crashCount: 1,
+    crashReason,
+    crashCause,
+  });
+  const event = {
+    v: 1,
+    type: 'instance.crashed',
+    at: 1,
+    subject: 'web/0',
+    message: crashReason,
+    cause: crashCause,
+  };
+  const puts = [
+    { key: actualKey(actual.guid, 0, 'ordinary'), value: JSON.stringify(actual) },
+    { key: eventKey(1, 'old'), value: JSON.stringify(event) },
+  ];
+  const [outcome] = await server.bbs.commit([{ compare: [], puts }], limits);
+  await server.replica.waitFor(outcome?.committed ? outcome.revision : 0, 5_000, limits.signal);
+  for (const route of ['listInstances', 'listEvents', 'debugState', 'why'] as const) {
+    const seen = JSON.stringify(await viewer.call(route as 'why', { params }, limits));
+    expect(seen).toContain('failed to mount local volume: no such device');
+    expect(seen).not.toContain('hunter');
+  }
 });

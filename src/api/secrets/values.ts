@@ -1,5 +1,6 @@
 /** Reads and writes the values of secrets and files. Files are not encrypted, so every backup restores them. */
 import { SkepError } from '../../base/core/errors.ts';
+import type { Application } from '../../model/application-record.ts';
 import type { Secret } from '../../model/secret.ts';
 import { type SecretId, secretText, usesOfOne } from '../../model/secret-use.ts';
 import type { Put } from '../../store/bbs.ts';
@@ -65,7 +66,10 @@ export async function valueForCell(context: CellContext, asked: CellRequestParam
     ...[...(state.claimsByCell.get(cellId)?.values() ?? [])].map(({ record }) => lrpOf(state, record.value)),
     ...[...(state.tasksByCell.get(cellId) ?? [])].map((guid) => state.tasks.get(guid)?.value),
   ];
-  if (!work.some((one) => one && usesOfOne(one, asked).some(({ version }) => version === asked.version))) {
+  const user = work.find(
+    (one) => one && usesOfOne(one, asked).some(({ version }) => version === asked.version),
+  );
+  if (user === undefined) {
     // No final refusal: the cell may have its assignment from a server whose copy is newer.
     throw new SkepError(
       'Unavailable',
@@ -74,5 +78,12 @@ export async function valueForCell(context: CellContext, asked: CellRequestParam
   }
   const version = asked.version ?? (await readSecret(context, asked, signal))?.versions[0].number;
   if (version === undefined) throw noSuchSecret(state, asked);
-  return { base64: (await readValue(context, asked, version, signal)).toString('base64') };
+  const base64 = (await readValue(context, asked, version, signal)).toString('base64');
+  return { base64, ...namesOf(state.applications.get(user.domain)?.value, asked) };
+}
+
+/** Only for a secret that came with the application. Whoever sets one by hand wants it hidden. */
+function namesOf(application: Application | undefined, { kind, name }: SecretId): { names?: string[] } {
+  if (!application?.secrets.some((own) => own.kind === kind && own.name === name)) return {};
+  return { names: [application.name, ...application.services.map((service) => service.name)] };
 }

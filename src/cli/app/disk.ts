@@ -42,11 +42,12 @@ const textMaxChars = 2 ** 20;
 
 async function folderAt(folder: string, signal: AbortSignal): Promise<DiskItem> {
   const hash = createHash('sha256');
-  let [entries, read, text] = [0, 0, ''];
+  const names: string[] = [];
+  let [read, text] = [0, ''];
   const visit = async (below: string): Promise<void> => {
     for (const name of (await readdir(join(folder, below))).sort()) {
       signal.throwIfAborted();
-      entries += 1;
+      names.push(name);
       const path = join(folder, below, name);
       const found = await lstat(path);
       hash.update(`${JSON.stringify(join(below, name))}\n`);
@@ -70,5 +71,5 @@ async function folderAt(folder: string, signal: AbortSignal): Promise<DiskItem> 
     (bytes) => ({ base64: bytes.toString('base64') }),
     (error: unknown) => ({ why: messageOf(error) }),
   );
-  return { kind: 'folder', ...(entries > 0 && { digest: hash.digest('hex') }), packed, text };
+  return { kind: 'folder', ...(names.length > 0 && { digest: hash.digest('hex') }), packed, names, text };
 }

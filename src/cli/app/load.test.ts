@@ -111,3 +111,16 @@ test("labels for Traefik become routes, with a middleware from Traefik's own fil
     routes: [{ host: 'shop.test', allowFrom: ['10.0.0.0/8'] }],
   });
 });
+
+test.each([
+  ['keys/db.key', 'secret'],
+  ['conf/tls/db.key', 'secret'],
+  ['conf/site.p12', 'secret'],
+  ['conf/keyboard.conf', 'file'],
+])('a directory with %s travels as a %s', async (path, kind) => {
+  inFolder({
+    'compose.yaml': `services: {web: {image: web, volumes: ["./${path.slice(0, 4)}:/c:ro"]}}`,
+    [path]: 'x',
+  });
+  expect(specOf(await load()).secrets).toMatchObject([{ kind }]);
+});

@@ -13,6 +13,7 @@ import { journalEventSchema } from '../../model/event.ts';
 import { imageToRun } from '../../model/image-name.ts';
 import { publicAddressesSchema } from '../../model/public-address.ts';
 import { quorumSchema } from '../../model/quorum.ts';
+import { parseReasons } from '../../model/quoted-options.ts';
 import { rebalanceSchema } from '../../model/rebalance.ts';
 import { restoredSchema, strayEndSchema, straysSchema } from '../../model/restored.ts';
 import { rolloutSchema } from '../../model/rollout.ts';
@@ -112,7 +113,7 @@ function laterFormatOf(json: unknown): number | undefined {
 export function decode<K extends Kind>(kind: K, text: string): Decoded<K> {
   let json: unknown;
   try {
-    json = JSON.parse(text);
+    json = kind === 'desired' ? JSON.parse(text) : parseReasons(text);
   } catch {
     return { ok: false, reason: 'is not JSON' };
   }

@@ -12,12 +12,12 @@ import {
 } from '../../../model/application.ts';
 import { lrpNameOf } from '../../../model/application-names.ts';
 import { type DesiredLrp, desiredLrpSpecSchema } from '../../../model/desired-lrp.ts';
+import { holdsPassword } from '../../../model/passwords.ts';
 import { routeName } from '../../../model/route.ts';
 import { usesOf } from '../../../model/secret-use.ts';
 import { serviceNames } from '../../../model/service.ts';
 import { volumeMounts } from '../../../model/volume-use.ts';
 import { readProject } from '../read/read-project.ts';
-import { holdsPassword } from '../translate/passwords.ts';
 import { distinct, isObject } from '../translate/spot.ts';
 import { translate } from '../translate/translate.ts';
 import { composeService, Interpolated, isMountedAsFile, variablesOf } from './service.ts';

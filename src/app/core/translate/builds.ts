@@ -1,8 +1,8 @@
 /** What `docker build` must be told for a service. */
 import { splitImage } from '../../../model/image-name.ts';
+import { holdsPassword } from '../../../model/passwords.ts';
 import { isRemote } from '../read/paths.ts';
 import type { Job, Member } from './job.ts';
-import { holdsPassword } from './passwords.ts';
 
 export interface Build {
   readonly service: string;

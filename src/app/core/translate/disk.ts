@@ -20,6 +20,8 @@ export type DiskItem =
       readonly digest?: string;
       /** The archive in which it travels, or why there is none. */
       readonly packed: { readonly base64: string } | { readonly why: string };
+      /** The names of all that is in it, without the directories above. */
+      readonly names?: readonly string[];
       /** The names and the texts of its small files. */
       readonly text: string;
     };

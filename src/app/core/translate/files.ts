@@ -17,7 +17,8 @@ export interface Carried {
   readonly text: string;
 }
 
-const keyName = /(^|[./])(env|key)$|secret|passw/i;
+/** Key stores are binary, so only their names tell. */
+const keyName = /(^|[./])(env|keys?|p12|pfx|jks|keystore|keytab)$|secret|passw/i;
 /** A private key, `password = x`, a URL with a password, or a folder with a `.env`. */
 const keyText =
   /-----BEGIN [A-Z ]{0,20}PRIVATE KEY|(passw(or)?d|secret|token|api_?key)\w{0,30}["']? {0,9}[=:] {0,9}\S|requirepass|:\/\/[^\s:/@]{0,256}:[^\s/@]{1,256}@|^\.env$/im;
@@ -34,7 +35,8 @@ export function carry(
 ): Carried | undefined {
   if (item.kind === 'missing') return spot.refuse(`${path} does not exist.`);
   if (item.kind === 'unreadable') return spot.refuse(`Skep cannot read ${path}: ${item.why}.`);
-  const kind = isSecret || holdsKeys(path, item.text) ? 'secret' : 'file';
+  const hasKeyFile = item.kind === 'folder' && item.names?.some((name) => keyName.test(name));
+  const kind = isSecret || hasKeyFile || holdsKeys(path, item.text) ? 'secret' : 'file';
   if (item.kind === 'folder') {
     if ('why' in item.packed)
       return spot.refuse(

@@ -2,9 +2,9 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { lineOf, specOf, translated, whatRuns } from '../../../../test/kit/compose-apps.ts';
 import type { ApplicationSpec } from '../../../model/application.ts';
+import { holdsPassword } from '../../../model/passwords.ts';
 import { fillReferences } from '../../../model/references.ts';
 import { exportApplication } from '../export/export.ts';
-import { holdsPassword } from './passwords.ts';
 
 const valuesOf = ({ secrets }: ApplicationSpec) =>
   Object.fromEntries(

@@ -1,33 +1,11 @@
 /** Decides which values are secrets, and takes them out of the texts that go into definitions. */
+import { holdsPassword, innerPassword, isPassword } from '../../../model/passwords.ts';
 import type { TextPart } from '../../../model/references.ts';
 import type { Path } from '../read/finding.ts';
 import type { Part } from '../read/reading.ts';
 import { base64Of } from './contents.ts';
 import type { Job } from './job.ts';
 import { type Spot, walk } from './spot.ts';
-
-const passwordWord =
-  /PASS(WORD|WD|PHRASE)|(SECRET|TOKEN|APIKEY)S?(_|$)|(^|_)(PASS|PW|KEYS?|SALT|CREDENTIALS?)(_|$)|._PWD$/;
-/** Names without a separator, such as `DBPASS`, and the variable of redis-cli. */
-const joinedWord =
-  /((DB|SQL|ROOT|ADMIN|USER|SMTP)(PASS|PWD?)|(SECRET|ACCESS|PRIVATE|MASTER|LICENSE)KEY)(_|$)|CLI_AUTH$/;
-/** `DB_PASSWORD_FILE` and `TOKEN_TTL` say something about a password, and hold none. */
-const aboutWord =
-  /PUBLIC_KEY|_(FILE|PATH|DIR|URL|URI|HOST|PORT|DOMAIN|NAME|TYPE|MODE|METHOD|ALGORITHM|VERSION|TAG|HEADER|PREFIX|(EN|DIS)ABLED?|REQUIRED|LENGTH|SIZE|TTL|EXPIRY|EXPIRATION|LIFETIME|TIMEOUT|SECONDS|MINUTES|HOURS|DAYS)$/;
-/** In a URL, or as `password=…` in an option or a connection string. The container's shell fills in `$NAME`. */
-const innerPassword =
-  /(?<=:\/\/[^\s:/@]{0,256}:)(?!\$\{?\w+\}?@)[^\s/@]+(?=@)|(?<=password=["']?)[^\s;&"'$`][^\s;&"']*/gi;
-
-function isPasswordName(name: string): boolean {
-  const words = name.replace(/(?<=[a-z])(?=[A-Z])|[.-]/g, '_').toUpperCase();
-  return (passwordWord.test(words) || joinedWord.test(words)) && !aboutWord.test(words);
-}
-
-const isPassword = (name: string, value: string): boolean =>
-  isPasswordName(name) && !/^(|true|false|yes|no|on|off|0|1)$/i.test(value);
-
-export const holdsPassword = (name: string, value: string): boolean =>
-  isPassword(name, value) || value.search(innerPassword) >= 0;
 
 /** Where the cell fills secrets in, or where the text does not go into a definition. */
 function mayHoldSecrets(path: Path): boolean {

@@ -1,0 +1,39 @@
+/** Takes what viewers may not see out of the error of a start. The engine quotes whatever it does not accept. */
+import type { ContainerOptions } from '../../model/container-options.ts';
+import { passwordsOfCommand } from '../../model/passwords.ts';
+import { withoutQuotedOptions } from '../../model/quoted-options.ts';
+import type { Volume } from '../../model/volume.ts';
+import type { EnvVar } from '../../model/workload.ts';
+import { type Hide, hiderOf } from './hide-secrets.ts';
+
+export type WithOptions = Pick<ContainerOptions, 'logging'> & { readonly env: readonly EnvVar[] };
+
+/** The engine may quote one piece of `a=1,b=2`, only its value, or only a word of that. */
+const partsOf = (option: string): string[] => [
+  option,
+  ...option.split(',').flatMap((piece) => {
+    const value = piece.replace(/^.*?=/, '');
+    return [piece, value, ...(value.match(/\w{6,}/g) ?? [])];
+  }),
+];
+
+/** @param volumes those that the work mounts */
+export function optionHider({ env, logging }: WithOptions, volumes: readonly Pick<Volume, 'driver'>[]): Hide {
+  const options = [
+    ...Object.entries(logging?.options ?? {}),
+    ...volumes.flatMap(({ driver }) =>
+      Object.entries(driver?.options ?? {}).filter(([name]) => name !== 'type'),
+    ),
+  ];
+  const hide = hiderOf([
+    ...options.flatMap(([name, value]) =>
+      partsOf(value).map((text) => ({ kind: 'option', name, text, isRef: true })),
+    ),
+    ...env.map(({ name, value }) => ({ kind: 'variable', name, text: `${name}=${value}`, isRef: true })),
+  ]);
+  return (text) => withoutQuotedOptions(hide(text));
+}
+
+/** For the output of a command around a backup. Viewers do not see the command, but its error may quote it. */
+export const commandHider = (line: string): Hide =>
+  hiderOf(passwordsOfCommand(line).map((text) => ({ kind: 'password', name: 'of the command', text })));

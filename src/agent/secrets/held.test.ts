@@ -1,0 +1,55 @@
+/** What the log of a container shows of its secrets. They are real files in a tmpfs. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import type { SecretUse } from '../../model/secret.ts';
+import { secretFolder } from '../host/secret-folder.ts';
+import { type Fetched, HeldSecrets } from './held.ts';
+
+/** The next agent has only the files of this one. */
+function shown(text: string, use: Partial<SecretUse>, value: string, more: Partial<Fetched> = {}): string {
+  const dataDir = mkdtempSync('/dev/shm/skep-test-');
+  onTestFinished(() => rmSync(dataDir, { recursive: true }));
+  const folder = secretFolder({ socket: join(dataDir, 'skep.sock'), dataDir });
+  const fetched = { at: 0, value: Buffer.from(value), names: ['shop', 'worker'], ...more };
+  new HeldSecrets(folder, 'c').fill(
+    [{ ...fetched, use: { kind: 'secret', name: 's', ...use } }],
+    {},
+    undefined,
+  );
+  return new HeldSecrets(folder, 'c').hider()(text);
+}
+
+const variables = 'SMTP_PASSWORD=hunter2\nDB=shop\n';
+
+test('the values in a file of variables are hidden one by one', () => {
+  expect(shown('shop: hunter2', {}, variables)).toBe('shop: [secret s]');
+});
+
+test('the files of a directory are hidden, but not what a link in it leads to', () => {
+  const entry = (path: string, text: string, kind: 'file' | 'symlink' = 'file') =>
+    ({ path, kind, mode: 0o444, content: Buffer.from(text) }) as const;
+  const entries = [
+    entry('token', 'hunter1\n'),
+    entry('mail/smtp.env', variables),
+    entry('link', import.meta.filename, 'symlink'),
+  ];
+  const ofLink = "import { join } from 'node:path';";
+  expect(shown(`shop: hunter1, hunter2 ${ofLink}`, { folder: true }, 'packed', { entries })).toBe(
+    `shop: [secret s], [secret s] ${ofLink}`,
+  );
+});
+
+test.each([
+  ['POSTGRES_DB', 'shop', 'shop worker eu-7'],
+  ['HOST', 'worker', 'shop worker eu-7'],
+  ['REGION', 'eu-7', 'shop worker [secret s]'],
+  ['POSTGRES_PASSWORD', 'shop', '[secret s] worker eu-7'],
+])('%s=%s in .env leaves of the log: %s', (ref, value, left) => {
+  expect(shown('shop worker eu-7', { ref }, value)).toBe(left);
+});
+
+test('a name stays hidden when it is a secret file, or a secret of no application', () => {
+  expect(shown('shop', {}, 'shop')).toBe('[secret s]');
+  expect(shown('shop', { ref: 'DB' }, 'shop', { names: undefined })).toBe('[secret s]');
+});

@@ -1,0 +1,34 @@
+/** Which names and texts look like a password. `skep up` makes secrets of them, and cells hide them. */
+
+const passwordWord =
+  /PASS(WORD|WD|PHRASE)|(SECRET|TOKEN|APIKEY)S?(_|$)|(^|_)(PASS|PW|KEYS?|SALT|CREDENTIALS?)(_|$)|._PWD$/;
+/** Names without a separator, such as `DBPASS`, and the variable of redis-cli. */
+const joinedWord =
+  /((DB|SQL|ROOT|ADMIN|USER|SMTP)(PASS|PWD?)|(SECRET|ACCESS|PRIVATE|MASTER|LICENSE)KEY)(_|$)|CLI_AUTH$/;
+/** `DB_PASSWORD_FILE` and `TOKEN_TTL` say something about a password, and hold none. */
+const aboutWord =
+  /PUBLIC_KEY|_(FILE|PATH|DIR|URL|URI|HOST|PORT|DOMAIN|NAME|TYPE|MODE|METHOD|ALGORITHM|VERSION|TAG|HEADER|PREFIX|(EN|DIS)ABLED?|REQUIRED|LENGTH|SIZE|TTL|EXPIRY|EXPIRATION|LIFETIME|TIMEOUT|SECONDS|MINUTES|HOURS|DAYS)$/;
+/** In a URL, or as `password=…` in an option or a connection string. The container's shell fills in `$NAME`. */
+export const innerPassword =
+  /(?<=:\/\/[^\s:/@]{0,256}:)(?!\$\{?\w+\}?@)[^\s/@]+(?=@)|(?<=password=["']?)[^\s;&"'$`][^\s;&"']*/gi;
+
+function isPasswordName(name: string): boolean {
+  const words = name.replace(/(?<=[a-z])(?=[A-Z])|[.-]/g, '_').toUpperCase();
+  return (passwordWord.test(words) || joinedWord.test(words)) && !aboutWord.test(words);
+}
+
+export const isPassword = (name: string, value: string): boolean =>
+  isPasswordName(name) && !/^(|true|false|yes|no|on|off|0|1)$/i.test(value);
+
+export const holdsPassword = (name: string, value: string): boolean =>
+  isPassword(name, value) || value.search(innerPassword) >= 0;
+
+/** `PW=x` before a command, `--password x`, and the short flags of mysql and redis-cli. */
+const commandPassword =
+  /(?:\b\w{0,32}(?:PASS|PWD|SECRET|TOKEN|AUTH)\w{0,32}=|--(?:require)?pass\w{0,8}[= ]| -p| -a )(?:'([^']+)'|"([^"]+)"|([^\s;&|]+))/g;
+
+/** The passwords that a line for a shell spells out. */
+export const passwordsOfCommand = (line: string): string[] => [
+  ...(line.match(innerPassword) ?? []),
+  ...[...line.matchAll(commandPassword)].map(([, single, double, bare]) => single ?? double ?? bare ?? ''),
+];
