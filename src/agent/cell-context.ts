@@ -52,6 +52,8 @@ export interface CellConfig extends Allowed {
   /** API addresses of the first servers, `host:port`. The cell learns the others from them. */
   readonly servers: readonly string[];
   readonly version: string;
+  /** Names of the Docker volumes that it may adopt, with `*` for any text. Absent: all. */
+  readonly allowAdopting?: readonly string[] | undefined;
   /** Replaces the figures of the host, in MiB and container slots. */
   readonly capacity?: CapacitySettings | undefined;
   /** MiB that each container needs on top of its own limit. Default: 0. */

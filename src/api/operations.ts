@@ -89,6 +89,7 @@ import {
   setLrpStandby,
   setStandby,
 } from './handlers/volume-copies.ts';
+import { renameVolume } from './handlers/volume-rename.ts';
 import { getTakeover, takeOverVolume } from './handlers/volume-takeover.ts';
 import { createVolume, getVolume, listVolumes, removeVolume } from './handlers/volumes.ts';
 
@@ -140,6 +141,7 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   getVolume,
   createVolume,
   removeVolume,
+  renameVolume,
   moveVolume,
   cancelVolumeJob,
   setStandby,

@@ -178,6 +178,7 @@ export const clusterVerbs: readonly Verb[] = [
       'show',
       'create',
       'rm',
+      'rename',
       'move',
       'standby',
       'takeover',

@@ -38,6 +38,15 @@ export const capabilities = {
   definitions: { servers: rolloutRecords, cells: newFields, what: 'updates', format: 2 },
   services: { cells: serviceAddresses, what: 'the addresses of services', format: 2 },
   volumes: { servers: volumeRecords, cells: volumeRecords, what: 'volumes and mounts', format: 2 },
+  // An older cell keeps the old name beside its sets, and does not start empty beside data of the name.
+  knownData: {
+    servers: 'known-data',
+    cells: 'known-data',
+    what: 'volumes that start empty beside known data',
+    format: 3,
+    fields: { volume: ['startsEmpty', 'backedUpAs'], event: ['type=volume.renamed'] },
+  },
+  moreFound: { what: 'long lists of sets', format: 1, fields: { presence: ['volumeDisk.moreFound'] } },
 } as const satisfies Record<string, Capability>;
 
 export const allCapabilities: readonly Capability[] = Object.values(capabilities);

@@ -37,6 +37,7 @@ export const eventTypes = [
   'volume.created',
   'volume.removed',
   'volume.changed',
+  'volume.renamed',
   'volume.failed',
   'volume.switched',
   'volume.moved',

@@ -5,6 +5,8 @@ import { drawnIdSchema, volumeNameSchema } from './volume.ts';
 
 /** A presence must stay small. */
 export const volumeNotesMax = 64;
+/** A host from an earlier cluster must name all its data, or a service could start without it. */
+export const foundSetsMax = 1_024;
 
 /** A complete set that the records do not name, or that is of a later epoch than its volume's record. */
 const foundSetSchema = z.object({
@@ -35,6 +37,8 @@ export const volumeDiskSchema = z.object({
   /** The ids of sets that the records place here, and that the disk does not have. */
   missing: z.array(drawnIdSchema).max(volumeNotesMax).optional(),
   found: z.array(foundSetSchema).max(volumeNotesMax).optional(),
+  /** The rest of `found`. Older servers refuse a longer list there. */
+  moreFound: z.array(foundSetSchema).max(foundSetsMax).optional(),
 });
 export type VolumeDisk = Readonly<z.infer<typeof volumeDiskSchema>>;
 

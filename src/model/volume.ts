@@ -77,6 +77,8 @@ export const volumeSchema = z.object({
   data: drawnIdSchema,
   /** `true`: its home has not made it yet. Only then a cell may begin with an empty folder. */
   isNew: z.boolean().optional(),
+  /** `true`: it is new, and an operator wants it empty although data of its name is known. */
+  startsEmpty: z.boolean().optional(),
   sets: z.array(dataSetSchema).default([]),
   /** While this is set, nothing that mounts the volume may run. `text` says why, such as `it moves to host-b`. */
   hold: z.object({ text: z.string(), since: z.number() }).optional(),
@@ -100,6 +102,8 @@ export const volumeSchema = z.object({
     )
     .optional(),
   backup: volumeBackupSchema.optional(),
+  /** The name under which the repository keeps its backups, if that is an earlier one. */
+  backedUpAs: z.object({ domain: domainNameSchema, name: volumeNameSchema }).optional(),
   restored: restoredDataSchema.optional(),
   /** One of its sets is a Docker volume. That stays where it is, also when the set is removed. */
   adopted: z.object({ name: z.string(), cellId: cellIdSchema, set: drawnIdSchema }).optional(),
@@ -132,7 +136,7 @@ export function switchData(
   next: Pick<DataSet, 'id' | 'cellId'>,
   writtenUntil: number,
 ): Volume {
-  const { isNew, home, epoch, data, ...rest } = volume;
+  const { isNew, startsEmpty: _chosen, home, epoch, data, ...rest } = volume;
   const old: DataSet[] =
     isNew === true || home === undefined
       ? []

@@ -1,6 +1,6 @@
 /** Backups, restores, exports and imports from the command to the container, with real etcd, Docker and restic. */
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { access } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -92,6 +92,40 @@ test('a volume is backed up, fails loudly, and comes back: also into an older im
   });
   expect(read).toContain('2\ndump\nversion\n');
   expect(await skep('audit')).toMatch(/fresh.*asked for all its data/);
+}, 600_000);
+
+test('a Compose project takes the volume of another over, and its backups list, thin and restore', async () => {
+  const file = join(backups, 'compose.yaml');
+  const db = { image: testImage, command: ['sleep', '600'], stop_grace_period: '0s', volumes: ['pg:/data'] };
+  writeFileSync(file, JSON.stringify({ services: { db }, volumes: { pg: { name: 'skep-test-pg' } } }));
+  // The first test has left a cell away, which might have a Docker volume of the name.
+  await skep(`up -f ${file} blog --empty skep-test-pg --yes`);
+  await skep('exec blog_db/0', { script: 'echo first > /data/post' });
+  await skep('down blog --yes');
+  const target = cheapRepository(join(backups, 'pg'));
+  await skep(`volume backup blog/skep-test-pg --to ${target} --password-stdin --keep last=2`, {
+    input: cheapPassword,
+  });
+  await skep('volume backup blog/skep-test-pg');
+  const listed = async (name: string) =>
+    JSON.parse(await skep(`volume backups ${name}/skep-test-pg -o json`)) as { id: string; volume: string }[];
+  const [second, first] = await listed('blog');
+
+  const said = await skep(`up -f ${file} news --yes`, { code: 4 });
+  await skep(/bring the data over: skep (.*)/.exec(said)?.[1] ?? '');
+  await skep(`up -f ${file} news --yes`);
+  expect(await skep('exec news_db/0', { script: 'cat /data/post; echo later > /data/post' })).toContain(
+    'first',
+  );
+  await skep('volume backup news/skep-test-pg');
+  const rows = await listed('news');
+  expect(rows).toMatchObject([
+    { volume: 'news/skep-test-pg' },
+    { id: second?.id, volume: 'news/skep-test-pg' },
+  ]);
+  expect(rows[0]?.id).not.toBe(first?.id);
+  await skep(`volume restore news/skep-test-pg ${second?.id} --yes`);
+  expect(await skep('exec news_db/0', { script: 'cat /data/post' })).toContain('first');
 }, 600_000);
 
 test('a password that Skep draws is shown once, and is in no record and no log', async () => {

@@ -2,11 +2,13 @@
  * Applications in a cluster without processes: the real API handlers, brain and applier on a virtual clock. The world
  * plays the cells. The command of a service says what its containers do: `exit N`, `hang`, or anything else to serve.
  */
+
 import { onTestFinished } from 'vitest';
 import { applyApplications } from '../../src/api/applications/applier.ts';
 import { reportCrashed, reportStarted, reportStopped } from '../../src/api/cell-instances.ts';
 import type { ApiContext, Dispatcher } from '../../src/api/context.ts';
 import type { ApplicationPlan, ApplicationView } from '../../src/api/core/application-shapes.ts';
+import type { DockerVolume } from '../../src/api/core/foreign-shapes.ts';
 import type { HeldImage } from '../../src/api/core/image-shapes.ts';
 import { type RouteInput, type RouteName, type RouteOutput, routes } from '../../src/api/core/routes.ts';
 import { packFrame } from '../../src/api/core/stream-frames.ts';
@@ -17,10 +19,9 @@ import { seededRng } from '../../src/base/core/rng.ts';
 import { silentLog } from '../../src/base/log.ts';
 import type { ActualLrp } from '../../src/model/actual-lrp.ts';
 import type { ApplicationInput } from '../../src/model/application.ts';
-import { newFields, serviceAddresses } from '../../src/model/cell.ts';
+import { wordsOf } from '../../src/model/capabilities.ts';
 import type { DesiredLrp } from '../../src/model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../src/model/ids.ts';
-import { volumeRecords } from '../../src/model/volume.ts';
 import { createBrain } from '../../src/scheduler/brain.ts';
 import { createPlanner } from '../../src/scheduler/planner.ts';
 import { encode } from '../../src/store/core/codec.ts';
@@ -60,7 +61,7 @@ export const buildSecret = (name: string, value: string) =>
   ({ kind: 'secret', name, base64: Buffer.from(value).toString('base64') }) as const;
 
 export const knowingCell = (cellId: string) =>
-  buildCell(cellId, { knows: [newFields, serviceAddresses, volumeRecords], capacity: { memoryMb: 2_048 } });
+  buildCell(cellId, { knows: wordsOf('cells'), capacity: { memoryMb: 2_048 } });
 
 type Wish = NonNullable<RouteInput<'planApplication'>['body']>;
 const params = { name: 'shop' };
@@ -75,6 +76,8 @@ export class ApplicationWorld {
   readonly imageVolumes = new Map<string, string[] | undefined>();
   /** So many of the next questions about an image get no answer. */
   missedImageQuestions = 0;
+  /** What cell `a` says about Docker's own volumes. */
+  readonly dockerVolumes: DockerVolume[] = [];
   readonly #seen = new Set<string>();
   readonly #context: ApiContext;
   #term = new AbortController();
@@ -86,10 +89,13 @@ export class ApplicationWorld {
       isConnected: () => true,
       lateCells: () => [],
       // Nobody listens on any port.
-      openStream: async (_cellId, request) => {
+      openStream: async (cellId, request) => {
         if (request.kind === 'image' && this.missedImageQuestions-- > 0) throw new Error('the cell is busy');
         const { left, right } = socketPair();
-        const answer = request.kind === 'image' ? { held: this.#held(request.image) } : { taken: [] };
+        const answer =
+          request.kind === 'image'
+            ? { held: this.#held(request.image) }
+            : { taken: [], hostname: cellId, volumes: cellId === 'a' ? this.dockerVolumes : [] };
         await right.send(packFrame('stdout', Buffer.from(JSON.stringify(answer))));
         return left;
       },

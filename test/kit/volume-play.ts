@@ -1,6 +1,8 @@
 /** The whole brain with LRPs that mount volumes. The test plays the cells and the operator. */
+
 import { expect, onTestFinished } from 'vitest';
 import type { ActualLrp } from '../../src/model/actual-lrp.ts';
+import { capabilities } from '../../src/model/capabilities.ts';
 import type { CellPresence } from '../../src/model/cell.ts';
 import { type Defined, definedBy } from '../../src/model/definition.ts';
 import { redefineLrp } from '../../src/model/desired-lrp.ts';
@@ -23,7 +25,7 @@ export const mountOf = (volume: string, change: object = {}): Mount => ({
 });
 
 export const volumeCell = (cellId: string, change: Parameters<typeof buildCell>[1] = {}): CellPresence =>
-  buildCell(cellId, { knows: ['definitions', volumeRecords], ...change });
+  buildCell(cellId, { knows: ['definitions', volumeRecords, capabilities.knownData.cells], ...change });
 
 /** A volume that holds data on `home`, or one with a driver. */
 export function buildVolume(text: string, home: string | undefined, change: Partial<Volume> = {}): Volume {

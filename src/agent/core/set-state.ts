@@ -1,14 +1,14 @@
 /** Compares the sets on a cell's disk with the records. Nothing here deletes a set only because no record names it. */
 import type { ToldVolume, ToldVolumes } from '../../api/core/volume-protocol.ts';
-import { type FoundSet, latestEpoch, volumeNotesMax } from '../../model/volume-disk.ts';
-import { volumeText } from '../../model/volume-use.ts';
+import { type FoundSet, foundSetsMax, latestEpoch, volumeNotesMax } from '../../model/volume-disk.ts';
+import { isSameVolume, volumeText } from '../../model/volume-use.ts';
 import type { MountedSet } from './container.ts';
 import type { SetLabel } from './set-label.ts';
 
 /** A job needs a moment to get a set into the record after it has completed it. */
 const settleMs = 60_000;
 
-export type Stamp = Partial<Pick<SetLabel, 'epoch' | 'hasCounted' | 'replacedIn'>>;
+export type Stamp = Partial<Pick<SetLabel, 'epoch' | 'hasCounted' | 'replacedIn' | 'domain' | 'name'>>;
 
 /** The set has seen a later state than the record says. The store was restored, or the server's copy is old. */
 function isAhead(label: SetLabel, record: ToldVolume): boolean {
@@ -25,6 +25,13 @@ export const isDiscarded = (
 /** What the label of a set must learn from the record. Undefined: nothing. */
 export function stampFor(label: SetLabel, record: ToldVolume, cellId: string): Stamp | undefined {
   if (label.volumeId !== record.volumeId || !label.isComplete || isAhead(label, record)) return undefined;
+  const { domain, name } = record;
+  const stamp = epochFor(label, record, cellId);
+  // A job may be rewriting the label of a spare, so a new name waits for its end.
+  return isSameVolume(label, record) || record.hasJob ? stamp : { ...stamp, domain, name };
+}
+
+function epochFor(label: SetLabel, record: ToldVolume, cellId: string): Stamp | undefined {
   if (record.home === cellId && record.data === label.id) {
     const isStamped = label.epoch === record.epoch && label.hasCounted === true;
     if (record.isNew === true || isStamped) return undefined;
@@ -53,10 +60,13 @@ export function disagreement(
     return `the store has epoch ${record.epoch} of volume ${text}, but the disk has seen a later state (epoch ${latestEpoch(ahead)}). If the store was restored, choose the data that counts: skep volume use ${text}`;
   }
   if (record.isNew === true) {
+    // The label of a volume that was just renamed still has the name.
     const isNamesake = (label: SetLabel) =>
-      label.hasCounted === true && label.volumeId !== record.volumeId && volumeText(label) === text;
-    if (!kept.some(isNamesake)) return undefined;
-    return `volume ${text} is new to the store, but the disk has data of that name. Choose the data that counts: skep volume use ${text}`;
+      label.hasCounted === true &&
+      isSameVolume(label, record) &&
+      !told.records.some(({ volumeId }) => volumeId === label.volumeId);
+    if (record.startsEmpty === true || !kept.some(isNamesake)) return undefined;
+    return `volume ${text} is new to the store, but the disk has data of that name. Choose the data that counts: skep volume use ${text}; or to start empty: skep volume create ${text} --empty`;
   }
   const own = kept.find(({ id }) => id === record.data);
   if (own?.volumeId === record.volumeId && own.isComplete) return undefined;
@@ -88,7 +98,7 @@ export function notesOn(
   labels: readonly SetLabel[],
   told: ToldVolumes,
   now: number,
-): { readonly missing: string[]; readonly found: FoundSet[] } {
+): { readonly missing: string[]; readonly found: FoundSet[]; readonly moreFound: FoundSet[] } {
   const records = new Map(told.records.map((record) => [record.volumeId, record]));
   const complete = labels.filter((label) => label.isComplete && !isDiscarded(told, label));
   const ids = new Set(complete.map(({ id }) => id));
@@ -107,5 +117,6 @@ export function notesOn(
   return {
     missing: expected.filter((id) => !ids.has(id)).slice(0, volumeNotesMax),
     found: found.slice(0, volumeNotesMax),
+    moreFound: found.slice(volumeNotesMax, foundSetsMax),
   };
 }

@@ -1,4 +1,5 @@
 /** Docker's own volumes on this cell: which there are, who runs on them, and their adoption as sets. */
+import { matchesGlob } from 'node:path';
 import type { DockerVolume, EngineSurvey, ForeignAsk } from '../../api/core/foreign-shapes.ts';
 import { withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -71,6 +72,7 @@ export class AdoptedVolumes {
     const view = async ({ name, path }: ForeignVolume): Promise<DockerVolume> => ({
       name,
       isPlain: path !== undefined,
+      ...(!this.#mayAdopt(name) && { isForbidden: true }),
       bytes:
         path === undefined || !ask.isMeasured
           ? undefined
@@ -84,6 +86,10 @@ export class AdoptedVolumes {
     return { ...node, volumes: await Promise.all(meant.map(view)) };
   }
 
+  #mayAdopt(name: string): boolean {
+    return this.#cell().config.allowAdopting?.some((pattern) => matchesGlob(name, pattern)) ?? true;
+  }
+
   async #setOf(name: string): Promise<SetLabel | undefined> {
     const { folders } = this.#cell().volumes;
     for (const { id, docker } of await folders.list()) {
@@ -95,6 +101,11 @@ export class AdoptedVolumes {
   }
 
   async #adopt(foreign: Foreign, { volume, set }: Ask<'adopt'>, signal: AbortSignal) {
+    if (!this.#mayAdopt(volume))
+      throw new SkepError(
+        'InvalidStateTransition',
+        `cell.allowAdopting does not name the Docker volume ${volume}`,
+      );
     const known = await this.#setOf(volume);
     if (known !== undefined) return known;
     const { path } = (await foreign.volumes(signal)).find(({ name }) => name === volume) ?? {};

@@ -3,6 +3,7 @@
  * the data. A call throws `InsufficientResources` when the disk is full, and `Unavailable` for other faults of the disk.
  */
 import type { SetLabel, SetNames } from '../core/set-label.ts';
+import type { Stamp } from '../core/set-state.ts';
 
 interface Call {
   readonly signal: AbortSignal;
@@ -36,7 +37,7 @@ export interface VolumeFolders {
   /** Writes all data of the set to the disk, and then marks it as complete. Refuses data that is a link. */
   complete(id: string, call: Call): Promise<void>;
   /** Changes the label durably. */
-  stamp(id: string, change: Partial<Pick<SetLabel, 'epoch' | 'hasCounted' | 'replacedIn'>>): Promise<void>;
+  stamp(id: string, change: Stamp): Promise<void>;
   /**
    * Copies all files into a set that was just begun, with owners, modes, ACLs and extended attributes. `isSnapshot`: the
    * copy shares its blocks with the original. That fails on a disk that cannot do it.

@@ -121,8 +121,13 @@ export class VolumeKeeper {
       if (told === undefined) return disk;
       const labels = await folders.list();
       this.#tend(labels, told);
-      const { missing, found } = notesOn(labels, told, this.#cell.clock.now());
-      return { ...disk, ...(missing.length > 0 && { missing }), ...(found.length > 0 && { found }) };
+      const { missing, found, moreFound } = notesOn(labels, told, this.#cell.clock.now());
+      return {
+        ...disk,
+        ...(missing.length > 0 && { missing }),
+        ...(found.length > 0 && { found }),
+        ...(moreFound.length > 0 && { moreFound }),
+      };
     } catch (error) {
       return { folder, canSnapshot: false, problem: messageOf(error).slice(0, 1_000) };
     }

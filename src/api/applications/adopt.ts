@@ -23,7 +23,9 @@ function adoptablesOf(state: ClusterState, target: Revision): Adoptable[] {
       .map(({ lrp }) => lrp)
       .filter((lrp) => volumeMounts(lrp).some(({ volume }) => volume === name));
     if (pattern === undefined || driver !== undefined || lrps.length === 0) return [];
-    const used = recordsOf(state, target, name).flatMap((one) => (one.isNew === true ? [] : one.name));
+    const used = recordsOf(state, target, name).flatMap((one) =>
+      one.isNew === true && one.startsEmpty !== true ? [] : one.name,
+    );
     const count = Math.max(1, ...lrps.map(({ instances }) => instances));
     const each = !isForEach(target, name) ? undefined : lrps.some((lrp) => lrp.everyCell) ? 'cell' : count;
     const isOpen =

@@ -9,6 +9,7 @@ import type { DesiredLrp, DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { isExact } from '../../model/image-name.ts';
 import { routeName } from '../../model/route.ts';
+import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import { applicationKey, secretKey } from '../../store/core/keys.ts';
 import { secretOf } from '../../store/core/secrets.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -21,10 +22,11 @@ import { admitRoute, refuseSameServerName } from '../handlers/routes.ts';
 import { pinImage } from '../images.ts';
 import { mountNotes } from '../volumes/notes.ts';
 import { readBeforeWrite } from '../write.ts';
-import { findAdoptions, withAdopted } from './adopt.ts';
+import { withAdopted } from './adopt.ts';
 import { checkedRoute, compareRoutes, goneRoutes, type RouteChange } from './compare-routes.ts';
 import { refusalOf, type ServiceChange } from './compare-services.ts';
 import { compareKeepingData } from './image-volumes.ts';
+import { admitVolumesOf, adoptionsFor } from './known-data.ts';
 import { existingApplication, ownLrp, readRevision } from './records.ts';
 import {
   refuseForm,
@@ -50,6 +52,8 @@ export interface Prepared {
   readonly secrets: readonly ComparedSecret[];
   readonly volumes: readonly VolumeChange[];
   readonly adoptions: readonly Adoption[];
+  /** The volumes that start empty beside data of their name. */
+  readonly emptied: readonly VolumeId[];
   readonly differences: Difference[];
   readonly warnings: readonly string[];
   readonly hasChanges: boolean;
@@ -84,7 +88,7 @@ export async function prepare(
   const digests =
     earlier?.digests ?? (await digestsOf(context, spec, lastImages(current, running), wish.pull, signal));
   const asked = revisionOf(spec, (current?.number ?? 0) + 1, { running, secrets, digests });
-  const adoptions = await findAdoptions(context, asked, wish, signal);
+  const adoptions = await adoptionsFor(context, asked, wish, signal);
   const withVolumes = withParts(state, {
     volumes: withAdopted(volumesAfter(state, asked), name, adoptions),
   });
@@ -92,6 +96,7 @@ export async function prepare(
   const now = context.clock.now();
   const comparing = { state, after, application, current, target: asked, now };
   const { target, services, dataWarnings } = await compareKeepingData(context, comparing, signal);
+  const emptied = await admitVolumesOf(context, target, wish, adoptions, signal);
   const routes = compareRoutes(state, application, target);
   const volumes = compareVolumes(state, application, target, {
     services,
@@ -100,12 +105,16 @@ export async function prepare(
     now,
   });
   const differences = ownDifferences(application, current, target);
-  const warnings = [...dataWarnings, ...(await admitPorts(context, after, target, services, signal))];
+  const warnings = [
+    ...emptied.map(emptyWarning),
+    ...dataWarnings,
+    ...(await admitPorts(context, after, target, services, signal)),
+  ];
   const hasChanges =
     application === undefined ||
     services.some((one) => one.action !== 'keep' || one.differences.length > 0) ||
     secrets.some(({ change }) => change !== undefined) ||
-    routes.length + volumes.length + differences.length > 0;
+    routes.length + volumes.length + differences.length + emptied.length > 0;
   return {
     state: withVolumes,
     application,
@@ -115,12 +124,16 @@ export async function prepare(
     secrets,
     volumes,
     adoptions,
+    emptied,
     differences,
     warnings,
     hasChanges,
     basis: `${seen}-${plannedBasis(services, adoptions)}`,
   };
 }
+
+const emptyWarning = (id: VolumeId): string =>
+  `volume ${volumeText(id)} starts empty. Its data from the earlier cluster stays on the disk`;
 
 async function wished(
   context: ApiContext,

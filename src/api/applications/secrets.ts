@@ -13,7 +13,7 @@ import { secretKey } from '../../store/core/keys.ts';
 import { firstVersion, secretOf } from '../../store/core/secrets.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext, Call } from '../context.ts';
-import { storeSecret } from '../handlers/secrets.ts';
+import { refuseMoreSecrets, storeSecret } from '../handlers/secrets.ts';
 import { noSuchSecret } from '../secrets/pin.ts';
 import { readValue } from '../secrets/values.ts';
 import { existingApplication } from './records.ts';
@@ -41,6 +41,9 @@ export async function compareSecrets(
   signal: AbortSignal,
 ): Promise<ComparedSecret[]> {
   refuseLarge(secrets);
+  const fresh = secrets.filter((one) => secretOf(context.replica.state, one) === undefined);
+  for (const [kind, { length }] of Map.groupBy(fresh, (one) => one.kind))
+    refuseMoreSecrets(context.replica.state, kind, length);
   const wanted = earlier && versionsOf(context.replica.state, name, earlier);
   const compared: ComparedSecret[] = [];
   for (let at = 0; at < secrets.length; at += readsAtOnce) {

@@ -62,6 +62,7 @@ export const routeRights: { readonly [N in RouteName]: Right } = {
   getVolume: 'read',
   createVolume: 'change',
   removeVolume: 'change',
+  renameVolume: 'change',
   moveVolume: 'change',
   cancelVolumeJob: 'change',
   setStandby: 'change',

@@ -13,7 +13,7 @@ export interface Adoptable {
   readonly pattern: string;
   /** `cell`: one for each cell. A number: one for each of so many instances. Undefined: all share it. */
   readonly each: 'cell' | number | undefined;
-  /** Those of its volumes that hold data. */
+  /** Those of its volumes that hold data, or that are to start empty. */
   readonly used: readonly string[];
 }
 
@@ -136,6 +136,14 @@ function refuseSilence(
 function refuseUnfit({ domain }: Adoptable, { entry, name, cellId, volume }: Adoption): void {
   const what = `the Docker volume ${volume.name} on ${cellId}`;
   const otherwise = `To begin without its data: --empty ${entry}`;
+  if (volume.isForbidden === true)
+    throw new SkepError(
+      'InvalidStateTransition',
+      `cell ${cellId} does not allow Skep to adopt the Docker volume ${volume.name}`,
+      {
+        hint: `an admin adds it to cell.allowAdopting in /etc/skep/agent.yaml, and restarts the agent. ${otherwise}`,
+      },
+    );
   if (!volume.isPlain)
     throw new SkepError(
       'InvalidStateTransition',

@@ -27,6 +27,8 @@ export const dockerVolumeSchema = z.object({
   name: z.string(),
   /** `false`: a driver or options say where its files are. */
   isPlain: z.boolean(),
+  /** `true`: the settings of the cell do not let Skep adopt it. */
+  isForbidden: z.boolean().optional(),
   /** Absent: nobody asked, or it is too large to measure in time. */
   bytes: z.number().optional(),
   /** The foreign containers that run on it. */

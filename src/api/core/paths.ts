@@ -50,6 +50,7 @@ export const paths = {
   getVolume: { method: 'GET', path: '/v1/volumes/:domain/:name' },
   createVolume: { method: 'PUT', path: '/v1/volumes/:domain/:name' },
   removeVolume: { method: 'DELETE', path: '/v1/volumes/:domain/:name' },
+  renameVolume: { method: 'POST', path: '/v1/volumes/:domain/:name/rename' },
   moveVolume: { method: 'POST', path: '/v1/volumes/:domain/:name/move' },
   cancelVolumeJob: { method: 'DELETE', path: '/v1/volumes/:domain/:name/job' },
   setStandby: { method: 'PATCH', path: '/v1/volumes/:domain/:name/standby' },

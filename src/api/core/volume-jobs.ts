@@ -18,8 +18,33 @@ export function withoutJob(volume: Volume): Volume {
   });
 }
 
+/** The record names each set, and it must stay small. */
+export const asideMax = 100;
+
+/** Throws when the volume may keep no more data aside. A takeover does not ask, because a service waits for it. */
+export function refuseMoreAside(volume: Volume): void {
+  const { length } = volume.sets.filter(({ kind }) => kind === 'aside');
+  if (length < asideMax) return;
+  const text = volumeText(volume);
+  throw new SkepError(
+    'InvalidRequest',
+    `volume ${text} keeps ${length} sets of older data aside, and the limit is ${asideMax}`,
+    {
+      hint: `find those that you no longer need with \`skep volume show ${text}\`, and remove them: skep volume rm ${text}@EPOCH`,
+    },
+  );
+}
+
+function addsAside({ sets }: Volume, job: VolumeJob): boolean {
+  if (job.kind === 'switch') return !sets.some(({ id, kind }) => id === job.set.id && kind === 'aside');
+  return job.kind === 'undo' ? job.snapshot !== undefined : job.kind !== 'copy' && job.kind !== 'backup';
+}
+
 /** Throws while the volume is busy. */
-export const withJob = (volume: Volume, job: VolumeJob): Volume => ({ ...withoutJob(volume), job });
+export function withJob(volume: Volume, job: VolumeJob): Volume {
+  if (addsAside(volume, job)) refuseMoreAside(volume);
+  return { ...withoutJob(volume), job };
+}
 
 /** The hold goes with the job. It stays when the volume would begin empty in the place of its backup. */
 export function jobEnded(volume: Volume, end: Omit<JobEnd, 'id'>): Volume {

@@ -15,6 +15,7 @@ const toldVolumeSchema = z.object({
   epoch: z.number(),
   data: drawnIdSchema,
   isNew: z.boolean().optional(),
+  startsEmpty: z.boolean().optional(),
   /** Why nothing that mounts it may run. */
   hold: z.string().optional(),
   /** The complete sets that the record places on this cell, with the one that counts. */

@@ -46,11 +46,18 @@ export const volumeRoutes = {
   },
   /** One volume, with its users. */
   getVolume: { ...paths.getVolume, params: volumeParams, response: volumeViewSchema },
-  /** Creates a volume with a chosen `home` or a `driver`. `ResourceExists` when it exists with another one. */
+  /**
+   * Creates a volume with a chosen `home` or a `driver`. `ResourceExists` when it exists with another one. With `empty`
+   * it starts empty, although data of its name is known.
+   */
   createVolume: {
     ...paths.createVolume,
     params: volumeParams,
-    body: z.strictObject({ home: cellIdSchema.optional(), driver: volumeDriverSchema.optional() }),
+    body: z.strictObject({
+      home: cellIdSchema.optional(),
+      driver: volumeDriverSchema.optional(),
+      empty: z.boolean().optional(),
+    }),
     response: z.object({ revision: z.number(), volume: volumeViewSchema, isNew: z.boolean() }),
   },
   /**
@@ -66,5 +73,15 @@ export const volumeRoutes = {
       ifId: drawnIdSchema.optional(),
     }),
     response: z.object({ revision: z.number() }),
+  },
+  /**
+   * Gives a volume the `domain` and `name` of the body. It keeps its data, its backups and its copies. `ResourceConflict`
+   * while it is used or has a job, and `ResourceExists` when a volume of that name holds data.
+   */
+  renameVolume: {
+    ...paths.renameVolume,
+    params: volumeParams,
+    body: z.strictObject(volumeParams.shape),
+    response: z.object({ revision: z.number(), volume: volumeViewSchema }),
   },
 } as const;

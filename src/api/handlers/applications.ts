@@ -13,6 +13,7 @@ import { encode } from '../../store/core/codec.ts';
 import { applicationKey, revisionKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { adoptVolumes } from '../applications/adopt.ts';
+import { noteEmptied } from '../applications/known-data.ts';
 import { afterApply, afterDown } from '../applications/next-record.ts';
 import { planAnswer } from '../applications/plan.ts';
 import { type Prepared, prepare, runningBasis, specOf } from '../applications/prepare.ts';
@@ -119,6 +120,7 @@ export const applyApplication: Handler<'applyApplication'> = async (
   const lrps = [...target.services.map(({ lrp }) => lrp), ...services.flatMap(({ before }) => before ?? [])];
   await storeSecrets(context, call, name, secrets, lrps);
   await adoptVolumes(context, call, name, prepared.adoptions);
+  await noteEmptied(context, call, prepared.emptied);
   await settleVolumes(context, call, target);
   const author = authorOf(context, call);
   const { revision } = await write(context, call, [applicationKey(name)], ([record]) => {

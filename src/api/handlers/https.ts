@@ -1,4 +1,5 @@
 /** Lists, saves and deletes the certificates of routes, and sets where they come from. */
+
 import { SkepError } from '../../base/core/errors.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import {
@@ -12,6 +13,7 @@ import { httpsSettingsKey, routeCertificateKey, sealedKey } from '../../store/co
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { certificateUses, httpsSettingsOf } from '../../store/core/route-certificates.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
+import { refusePastLimit } from '../core/cluster-limits.ts';
 import { readCertificates, readChain } from '../https/chain.ts';
 import { importCertificate } from '../https/import.ts';
 import { choiceOfCertificates, sealedPut } from '../https/sealed.ts';
@@ -38,6 +40,8 @@ export const addRouteCertificate: Handler<'addRouteCertificate'> = async (contex
   const { held, pem, lacksIssuer } = readChain(body, 'own', context.clock.now());
   const { hosts, notAfter } = held;
   const [name = ''] = hosts;
+  const { certificates } = state.edge;
+  refusePastLimit('certificate', certificates.size, certificates.has(name) ? 0 : 1);
   const served = certificateUses(state).get(name)?.hosts ?? [];
   const lost = served.filter((host) => !namesFor(host).some((each) => hosts.includes(each)));
   if (lost.length > 0 && !body.force) {

@@ -37,6 +37,7 @@ import { pinSecrets } from '../secrets/pin.ts';
 import { refuseReached, uniquesOf } from '../service-refusals.ts';
 import { lrpView } from '../views.ts';
 import { admitMounts, storageUniques } from '../volumes/admit.ts';
+import { admitNewVolumes } from '../volumes/known.ts';
 import { mountNotes } from '../volumes/notes.ts';
 import { journal, nounOf, put, write } from '../write.ts';
 
@@ -64,13 +65,11 @@ function knownView({ figures }: ApiContext, state: ClusterState, desired: Desire
 }
 
 /** Throws `ResourceExists` when the name is in use, also while the instances of a removed LRP still stop. */
-export const desireLrp: Handler<'desireLrp'> = (context, { body }, call) =>
-  createLrp(
-    context,
-    body,
-    () => pinImage(context, context.replica.state, undefined, body, call.signal),
-    call,
-  );
+export const desireLrp: Handler<'desireLrp'> = async (context, { body }, call) => {
+  await admitNewVolumes(context, body, undefined, call.signal);
+  const pin = () => pinImage(context, context.replica.state, undefined, body, call.signal);
+  return await createLrp(context, body, pin, call);
+};
 
 /** @param pin finds the exact image */
 export async function createLrp(
@@ -147,6 +146,8 @@ export const updateLrp: Handler<'updateLrp'> = async (context, { params, query, 
   const key = desiredKey(params.guid);
   if (body.autoscale) refuseOlderHosts(context.replica.state, capabilities.definitions, 'autoscaling');
   const shown = context.replica.state.desired.get(params.guid)?.value;
+  const scaled = { instances: body.instances, autoscale: body.autoscale ?? undefined };
+  if (shown !== undefined) await admitNewVolumes(context, { ...shown, ...scaled }, shown, call.signal);
   const service = body.service ?? undefined;
   const notes = shown && service && (await admitService(context, { ...shown, service }, shown, call.signal));
   const written = await write(context, call, [key, ...uniquesOf({ service })], ([record]) => {

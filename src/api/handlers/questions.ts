@@ -27,6 +27,7 @@ import { rolloutView } from '../running-changes.ts';
 import { mountsLeftOut, taskBefore, taskName, unfinishedTask } from '../update-task.ts';
 import { wishedOf } from '../update-wish.ts';
 import { withRestores } from '../volumes/backups/why.ts';
+import { admitNewVolumes } from '../volumes/known.ts';
 import { mountNotes } from '../volumes/notes.ts';
 import { snapshotOutlook } from '../volumes/undo-plan.ts';
 import { homesText, withAges } from '../volumes/why.ts';
@@ -88,6 +89,7 @@ async function planUpdate(
   const imageDigest = await pinWished(context, state, desired, wish, call.signal);
   const now = context.clock.now();
   const { next, atOnce, isDone } = wishedOf(state, desired, running, { ...wish, imageDigest }, now);
+  await admitNewVolumes(context, next, desired, call.signal);
   const definition = desired.generation;
   const differences = differencesOf(desired, next);
   differences.push(...shapeDifferences(desired, next));

@@ -1,4 +1,5 @@
 /** Sets, lists and removes secrets and files. secrets/updater.ts brings new versions to their LRPs. */
+
 import { SkepError } from '../../base/core/errors.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import type { Secret, SecretVersion } from '../../model/secret.ts';
@@ -8,6 +9,7 @@ import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { firstVersion, type Need, needsOf, secretOf } from '../../store/core/secrets.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
+import { refusePastLimit } from '../core/cluster-limits.ts';
 import type { RouteOutput } from '../core/routes.ts';
 import { inUse } from '../core/secret-text.ts';
 import { noSuchSecret } from '../secrets/pin.ts';
@@ -57,6 +59,10 @@ export const setSecret: Handler<'setSecret'> = async (context, { params, query, 
   return await storeSecret(context, call, id, () => givenValue(context, id, body, call), how);
 };
 
+export function refuseMoreSecrets({ secrets }: ClusterState, kind: SecretId['kind'], added: number): void {
+  refusePastLimit(kind, [...secrets.values()].filter(({ value }) => value.kind === kind).length, added);
+}
+
 interface Storing {
   /** The earlier version that has this value. */
   readonly from: number | undefined;
@@ -79,6 +85,7 @@ export async function storeSecret(
   // This writes nothing. It reads as a write does, so it says soon when there is no majority.
   const read = await write(context, call, [key], ([record]) => ({ result: nounOf('secret', record) }));
   const newest = read.result?.versions[0].number;
+  if (newest === undefined) refuseMoreSecrets(state, id.kind, 1);
   const value = await valueOf();
   // A value whose key is lost cannot be compared. To set it again is the remedy.
   const old = newest && (await readValue(context, id, newest, call.signal).catch(() => undefined));

@@ -26,6 +26,7 @@ import { inOrder, pageOf } from '../paging.ts';
 import { taskWithPull } from '../pulls.ts';
 import { pinSecrets, refuseSignals } from '../secrets/pin.ts';
 import { admitTaskMounts, storageUniques } from '../volumes/admit.ts';
+import { admitNewVolumes } from '../volumes/known.ts';
 import { journal, nounOf, put, write } from '../write.ts';
 
 export const listTasks: Handler<'listTasks'> = async (context, { query }, call) => {
@@ -59,6 +60,7 @@ export const desireTask: Handler<'desireTask'> = async (context, { body }, call)
   refuseLostResult(body);
   if (body.pull !== undefined)
     refuseOlderHosts(context.replica.state, capabilities.definitions, 'a pull policy');
+  await admitNewVolumes(context, body, undefined, call.signal);
   const key = taskKey(body.guid);
   const image = imageToRun({ ...body, imageDigest: await pushedId(context, body.image, call.signal) });
   const now = context.clock.now();

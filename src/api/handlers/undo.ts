@@ -134,11 +134,15 @@ export const useVolumeSet: Handler<'useVolumeSet'> = async (context, { params, b
     if (set.kind !== 'found' || (volume !== undefined && volume.isNew !== true)) {
       const message = `${set.id} is the data of an earlier volume ${subject}, and today's has data of its own`;
       throw new SkepError('ResourceConflict', message, {
-        hint: `remove today's first: skep volume rm ${subject}`,
+        hint: `give today's another name first: skep volume rename ${subject} ${subject}-new`,
       });
     }
     // Nothing has run on a new volume, so nothing must stop.
-    const { isNew: _made, ...settings }: Partial<Volume> = volume === undefined ? {} : withoutJob(volume);
+    const {
+      isNew: _made,
+      startsEmpty: _chosen,
+      ...settings
+    }: Partial<Volume> = volume === undefined ? {} : withoutJob(volume);
     const data = { id: volumeId, home: set.cellId, epoch: leastEpoch, data: set.id, sets: [] };
     const next: Volume = { v: 1, ...params, createdAt: now, ...settings, ...data };
     const message = `the data ${set.id} on ${set.cellId} counts now`;

@@ -1,4 +1,5 @@
 /** Changes what an LRP runs. The brain replaces the instances and judges the new ones. */
+
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { capabilities } from '../../model/capabilities.ts';
@@ -7,6 +8,7 @@ import type { Rollout, RolloutChange } from '../../model/rollout.ts';
 import { lrpAt, newNumber } from '../../store/core/definitions.ts';
 import { definitionKey, desiredKey, rolloutKey, taskKey } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
+import type { ClusterState } from '../../store/core/state.ts';
 import { admitService, refuseSwarmPorts } from '../admit-service.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { autoscaleChanges } from '../core/autoscale-text.ts';
@@ -19,6 +21,7 @@ import { uniquesOf } from '../service-refusals.ts';
 import { taskBefore, taskName, unfinishedTask } from '../update-task.ts';
 import { goingOn, type PinnedWish, type Wished, wishedOf } from '../update-wish.ts';
 import { storageUniques } from '../volumes/admit.ts';
+import { admitNewVolumes } from '../volumes/known.ts';
 import { journal, nounOf, put, write } from '../write.ts';
 import { firstDefinition, newDefinition } from './definitions.ts';
 import { livingLrp } from './lrps.ts';
@@ -35,9 +38,19 @@ export const startUpdate: Handler<'startUpdate'> = async (context, { params: { g
   refuseOlderHosts(state, capabilities.definitions);
   const shown = state.desired.get(guid)?.value;
   if (shown === undefined) throw noSuchLrp(state, guid);
+  const wished = {
+    ...shown,
+    mounts: mountsAfter(state, shown, body),
+    instances: body.instances ?? shown.instances,
+    autoscale: body.autoscale ?? shown.autoscale,
+  };
+  await admitNewVolumes(context, wished, shown, call.signal);
   const imageDigest = await pinWished(context, state, shown, body, call.signal);
   return await beginUpdate(context, shown, { ...body, imageDigest }, call);
 };
+
+const mountsAfter = (state: ClusterState, shown: DesiredLrp, { change, to }: UpdateWish) =>
+  change?.mounts ?? lrpAt(state, shown, to ?? shown.generation)?.mounts;
 
 /** The same when the exact image is known. */
 export async function beginUpdate(
@@ -56,10 +69,9 @@ export async function beginUpdate(
   const number = newNumber(state, shown);
   const task = taskName(state, guid, body.to ?? number);
   const keys = [desiredKey(guid), rolloutKey(guid), definitionKey(guid, number), taskKey(task)];
-  const mounts = body.change?.mounts ?? lrpAt(state, shown, body.to ?? shown.generation)?.mounts;
   const uniques = [
     ...uniquesOf({ service, fixedPorts: body.change?.fixedPorts }),
-    ...storageUniques(state, { domain: shown.domain, mounts }),
+    ...storageUniques(state, { domain: shown.domain, mounts: mountsAfter(state, shown, body) }),
   ];
   const { revision, result } = await write<Begun>(context, call, [...keys, ...uniques], (records) => {
     const [record, rolloutRecord, definitionRecord, taskRecord] = records;

@@ -30,7 +30,13 @@ import {
   storedRepository,
   writersOf,
 } from '../volumes/backups/repository.ts';
-import { beginNewData, receivingCell, refuseApart, volumeOrNew } from '../volumes/backups/restore-job.ts';
+import {
+  beginNewData,
+  receivingCell,
+  refuseApart,
+  refuseLimits,
+  volumeOrNew,
+} from '../volumes/backups/restore-job.ts';
 import { nextRun } from '../volumes/backups/schedule.ts';
 import { changeVolumes } from '../volumes/change.ts';
 import { existingVolume, noSuchVolume } from '../volumes/lookup.ts';
@@ -229,7 +235,11 @@ async function backupsFor(
   if (from !== undefined && call.caller) authorize(call.caller, 'console');
   const cell = receivingCell(state, volume, body.cell);
   const repository = from ?? (await storedRepository(context, 'backup', volume, call.signal));
-  const { exists, backups } = await listing(context, cell, repository, call);
+  const { exists, ...listed } = await listing(context, cell, repository, call);
+  const stored = volumeText(volume.backedUpAs ?? volume);
+  const backups = listed.backups.map((one) =>
+    one.volume === stored ? { ...one, volume: volumeText(volume) } : one,
+  );
   if (exists || (from === undefined && volume.backup?.isNew === true)) return { volume, cell, backups };
   const owner = from === undefined ? volume.backup?.localTo : undefined;
   throw new SkepError('ResourceNotFound', `${cell} finds no repository at ${repository.target}`, {
@@ -249,6 +259,7 @@ export const restoreVolume: Handler<'restoreVolume'> = async (context, input, ca
   const { from, backup: id } = input.body;
   const { volume, cell, backups } = await backupsFor(context, input, call);
   refuseApart(context.replica.state, volume, cell);
+  refuseLimits(context.replica.state, volume);
   const backup = chosenBackup(backups, volumeText(volume), id);
   const job = {
     kind: 'restore',

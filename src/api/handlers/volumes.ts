@@ -1,4 +1,5 @@
 /** Lists, creates and removes volumes. */
+
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { capabilities } from '../../model/capabilities.ts';
@@ -9,8 +10,9 @@ import { backupKeysKey, discardKey, volumeKey } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { currentState, type Handler } from '../context.ts';
+import { refusePastLimit } from '../core/cluster-limits.ts';
 import { noSuchCell } from '../lookup.ts';
-import { ensureVolume } from '../volumes/admit.ts';
+import { ensureVolume, startingEmpty } from '../volumes/admit.ts';
 import { existingVolume, noSuchVolume } from '../volumes/lookup.ts';
 import { setRemoval, volumeRemoval } from '../volumes/remove.ts';
 import { volumeView } from '../volumes/view.ts';
@@ -33,18 +35,21 @@ export const getVolume: Handler<'getVolume'> = async (context, { params }, call)
 export const createVolume: Handler<'createVolume'> = async (context, { params, body }, call) => {
   const state = await currentState(context, call.signal);
   refuseOlderHosts(state, capabilities.volumes);
+  if (body.empty === true) refuseOlderHosts(state, capabilities.knownData);
   const key = volumeKey(params);
   const now = context.clock.now();
   const { revision, result } = await write(context, call, [key], ([record]) => {
     const before = nounOf('volume', record);
-    const volume = ensureVolume(before, { ...params, ...body }, now, () => randomName(context.rng));
+    refusePastLimit('volume', state.volumes.all.size, before === undefined ? 1 : 0);
+    const ensured = ensureVolume(before, { ...params, ...body }, now, () => randomName(context.rng));
+    const volume = body.empty === true ? startingEmpty(ensured) : ensured;
     if (volume === before) return { result: { volume, isNew: false } };
     if (body.home !== undefined) refuseHome(state, body.home);
     const how = body.driver ? ` with driver ${body.driver.name}` : body.home ? ` on ${body.home}` : '';
     const line = {
       type: 'volume.created',
       subject: volumeText(params),
-      message: `was created${how}`,
+      message: `was created${how}${body.empty === true ? ', and is to start empty' : ''}`,
     } as const;
     return { puts: [put(key, volume), journal(context, call, line)], result: { volume, isNew: true } };
   });

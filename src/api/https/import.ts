@@ -1,9 +1,11 @@
 /** Takes over a certificate from another ACME client. Skep has one for each host, so each of its hosts gets a copy. */
+
 import type { KeyPair } from '../../base/certificates.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { routeCertificateKey, sealedKey } from '../../store/core/keys.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { yieldsTo } from '../core/certificate-step.ts';
+import { refusePastLimit } from '../core/cluster-limits.ts';
 import { journal, nounOf, put, write } from '../write.ts';
 import { readChain } from './chain.ts';
 import { choiceOfCertificates, sealedPut } from './sealed.ts';
@@ -25,6 +27,8 @@ export async function importCertificate(context: ApiContext, call: Call, pair: K
       'InvalidRequest',
       `it names ${hosts.length} hosts, and Skep imports up to ${hostsMax}`,
     );
+  const { certificates } = context.replica.state.edge;
+  refusePastLimit('certificate', certificates.size, hosts.filter((name) => !certificates.has(name)).length);
   const kept: string[] = [];
   let revision = 0;
   for (const name of hosts) {

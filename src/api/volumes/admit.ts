@@ -153,6 +153,20 @@ export function ensureVolume(
   });
 }
 
+/** The record of a volume that is to start empty, whatever data of its name is known. */
+export function startingEmpty(volume: Volume): Volume {
+  if (volume.startsEmpty === true) return volume;
+  if (volume.isNew === true) return { ...volume, startsEmpty: true };
+  const text = volumeText(volume);
+  if (volume.driver !== undefined)
+    throw new SkepError('InvalidRequest', `volume ${text} has a driver, so Skep cannot say what it holds`, {
+      field: 'empty',
+    });
+  throw new SkepError('ResourceExists', `volume ${text} holds data already`, {
+    hint: `to keep that under another name: skep volume rename ${text} NAME`,
+  });
+}
+
 function refuseBadDriver({ driver, home }: Pick<Volume, 'driver' | 'home'>): void {
   const refuse = (message: string, hint: string) =>
     new SkepError('InvalidRequest', message, { field: 'driver', hint });

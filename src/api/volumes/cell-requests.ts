@@ -22,7 +22,8 @@ import type { CellRequestParams, CellRequestResult } from '../core/cell-protocol
 import { hasDrifted } from '../core/volume-protocol.ts';
 import { snapshotDue, type Writing, withSnapshot, withWriter } from '../core/volume-snapshots.ts';
 import { put } from '../write.ts';
-import { foundSets, laterSet } from './found.ts';
+import { earlierData, foundSets, laterSet } from './found.ts';
+import { knownText, waysOn } from './known-text.ts';
 
 type Asked = CellRequestParams<'openVolume'>;
 type Answer = CellRequestResult<'openVolume'>;
@@ -49,13 +50,17 @@ function open(context: CellContext, volume: Volume | undefined, asked: Asked): C
   if (!isAsTold || volume.home !== cellId)
     throw notNow(`cell ${cellId} is not the home of volume ${text} in epoch ${asked.epoch}`);
   if (volume.hold !== undefined) throw notNow(`volume ${text} is held: ${volume.hold.text}`);
-  const later = state.restored && laterSet(foundSets(state, volume), volume);
+  const found = foundSets(state, volume);
+  const data = earlierData(found, volume);
+  if (data !== undefined)
+    throw notNow(`${knownText({ wanted: volume, data })}; ${waysOn({ wanted: volume, data })}`);
+  const later = state.restored && laterSet(found, volume);
   if (later !== undefined) {
     const what = `the store was restored, and cell ${later.cellId} has seen a later state of volume ${text}`;
     throw notNow(`${what}. Choose the data that counts: skep volume use ${text}`);
   }
   const writing = writingOf(state, cellId, asked);
-  const { isNew, ...made } = volume;
+  const { isNew, startsEmpty: _chosen, ...made } = volume;
   if (isNew === true && asked.isMade !== true) return { next: volume, answer: { first: 'make' } };
   const before = writing && snapshotDue(volume, writing);
   if (before !== undefined && asked.snapshot === undefined)

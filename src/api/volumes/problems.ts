@@ -11,7 +11,8 @@ import { standbyCopyOf } from '../core/standby.ts';
 import type { VolumeProblem } from '../core/volume-routes.ts';
 import { setName } from '../core/volume-text.ts';
 import { calmSpan, sizeOf } from '../core/words.ts';
-import { type Found, foundSets, laterSet } from './found.ts';
+import { earlierData, type Found, foundSets, laterSet } from './found.ts';
+import { waysOn } from './known-text.ts';
 import { standbyProblems } from './standby.ts';
 import { changedByUpdate } from './undo-plan.ts';
 
@@ -51,8 +52,14 @@ function homeProblems(state: ClusterState, volume: Volume, now: Millis): VolumeP
   ];
 }
 
-function restoreProblems(state: ClusterState, volume: Volume): VolumeProblem[] {
-  const later = state.restored && laterSet(foundSets(state, volume), volume);
+function foundProblems(state: ClusterState, volume: Volume): VolumeProblem[] {
+  const found = foundSets(state, volume);
+  const data = earlierData(found, volume);
+  if (data !== undefined) {
+    const text = `${data.cellId} has data of it from an earlier cluster, so nothing starts on it`;
+    return [{ severity: 'error', text, hint: waysOn({ wanted: volume, data }) }];
+  }
+  const later = state.restored && laterSet(found, volume);
   if (later === undefined) return [];
   const text = `the store was restored, and ${later.cellId} has seen a later state of it, so nothing starts on it`;
   return [
@@ -74,7 +81,7 @@ export function volumeProblems(state: ClusterState, volume: Volume, now: Millis)
   const address = volume.home && state.cells.get(volume.home)?.value.address;
   return [
     ...homeProblems(state, volume, now),
-    ...restoreProblems(state, volume),
+    ...foundProblems(state, volume),
     ...returnProblems(state, volume),
     ...standbyProblems(state, volume, now),
     ...backupProblems(volume, address),

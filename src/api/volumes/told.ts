@@ -37,6 +37,7 @@ function toldOf(volume: Volume, cellId: CellId): ToldVolume {
     epoch,
     data,
     isNew,
+    startsEmpty: volume.startsEmpty,
     hold: volume.hold?.text,
     sets: sets.map((set) => ({ id: set.id, bytes: set.bytes })),
     spares: here(spares).map(({ id }) => id),

@@ -45,7 +45,7 @@ export function upCommand(host: Host): Command {
     )
     .option(
       '--empty <volume>',
-      'begin this new volume empty, and adopt no Docker volume; may be repeated',
+      'start this new volume empty, although its data is known; may be repeated',
       collect,
     )
     .option('--delete-data', 'agree that data goes which an image keeps outside of volumes; else Skep asks');

@@ -9,6 +9,7 @@ import { volumeCancelCommand } from '../volume/follow-job.ts';
 import { volumeListCommand, volumeShowCommand } from '../volume/list.ts';
 import { volumeMoveCommand } from '../volume/move.ts';
 import { volumeRemoveCommand } from '../volume/remove.ts';
+import { volumeRenameCommand } from '../volume/rename.ts';
 import { volumeRestoreCommand } from '../volume/restore.ts';
 import { volumeStandbyCommand, volumeTakeoverCommand } from '../volume/standby.ts';
 import { volumeUseCommand } from '../volume/use.ts';
@@ -40,6 +41,7 @@ export function volumeCommand(host: Host): Command {
     .addCommand(volumeShowCommand(host))
     .addCommand(volumeCreateCommand(host))
     .addCommand(volumeRemoveCommand(host))
+    .addCommand(volumeRenameCommand(host))
     .addCommand(volumeMoveCommand(host))
     .addCommand(volumeStandbyCommand(host))
     .addCommand(volumeTakeoverCommand(host))

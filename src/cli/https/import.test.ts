@@ -4,9 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { httpsScene, soon } from '../../../test/kit/https-scene.ts';
+import { clusterLimits } from '../../api/core/cluster-limits.ts';
 import { x509Maker } from '../../base/node/x509-maker.ts';
 import { dayMs, letsEncrypt } from '../../model/route-certificate.ts';
-import { root } from '../../store/core/keys.ts';
+import { encode } from '../../store/core/codec.ts';
+import { root, routeCertificateKey } from '../../store/core/keys.ts';
 
 const days = (from: number, to: number) => ({
   notBefore: Date.now() + from * dayMs,
@@ -127,3 +129,21 @@ test.each([
   expect((await importing(content)).err).toContain(words);
   expect(state().edge.certificates.size).toBe(0);
 });
+
+test('past the limit a certificate can be replaced, and no other is added', async () => {
+  const add = async (host: string, imported = false) => {
+    const body = { certificate: await signed([host]), key, imported };
+    return await scene.api.client.call('addRouteCertificate', { body }, scene.api);
+  };
+  await add('skep.org');
+  const { held } = scene.api.replica.state.edge.certificates.get('skep.org')?.value ?? {};
+  const records = Array.from({ length: clusterLimits.certificate.max }, (_, at) => {
+    const name = `h${at}.org`;
+    const value = encode('routeCertificate', { v: 1, name, held: held && { ...held, hosts: [name] } });
+    return [routeCertificateKey(name), value];
+  });
+  await scene.seed({ raw: Object.fromEntries(records) });
+  for (const imported of [false, true])
+    await expect(add('more.org', imported)).rejects.toThrow('limit of 10000');
+  expect(await add('skep.org')).toMatchObject({ name: 'skep.org' });
+}, 120_000);

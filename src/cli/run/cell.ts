@@ -127,6 +127,7 @@ function cellConfig({ config, version }: AgentContext): CellConfig {
     allowCapabilities: config.cell.allowCapabilities,
     allowSysctls: config.cell.allowSysctls,
     allowUlimits: config.cell.allowUlimits,
+    allowAdopting: config.cell.allowAdopting,
     allowOptions: config.cell.allowOptions,
     maxCreations: creationsOf(availableParallelism()),
   };

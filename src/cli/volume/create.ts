@@ -12,11 +12,13 @@ interface Flags {
   readonly driver?: string;
   readonly opt?: readonly string[];
   readonly standby?: boolean;
+  readonly empty?: boolean;
 }
 
 const manual = `
-You need this only to choose the home, or for storage that every cell reaches. Such a
-volume has no home, and Skep makes no copies or backups of it.
+You need this only to choose the home, to start empty although Skep knows data of the
+name, or for storage that every cell reaches. Such storage has no home, and Skep makes no
+copies or backups of it.
 
 Examples:
   $ skep volume create data --cell host-b
@@ -31,6 +33,9 @@ export function volumeCreateCommand(host: Host): Command {
     .option('--driver <name>', 'a volume driver of the container engine (default with --opt: local)')
     .option('--opt <name=value>', 'an option of the driver; may be repeated', collect)
     .addOption(new Option('--standby', 'keep a copy on another cell').conflicts(['driver', 'opt']))
+    .addOption(
+      new Option('--empty', 'start empty, although data of its name is known').conflicts(['driver', 'opt']),
+    )
     .addHelpText('after', manual)
     .action((text: string, flags: Flags) => runCli(host, command, (cli) => create(cli, text, flags)));
   return withGlobals(command);
@@ -49,12 +54,12 @@ function parseOption(text: string): [string, string] {
 async function create(
   cli: Cli,
   text: string,
-  { cell, driver: name = 'local', opt = [], standby }: Flags,
+  { cell, driver: name = 'local', opt = [], standby, empty }: Flags,
 ): Promise<undefined> {
   // As in Docker, the driver `local` without options is an ordinary volume.
   const isPlain = name === 'local' && opt.length === 0;
   const driver = isPlain ? undefined : { name, options: Object.fromEntries(opt.map(parseOption)) };
-  const request = { params: parseVolume(text), body: { home: cell, driver } };
+  const request = { params: parseVolume(text), body: { home: cell, driver, empty } };
   const { volume, isNew } = await inFlags(cli.client.call('createVolume', request, { signal: cli.signal }));
   if (standby === true) await cli.client.call('setStandby', { ...request, body: {} }, { signal: cli.signal });
   if (isData(cli)) await printData(cli, standby === true ? await findVolume(cli, text) : volume);

@@ -10,6 +10,7 @@ import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
 import { parseVolume, volumeArgument } from './find.ts';
 import { followJob } from './follow-job.ts';
+import { volumeIfAny } from './new-data.ts';
 
 const manual = `
 Without SET: lists all data of the volume, also what cells have and the store does not
@@ -56,8 +57,11 @@ async function use(cli: Cli, params: VolumeId, wanted: string | undefined): Prom
     users.length > 0 && `These stop and start again: ${users.join(', ')}.`,
     awayHome !== undefined && `Its home ${awayHome} is away, and may still be writing.`,
   ];
+  // Where no data counts yet, nothing stops and nothing is set aside.
+  const volume = await volumeIfAny(cli, params);
+  const isFirst = volume === undefined || (volume.isNew === true && users.length === 0);
   // The server refuses the others, and says why.
-  if (set.kind !== 'current' && set.kind !== 'standby')
+  if (set.kind !== 'current' && set.kind !== 'standby' && !isFirst)
     await confirm(cli, `${sentences.filter(Boolean).join('\n')} Go on?`);
   const { job } = await client.call('useVolumeSet', { params, body: { set: set.id } }, { signal });
   const end = job === undefined ? undefined : await followJob(cli, params, job);

@@ -135,6 +135,15 @@ const cellSchema = z.strictObject({
   allowDockerSocket: z.boolean().default(false),
   /** Folder for the data of volumes. On XFS and btrfs, updates keep snapshots. Default: `volumes` in the data folder. */
   volumeDir: absolutePath.optional(),
+  /** The Docker volumes of this host that `skep up` may adopt. `*` stands for any text, as in `[shop_*]`. `[]`: none. */
+  allowAdopting: z
+    .array(
+      z
+        .string()
+        .regex(/^[\w.*-]{1,255}$/, 'must be the name of a Docker volume, in which "*" stands for any text'),
+    )
+    .max(256)
+    .default(['*']),
   /** Backups of volumes may go to folders below these. Use them for nothing else. */
   backupFolders: z.array(absolutePath).max(64).default(['/var/backups/skep']),
   /** `true`: users with the roles `admin` and `console` may open a root shell on this host. */

@@ -21,6 +21,7 @@ import {
   beginNewData,
   receivingCell,
   refuseApart,
+  refuseLimits,
   refuseUnlessNew,
   setOf,
   volumeOrNew,
@@ -87,6 +88,7 @@ export async function prepareImport(
   const volume = volumeOrNew(context, query);
   if (ifNew) refuseUnlessNew(volume);
   withoutJob(volume);
+  refuseLimits(context.replica.state, volume);
   const to = receivingCell(context.replica.state, volume, query.cell as CellId | undefined);
   refuseApart(context.replica.state, volume, to);
   const set = randomName(context.rng);

@@ -100,7 +100,9 @@ async function run(job: RunningJob<'backup'>): Promise<void> {
   const home = homeWithData(context.replica.state, volume);
   const repository = await storedRepository(context, 'backup', volume, signal);
   const { note, ...who } = whoRuns(context.replica.state, volume, settings);
-  const { id, data, domain, name, epoch } = volume;
+  const { id, data, epoch } = volume;
+  // The rule of retention counts the backups of one name, so they keep theirs after a rename.
+  const { domain, name } = volume.backedUpAs ?? volume;
   const common = { volume: { id, data, domain, name, epoch }, repository };
   const { pauseLimitMs, keep, verifiedAt } = settings;
   const ask = {

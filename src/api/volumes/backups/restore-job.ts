@@ -1,4 +1,5 @@
 /** Restores and imports. Both fill a new set while the service runs. Then they stop it, and make that set count. */
+
 import { z } from 'zod';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
@@ -14,8 +15,9 @@ import { refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { kinOf, mountersOf, volumeOf } from '../../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../../context.ts';
+import { refusePastLimit } from '../../core/cluster-limits.ts';
 import { atText } from '../../core/moments.ts';
-import { copiesGivenUp, withJob } from '../../core/volume-jobs.ts';
+import { copiesGivenUp, refuseMoreAside, withJob } from '../../core/volume-jobs.ts';
 import { setName } from '../../core/volume-text.ts';
 import { noSuchCell } from '../../lookup.ts';
 import { journal, nounOf, put, write } from '../../write.ts';
@@ -86,6 +88,12 @@ export function refuseApart(state: ClusterState, volume: Volume, to: CellId): vo
       hint: `choose that cell: --cell ${home}`,
     });
   }
+}
+
+/** Throws when a limit leaves no room for a restore or an import. */
+export function refuseLimits(state: ClusterState, volume: Volume): void {
+  refusePastLimit('volume', state.volumes.all.size, volumeOf(state, volume) === undefined ? 1 : 0);
+  refuseMoreAside(volume);
 }
 
 export function refuseUnlessNew(volume: Volume): void {

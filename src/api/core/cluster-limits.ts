@@ -1,0 +1,20 @@
+/** How much of each kind a cluster takes. A limit only refuses more: what exists stays and can be changed. */
+import { SkepError } from '../../base/core/errors.ts';
+
+export const clusterLimits = {
+  secret: { max: 10_000, list: 'skep secret ls', remove: 'skep secret rm NAME' },
+  file: { max: 10_000, list: 'skep file ls', remove: 'skep file rm NAME' },
+  volume: { max: 10_000, list: 'skep volumes', remove: 'skep volume rm NAME' },
+  certificate: { max: 10_000, list: 'skep https ls', remove: 'skep https rm NAME' },
+} as const;
+
+/** Requests at the same moment do not see each other, so together they may pass a limit by a few. */
+export function refusePastLimit(kind: keyof typeof clusterLimits, stored: number, added: number): void {
+  const { max, list, remove } = clusterLimits[kind];
+  if (added === 0 || stored + added <= max) return;
+  throw new SkepError(
+    'InvalidRequest',
+    `the cluster has ${stored} ${kind}s, and ${added} more would pass the limit of ${max}`,
+    { hint: `find those that you no longer need with \`${list}\`, and remove them: ${remove}` },
+  );
+}

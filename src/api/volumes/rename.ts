@@ -1,0 +1,90 @@
+/** Decides what a rename changes. Sets keep their ids and their places, so no byte moves. */
+import { SkepError } from '../../base/core/errors.ts';
+import { lrpNameOf } from '../../model/application-names.ts';
+import type { ProcessGuid } from '../../model/ids.ts';
+import type { Volume } from '../../model/volume.ts';
+import { jobNouns } from '../../model/volume-job.ts';
+import { type VolumeId, volumeText } from '../../model/volume-use.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { mountersOf, usersOf } from '../../store/core/volumes.ts';
+import { isGoing } from '../applications/records.ts';
+import { stopCommands } from './known-text.ts';
+
+const conflict = (message: string, hint: string) => new SkepError('ResourceConflict', message, { hint });
+
+function refuseBusy(volume: Volume): void {
+  const text = volumeText(volume);
+  if (volume.job === undefined) return;
+  throw conflict(
+    `volume ${text} is busy with a ${jobNouns[volume.job.kind]}`,
+    `wait for it: skep volume show ${text}; or end it: skep volume cancel ${text}`,
+  );
+}
+
+/** Throws unless the volume can leave its name. */
+export function refuseSource(state: ClusterState, volume: Volume): void {
+  const text = volumeText(volume);
+  const { driver, hold } = volume;
+  if (driver !== undefined && driver.name !== 'local')
+    throw new SkepError(
+      'InvalidRequest',
+      `the driver ${driver.name} finds the files of volume ${text} by its name`,
+      {
+        hint: 'keep the name, or copy the files to a new volume',
+      },
+    );
+  // Whatever mounts the old name would start on a new and empty volume.
+  const users = usersOf(state, volume);
+  const names = new Set([...users, ...mountersOf(state, volume)].map(({ guid }) => guid));
+  if (names.size > 0) {
+    const hint =
+      users.length === 0
+        ? 'try again when it has stopped'
+        : `first: ${stopCommands(state, volume).join(' && ')}`;
+    throw conflict(`volume ${text} is used by ${[...names].join(', ')}`, hint);
+  }
+  const application = state.applications.get(volume.domain)?.value;
+  if (application !== undefined && isGoing(application) && application.apply.kind !== 'down')
+    throw conflict(
+      `${volume.domain} is being applied, and a service that waits for its turn may mount volume ${text}`,
+      'try again when that has ended: skep apps',
+    );
+  refuseBusy(volume);
+  if (hold !== undefined)
+    throw conflict(`volume ${text} is held: ${hold.text}`, `see: skep volume show ${text}`);
+}
+
+/** Only a volume that holds nothing gives its name up. An instance that waits on it then gets the data. */
+export function refuseTarget(taken: Volume | undefined, volume: Volume): void {
+  if (taken === undefined) return;
+  const text = volumeText(taken);
+  if (taken.isNew !== true || volume.driver !== undefined)
+    throw new SkepError('ResourceExists', `volume ${text} exists already`, {
+      hint: `choose another name, or give that volume one first: skep volume rename ${text} NAME`,
+    });
+  refuseBusy(taken);
+  if (taken.backup !== undefined)
+    throw conflict(
+      `volume ${text} holds nothing, but Skep would forget the password of its backups in ${taken.backup.target}`,
+      `first: skep volume backup ${text} --off`,
+    );
+}
+
+/** @param taken the new volume that had the name */
+export function renamed(volume: Volume, to: VolumeId, taken: Volume | undefined): Volume {
+  const { domain, name, backup } = volume;
+  const first = volume.backedUpAs ?? (backup && { domain, name });
+  // In another application the same service has another LRP.
+  const prefix = lrpNameOf(domain, '');
+  const runIn = backup?.runIn?.startsWith(prefix)
+    ? (lrpNameOf(to.domain, backup.runIn.slice(prefix.length)) as ProcessGuid)
+    : backup?.runIn;
+  return {
+    ...volume,
+    ...to,
+    startsEmpty: undefined,
+    standby: volume.standby ?? taken?.standby,
+    backup: backup && { ...backup, runIn },
+    backedUpAs: first && volumeText(first) !== volumeText(to) ? first : undefined,
+  };
+}
