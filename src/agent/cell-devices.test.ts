@@ -1,6 +1,7 @@
 /** A cell gives no device twice and no right that it does not allow, whatever the servers assign. */
 import { expect, onTestFinished, test } from 'vitest';
 import { cellWorld } from '../../test/kit/cell-world.ts';
+import { CellDevices } from './cell-devices.ts';
 
 async function cellWith(ids: readonly string[], shares = 1) {
   const found = ids.map((id) => ({ name: 'gpu', id, shares, files: [] }));
@@ -37,6 +38,21 @@ test('containers that start together, or under the next agent, get different dev
   cell.servers.task({ guid: 'c', image: 'app', gpus: 1 });
   await cell.until(() => cell.held().length === 3);
   expect(cell.held()).toEqual(['a 0', 'b 1,2', 'c 3']);
+});
+
+test.each([
+  ['podman 4.3.1', 0],
+  ['podman 5.3.2', 0],
+  ['podman 5.4.2', 1],
+  ['podman 6.0.0', 1],
+  ['docker 20.10.24', 1],
+])('with %s the cell offers %i GPUs of NVIDIA, or says why not', async (name, count) => {
+  const found = [{ name: 'gpu', id: 'GPU-1', shares: 1, files: [] }];
+  const options = { engine: { status: { name } }, host: { devices: async () => ({ found, problems: [] }) } };
+  const devices = new CellDevices(options as never, () => ({}) as never);
+  await devices.look();
+  const why = count === 0 && { problem: expect.stringContaining('use Podman 5.4 or later') };
+  expect(devices.counted).toEqual({ devices: [{ name: 'gpu', count, ...why }] });
 });
 
 test('shared devices are used evenly', async () => {

@@ -9,7 +9,8 @@ import type { CellPresence } from '../model/cell.ts';
 import { defaults } from '../model/defaults.ts';
 import { type AsksDevices, type DeviceCounts, devicesOf, deviceText } from '../model/devices.ts';
 import type { SpecOwner } from './core/container-spec.ts';
-import { chooseDevices, countedDevices, type Device, type HostDevices } from './core/devices.ts';
+import { chooseDevices, countedDevices, type Device, type HostDevices, usableWith } from './core/devices.ts';
+import type { Engine } from './engine.ts';
 import type { Host } from './host.ts';
 import { limit } from './limit.ts';
 import type { Container, ContainerSpec, Runtime } from './runtime.ts';
@@ -20,6 +21,7 @@ const patienceMs = 60_000;
 
 interface Options {
   readonly runtime: Pick<Runtime, 'list'>;
+  readonly engine: Pick<Engine, 'status'>;
   readonly clock: Clock;
   readonly host: Pick<Host, 'devices'>;
 }
@@ -43,7 +45,8 @@ export class CellDevices {
   }
 
   async look(): Promise<HostDevices> {
-    const devices = (await this.#options.host.devices?.()) ?? { found: [], problems: [] };
+    const { host, engine } = this.#options;
+    const devices = usableWith(engine.status.name, (await host.devices?.()) ?? { found: [], problems: [] });
     this.#counted = countedDevices(devices);
     return devices;
   }

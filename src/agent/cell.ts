@@ -209,7 +209,7 @@ class RunningCell implements Cell {
       engine,
       images: sharedImages(images, clock, this.#links),
       hostPorts: hostPorts(config.portRange ?? defaultPortRange, rng),
-      devices: new CellDevices(this.#options, () => this.#owner()),
+      devices: new CellDevices({ ...this.#options, engine }, () => this.#owner()),
       network: new CellNetwork({ ...this.#options, held: () => this.#held() }),
       secrets: new CellSecrets({
         ...this.#options,

@@ -22,6 +22,7 @@ export interface EngineStatus {
   readonly volumeDrivers?: readonly string[];
   readonly runtimes?: readonly string[];
   readonly swarm?: RuntimeInfo['swarm'];
+  readonly isRootless?: boolean;
 }
 
 export interface Engine {
@@ -113,13 +114,21 @@ export function watchEngine(options: EngineOptions): Engine {
   };
 }
 
-const statusOf = ({ name, containersPath, runtimes, volumeDrivers, swarm }: RuntimeInfo): EngineStatus => ({
+const statusOf = ({
+  name,
+  containersPath,
+  runtimes,
+  volumeDrivers,
+  swarm,
+  isRootless,
+}: RuntimeInfo): EngineStatus => ({
   ok: true,
   name,
   containersPath,
   ...(runtimes && { runtimes }),
   ...(volumeDrivers && { volumeDrivers }),
   ...(swarm && { swarm }),
+  ...(isRootless && { isRootless }),
 });
 
 const tooLate = (): SkepError =>

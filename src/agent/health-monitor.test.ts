@@ -37,6 +37,20 @@ test('[diego 149] a start that takes too long is a crash that says what the chec
   await world.stopAgent();
 });
 
+test('a check of a port that fails under an engine without root says why, and what to do', async () => {
+  const world = await cellWorld();
+  const info = await world.runtime.info({ signal: new AbortController().signal });
+  world.runtime.info = async () => ({ ...info, name: 'podman 5.4.2', isRootless: true });
+  await world.restartAgent();
+  world.servers.desire({ guid: 'web', image: 'app', checks: [http], startTimeoutMs: 3_000 });
+  world.servers.claim('web');
+  await world.until(() => world.servers.actual('web').crashCount === 1);
+  expect(world.servers.actual('web').crashReason).toMatch(
+    /podman 5.4.2 runs without root.* Check with a command/,
+  );
+  await world.stopAgent();
+});
+
 test('a start that takes too long says what runs there instead', async () => {
   const seen: string[] = [];
   const witness = {

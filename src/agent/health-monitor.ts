@@ -147,7 +147,11 @@ async function outcomeOf(
     watched.looking ??= lookAgain(checks, watched, signal);
     await watched.looking;
   }
-  return watched.container.ipAddress === asked ? outcome : { kind: 'inconclusive' };
+  if (watched.container.ipAddress !== asked) return { kind: 'inconclusive' };
+  const { name, isRootless } = checks.engine.status;
+  if (isRootless !== true || watched.container.network === 'host') return outcome;
+  const why = `${name} runs without root, so its host cannot reach the ports of a container. Check with a command instead, or run the engine as root`;
+  return { kind: 'failed', output: `${why} (${outcome.output})` };
 }
 
 /** Reads the container again. If it cannot be read or does not run, the old data stay. */

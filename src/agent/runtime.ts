@@ -37,6 +37,8 @@ export interface RuntimeInfo {
   readonly diskMb: number;
   /** Whether the engine can limit the disk of a container. */
   readonly canLimitDisk: boolean;
+  /** It runs as an ordinary user, so this host has no route to its containers. */
+  readonly isRootless?: boolean;
   /** What placement rules can ask for. */
   readonly runtimes?: readonly string[];
   readonly volumeDrivers?: readonly string[];

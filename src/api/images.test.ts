@@ -12,7 +12,7 @@ import type { ApiContext } from './context.ts';
 import type { StreamRequest } from './core/cell-protocol.ts';
 import type { HeldImage, RegistryImage } from './core/image-shapes.ts';
 import { packFrame } from './core/stream-frames.ts';
-import { cellsWithout, ImageDesk, imageOutlook, pinImage, pinWished } from './images.ts';
+import { cellsWithout, ImageDesk, imageOutlook, pinImage, pinNotes, pinWished } from './images.ts';
 
 const digest = (letter: string): string => `sha256:${letter.repeat(64)}`;
 const x64 = { os: 'linux', arch: 'x64' };
@@ -26,6 +26,7 @@ interface FakeCell {
   /** 'silence', or the reason for which there is none. */
   readonly registry?: RegistryImage | string;
   readonly registryMs?: number;
+  readonly heldMs?: number;
 }
 
 const image = 'hub.example.org/web:1';
@@ -47,6 +48,7 @@ function desk(cells: Record<string, FakeCell>, { isOld = false } = {}) {
       asked.push(isAboutRegistry ? `${cellId} registry` : cellId);
       const answer = answerOf(cell, request);
       if (isAboutRegistry) await clock.sleep(cell.registryMs ?? 10, never);
+      else if (cell.heldMs !== undefined) await clock.sleep(cell.heldMs, never);
       if (typeof answer === 'string') throw new SkepError('ResourceNotFound', answer);
       const { left, right } = socketPair();
       if (answer !== undefined)
@@ -136,6 +138,29 @@ test('a cell that does not say what it has delays by 1 s, and with the registry 
   expect(await desk({ a: { held: 'silence' }, b: { registry: 'silence' } }).pin()).toMatchObject({
     ms: 3_000,
   });
+});
+
+test('when all cells are busy, the first answer is waited for, and the registry still gets its time', async () => {
+  const cells = {
+    a: { held: 'silence' },
+    b: { heldMs: 3_500, registry: found('a'), registryMs: 900 },
+  } as const;
+  expect(await desk(cells).pin()).toEqual({ pinned: digest('a'), ms: 4_400 });
+});
+
+test('when no cell answers, the user hears that the tag is not pinned', async () => {
+  const cells: Record<string, FakeCell> = { a: { held: 'silence' } };
+  const { pin, context, clock, state } = desk(cells);
+  expect(await pin()).toEqual({ pinned: undefined, ms: 4_000 });
+  const told = [expect.stringMatching(/too busy .* not pinned.* skep update NAME --image hub/)];
+  expect(pinNotes(context, image, undefined)).toEqual(told);
+  const lrp = buildDesired({ image });
+  const outlook = imageOutlook(context, state(), lrp, lrp, never);
+  await clock.advance(1_000);
+  expect((await outlook).warnings).toEqual(told);
+  cells['a'] = { held: loaded };
+  await pin();
+  expect(pinNotes(context, image, undefined)).toEqual([]);
 });
 
 test('an LRP keeps its digest when the same name is given and the registry is away', async () => {

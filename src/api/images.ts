@@ -23,6 +23,7 @@ import {
   type ImageOutlook,
   type InRegistry,
   isOnlyOnHosts,
+  notPinned,
   outlookOf,
 } from './core/image-outlook.ts';
 import {
@@ -41,6 +42,8 @@ const patienceMs = 3_000;
 const shortPatienceMs = 300;
 /** A host whose engine is busier than this is left out. */
 const heldDeadlineMs = 1_000;
+/** If all are so busy, a tag is pinned when one of them answers within this time. */
+const firstAnswerMs = 4_000;
 /** A question goes on when nobody waits any more. So the next user hears whether the registry answers again. */
 const registryDeadlineMs = 6_000;
 /** Then other cells ask too. One of them may reach the registry, or have a login. */
@@ -49,6 +52,7 @@ const registryCells = 3;
 /** In a larger cluster, only some cells are asked what they have. */
 const heldCells = 32;
 const rememberedMax = 1_000;
+const noCell = 'no cell is ready to ask it';
 /** Others may wait for the same answer, so a question ends only by its deadline. */
 const forAll = new AbortController().signal;
 
@@ -64,10 +68,12 @@ export async function pinImage(
 ): Promise<string | undefined> {
   const { images, clock } = context;
   if (isExact(image)) return undefined;
+  images?.forget(image);
   const since = clock.monotonic();
   const mayAsk = pull !== 'always' && pull !== 'never' && !hasOlderHost(state, capabilities.definitions);
+  const cells = askable(context, state);
   // Ask the cells while the store answers. An election delays the store, and a dead host delays the cells.
-  const asked = mayAsk ? images?.held(askable(context, state), image, signal) : undefined;
+  const asked = mayAsk ? images?.held(cells, image, signal, firstAnswerMs) : undefined;
   // It fails only when the signal aborts, and a pushed image never waits for it.
   asked?.catch(() => undefined);
   const pushed = await pushedId(context, image, signal);
@@ -77,8 +83,20 @@ export async function pinImage(
   const held = await asked;
   // The name of an image that is only on hosts is nobody else's business.
   if (isOnlyOnHosts(held)) return undefined;
-  const withinMs = patienceMs - (clock.monotonic() - since);
+  // Nobody knows then whether the image is only on hosts.
+  if (held.size === 0) return digestToPin(image, before, images.unanswered(image, cells.length));
+  const withinMs = patienceMs - Math.min(clock.monotonic() - since, heldDeadlineMs);
   return digestToPin(image, before, await images.inRegistry([...held.keys()], image, { withinMs, signal }));
+}
+
+/** What to tell a user whose tag `pinImage` has just left as it is, because no cell answered. */
+export function pinNotes(
+  { images }: ApiContext,
+  image: string | undefined,
+  digest: string | undefined,
+): string[] {
+  const said = image === undefined || digest !== undefined ? undefined : images?.said(image);
+  return image !== undefined && said !== undefined && 'isUnanswered' in said ? [notPinned(image)] : [];
 }
 
 /** The same for an update. Undefined when it names neither an image nor a pull policy. */
@@ -198,21 +216,47 @@ export class ImageDesk {
     return this.#said.get(image);
   }
 
-  /** What these cells have under a name. Cells that do not answer in time are missing. */
-  async held(cells: readonly CellId[], image: string, signal: AbortSignal): Promise<Held> {
+  /** A new question begins, so the cells may answer this time. */
+  forget(image: string): void {
+    if ('isUnanswered' in (this.#said.get(image) ?? {})) this.#said.delete(image);
+  }
+
+  /** Notes that no registry was asked, because none of so many cells has answered. */
+  unanswered(image: string, cells: number): InRegistry {
+    const answer = { reason: noCell, ...(cells > 0 && { isUnanswered: true as const }) };
+    this.#remember(image, answer);
+    return answer;
+  }
+
+  /**
+   * What these cells have under a name, in their order. Cells that do not answer in time are missing.
+   * @param firstMs how long to wait while none has answered
+   */
+  async held(
+    cells: readonly CellId[],
+    image: string,
+    signal: AbortSignal,
+    firstMs = heldDeadlineMs,
+  ): Promise<Held> {
     const held = new Map<CellId, HeldImage | undefined>();
+    const first = Promise.withResolvers<void>();
     const ask = async (cellId: CellId): Promise<void> => {
       const request = { kind: 'image', image, inRegistry: false } as const;
       const question = async (): Promise<HeldImage | undefined> =>
-        (await askCell(this.#asking, cellId, request, heldAnswerSchema, forAll, heldDeadlineMs)).held;
+        (await askCell(this.#asking, cellId, request, heldAnswerSchema, forAll, firstMs)).held;
       try {
-        held.set(cellId, await this.#shareHeld(`${cellId} ${image}`, question));
+        held.set(cellId, await this.#shareHeld(`${cellId} ${image} ${firstMs}`, question));
+        first.resolve();
       } catch {
         // A cell that cannot say has no part in the decision.
       }
     };
-    await Promise.race([Promise.all(cells.map(ask)), untilAborted(signal)]);
-    return held;
+    const enough = Promise.withResolvers<void>();
+    const timer = this.#asking.clock.after(heldDeadlineMs, () => enough.resolve(first.promise));
+    await Promise.race([Promise.all(cells.map(ask)), enough.promise, untilAborted(signal)]).finally(() =>
+      timer.cancel(),
+    );
+    return new Map(cells.filter((cellId) => held.has(cellId)).map((cellId) => [cellId, held.get(cellId)]));
   }
 
   /** What the registry has under a name. Never waits for longer than `withinMs`. */
@@ -249,7 +293,7 @@ export class ImageDesk {
 
   /** The first cell alone, and when it fails or takes long the others with it. */
   async #askInTurn([first, ...others]: readonly CellId[], image: string): Promise<RegistryImage> {
-    if (first === undefined) throw new SkepError('Unavailable', 'no cell could ask it');
+    if (first === undefined) throw new SkepError('Unavailable', noCell);
     const { clock } = this.#asking;
     const stop = new AbortController();
     const sources = await sourcesOf(this.#asking, registryHostOf(image), stop.signal);

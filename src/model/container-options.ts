@@ -7,7 +7,7 @@ import { withoutTemplates } from './templates.ts';
 
 const words = (text: string): readonly string[] => text.split(/\s+/);
 
-const capabilities = [
+export const capabilityNames = [
   ...defaultCapabilities,
   ...words(`ALL AUDIT_CONTROL AUDIT_READ AUDIT_WRITE BLOCK_SUSPEND BPF CHECKPOINT_RESTORE DAC_READ_SEARCH IPC_LOCK
     IPC_OWNER LEASE LINUX_IMMUTABLE MAC_ADMIN MAC_OVERRIDE MKNOD NET_ADMIN NET_BROADCAST NET_RAW PERFMON SYSLOG SYS_ADMIN
@@ -36,7 +36,7 @@ const text = (isRight: (value: string) => boolean, expected: string) =>
 const areDistinct = (names: readonly string[]): boolean => new Set(names).size === names.length;
 
 export const capabilitySchema = text(
-  (name) => capabilities.includes(name),
+  (name) => capabilityNames.includes(name),
   'a capability such as NET_ADMIN, or ALL',
 );
 

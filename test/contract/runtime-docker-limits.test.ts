@@ -6,7 +6,15 @@ import { dockerRuntime } from '../../src/agent/docker/docker-runtime.ts';
 import type { Runtime } from '../../src/agent/runtime.ts';
 import { silentLog } from '../../src/base/log.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
-import { type ContainerChanges, type Containers, docker, dockerContainers, freePort } from '../kit/docker.ts';
+import {
+  type ContainerChanges,
+  type Containers,
+  docker,
+  dockerContainers,
+  freePort,
+  onPodman,
+  testEngine,
+} from '../kit/docker.ts';
 import { type Registry, startRegistry } from '../kit/registry.ts';
 
 const waiting = { timeout: 20_000, interval: 20 };
@@ -88,7 +96,8 @@ describe('limits', () => {
     await outputOf(['true'], { cpuMilli: 1_000_000, memoryMb: 2 ** 22 });
   });
 
-  test('[diego 192] that are exceeded kill, and say why', async () => {
+  // With cgroup v1, Podman 4 reports only the status.
+  test.skipIf(testEngine === 'podman-4')('[diego 192] that are exceeded kill, and say why', async () => {
     // A string that doubles takes any amount of memory within milliseconds.
     // Docker hears of the kill and of the end by two ways, and drops the kill if the end comes first. So the end waits.
     const id = await containers.run(sh('(a=x; while :; do a=$a$a; done); s=$?; sleep 3; exit $s'), {
@@ -116,7 +125,10 @@ describe('rights', () => {
     // Looked at, not run: not every machine that runs tests may give them.
     const id = await runtime.create(containers.spec(['true'], { privileged: true }), { signal });
     const format = '{{.HostConfig.Privileged}} {{.HostConfig.CapDrop}} {{.HostConfig.SecurityOpt}}';
-    expect(await docker('inspect', '--format', format, id)).toMatch(/^true \[\] (?!.*no-new-privileges)/);
+    expect(await docker('inspect', '--format', format, id)).toMatch(
+      // Podman lists what this machine itself lacks.
+      onPodman ? /^true (?!.*no-new-privileges)/ : /^true \[\] (?!.*no-new-privileges)/,
+    );
   });
 
   test('are enough to give files away, drop root and serve port 80', async () => {
@@ -148,7 +160,7 @@ describe('a container', () => {
 
   test.each([
     ['a missing command', ['nosuchprogram'], {}, /executable file (?:\S+ )?not found/],
-    ['a command that is no program', ['/www/index.html'], {}, /permission denied/],
+    ['a command that is no program', ['/www/index.html'], {}, /permission denied|is not executable/i],
     ['an unknown user', ['true'], { user: 'nosuchuser' }, /unable to find user nosuchuser/],
   ])('with %s is refused in words', async (_, args, changes, reason) => {
     await expect(containers.run(args, changes)).rejects.toMatchObject({
@@ -157,7 +169,8 @@ describe('a container', () => {
     });
   });
 
-  test('with too little memory to start is refused in words', async () => {
+  // Podman has no such minimum.
+  test.skipIf(onPodman)('with too little memory to start is refused in words', async () => {
     await expect(containers.run(['true'], { memoryMb: 1 })).rejects.toMatchObject({
       code: 'InvalidRequest',
       message: expect.stringMatching(/minimum memory limit/i),
@@ -234,7 +247,12 @@ describe('images', () => {
   });
 
   test.each([
-    ['that is unknown', (host: string) => `${host}/team/nothing:9`, 'ResourceNotFound', /manifest unknown/],
+    [
+      'that is unknown',
+      (host: string) => `${host}/team/nothing:9`,
+      'ResourceNotFound',
+      /manifest unknown|: not found/,
+    ],
     ['that is private', (host: string) => `${host}/team/private:1`, 'ResourceNotFound', /./],
     ['of a registry that is away', () => '127.0.0.1:1/team/app:1', 'Unavailable', /connection refused/],
     [

@@ -1,10 +1,10 @@
-/** What a real container writes, reads and is asked: logs, exec, attach and files through the Docker adapter. */
+/** What a real container writes, reads and is asked: logs, exec and attach through the Docker adapter. */
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { dockerRuntime } from '../../src/agent/docker/docker-runtime.ts';
 import type { ExecOptions, LogLine, LogOptions, ProcessStream, Runtime } from '../../src/agent/runtime.ts';
 import { silentLog } from '../../src/base/log.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
-import { type Containers, dockerContainers } from '../kit/docker.ts';
+import { type Containers, dockerContainers, onPodman, testEngine } from '../kit/docker.ts';
 
 const waiting = { timeout: 20_000, interval: 20 };
 const { signal } = new AbortController();
@@ -65,7 +65,7 @@ describe('logs', () => {
     expect(await textsOf(id, { tail: 100 })).toHaveLength(50);
   });
 
-  test('show whole lines in the tail, whatever their length', async () => {
+  test.skipIf(testEngine === 'podman-4')('show whole lines in the tail, whatever their length', async () => {
     const id = await containers.run(
       sh(
         'echo first; head -c 17000 /dev/zero | tr "\\0" x; echo; head -c 50000 /dev/zero | tr "\\0" y; echo',
@@ -81,7 +81,8 @@ describe('logs', () => {
     }
   });
 
-  test('show what came since a moment, to the millisecond', async () => {
+  // docs/installing.md names this and the other differences of Podman.
+  test.skipIf(onPodman)('show what came since a moment, to the millisecond', async () => {
     const id = await containers.run(sh('for i in 1 2 3 4 5; do echo $i; sleep 0.02; done'));
     await containers.exited(id);
     const all = await linesOf(id);
@@ -100,24 +101,28 @@ describe('logs', () => {
     expect(texts).toEqual(['one', 'two']);
   });
 
-  test('follow a flood over several files of the engine: nothing comes twice, and gaps are marked', async () => {
-    const flood =
-      'for i in 0 1 2 3 4 5 6 7; do awk -v i=$i "BEGIN { for (n = i * 40000; n < (i + 1) * 40000; n++) printf \\"%d %0150d\\n\\", n, 0 }"; sleep 0.3; done';
-    const id = await containers.run(sh(flood));
-    const wrong: string[] = [];
-    let [before, gaps] = [-1, 0];
-    for await (const { text, isAfterGap = false } of runtime.logs(id, { follow: true, signal })) {
-      const line = Number.parseInt(text, 10);
-      if (isAfterGap ? line <= before + 1 : line !== before + 1) wrong.push(`${before} then ${line}`);
-      if (isAfterGap) gaps += 1;
-      before = line;
-      // Slower than the workload.
-      if (line % 1_000 === 0) await systemClock.sleep(gaps === 0 ? 60 : 1, signal);
-    }
-    expect(wrong).toEqual([]);
-    expect(before).toBe(319_999);
-    expect(gaps).toBeGreaterThan(0);
-  }, 60_000);
+  test.skipIf(onPodman)(
+    'follow a flood over several files of the engine: nothing comes twice, and gaps are marked',
+    async () => {
+      const flood =
+        'for i in 0 1 2 3 4 5 6 7; do awk -v i=$i "BEGIN { for (n = i * 40000; n < (i + 1) * 40000; n++) printf \\"%d %0150d\\n\\", n, 0 }"; sleep 0.3; done';
+      const id = await containers.run(sh(flood));
+      const wrong: string[] = [];
+      let [before, gaps] = [-1, 0];
+      for await (const { text, isAfterGap = false } of runtime.logs(id, { follow: true, signal })) {
+        const line = Number.parseInt(text, 10);
+        if (isAfterGap ? line <= before + 1 : line !== before + 1) wrong.push(`${before} then ${line}`);
+        if (isAfterGap) gaps += 1;
+        before = line;
+        // Slower than the workload.
+        if (line % 1_000 === 0) await systemClock.sleep(gaps === 0 ? 60 : 1, signal);
+      }
+      expect(wrong).toEqual([]);
+      expect(before).toBe(319_999);
+      expect(gaps).toBeGreaterThan(0);
+    },
+    60_000,
+  );
 
   test('following a silent container ends quietly when the signal aborts', async () => {
     const stop = new AbortController();
@@ -276,7 +281,7 @@ describe('a command that is ended', () => {
     await vi.waitFor(async () => expect(await processes()).not.toMatch(/sleep 4243|\[s(h|leep)\]/), waiting);
   });
 
-  test('leaves nothing in the background, also when it has ended itself', async () => {
+  test.skipIf(onPodman)('leaves nothing in the background, also when it has ended itself', async () => {
     const process = await exec(idle, sh('sleep 4244 >/dev/null 2>&1 & echo begun'));
     expect(await outputOf(process)).toEqual({ stdout: 'begun\n', stderr: '' });
     expect(await processes()).toContain('sleep 4244');
@@ -318,7 +323,7 @@ describe('a terminal', () => {
 });
 
 describe('attach', () => {
-  test('goes on with the output when its input ends', async () => {
+  test.skipIf(testEngine === 'podman-4')('goes on with the output when its input ends', async () => {
     const id = await containers.run(sh('while read word; do sleep 0.2; echo "got $word"; done'));
     const stop = new AbortController();
     const process = await runtime.attach(id, { stdin: true, signal: stop.signal });
@@ -335,7 +340,7 @@ describe('attach', () => {
 
   test("carries the main process's input and output, and its status", async () => {
     const id = await containers.run(
-      sh('echo started; while read word; do [ $word = end ] && exit 5; echo "got $word"; done'),
+      sh('while read word; do [ $word = end ] && exit 5; echo "got $word"; done'),
     );
     const process = await runtime.attach(id, { stdin: true, signal });
     await process.write(Buffer.from('one\n'));
@@ -349,7 +354,7 @@ describe('attach', () => {
     expect(await process.exitCode).toBe(5);
   });
 
-  test('leaves the process running when its signal aborts', async () => {
+  test.skipIf(onPodman)('leaves the process running when its signal aborts', async () => {
     const id = await containers.run(sh('while read word; do echo "got $word"; done'));
     const stop = new AbortController();
     const left = await runtime.attach(id, { stdin: true, signal: stop.signal });
@@ -383,42 +388,5 @@ describe('attach', () => {
     await expect(runtime.attach(id, { stdin: true, signal })).rejects.toMatchObject({
       code: 'InvalidRequest',
     });
-  });
-});
-
-describe('files', () => {
-  const read = (id: string, path: string, maxBytes = 100) => runtime.readFile(id, path, { maxBytes, signal });
-  const text = async (id: string, path: string) => Buffer.from(await read(id, path)).toString();
-  let id: string;
-
-  beforeAll(async () => {
-    id = await containers.run(
-      sh(`cd /tmp; printf 'the result' > result; head -c 100 /dev/zero > full; head -c 101 /dev/zero > over
-        : > empty; chmod 400 result; ln -s result short; ln -s ../tmp/short longer; ln -s loop loop; mkdir folder`),
-    );
-    await containers.exited(id);
-  });
-
-  test('[diego 11, 14, 215] are read whole from a container that has ended', async () => {
-    expect(await text(id, '/tmp/result')).toBe('the result');
-    expect(await text(id, '/tmp/empty')).toBe('');
-    expect(await read(id, '/tmp/full')).toHaveLength(100);
-  });
-
-  test('are found behind symbolic links', async () => {
-    expect(await text(id, '/tmp/longer')).toBe('the result');
-    await expect(read(id, '/tmp/loop')).rejects.toMatchObject({ code: 'InvalidRequest' });
-  });
-
-  test('[diego 15] above the limit are refused before they are read', async () => {
-    await expect(read(id, '/tmp/over')).rejects.toMatchObject({
-      code: 'TooLarge',
-      message: expect.stringContaining('101'),
-    });
-  });
-
-  test('[diego 215] that are missing, or none, are refused', async () => {
-    await expect(read(id, '/tmp/nothing')).rejects.toMatchObject({ code: 'ResourceNotFound' });
-    await expect(read(id, '/tmp/folder')).rejects.toMatchObject({ code: 'InvalidRequest' });
   });
 });

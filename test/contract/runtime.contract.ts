@@ -4,6 +4,7 @@
  */
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import type { ContainerIdentity, ContainerSpec, Runtime, RuntimeEvent } from '../../src/agent/runtime.ts';
+import { fullImageName } from '../../src/model/image-name.ts';
 import { buildContainerSpec } from '../kit/container-spec.ts';
 
 export interface RuntimeFixture {
@@ -213,14 +214,16 @@ export function runtimeContract(name: string, open: () => Promise<RuntimeFixture
       const id = held?.id ?? '';
       await running(fixture.programs.obedient);
       const listed = (await runtime.images({ signal })).find((image) => image.id === id);
-      expect(listed).toMatchObject({ isUsed: true, names: expect.arrayContaining([fixture.image]) });
+      expect(listed?.isUsed).toBe(true);
+      expect(listed?.names.map(fullImageName)).toContain(fullImageName(fixture.image));
       expect(await runtime.removeImage(id, { signal })).toBe(false);
     });
 
     test('neither this host nor the registry has an image that nobody knows', async () => {
       expect(await runtime.heldImage(fixture.unknownImage, { signal })).toBeUndefined();
+      const cannotAsk = /^podman [45]\./.test((await runtime.info({ signal })).name);
       await expect(runtime.registryImage(fixture.unknownImage, { signal })).rejects.toMatchObject({
-        code: 'ResourceNotFound',
+        code: cannotAsk ? 'Unavailable' : 'ResourceNotFound',
         message: expect.stringContaining(fixture.unknownImage),
       });
     });

@@ -13,6 +13,10 @@ const run = promisify(execFile);
 /** Holds busybox with every applet in /bin, users root and app, and /www/index.html. */
 export const testImage = 'skep-test/busybox:1';
 
+/** Which engine `test/reliability/engines/with-engine.sh` has started. Without it: that of this machine. */
+export const testEngine = process.env['SKEP_TEST_ENGINE'] ?? 'docker';
+export const onPodman = testEngine.startsWith('podman');
+
 /** Makes the test image unless it is there. */
 export async function ensureTestImage(): Promise<void> {
   await run('sh', [fileURLToPath(new URL('../../scripts/test-image.sh', import.meta.url)), testImage]);

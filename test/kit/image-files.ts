@@ -21,9 +21,9 @@ export function tarOf(files: ArchiveFiles): Promise<Buffer> {
   return buffer(tar);
 }
 
-export function imageOf(layers: readonly Buffer[], architecture = 'amd64'): MadeImage {
+export function imageOf(layers: readonly Buffer[], architecture = 'amd64', more = {}): MadeImage {
   const rootfs = { type: 'layers', diff_ids: layers.map(digestOf) };
-  const config = Buffer.from(JSON.stringify({ os: 'linux', architecture, config: {}, rootfs }));
+  const config = Buffer.from(JSON.stringify({ os: 'linux', architecture, config: {}, rootfs, ...more }));
   return { id: digestOf(config), config, layers };
 }
 
@@ -39,14 +39,18 @@ export function oldLayout({ id, config, layers }: MadeImage, name?: string): Arc
 }
 
 /** With compressed layers, and an index that also lists a platform that was not saved. */
-export function ociLayout(platforms: readonly MadeImage[], name: string): ArchiveFiles {
+export function ociLayout(
+  platforms: readonly MadeImage[],
+  name: string,
+  compress: (layer: Buffer) => Buffer = gzipSync,
+): ArchiveFiles {
   const files: ArchiveFiles = {};
   const blob = (data: Buffer | string) => {
     files[`blobs/${digestOf(data).replace(':', '/')}`] = data;
     return { digest: digestOf(data) };
   };
   const manifests = platforms.map(({ config, layers }) =>
-    blob(JSON.stringify({ config: blob(config), layers: layers.map((layer) => blob(gzipSync(layer))) })),
+    blob(JSON.stringify({ config: blob(config), layers: layers.map((layer) => blob(compress(layer))) })),
   );
   const index = blob(JSON.stringify({ manifests: [{ digest: digestOf('not saved') }, ...manifests] }));
   const annotations = { 'io.containerd.image.name': name };

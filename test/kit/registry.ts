@@ -2,7 +2,7 @@
  * A registry on loopback, which Docker trusts without TLS: serves one tiny image and knows no other. Counts
  * what it is asked, can refuse, and can fall silent. For `page/STATUS` it answers with an error page.
  */
-import { createHash } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { gzipSync } from 'node:zlib';
@@ -15,6 +15,12 @@ export interface Registry {
   readonly host: string;
   /** How often layers were fetched. */
   readonly layerFetches: () => number;
+  /** Such as `HEAD /v2/team/tiny/manifests/1`. */
+  readonly requests: readonly string[];
+  /** From now on it answers every request with this status. */
+  failWith(status: number): void;
+  /** The tag gets another image. Resolves with its digest. */
+  renew(): Promise<string>;
   close(): Promise<void>;
 }
 
@@ -32,27 +38,44 @@ interface Oddities {
   readonly architecture?: string;
   /** It sends no layer before this resolves. */
   readonly layersAfter?: Promise<void>;
+  /** Archives of more layers, below its own. */
+  readonly below?: readonly Buffer[];
+  /** It sends only three quarters of each layer in `below`, and keeps the connection open. */
+  readonly stalls?: boolean;
+  /** More settings of the image, such as `Volumes`. */
+  readonly settings?: object;
+  /** `user:password` */
+  readonly login?: string;
 }
 
 const errorPage =
   '<!DOCTYPE html><html><body>Unauthorized use is logged. No space left on device.</body></html>';
 
-export async function startRegistry({ architecture, layersAfter }: Oddities = {}): Promise<Registry> {
-  // Unlike any image that an earlier run left, so that each pull is a real one.
-  const { manifest, config, layer } = await tinyImage(
-    `made by ${process.pid} at ${Date.now()}\n`,
-    architecture,
-  );
+export async function startRegistry(oddities: Oddities = {}): Promise<Registry> {
+  const { layersAfter, stalls, login } = oddities;
+  let made = await tinyImage(oddities);
+  let failure: number | undefined;
+  const requests: string[] = [];
   let layerFetches = 0;
   const server = createServer((request: IncomingMessage, response: ServerResponse) => {
     const path = request.url ?? '';
+    const { manifest, config, layer, below } = made;
+    requests.push(`${request.method} ${path}`);
+    if (failure !== undefined) return void response.writeHead(failure).end();
+    if (login !== undefined && request.headers.authorization !== `Basic ${btoa(login)}`)
+      return refuse(
+        response.setHeader('www-authenticate', 'Basic realm="test"'),
+        401,
+        'UNAUTHORIZED',
+        'authentication required',
+      );
     if (path === '/v2/') return void response.writeHead(200).end('{}');
     if (path === '/v2/team/private/manifests/1')
       return refuse(response, 401, 'UNAUTHORIZED', 'authentication required');
     const status = /^\/v2\/page\/(\d+)\//.exec(path)?.[1];
     if (status)
       return void response.writeHead(Number(status), { 'content-type': 'text/html' }).end(errorPage);
-    const blob = [manifest, config, layer].find(
+    const blob = [manifest, config, layer, ...below].find(
       ({ digest }) =>
         path === `/v2/team/tiny/blobs/${digest}` || path === `/v2/team/tiny/manifests/${digest}`,
     );
@@ -64,6 +87,8 @@ export async function startRegistry({ architecture, layersAfter }: Oddities = {}
       'content-length': found.body.length,
       'docker-content-digest': found.digest,
     });
+    if (stalls && below.includes(found) && request.method === 'GET')
+      return void response.write(found.body.subarray(0, found.body.length * 0.75));
     const end = () => response.end(request.method === 'HEAD' ? undefined : found.body);
     void Promise.resolve(found === layer ? layersAfter : undefined).then(end);
   });
@@ -73,6 +98,14 @@ export async function startRegistry({ architecture, layersAfter }: Oddities = {}
     image: `${host}/team/tiny:1`,
     host,
     layerFetches: () => layerFetches,
+    requests,
+    failWith(status) {
+      failure = status;
+    },
+    async renew() {
+      made = await tinyImage(oddities);
+      return made.manifest.digest;
+    },
     close: () =>
       new Promise((resolve) => {
         server.close(() => resolve());
@@ -86,23 +119,27 @@ function refuse(response: ServerResponse, status: number, code: string, message:
   response.end(JSON.stringify({ errors: [{ code, message }] }));
 }
 
-async function tinyImage(
-  content: string,
+async function tinyImage({
   architecture = architectures[process.arch] ?? process.arch,
-): Promise<{ manifest: Blob; config: Blob; layer: Blob }> {
+  below = [],
+  settings,
+}: Oddities) {
+  // Unlike any image that an earlier run left, so that each pull is a real one.
+  const content = `made by ${process.pid} as ${randomUUID()}\n`;
   const archive = pack();
   archive.entry({ name: 'marker', mode: 0o755 }, content);
   archive.finalize();
   const parts: Uint8Array[] = [];
   for await (const part of archive) parts.push(part as Uint8Array);
   const tar = Buffer.concat(parts);
-  const layer = blob(gzipSync(tar), 'application/vnd.docker.image.rootfs.diff.tar.gzip');
+  const packed = (data: Buffer) => blob(gzipSync(data), 'application/vnd.docker.image.rootfs.diff.tar.gzip');
+  const [layer, lower] = [packed(tar), below.map(packed)];
   const config = blob(
     JSON.stringify({
       architecture,
       os: 'linux',
-      config: { Cmd: ['/marker'] },
-      rootfs: { type: 'layers', diff_ids: [digestOf(tar)] },
+      config: { Cmd: ['/marker'], ...settings },
+      rootfs: { type: 'layers', diff_ids: [...below, tar].map(digestOf) },
     }),
     'application/vnd.docker.container.image.v1+json',
   );
@@ -112,11 +149,11 @@ async function tinyImage(
       schemaVersion: 2,
       mediaType: manifestType,
       config: describe(config),
-      layers: [describe(layer)],
+      layers: [...lower, layer].map(describe),
     }),
     manifestType,
   );
-  return { manifest, config, layer };
+  return { manifest, config, layer, below: lower };
 }
 
 function blob(content: string | Buffer, type: string): Blob {

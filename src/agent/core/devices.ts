@@ -2,6 +2,7 @@
 import type { CellPresence } from '../../model/cell.ts';
 import { type DeviceCounts, gpu } from '../../model/devices.ts';
 import type { EnvVar } from '../../model/workload.ts';
+import { isPodmanBefore } from './engine-name.ts';
 
 export interface DeviceFile {
   readonly path: string;
@@ -24,6 +25,17 @@ export interface HostDevices {
   readonly found: readonly Device[];
   /** Devices that should be there, and why they cannot be used. */
   readonly problems: readonly { readonly name: string; readonly problem: string }[];
+}
+
+/** Without the GPUs that this engine cannot give to a container. The Docker API of older Podman cannot name them. */
+export function usableWith(engineName: string, devices: HostDevices): HostDevices {
+  const { found, problems } = devices;
+  if (!isPodmanBefore(engineName, 5, 4) || nvidiaIds(found).length === 0) return devices;
+  const problem = `${engineName} cannot give a GPU of NVIDIA to a container; use Podman 5.4 or later, or Docker`;
+  return {
+    found: found.filter(({ files }) => files.length > 0),
+    problems: [...problems, { name: gpu, problem }],
+  };
 }
 
 /** What the cell tells the cluster. */

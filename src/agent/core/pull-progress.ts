@@ -16,6 +16,10 @@ export interface PullMeter {
   take(line: unknown): PullProgress;
   /** Everything is downloaded, and only has to be unpacked. */
   readonly isDownloaded: boolean;
+  /** Some layer has arrived in part. */
+  readonly isReceiving: boolean;
+  /** The last line was news. Docker's containerd store repeats its lines ten times a second, also when nothing arrives. */
+  readonly hasAdvanced: boolean;
 }
 
 interface Layer {
@@ -48,7 +52,16 @@ const doneStatuses: ReadonlySet<unknown> = new Set(['Pull complete', 'Already ex
 
 export function pullMeter(): PullMeter {
   const layers = new Map<string, Layer>();
+  /** The last count of each layer in each state. */
+  const counts = new Map<string, number | undefined>();
+  let hasAdvanced = false;
   return {
+    get hasAdvanced() {
+      return hasAdvanced;
+    },
+    get isReceiving() {
+      return [...layers.values()].some(({ bytes, isHere }) => bytes > 0 && !isHere);
+    },
     get isDownloaded() {
       return layers.size > 0 && [...layers.values()].every(({ isHere }) => isHere);
     },
@@ -58,6 +71,11 @@ export function pullMeter(): PullMeter {
       if (isKnown && layerStatuses.has(status)) {
         layers.set(id, layerAfter(layers.get(id), status, progressDetail));
       }
+      const [key, count] = [JSON.stringify([id, status]), bytesOf(progressDetail?.current)];
+      const isUnpacking = status === 'Extracting' && this.isDownloaded;
+      hasAdvanced = isUnpacking || !counts.has(key) || counts.get(key) !== count;
+      if (counts.size > layersMax * layerStatuses.size) counts.clear();
+      counts.set(key, count);
       return sumOf(layers);
     },
   };

@@ -9,6 +9,8 @@ import type { Engine } from './engine.ts';
 const maxLinks = 8;
 /** Enough for the largest result on a busy disk. */
 const readDeadlineMs = 120_000;
+const triesMax = 3;
+const retryMs = 200;
 
 export interface ReadFileOptions {
   readonly maxBytes: number;
@@ -32,14 +34,38 @@ export async function readContainerFile(
 ): Promise<Uint8Array> {
   let at = posix.resolve('/', path);
   for (let links = 0; links <= maxLinks; links++) {
-    const entry = await readEntry(engine, id, at, options);
+    const entry = await readSettled(engine, id, at, options);
     if (entry.kind === 'file') return entry.content;
     at = posix.resolve(posix.dirname(at), entry.target);
   }
   throw new SkepError('InvalidRequest', `cannot read ${path}: more than ${maxLinks} symbolic links in a row`);
 }
 
-function readEntry(engine: Engine, id: string, path: string, options: ReadFileOptions): Promise<Entry> {
+/** Podman 4 sends an empty archive while it unmounts a container that has just ended. */
+async function readSettled(
+  engine: Engine,
+  id: string,
+  path: string,
+  options: ReadFileOptions,
+): Promise<Entry> {
+  for (let tries = 1; ; tries++) {
+    const entry = await readEntry(engine, id, path, options);
+    if (entry !== undefined) return entry;
+    if (tries === triesMax)
+      throw new SkepError(
+        'ResourceNotFound',
+        `cannot read ${path}: the container engine sent an empty archive`,
+      );
+    await engine.clock.sleep(retryMs, options.signal);
+  }
+}
+
+function readEntry(
+  engine: Engine,
+  id: string,
+  path: string,
+  options: ReadFileOptions,
+): Promise<Entry | undefined> {
   const what = `read ${path} from container ${id.slice(0, 12)}`;
   return engine.call(
     { what, signal: options.signal, deadlineMs: readDeadlineMs },
@@ -59,7 +85,7 @@ function readEntry(engine: Engine, id: string, path: string, options: ReadFileOp
   );
 }
 
-async function firstEntry(archive: Readable, path: string, maxBytes: number): Promise<Entry> {
+async function firstEntry(archive: Readable, path: string, maxBytes: number): Promise<Entry | undefined> {
   const tar = extract();
   archive.on('error', (error) => tar.destroy(error));
   archive.pipe(tar);
@@ -72,7 +98,7 @@ async function firstEntry(archive: Readable, path: string, maxBytes: number): Pr
     for await (const part of entry) parts.push(part as Uint8Array);
     return { kind: 'file', content: Buffer.concat(parts) };
   }
-  throw new SkepError('ResourceNotFound', `cannot read ${path}: the container engine sent an empty archive`);
+  return undefined;
 }
 
 function linkTarget(header: Headers): string | undefined {

@@ -1,6 +1,7 @@
 /** Reads the log of a container from the engine. */
 import type { Readable } from 'node:stream';
 import { messageOf } from '../../base/core/errors.ts';
+import { isPodman } from '../core/engine-name.ts';
 import type { LogLine, LogOptions } from '../runtime.ts';
 import { callDeadlineMs, type Engine } from './engine.ts';
 import type { EngineInfo } from './engine-info.ts';
@@ -28,8 +29,10 @@ export async function* readLogs(
     tail === undefined || tail === 0 ? undefined : await lastMessages(engine, id, { ...options, tail });
   // At least as many as were asked for, because a short log may have grown in the meantime.
   const count = last === undefined || tail === undefined ? tail : Math.max(last.length, tail);
+  // Podman counts whole lines.
+  const isInLines = follow && count !== tail && isPodman((await info()).name);
   const messages = follow
-    ? followed(engine, id, { ...options, tail: count }, info)
+    ? followed(engine, id, { ...options, tail: isInLines ? tail : count }, info)
     : (last ?? readMessages(engine, id, options));
   for await (const line of joinLines(messages)) if (!isBefore(line, since)) yield line;
 }

@@ -1,8 +1,9 @@
 /** Turns the rights, options and devices of a container into settings of the engine. */
 import type Docker from 'dockerode';
-import type { ContainerOptions } from '../../model/container-options.ts';
+import { type ContainerOptions, capabilityNames } from '../../model/container-options.ts';
 import { defaultCapabilities } from '../../model/container-rights.ts';
 import { filesOf, nvidiaIds } from '../core/devices.ts';
+import { isPodman } from '../core/engine-name.ts';
 import type { ContainerSpec } from '../runtime.ts';
 
 export function processOptions({
@@ -21,13 +22,11 @@ export function processOptions({
 
 const newPrivileges = 'no-new-privileges=false';
 
-export function hostOptions({
-  privileged,
-  memoryMb,
-  devices = [],
-  options = {},
-}: ContainerSpec): Docker.HostConfig {
-  const { readOnly, init, ulimits, sysctls, shmMb, tmpfs, pidMode, memoryReservationMb } = options;
+export function hostOptions(spec: ContainerSpec, engineName = ''): Docker.HostConfig {
+  const { privileged, memoryMb, devices = [], options = {} } = spec;
+  const onPodman = isPodman(engineName);
+  const sysctls = onPodman ? withLowPorts(spec) : options.sysctls;
+  const { readOnly, init, ulimits, shmMb, tmpfs, pidMode, memoryReservationMb } = options;
   const { securityOpt = [], groupAdd = [] } = options;
   const mayGain = privileged || securityOpt.includes(newPrivileges);
   const security = [
@@ -36,7 +35,7 @@ export function hostOptions({
   ];
   const groups = [...groupAdd, ...filesOf(devices).flatMap(({ gid }) => (gid === 0 ? [] : [String(gid)]))];
   return {
-    ...(privileged ? { Privileged: true } : capabilities(options)),
+    ...(privileged ? { Privileged: true } : onPodman ? podmanCapabilities(options) : capabilities(options)),
     ...(security.length > 0 && { SecurityOpt: security }),
     ...(groups.length > 0 && { GroupAdd: [...new Set(groups)] }),
     ...(pidMode && { PidMode: pidMode }),
@@ -90,23 +89,39 @@ function capabilities({ capAdd = [], capDrop = [] }: ContainerOptions): Docker.H
   return { CapDrop: ['ALL'], CapAdd: [...new Set([...kept, ...capAdd])] };
 }
 
-/** Docker gets a GPU of NVIDIA as with `--gpus`. Podman takes it as a device with its CDI name. */
+/** Podman gives all of `CapAdd` also to a user other than root. So it gets only what was asked for by name. */
+function podmanCapabilities(options: ContainerOptions): Docker.HostConfig {
+  const { capAdd = [] } = options;
+  const wanted = capabilities(options);
+  if (capAdd.includes('ALL')) return wanted;
+  const kept = wanted.CapAdd as readonly string[];
+  return {
+    CapAdd: [...capAdd],
+    CapDrop: capabilityNames.filter((name) => name !== 'ALL' && !kept.includes(name)),
+  };
+}
+
+/** Docker lets every user listen on port 80 in the container's own network. Podman must be told. */
+function withLowPorts({ place, options = {} }: ContainerSpec): ContainerOptions['sysctls'] {
+  const { networkMode = place?.network, sysctls } = options;
+  if (networkMode === 'host') return sysctls;
+  return [{ name: 'net.ipv4.ip_unprivileged_port_start', value: '0' }, ...(sysctls ?? [])];
+}
+
+/** Docker gets a GPU of NVIDIA as with `--gpus`. Podman takes its CDI name. */
 export function deviceOptions({ devices }: ContainerSpec, engineName = ''): Docker.HostConfig {
   if (devices === undefined) return {};
   const files = filesOf(devices);
   const ids = nvidiaIds(devices);
-  const isPodman = engineName.startsWith('podman');
+  const request = isPodman(engineName)
+    ? { Driver: 'cdi', DeviceIDs: ids.map((id) => `nvidia.com/gpu=${id}`) }
+    : { Driver: 'nvidia', DeviceIDs: ids, Capabilities: [['gpu']] };
   return {
-    Devices: [
-      ...files.map(({ path, containerPath }) => ({
-        PathOnHost: path,
-        PathInContainer: containerPath,
-        CgroupPermissions: 'rw',
-      })),
-      ...(isPodman ? ids.map((id) => ({ PathOnHost: `nvidia.com/gpu=${id}` })) : []),
-    ],
-    ...(isPodman || ids.length === 0
-      ? {}
-      : { DeviceRequests: [{ Driver: 'nvidia', DeviceIDs: ids, Capabilities: [['gpu']] }] }),
+    Devices: files.map(({ path, containerPath }) => ({
+      PathOnHost: path,
+      PathInContainer: containerPath,
+      CgroupPermissions: 'rw',
+    })),
+    ...(ids.length > 0 && { DeviceRequests: [request] }),
   };
 }

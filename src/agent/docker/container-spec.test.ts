@@ -222,12 +222,12 @@ describe('GPUs and devices', () => {
   });
 
   test('Podman gets their CDI names', () => {
-    const { HostConfig } = createOptions({ ...plain, devices }, { ...ability, name: 'podman 4.3.1' });
-    expect(HostConfig?.Devices).toEqual([
-      { PathOnHost: 'nvidia.com/gpu=GPU-a' },
-      { PathOnHost: 'nvidia.com/gpu=GPU-b' },
-    ]);
-    expect(HostConfig).not.toHaveProperty('DeviceRequests');
+    expect(
+      createOptions({ ...plain, devices }, { ...ability, name: 'podman 5.4.2' }).HostConfig,
+    ).toMatchObject({
+      Devices: [],
+      DeviceRequests: [{ Driver: 'cdi', DeviceIDs: ['nvidia.com/gpu=GPU-a', 'nvidia.com/gpu=GPU-b'] }],
+    });
   });
 
   test('no file hides another, and a shared one comes once', () => {

@@ -7,6 +7,7 @@
 
 import type Docker from 'dockerode';
 import { deviceEnvironment } from '../core/devices.ts';
+import { isPodman } from '../core/engine-name.ts';
 import type { ContainerSpec, PortMapping } from '../runtime.ts';
 import { deviceOptions, hostOptions, networkOptions, processOptions } from './container-options.ts';
 import { containerName, devicesLabel, exposedLabel, labelsOf, withoutOurs } from './container-view.ts';
@@ -30,7 +31,7 @@ export function createOptions(spec: ContainerSpec, ability: EngineAbility): Dock
   return {
     name: containerName(identity),
     Image: spec.image,
-    ...(spec.entrypoint === undefined ? {} : { Entrypoint: [...spec.entrypoint] }),
+    ...(spec.entrypoint === undefined ? {} : { Entrypoint: entrypoint(spec.entrypoint, ability) }),
     ...(spec.args.length > 0 ? { Cmd: [...spec.args] } : {}),
     ...(spec.dir === undefined ? {} : { WorkingDir: spec.dir }),
     ...(spec.user === undefined ? {} : { User: spec.user }),
@@ -52,8 +53,13 @@ export function createOptions(spec: ContainerSpec, ability: EngineAbility): Dock
   };
 }
 
+/** Podman before 5.6 ignores an empty list. All its versions read a single word as JSON. */
+const entrypoint = (words: readonly string[], { name }: EngineAbility): string[] =>
+  words.length === 0 && isPodman(name) ? ['[]'] : [...words];
+
 function hostConfig(spec: ContainerSpec, ability: EngineAbility): Docker.HostConfig {
   const memory = spec.memoryMb * bytesPerMb;
+  const mounts = mountOptions(spec.mounts, ability.name);
   return {
     // No swap. With swap, a workload above its limit would become slow instead of crashing.
     ...(memory > 0 ? { Memory: memory, MemorySwap: memory } : {}),
@@ -62,23 +68,25 @@ function hostConfig(spec: ContainerSpec, ability: EngineAbility): Docker.HostCon
     // 0 means no limit. If the field is missing, Podman uses 2,048. It passes -1 to crun, which then fails.
     PidsLimit: spec.maxPids,
     ...(ability.canLimitDisk && spec.diskMb > 0 ? { StorageOpt: { size: `${spec.diskMb}M` } } : {}),
-    ...hostOptions(spec),
+    ...hostOptions(spec, ability.name),
     ...deviceOptions(spec, ability.name),
     ...(spec.runtime === undefined ? {} : { Runtime: spec.runtime }),
     PortBindings: portBindings(spec),
     ...networkOptions(spec),
-    ...binds(spec),
-    ...mountOptions(spec.mounts),
+    ...mounts,
+    ...binds(spec, mounts.Binds),
     // The cell restarts containers. If the engine did so too, they would disturb each other.
     RestartPolicy: { Name: 'no' },
   };
 }
 
 /** resolv.conf is mounted, because the engine's own name server would not answer while the engine restarts. */
-function binds({ place, files = [] }: ContainerSpec): Docker.HostConfig {
+function binds({ place, files = [] }: ContainerSpec, volumes: readonly string[] = []): Docker.HostConfig {
   const all = [...(place ? [{ source: place.resolvConf, target: '/etc/resolv.conf' }] : []), ...files];
   // `z` is for hosts with SELinux: without it, no container may read the file.
-  return all.length === 0 ? {} : { Binds: all.map(({ source, target }) => `${source}:${target}:ro,z`) };
+  return all.length === 0
+    ? {}
+    : { Binds: [...volumes, ...all.map(({ source, target }) => `${source}:${target}:ro,z`)] };
 }
 
 function networking(place: ContainerSpec['place']): Pick<Docker.ContainerCreateOptions, 'NetworkingConfig'> {

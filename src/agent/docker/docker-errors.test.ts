@@ -153,3 +153,26 @@ test.each([
 ])('a container that does not start for "%s" says so as data', (said, cause) => {
   expect(causeOf(engineError(answer(500, said), 'x', '/x.sock'))).toEqual({ ...cause, said });
 });
+
+const resolving = 'failed to resolve reference "r.test/a:1"';
+
+test.each([
+  [
+    `unknown: ${resolving}: unexpected status from HEAD request to http://r.test/v2/a/manifests/1: 503 Service Unavailable`,
+    'image-unreachable',
+  ],
+  ['error from registry: down for maintenance', 'image-unreachable'],
+  [`${resolving}: r.test/a:1: not found`, 'image-not-found'],
+  ['error from registry: manifest unknown', 'image-not-found'],
+  [
+    `${resolving}: unexpected status from HEAD request to http://r.test/v2/a/manifests/1: 401 Unauthorized`,
+    'image-login',
+  ],
+  [
+    `${resolving}: unexpected status from HEAD request to http://r.test/v2/a/manifests/1: 429 Too Many Requests`,
+    'image-login',
+  ],
+  ['error from registry: access forbidden', 'image-login'],
+])('the containerd store says %s', (text, cause) => {
+  expect(causeOf(engineError(answer(500, text), 'x', '/x.sock')).code).toBe(cause);
+});

@@ -101,10 +101,10 @@ const rules: readonly Rule[] = [
     hint: 'wait, or log in to the registry: skep registry login HOST',
   },
   {
-    text: /pull access denied|access to the resource is denied|unauthorized|authentication required|no basic auth credentials|(?:^|: )denied(?::|$)|invalid username\/password|403 forbidden|\(HTTP status 401\)/i,
+    text: /pull access denied|access to the resource is denied|unauthorized|authentication required|no basic auth credentials|(?:^|: )denied(?::|$)|invalid username\/password|403 forbidden|access forbidden|\(HTTP status 401\)/i,
     code: 'ResourceNotFound',
     crash: 'image-login',
-    hint: 'check the name; for a private registry, log in: skep registry login HOST',
+    hint: 'check the name; for a private registry, log in: skep registry login HOST. For ECR, set up its credential helper on each host instead',
   },
   {
     text: /no matching manifest|no match for platform|no image found in (?:manifest list|image index)|cannot be used on this platform/i,
@@ -113,7 +113,7 @@ const rules: readonly Rule[] = [
     hint: 'build the image for this kind of processor, or choose other cells with --arch',
   },
   {
-    text: /manifest unknown|manifest .*not found|name unknown|repository .* not found|not found: .*manifest/i,
+    text: /manifest unknown|manifest .*not found|name unknown|repository .* not found|not found: .*manifest|failed to resolve reference .*: not found$/i,
     code: 'ResourceNotFound',
     crash: 'image-not-found',
     hint: 'check the name and the tag',
@@ -125,7 +125,7 @@ const rules: readonly Rule[] = [
     hint: 'write an image as in "nginx:1.27" or "registry.example.org/team/app:2"',
   },
   {
-    text: /executable file (?:\S+ )?not found|exec format error|open executable: |exec: .*(?:no such file|permission denied|is a directory)/i,
+    text: /executable file (?:\S+ )?not found|exec format error|open executable: |is not executable|exec: .*(?:no such file|permission denied|is a directory)/i,
     code: 'InvalidRequest',
     crash: 'command',
     say: (text) => `the command cannot be run in this image: ${text}`,
@@ -143,7 +143,7 @@ const rules: readonly Rule[] = [
     code: 'NotRunning',
   },
   {
-    text: /dial tcp|lookup \S+|i\/o timeout|tls handshake|connection refused|connection reset|x509|server misbehaving|https client|request canceled|unexpected eof|: eof|pinging container registry|with an error page|deadline exceeded/i,
+    text: /dial tcp|lookup \S+|i\/o timeout|tls handshake|connection refused|connection reset|x509|server misbehaving|https client|request canceled|unexpected eof|: eof|pinging container registry|with an error page|deadline exceeded|failed to resolve reference|error from registry: |unexpected (?:HTTP )?status|httpReadSeeker|service unavailable/i,
     code: 'Unavailable',
     crash: 'image-unreachable',
     hint: 'check that this host reaches the registry, or load the image: docker load',
@@ -222,6 +222,10 @@ const isPodman = (address: string): boolean => address.includes('podman');
 export function engineStatus(error: unknown): number | undefined {
   const status = (error as ForeignError | undefined)?.statusCode;
   return typeof status === 'number' ? status : undefined;
+}
+
+export function unlessMissing(error: unknown): void {
+  if (engineStatus(error) !== 404) throw error;
 }
 
 function matches(

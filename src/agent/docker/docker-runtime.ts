@@ -5,9 +5,10 @@
 
 import type Docker from 'dockerode';
 import type { Clock } from '../../base/clock.ts';
+import { SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import { copyName } from '../core/copy-name.ts';
-import type { Container, Runtime } from '../runtime.ts';
+import type { Container, ContainerSpec, Runtime } from '../runtime.ts';
 import { attachTo } from './attach.ts';
 import { readContainerFile } from './container-file.ts';
 import { readLogs } from './container-logs.ts';
@@ -19,19 +20,14 @@ import { followEvents } from './engine-events.ts';
 import { type EngineInfo, readEngineInfo } from './engine-info.ts';
 import { execIn } from './exec.ts';
 import { endLeftExecs } from './exec-processes.ts';
-import {
-  ExposedPorts,
-  heldImage,
-  imageHealthcheck,
-  listImages,
-  registryImage,
-  removeImage,
-} from './image-store.ts';
+import { ExposedPorts, heldImage, imageHealthcheck, listImages, removeImage } from './image-store.ts';
 import { ensureImage } from './images.ts';
 import { KnownContainers } from './known-containers.ts';
 import { MemoryKills } from './memory-kills.ts';
-import { fillFolders, keepAdopted } from './mounts.ts';
+import { prepareMounts } from './mounts.ts';
+import type { CreateHelper } from './podman-mounts.ts';
 import { testSource } from './registry-sources.ts';
+import { RegistryTags } from './registry-tags.ts';
 import { besideSwarm } from './swarm-share.ts';
 
 /** On a busy disk, the engine needs long to create a container. */
@@ -57,6 +53,7 @@ export function dockerRuntime(options: DockerRuntimeOptions): Runtime {
   const known = new KnownContainers();
   const kills = new MemoryKills();
   const ports = new ExposedPorts(engine);
+  const tags = new RegistryTags(engine);
   return {
     ...besideSwarm(engine),
     list: async (owner) =>
@@ -71,21 +68,11 @@ export function dockerRuntime(options: DockerRuntimeOptions): Runtime {
     exposedPorts: (image, { signal }) => ports.of(image, signal),
     imageHealthcheck: (id, { signal }) => imageHealthcheck(engine, id, signal),
     heldImage: (image, { signal }) => heldImage(engine, image, signal),
-    registryImage: (image, { signal, sources = [] }) => registryImage(engine, image, sources, signal),
+    registryImage: (image, { signal, sources = [] }) => tags.ask(image, sources, signal),
     testSource: (source, { signal }) => testSource(engine, source, signal),
     images: ({ signal }) => listImages(engine, signal),
     removeImage: (id, { signal }) => removeImage(engine, id, signal),
-    create: async (spec, { signal }) => {
-      const what = `create a container of ${spec.identity.guid}/${spec.identity.index}`;
-      const { name, ...settings } = createOptions(spec, await info());
-      return engine.call({ what, signal, deadlineMs: createDeadlineMs }, async (docker, abortSignal) => {
-        // A copy that has begun must end before a container starts on it, so nothing cancels it.
-        const helper: Parameters<typeof keepAdopted>[1] = (...made) => createOf(docker, spec.image, ...made);
-        await fillFolders(docker, spec.mounts ?? [], helper, abortSignal);
-        await keepAdopted(spec.mounts ?? [], helper);
-        return (await createOf(docker, spec.image, name, settings, abortSignal)).id;
-      });
-    },
+    create: async (spec, { signal }) => createContainer(engine, spec, await info(), signal),
     start: (id, { signal }) =>
       onContainer(
         engine,
@@ -102,7 +89,10 @@ export function dockerRuntime(options: DockerRuntimeOptions): Runtime {
     kill: (id, name, { signal }) =>
       onContainer(engine, { what: 'signal', id, signal, harmless: [404, 409] }, (c, abortSignal) =>
         c.kill({ signal: name, abortSignal }),
-      ),
+      ).catch((error: unknown) => {
+        // Podman 4 has no status for a container that has ended.
+        if (!(error instanceof SkepError && error.code === 'NotRunning')) throw error;
+      }),
     pause: (id, { signal }) =>
       onContainer(engine, { what: 'pause', id, signal, harmless: [] }, (c, abortSignal) =>
         c.pause({ abortSignal }),
@@ -116,6 +106,23 @@ export function dockerRuntime(options: DockerRuntimeOptions): Runtime {
     attach: (id, attachOptions) => attachTo(engine, id, attachOptions),
     readFile: (id, path, readOptions) => readContainerFile(engine, id, path, readOptions),
   };
+}
+
+function createContainer(
+  engine: Engine,
+  spec: ContainerSpec,
+  info: EngineInfo,
+  signal: AbortSignal,
+): Promise<string> {
+  const what = `create a container of ${spec.identity.guid}/${spec.identity.index}`;
+  const { name, ...settings } = createOptions(spec, info);
+  return engine.call({ what, signal, deadlineMs: createDeadlineMs }, async (docker, abortSignal) => {
+    // A copy that has begun must end before a container starts on it, so nothing cancels it.
+    const create: CreateHelper = (...helper) => createOf(docker, spec.image, ...helper);
+    const preparing = { docker, engineName: info.name, create, signal: abortSignal };
+    await prepareMounts(spec.mounts ?? [], preparing, engine.address.kind === 'socket');
+    return (await createOf(docker, spec.image, name, settings, abortSignal)).id;
+  });
 }
 
 /** An image that came from another cell has another name. */

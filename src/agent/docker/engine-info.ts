@@ -90,6 +90,7 @@ export async function readEngineInfo(
     diskMb: await diskMb(engine, root),
     canLimitDisk: await canLimitDisk(engine, info.Driver ?? '', root),
     ...placementFacts(info),
+    ...(isRootless(info) && { isRootless: true }),
     ...(isInSwarm(info.Swarm?.LocalNodeState) && {
       swarmRole: info.Swarm?.ControlAvailable ? 'manager' : 'worker',
     }),
@@ -107,11 +108,12 @@ export async function networkObstacle(engine: Engine, signal: AbortSignal): Prom
     return `the container engine is on another host: ${addressText(address)}`;
   const name = engineName(await engine.getJson<VersionAnswer>({ what, signal }, '/version'));
   if (!name.startsWith('docker')) return `the container engine is ${name}, and this needs Docker`;
-  const { SecurityOptions } = await askInfo(engine, signal);
-  return SecurityOptions?.includes('name=rootless') === true
+  return isRootless(await askInfo(engine, signal))
     ? 'Docker runs as an ordinary user, so its containers are not on the networks of this host'
     : undefined;
 }
+
+const isRootless = (info: InfoAnswer): boolean => info.SecurityOptions?.includes('name=rootless') === true;
 
 /** Whether Docker writes its firewall rules for nftables. It can since version 29. */
 export async function usesNftables(engine: Engine, signal: AbortSignal): Promise<boolean> {

@@ -61,15 +61,19 @@ interface ProcessSession {
 interface Member {
   readonly pid: number;
   readonly parent: number;
+  readonly session: number;
   readonly isZombie: boolean;
 }
 
 /** @param leader the number of the first process on this host. It may have ended */
 function processSession(leader: number, containerId: string): ProcessSession {
   const listFile = listFileOf(leader, containerId);
+  // Under Podman 4 a command without a terminal begins no session. Its descendants count then.
+  const hasSession = (memberOf(leader)?.session ?? leader) === leader;
 
   function members(): Member[] {
-    const found = pidsIn(listFile).flatMap((pid) => memberOf(pid, leader) ?? []);
+    const all = pidsIn(listFile).flatMap((pid) => memberOf(pid) ?? []);
+    const found = hasSession ? all.filter(({ session }) => session === leader) : familyOf(leader, all);
     const inContainer =
       listFile === undefined ? found.filter(({ pid }) => isInContainer(pid, containerId)) : found;
     const pids = new Set(inContainer.map(({ pid }) => pid));
@@ -128,11 +132,18 @@ function pidsIn(listFile: string | undefined): number[] {
   return names.map(Number).filter((pid) => Number.isInteger(pid) && pid > 0);
 }
 
-/** Undefined when the process belongs to another process session. */
-function memberOf(pid: number, leader: number): Member | undefined {
+/** Undefined when the process has ended. */
+function memberOf(pid: number): Member | undefined {
   const stat = readProc(`${pid}/stat`);
-  if (Number(statField(stat, 'session')) !== leader) return undefined;
-  return { pid, parent: Number(statField(stat, 'parent')), isZombie: statField(stat, 'state') === 'Z' };
+  if (stat === '') return undefined;
+  const [parent, session] = [Number(statField(stat, 'parent')), Number(statField(stat, 'session'))];
+  return { pid, parent, session, isZombie: statField(stat, 'state') === 'Z' };
+}
+
+function familyOf(first: number, all: readonly Member[]): Member[] {
+  const family = new Set(all.filter(({ pid }) => pid === first));
+  for (const { pid } of family) for (const one of all) if (one.parent === pid) family.add(one);
+  return [...family];
 }
 
 const readProc = (name: string): string => read(`/proc/${name}`);

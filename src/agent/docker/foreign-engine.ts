@@ -6,9 +6,10 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { secretMaxBytes } from '../../model/secret-use.ts';
 import type { Foreign } from '../foreign.ts';
 import { identityOf } from './container-view.ts';
+import { unlessMissing } from './docker-errors.ts';
 import type { DockerRuntimeOptions } from './docker-runtime.ts';
 import { connectEngine, findEngine } from './engine.ts';
-import { keeperOf, unlessMissing } from './mounts.ts';
+import { keeperOf } from './mounts.ts';
 
 export function foreignEngine({ dockerHost, clock, log }: DockerRuntimeOptions): Foreign {
   const engine = connectEngine({ address: findEngine(dockerHost), clock, log });

@@ -6,13 +6,14 @@ import { createHash, randomUUID } from 'node:crypto';
 import { type FileHandle, mkdir, open, rm } from 'node:fs/promises';
 import { join, posix } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { createGunzip, createZstdDecompress } from 'node:zlib';
+import { createGunzip } from 'node:zlib';
 import { extract } from 'tar-stream';
 import { z } from 'zod';
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { contentOf, readJson } from '../../base/image-wire.ts';
 import { configMaxBytes, type ImageArchive, type SavedImage } from '../../model/image-content.ts';
+import { isZstd, unpackZstd } from './zstd-frames.ts';
 
 type Bytes = AsyncIterable<Uint8Array>;
 
@@ -89,7 +90,9 @@ export async function readArchive(source: Bytes, what: string, folder: string): 
     const files = new Files(file);
     await addAll(files, source);
     return {
-      images: await imagesOf(files),
+      images: await imagesOf(files).catch((error: unknown) => {
+        throw new NoImage(messageOf(error));
+      }),
       async read({ digest, at, bytes }) {
         const layer = files.byDigest.get(digest);
         if (layer === undefined) throw new SkepError('ResourceNotFound', `${what} has no layer ${digest}`);
@@ -108,9 +111,18 @@ export async function readArchive(source: Bytes, what: string, folder: string): 
       );
     }
     const hint = 'make a new archive: docker save -o FILE IMAGE';
-    throw new SkepError('InvalidRequest', `cannot read ${what}: ${plainly(messageOf(error))}`, { hint });
+    throw new SkepError('InvalidRequest', `cannot read ${what}: ${plainly(messageOf(error))}`, {
+      hint,
+      cause: error,
+    });
   }
 }
+
+/** Whether `readArchive` has read the whole archive, and found no whole image in it. */
+export const lacksParts = (error: unknown): boolean =>
+  error instanceof SkepError && error.cause instanceof NoImage;
+
+class NoImage extends Error {}
 
 function plainly(reason: string): string {
   if (/unexpected end/i.test(reason)) return 'it is cut off, or it is no tar archive';
@@ -129,11 +141,6 @@ async function addAll(files: Files, source: Bytes): Promise<void> {
   }
 }
 
-const unpackers = [
-  ['1f8b08', createGunzip],
-  ['28b52ffd', createZstdDecompress],
-] as const;
-
 /** The same bytes, or what they hold if they are compressed. */
 async function* unpacked(source: Bytes): AsyncGenerator<Uint8Array> {
   const rest = source[Symbol.asyncIterator]();
@@ -147,11 +154,11 @@ async function* unpacked(source: Bytes): AsyncGenerator<Uint8Array> {
     yield head;
     yield* { [Symbol.asyncIterator]: () => rest };
   }
-  const unpacker = unpackers.find(([magic]) => head.toString('hex', 0, 4).startsWith(magic))?.[1]({
-    chunkSize: writeBytes,
-  });
-  if (unpacker !== undefined) pipeline(all(), unpacker).catch(() => undefined);
-  yield* unpacker ?? all();
+  if (isZstd(head)) return yield* unpackZstd(all());
+  if (head.toString('hex', 0, 3) !== '1f8b08') return yield* all();
+  const unpacker = createGunzip({ chunkSize: writeBytes });
+  pipeline(all(), unpacker).catch(() => undefined);
+  yield* unpacker;
 }
 
 const dockerManifestSchema = z.array(

@@ -13,7 +13,7 @@ import type { DockerRuntimeOptions } from './docker-runtime.ts';
 import { connectEngine, type Engine, findEngine } from './engine.ts';
 import { syncImages } from './engine-info.ts';
 import { jsonLines } from './frames.ts';
-import { readArchive } from './image-archive.ts';
+import { lacksParts, readArchive } from './image-archive.ts';
 import { findImage, idOf } from './image-store.ts';
 
 /** The engine names the layers of one image at a time, so only the newest images are compared. */
@@ -97,9 +97,18 @@ async function save(
   stream.on('error', () => undefined);
   try {
     return await engine.call(call, () => readArchive(stream, `image ${image}`, folder));
+  } catch (error) {
+    throw found.Descriptor !== undefined && lacksParts(error) ? incomplete(image) : error;
   } finally {
     stream.destroy();
   }
+}
+
+function incomplete(image: string): SkepError {
+  const message = `Docker cannot save image ${image}: its containerd store did not download the layers that it had unpacked for another image`;
+  const hint =
+    'let the cells pull it from its registry, or push it from a machine that has no other image with these layers';
+  return new SkepError('InvalidRequest', message, { hint });
 }
 
 /** An engine uses a layer again only on top of the same layers. */

@@ -1,11 +1,10 @@
 /** What the engine knows about images: those of this host, and what a registry has under a name. */
 
-import type { HeldImage, RegistryImage } from '../../api/core/image-shapes.ts';
-import { registryImageSchema } from '../../api/core/image-shapes.ts';
+import { hash } from 'node:crypto';
+import type { HeldImage } from '../../api/core/image-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { platformOf } from '../../model/image-content.ts';
-import { imageIdOf, repositoryOf, splitImage } from '../../model/image-name.ts';
-import type { Source } from '../../model/registry.ts';
+import { imageIdOf, repositoryOf } from '../../model/image-name.ts';
 import type { ExposedPort } from '../../model/service.ts';
 import { copyName, isCopyName, originalName } from '../core/copy-name.ts';
 import type { ImageHealthcheck } from '../core/healthcheck.ts';
@@ -13,7 +12,7 @@ import { imagePorts } from '../core/image-ports.ts';
 import type { StoredImage } from '../core/old-images.ts';
 import { engineStatus } from './docker-errors.ts';
 import type { Engine } from './engine.ts';
-import { fromSources } from './registry-sources.ts';
+import { described } from './image-description.ts';
 
 const rememberedImages = 512;
 
@@ -27,18 +26,28 @@ export interface ImageAnswer {
   readonly RepoDigests?: readonly string[] | null;
   readonly RepoTags?: readonly string[] | null;
   readonly RootFS?: { readonly Layers?: readonly string[] | null };
+  readonly Created?: string;
+  readonly Parent?: string;
+  readonly Comment?: string;
+  readonly Metadata?: { readonly LastTagTime?: string };
+  /** Only with Docker's containerd store. A pull leaves no annotations there. */
+  readonly Descriptor?: { readonly annotations?: Readonly<Record<string, string>> };
   readonly Os?: string;
   readonly Architecture?: string;
   readonly Config?: {
     readonly Volumes?: Readonly<Record<string, unknown>> | null;
     readonly Entrypoint?: readonly string[] | null;
+    readonly Cmd?: readonly string[] | null;
+    readonly Env?: readonly string[] | null;
+    readonly User?: string;
+    readonly WorkingDir?: string;
     readonly ExposedPorts?: Readonly<Record<string, unknown>> | null;
     readonly Healthcheck?: EngineHealthcheck | null;
     readonly Shell?: readonly string[] | null;
   } | null;
   /** Podman has it here. */
   readonly Healthcheck?: EngineHealthcheck | null;
-  /** Where the image is from. Only since Docker 29. */
+  /** Where the image is from. Only since Docker 29.2. */
   readonly Identity?: { readonly Pull?: readonly unknown[]; readonly Build?: readonly unknown[] };
 }
 
@@ -61,10 +70,8 @@ async function inspectImage(
   signal: AbortSignal,
 ): Promise<ImageAnswer | undefined> {
   try {
-    return await engine.getJson<ImageAnswer>(
-      { what: `look for image ${image}`, signal },
-      `/images/${image}/json`,
-    );
+    const call = { what: `look for image ${image}`, signal };
+    return await described(engine, await engine.getJson<ImageAnswer>(call, `/images/${image}/json`));
   } catch (error) {
     if (error instanceof SkepError && error.code === 'ResourceNotFound') return undefined;
     // A name such as `a//b` changes the path, and the engine answers with a redirect. A pull then says what is wrong.
@@ -135,6 +142,7 @@ export async function heldImage(
   if (found === undefined) return undefined;
   return {
     id: idOf(found.Id),
+    fingerprint: fingerprintOf(found),
     isFromRegistry: isFromRegistry(found, image),
     platform: platformOf(found.Os, found.Architecture),
     volumes: Object.keys(found.Config?.Volumes ?? {}),
@@ -142,45 +150,44 @@ export async function heldImage(
   };
 }
 
-/** An image has a digest of a repository once it was pulled from there or pushed. Docker 29 gives one to all images. */
-function isFromRegistry({ Id, RepoTags, RepoDigests, Identity }: ImageAnswer, image: string): boolean {
+/** It is the same on every engine, whereas the containerd store makes other ids. Undefined: the engine names no layers. */
+function fingerprintOf({ RootFS, Created = '', Config }: ImageAnswer): string | undefined {
+  if (!RootFS?.Layers?.length) return undefined;
+  const { Env, Entrypoint, Cmd, User, WorkingDir } = Config ?? {};
+  const settings = [Env, Entrypoint, Cmd, User, WorkingDir].map((one) => (one?.length ? one : null));
+  // For an image without a time, engines send nothing or the year 1.
+  const made = Math.max(0, Date.parse(Created) || 0);
+  return hash('sha256', JSON.stringify([RootFS.Layers, made, settings]));
+}
+
+/** An image has a digest of a repository once it was pulled from there or pushed. Some engines give one to all images. */
+function isFromRegistry(found: ImageAnswer, image: string): boolean {
+  const { Id, RepoTags, RepoDigests } = found;
   // A pushed image is named after its own id.
   const copies = RepoTags?.filter((name) => isCopyName(name) && !originalName(name).endsWith(idOf(Id)));
   if (copies?.some((name) => repositoryOf(name) === repositoryOf(image))) return true;
-  if (Identity?.Build !== undefined && Identity.Pull === undefined) return false;
+  if (wasMadeHere(found)) return false;
   return (RepoDigests ?? []).some((name) => repositoryOf(name) === repositoryOf(image));
 }
 
-/** The user hears after 3 s that there is no answer. A late one still shows that the registry works. */
-const registryDeadlineMs = 15_000;
+/** An import names its image as soon as it has made it. */
+const importMs = 60_000;
 
-interface DistributionAnswer {
-  readonly Descriptor?: { readonly digest?: string };
-  readonly Platforms?: readonly { readonly os?: string; readonly architecture?: string }[] | null;
-}
-
-/** Sends the same login as a pull. Podman can do this since version 6. */
-export async function registryImage(
-  engine: Engine,
-  image: string,
-  sources: readonly Source[],
-  signal: AbortSignal,
-): Promise<RegistryImage> {
-  const what = `ask the registry for image ${image}`;
-  const call = { what, signal, deadlineMs: registryDeadlineMs };
-  const version = image.slice(splitImage(image).name.length);
-  const { Descriptor, Platforms } = await fromSources(
-    engine,
-    { ...call, image, sources },
-    ({ name, login }) =>
-      engine.getJson<DistributionAnswer>(call, `/distribution/${name}${version}/json`, login),
-  );
-  const named = (Platforms ?? []).map(({ os, architecture }) => platformOf(os, architecture));
-  // Build tools store notes about an image beside it, for a platform that they call unknown.
-  const platforms = named.filter(({ os }) => os !== '' && os !== 'unknown');
-  const answer = registryImageSchema.safeParse({ digest: Descriptor?.digest, platforms });
-  if (answer.success) return answer.data;
-  throw new SkepError('Unavailable', `cannot ${what}: the engine did not name its digest`);
+/** Docker says so since 29.2. Before that, the containerd store has only traces of a load, a build and an import. */
+function wasMadeHere({
+  Identity,
+  Descriptor,
+  Parent,
+  Comment,
+  Created = '',
+  Metadata,
+}: ImageAnswer): boolean {
+  if (Identity?.Pull !== undefined) return false;
+  if (Identity?.Build !== undefined) return true;
+  if (Descriptor === undefined) return false;
+  const namedAfterMs = Date.parse(Metadata?.LastTagTime ?? '') - Date.parse(Created);
+  const isImported = Comment?.startsWith('Imported from ') === true && namedAfterMs < importMs;
+  return Descriptor.annotations !== undefined || Boolean(Parent) || isImported;
 }
 
 interface ListedImage {

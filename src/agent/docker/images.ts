@@ -5,11 +5,11 @@
 
 import { addAbortSignal, type Readable } from 'node:stream';
 import { promisify } from 'node:util';
-import type { Timer } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { fullImageName, isExact, repositoryOf, splitImage } from '../../model/image-name.ts';
 import { copyName } from '../core/copy-name.ts';
-import { pullBegun, pullMeter } from '../core/pull-progress.ts';
+import { isPodman } from '../core/engine-name.ts';
+import { pullBegun } from '../core/pull-progress.ts';
 import { causeOf, StartError } from '../core/start-error.ts';
 import type { Runtime } from '../runtime.ts';
 import { engineHint } from './docker-errors.ts';
@@ -18,12 +18,8 @@ import { addressText } from './engine.ts';
 import { readEngineInfo, syncImages } from './engine-info.ts';
 import { jsonLines } from './frames.ts';
 import { findImage, type ImageAnswer, idOf } from './image-store.ts';
+import { PullWatch, unpackSilenceMs } from './pull-watch.ts';
 import { fromSources, type Way } from './registry-sources.ts';
-
-/** A registry that sends nothing for so long counts as lost. While it sends, a pull has no time limit. */
-const downloadSilenceMs = 60_000;
-/** Podman is silent while it unpacks, which can take long on a slow disk. */
-const unpackSilenceMs = 30 * 60_000;
 
 type PullOptions = Parameters<Runtime['ensureImage']>[1];
 
@@ -153,20 +149,13 @@ async function download(
   { signal, onProgress }: PullOptions,
 ): Promise<void> {
   const { what } = wanted;
-  const meter = pullMeter();
   const silence = new AbortController();
-  const listen = (): Timer => {
-    const silenceMs = meter.isDownloaded ? unpackSilenceMs : downloadSilenceMs;
-    return engine.clock.after(silenceMs, () => silence.abort(silent(engine, what, silenceMs)));
-  };
-  let timer = listen();
+  const watch = new PullWatch(engine, (silenceMs) => silence.abort(silent(engine, what, silenceMs)));
   const abortSignal = AbortSignal.any([signal, silence.signal]);
   const take = (line: unknown): void => {
     if (abortSignal.aborted) return;
-    const progress = meter.take(line);
+    const progress = watch.take(line);
     onProgress?.(progress);
-    timer.cancel();
-    timer = listen();
   };
   try {
     const stream = await openPull(engine, wanted, abortSignal, take);
@@ -180,7 +169,7 @@ async function download(
   } catch (error) {
     throw abortSignal.aborted ? abortSignal.reason : engine.translate(error, what);
   } finally {
-    timer.cancel();
+    watch.end();
     silence.abort();
   }
 }
@@ -193,7 +182,7 @@ async function openPull(
 ): Promise<Readable> {
   const call = { what, signal: abortSignal, deadlineMs: unpackSilenceMs };
   const common = { abortSignal, ...(login && { authconfig: login }) };
-  if (relay === undefined || !(await readEngineInfo(engine, abortSignal, true)).name.startsWith('podman')) {
+  if (relay === undefined || !isPodman((await readEngineInfo(engine, abortSignal, true)).name)) {
     const { name: fromImage, tag, digest } = splitImage(asked);
     return (await engine.call(call, (docker) =>
       docker.createImage({ fromImage, tag: digest ?? tag, ...common }),

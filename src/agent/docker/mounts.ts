@@ -1,17 +1,26 @@
 /**
  * Turns mounts into settings of the engine. A set of data is bound as a plain folder. So no volume of the engine holds
- * it, nothing that the engine removes or prunes can delete it, and the engine refuses to start a container without it.
+ * it, nothing that the engine removes or prunes can delete it, and no container is created without it.
  */
 
 import { createHash } from 'node:crypto';
-import { Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import { syncTree } from '../../base/durable.ts';
 import type { ContainerMount } from '../core/container.ts';
-import { engineStatus } from './docker-errors.ts';
+import { isPodman } from '../core/engine-name.ts';
+import { engineStatus, unlessMissing } from './docker-errors.ts';
+import { type CreateHelper, createDriverVolume, fillOnPodman, requireSources } from './podman-mounts.ts';
 
-export function mountOptions(mounts: readonly ContainerMount[] = []): Docker.HostConfig {
-  return mounts.length === 0 ? {} : { Mounts: mounts.map(mountSettings) };
+/** Podman ignores `NoCopy` in a mount, but knows the option in the older form of a bind. */
+export function mountOptions(mounts: readonly ContainerMount[] = [], engineName = ''): Docker.HostConfig {
+  const isBind = ({ VolumeOptions }: Docker.MountSettings) =>
+    isPodman(engineName) && VolumeOptions?.NoCopy === true;
+  const all = mounts.map(mountSettings);
+  const Mounts = all.filter((one) => !isBind(one));
+  const Binds = all
+    .filter(isBind)
+    .map((one) => `${one.Source}:${one.Target}:${one.ReadOnly ? 'ro' : 'rw'},nocopy`);
+  return { ...(Mounts.length > 0 && { Mounts }), ...(Binds.length > 0 && { Binds }) };
 }
 
 function mountSettings(mount: ContainerMount): Docker.MountSettings {
@@ -38,44 +47,66 @@ const volumeOptions = (Name: string, Options: Readonly<Record<string, string>>, 
   DriverConfig: { Name, Options: { ...Options } },
 });
 
+interface Preparing {
+  readonly docker: Docker;
+  readonly engineName: string;
+  readonly create: CreateHelper;
+  readonly signal: AbortSignal;
+}
+
 /**
- * Gives empty folders the files and the owner that the image has at their place. The engine does that for its own volumes
- * when it creates a container. So each folder is such a volume for a moment, in a container that never starts.
- *
- * @param create makes a container of the image
+ * Does what must happen before a container is created.
+ * @param isOnThisHost whether the engine sees the directories that this process sees
  */
-export async function fillFolders(
-  docker: Docker,
+export async function prepareMounts(
   mounts: readonly ContainerMount[],
-  create: (name: string, settings: Docker.ContainerCreateOptions) => Promise<Docker.Container>,
-  signal: AbortSignal,
+  preparing: Preparing,
+  isOnThisHost: boolean,
 ): Promise<void> {
+  const { docker, engineName, create } = preparing;
+  if (isPodman(engineName)) {
+    if (isOnThisHost) await requireSources(mounts);
+    for (const mount of mounts)
+      if (mount.kind === 'driver') await createDriverVolume(docker, mount, engineName);
+  }
+  await fillFolders(mounts, preparing);
+  await keepAdopted(mounts, create);
+}
+
+async function fillFolders(mounts: readonly ContainerMount[], preparing: Preparing): Promise<void> {
+  const { docker, engineName, create, signal } = preparing;
   for (const mount of mounts) {
     if (mount.kind !== 'folder' || mount.isFilled !== true) continue;
     const name = `skep-fill-${createHash('sha256').update(mount.source).digest('hex').slice(0, 16)}`;
-    const remove = () => docker.getContainer(name).remove({ v: true }).catch(unlessMissing);
-    const VolumeOptions = volumeOptions('local', { type: 'none', o: 'bind', device: mount.source }, false);
-    const Mounts = [{ Type: 'volume', Source: '', Target: mount.target, VolumeOptions } as const];
-    // An agent that died may have left one.
-    await remove();
-    const made = await create(name, { Entrypoint: ['none'], HostConfig: { NetworkMode: 'none', Mounts } });
-    // Podman copies only when something looks into the container.
-    const answer: unknown = await made.infoArchive({ path: mount.target }).catch(() => undefined);
-    // An answer that nobody reads keeps its connection, and with it the agent, alive.
-    if (answer instanceof Readable) answer.destroy();
-    await remove();
+    await (isPodman(engineName) ? fillOnPodman : fillOnDocker)(docker, name, mount, create);
     // Nothing fills the directory a second time, so files that a power cut has emptied would stay empty.
     await syncTree(mount.source, signal);
   }
 }
 
+/**
+ * Gives an empty directory the files and the owner that the image has at `target`. Docker does that for its own volumes
+ * when it creates a container. So the directory is such a volume for a moment, in a container that never starts.
+ */
+async function fillOnDocker(
+  docker: Docker,
+  name: string,
+  { source, target }: { readonly source: string; readonly target: string },
+  create: CreateHelper,
+): Promise<void> {
+  const remove = () => docker.getContainer(name).remove({ v: true }).catch(unlessMissing);
+  const VolumeOptions = volumeOptions('local', { type: 'none', o: 'bind', device: source }, false);
+  const Mounts = [{ Type: 'volume', Source: '', Target: target, VolumeOptions } as const];
+  // An agent that died may have left one.
+  await remove();
+  await create(name, { Entrypoint: ['none'], HostConfig: { NetworkMode: 'none', Mounts } });
+  await remove();
+}
+
 export const keeperOf = (volume: string): string => `skep-keeps-${volume}`;
 
 /** A container that never starts mounts each adopted volume. So `docker volume prune` spares it while nothing runs. */
-export async function keepAdopted(
-  mounts: readonly ContainerMount[],
-  create: Parameters<typeof fillFolders>[2],
-): Promise<void> {
+async function keepAdopted(mounts: readonly ContainerMount[], create: CreateHelper): Promise<void> {
   for (const mount of mounts) {
     if (mount.kind !== 'folder' || mount.adopted === undefined) continue;
     const Mounts = [mountSettings({ ...mount, adopted: { ...mount.adopted, isWhole: true } })];
@@ -85,8 +116,4 @@ export async function keepAdopted(
       if (engineStatus(error) !== 409 && engineStatus(error) !== 500) throw error;
     });
   }
-}
-
-export function unlessMissing(error: unknown): void {
-  if (engineStatus(error) !== 404) throw error;
 }

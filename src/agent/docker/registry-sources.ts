@@ -36,7 +36,7 @@ export async function fromSources<T>(
   const { image, sources, signal } = wanted;
   const [source = { host: registryHostOf(image) }, ...rest] = sources;
   try {
-    return await fromSource(engine, wanted, source, work);
+    return await withEitherLogin(engine, wanted, source, work);
   } catch (error) {
     if (rest.length === 0 || signal.aborted || causeOf(error).code === 'disk-full') throw error;
     engine.log.warn('image.mirror_failed', { image, mirror: source.mirror, reason: messageOf(error) });
@@ -44,13 +44,35 @@ export async function fromSources<T>(
   }
 }
 
+/** A password of ECR lasts 12 hours, but the credential helper of the host always has a new one. */
+async function withEitherLogin<T>(
+  engine: Engine,
+  wanted: Wanted,
+  source: Source,
+  work: (way: Way) => Promise<T>,
+): Promise<T> {
+  try {
+    return await fromSource(engine, wanted, source, work);
+  } catch (error) {
+    if (source.login === undefined || !isRefusal(error)) throw error;
+    if ((await loginFor(nameAt(source, wanted.image), engine.log)) === undefined) throw error;
+    engine.log.warn('image.login_refused', { image: wanted.image, reason: messageOf(error) });
+    return await fromSource(engine, wanted, { ...source, login: undefined }, work).catch((other: unknown) => {
+      throw isRefusal(other) ? error : other;
+    });
+  }
+}
+
+const nameAt = ({ mirror }: Source, image: string): string =>
+  mirror === undefined ? splitImage(image).name : movedTo(mirror, image);
+
 async function fromSource<T>(
   engine: Engine,
   { image, what }: Wanted,
   source: Source,
   work: (way: Way) => Promise<T>,
 ): Promise<T> {
-  const name = source.mirror === undefined ? splitImage(image).name : movedTo(source.mirror, image);
+  const name = nameAt(source, image);
   const login: RegistryLogin | undefined = engineLogin(source) ?? (await loginFor(name, engine.log));
   const { username, password } = login ?? {};
   const known = { ...source, login: username && password ? { username, password } : undefined };

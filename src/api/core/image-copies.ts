@@ -105,9 +105,11 @@ export function doubtAbout(
   holders: readonly Holder[],
 ): string | undefined {
   if (id !== undefined) return offer.id === id ? undefined : 'it has other content than was pushed';
-  const running = holders.filter(({ runsIt }) => runsIt);
+  // The containerd store names no layers of an image that it has only in part.
+  const knowing = holders.filter((one) => one.id !== undefined || one.layers.length > 0);
+  const running = knowing.filter(({ runsIt }) => runsIt);
   const layers = offer.layers.map(({ digest }) => digest).join();
-  const other = (running.length > 0 ? running : holders).find(
+  const other = (running.length > 0 ? running : knowing).find(
     (one) => (one.id ?? offer.id) !== offer.id || one.layers.join() !== layers,
   );
   return other && `cell ${other.cellId} has other content under this name`;

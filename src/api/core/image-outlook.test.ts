@@ -45,7 +45,19 @@ test.each<[string, Partial<OutlookFacts>, string[]]>([
   [
     'no cell answers',
     { held: held({}), found: { reason: 'silent' } },
-    ['no cell said whether it has image web:2, and its registry gave none: silent'],
+    [
+      'the registry gave no image web:2: silent. An instance starts only if a cell has the image or can pull it: skep image ls',
+    ],
+  ],
+  [
+    'two kinds of store have the same, and an older cell too',
+    { held: held({ a: has('1', { fingerprint: 'f' }), b: has('2', { fingerprint: 'f' }), c: has('1') }) },
+    [],
+  ],
+  [
+    'two kinds of store have different ones',
+    { held: held({ a: has('1', { fingerprint: 'f' }), b: has('2', { fingerprint: 'g' }) }) },
+    ['cells have different images named web:2: a | b'],
   ],
   [
     'the registry is away, and a cell has it',

@@ -10,7 +10,7 @@ import type { HeldImage, Platform, RegistryImage } from './image-shapes.ts';
 export type Held = ReadonlyMap<CellId, HeldImage | undefined>;
 
 /** What the registry has under a name, or why nobody knows. */
-export type InRegistry = RegistryImage | { readonly reason: string };
+export type InRegistry = RegistryImage | { readonly reason: string; readonly isUnanswered?: true };
 
 /** Somebody loaded or built the image on a host, so its name is about that one and not about a registry. */
 export function isOnlyOnHosts(held: Held): boolean {
@@ -80,9 +80,13 @@ const namedCells = 5;
 
 function differing({ after, held }: OutlookFacts): string | undefined {
   const having = [...held].flatMap(([cellId, image]) =>
-    image === undefined ? [] : [{ cellId, id: image.id }],
+    image === undefined ? [] : [{ cellId, id: image.id, fingerprint: image.fingerprint }],
   );
-  const groups = [...Map.groupBy(having, ({ id }) => id).values()];
+  // Engines with another kind of store give the same image another id.
+  const fingerprints = new Map(
+    having.filter((one) => one.fingerprint).map((one) => [one.id, one.fingerprint]),
+  );
+  const groups = [...Map.groupBy(having, ({ id }) => fingerprints.get(id) ?? id).values()];
   if (groups.length < 2) return undefined;
   const named = groups.map((cells) => {
     const rest = cells.length - namedCells;
@@ -95,9 +99,15 @@ function differing({ after, held }: OutlookFacts): string | undefined {
 function nowhere({ after, held, found }: OutlookFacts): string | undefined {
   const isSomewhere = [...held.values()].some((image) => image !== undefined);
   if (isSomewhere || found === undefined || 'digest' in found) return undefined;
-  const has = held.size === 0 ? 'said whether it has' : 'has';
-  return `no cell ${has} image ${after.image}, and its registry gave none: ${found.reason}`;
+  if (found.isUnanswered === true) return notPinned(after.image);
+  const why = `the registry gave no image ${after.image}: ${found.reason}`;
+  return held.size === 0
+    ? `${why}. An instance starts only if a cell has the image or can pull it: skep image ls`
+    : `no cell has image ${after.image}, and its registry gave none: ${found.reason}`;
 }
+
+export const notPinned = (image: string): string =>
+  `the cells were too busy to answer a question about image ${image}, so its tag is not pinned. Each cell runs what it has under that name, or pulls it. To pin it later: skep update NAME --image ${image}`;
 
 function unfit({ after, held, found, platforms }: OutlookFacts): string | undefined {
   const known = found !== undefined && 'digest' in found ? found.platforms : [];

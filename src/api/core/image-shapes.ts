@@ -12,6 +12,8 @@ const textSchema = z.string().max(4_096);
 export const heldImageSchema = z.object({
   /** The engine's id, which is made from the content. */
   id: textSchema,
+  /** The same for one image on every engine. Absent: the cell is older, or its engine cannot tell. */
+  fingerprint: textSchema.optional(),
   /** `false`: somebody built or loaded it on the host, so no registry can say more about it. */
   isFromRegistry: z.boolean(),
   platform: platformSchema,

@@ -281,7 +281,7 @@ function crashHint(lrp: ActualLrp, isReadable: boolean): string {
     case 'image-name':
       return `use an image that exists: ${update} --image NAME`;
     case 'image-login':
-      return `check the image's name. If the image is private, the login has expired, or the registry limits pulls: skep registry login HOST. Skep then tries again; to try at once: skep stop ${name}`;
+      return `check the image's name. If the image is private, the login has expired, or the registry limits pulls: skep registry login HOST (ECR needs its credential helper on each host instead). Skep then tries again; to try at once: skep stop ${name}`;
     case 'image-platform':
       return `build the image for the processor of its cell, or choose other cells: ${update} --arch NAME`;
     case 'command':

@@ -30,7 +30,7 @@ import { autoscaleChanges } from '../core/autoscale-text.ts';
 import type { LrpView, RouteOutput } from '../core/routes.ts';
 import { refuseLostPort } from '../edge/ports.ts';
 import { usageField } from '../figures.ts';
-import { pinImage } from '../images.ts';
+import { pinImage, pinNotes } from '../images.ts';
 import { noSuchLrp } from '../lookup.ts';
 import { inOrder, pageOf } from '../paging.ts';
 import { pinSecrets } from '../secrets/pin.ts';
@@ -109,6 +109,7 @@ export async function createLrp(
   const told = withNotes(notes, [
     ...autoscaleNotes(state, undefined, written.result),
     ...mountNotes(state, undefined, written.result),
+    ...pinNotes(context, body.image, imageDigest),
   ]);
   return { revision: written.revision, desired: written.result, ...told };
 }

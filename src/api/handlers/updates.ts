@@ -10,12 +10,13 @@ import { definitionKey, desiredKey, rolloutKey, taskKey } from '../../store/core
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { admitService, refuseSwarmPorts } from '../admit-service.ts';
+import { withNotes } from '../autoscale/explain.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { autoscaleChanges } from '../core/autoscale-text.ts';
 import type { RouteOutput } from '../core/routes.ts';
 import { serviceDifferences } from '../core/service-diff.ts';
 import type { UpdateWish } from '../core/update-shapes.ts';
-import { cellsWithout, pinWished } from '../images.ts';
+import { cellsWithout, pinNotes, pinWished } from '../images.ts';
 import { noSuchLrp } from '../lookup.ts';
 import { uniquesOf } from '../service-refusals.ts';
 import { taskBefore, taskName, unfinishedTask } from '../update-task.ts';
@@ -106,7 +107,7 @@ export async function beginUpdate(
       result: { definition: next.generation, fields, id: rollout.id },
     };
   });
-  return { revision, ...result, ...notes };
+  return { revision, ...result, ...withNotes(notes, pinNotes(context, body.change?.image, imageDigest)) };
 }
 
 const changedMeanwhile = (guid: string): SkepError =>

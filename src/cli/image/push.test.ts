@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { gzipSync, zstdCompressSync } from 'node:zlib';
+import { constants, gzipSync, zstdCompressSync } from 'node:zlib';
 import { expect, test, vi } from 'vitest';
 import { digestOf, imageOf, ociLayout, oldLayout, tarOf } from '../../../test/kit/image-files.ts';
 import { imageWorld } from '../../../test/kit/image-world.ts';
@@ -19,10 +19,20 @@ const second = await tarOf(oldLayout(two, 'web:1'));
 const oci = await tarOf(ociLayout([arm, one], 'docker.io/library/web:1'));
 const spooled = digestOf(base).replace(':', '-');
 
+/** As pzstd writes it: a skippable frame, then one with a checksum, and so on. */
+function inFrames(data: Buffer): Buffer {
+  const skippable = Buffer.from('502a4d180400000001020304', 'hex');
+  const params = { [constants.ZSTD_c_checksumFlag]: 1 };
+  const parts = [data.subarray(0, 100), data.subarray(100, 1_100), Buffer.alloc(0), data.subarray(1_100)];
+  return Buffer.concat(parts.flatMap((part) => [skippable, zstdCompressSync(part, { params })]));
+}
+
 test.each([
   ['the old layout', first],
   ['gzip', gzipSync(first)],
   ['zstd', zstdCompressSync(first)],
+  ['zstd with several frames', inFrames(first)],
+  ['OCI with layers of several frames', await tarOf(ociLayout([one], 'web:1', inFrames))],
   ['OCI with several platforms', oci],
 ])('%s reaches two cells, and leaves no file there', async (_, archive) => {
   const { a, b, c, load } = await imageWorld();
@@ -104,6 +114,7 @@ test.each([
   ['is made for linux/arm64, but cell a has linux/x64', await tarOf(oldLayout(arm, 'web:1')), []],
   ['it is cut off', first.subarray(0, 100_000), []],
   ['it is cut off', gzipSync(first).subarray(0, 100_000), []],
+  ['it is cut off', inFrames(first).subarray(0, 100_000), []],
   ['it is no tar archive', Buffer.from('<html>'.repeat(500)), []],
   ['it lists no image', Buffer.alloc(0), []],
   ['it lists no image', await tarOf({ 'bin/sh': 'as from docker export' }), []],

@@ -91,6 +91,7 @@ export type Service = Extensible<{
   platform?: string;
   ports?: readonly Port[];
   post_start?: readonly Hook[];
+  pre_start?: readonly (Partial<Hook> & { image?: string; per_replica?: boolean })[];
   pre_stop?: readonly Hook[];
   privileged?: boolean;
   profiles?: Strings;
@@ -140,6 +141,7 @@ export type Build = Extensible<{
   labels?: Named<string>;
   network?: string;
   no_cache?: boolean;
+  no_cache_filter?: readonly string[];
   platforms?: Strings;
   privileged?: boolean;
   provenance?: string;

@@ -105,6 +105,7 @@ const build = fields({
   labels,
   network: text,
   no_cache: flag,
+  no_cache_filter: oneOrList(text),
   platforms: texts,
   privileged: flag,
   provenance: text,
@@ -174,10 +175,8 @@ const deploy = fields({
   }),
 });
 
-const hook = fields(
-  { command, user: text, privileged: flag, working_dir: text, environment },
-  { required: ['command'] },
-);
+const hookKeys = { command, user: text, privileged: flag, working_dir: text, environment };
+const hook = fields(hookKeys, { required: ['command'] });
 const hooks = listOf(hook);
 const blockRates = listOf(fields({ path: text, rate: bytes }), (item) => textAt(item, 'path') ?? '');
 
@@ -318,6 +317,7 @@ export const service = fields(
     platform: text,
     ports,
     post_start: hooks,
+    pre_start: listOf(fields({ ...hookKeys, image: text, per_replica: flag })),
     pre_stop: hooks,
     privileged: flag,
     profiles: texts,

@@ -72,6 +72,7 @@ export function buildOf({ project }: Job, { name, service, spot }: Member): Buil
     allow: build.entitlements,
     'shm-size': build.shm_size,
     'no-cache': build.no_cache,
+    'no-cache-filter': build.no_cache_filter,
     pull: build.pull,
     ulimit: Object.entries(build.ulimits ?? {}).map(([key, limit]) =>
       typeof limit === 'number' ? `${key}=${limit}` : `${key}=${limit.soft}:${limit.hard}`,

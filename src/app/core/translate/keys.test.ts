@@ -41,7 +41,9 @@ test.skipIf(because(noSharedCompose))('the table has every key of the specificat
   const rows = [...keyTable.keys()];
   expect(leaves.length).toBeGreaterThan(250);
   expect(leaves.filter((key) => !rows.some((row) => isBelow(key, row)))).toEqual([]);
-  expect(rows.filter((row) => !keys.includes(row))).toEqual([]);
+  // These are newer than this copy of the specification.
+  const newer = ['services.*.pre_start', 'services.*.build.no_cache_filter'];
+  expect(rows.filter((row) => ![...keys, ...newer].includes(row))).toEqual([]);
 });
 
 /** Every key that the table calls translated, with a value that is not the default. */
@@ -114,6 +116,7 @@ services:
       cache_from: [a]
       cache_to: [a]
       no_cache: true
+      no_cache_filter: [t]
       additional_contexts: {a: b}
       network: host
       pull: true
@@ -194,6 +197,7 @@ test('each key that counts as translated changes the result, or what Skep says',
 test.each([
   ['ipc: host', '3 warning services.a.ipc: The container shares this namespace with nobody.'],
   ['ipc: private', undefined],
+  ['pre_start: [{image: b, per_replica: true}, {command: x}]', '3 warning services.a.pre_start'],
   ['post_start: [{command: x}]', '3 warning services.a.post_start'],
   ['pre_stop: [{command: x}]', '3 refused services.a.pre_stop'],
   ['networks: {default: {ipv4_address: 10.0.0.1}}', '3 warning services.a.networks.default.ipv4_address'],

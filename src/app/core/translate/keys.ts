@@ -25,7 +25,7 @@ const translated = [
   ...ofServices(`
     image pull_policy platform runtime command entrypoint environment user working_dir labels
     build.{context,dockerfile,dockerfile_inline,args,ssh,labels,cache_from,cache_to,no_cache,additional_contexts,network}
-    build.{pull,target,shm_size,extra_hosts,tags,ulimits,platforms,entitlements} build.secrets.{source,target}
+    build.{no_cache_filter,pull,target,shm_size,extra_hosts,tags,ulimits,platforms,entitlements} build.secrets.{source,target}
     healthcheck.{disable,interval,retries,test,timeout,start_period,start_interval}
     cap_add cap_drop privileged security_opt group_add pid read_only init tty stdin_open sysctls ulimits
     stop_grace_period stop_signal logging.{driver,options}
@@ -111,6 +111,11 @@ const rows: readonly Row[] = [
     'warning',
     ofServices('post_start'),
     'Skep does not run this command. Make it a service of its own, or a part of the entrypoint.',
+  ),
+  row(
+    'warning',
+    ofServices('pre_start'),
+    'Skep does not run these steps. Make each one a service, and let this one depend on it with `condition: service_completed_successfully`.',
   ),
   row('warning', ofServices('annotations'), 'The container gets no annotations. Use labels.'),
   row('warning', ofServices('blkio_config'), 'Skep does not limit the speed of disks.'),

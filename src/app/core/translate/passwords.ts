@@ -13,7 +13,7 @@ function mayHoldSecrets(path: Path): boolean {
   if (path.some((step, at) => at !== 1 && /^x-(?!skep$)/.test(`${step}`))) return true;
   if (section !== 'services') return key === 'content';
   if (path.at(-1) === 'hash' || path.some((step) => /^traefik\..*\.users$/i.test(`${step}`))) return true;
-  const keys = ['environment', 'command', 'entrypoint', 'develop', 'post_start', 'pre_stop'];
+  const keys = ['environment', 'command', 'entrypoint', 'develop', 'pre_start', 'post_start', 'pre_stop'];
   return keys.includes(key ?? '') || ['healthcheck.test', 'build.args'].includes(`${key}.${inner}`);
 }
 

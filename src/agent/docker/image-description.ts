@@ -1,0 +1,62 @@
+/**
+ * Docker's containerd store does not download a layer that it has unpacked for another image. It runs such an image, but
+ * cannot save it. Before 29.1.2 it also describes it as empty: no platform, no VOLUME, no ports and no health check.
+ */
+import { isNoAnswer } from '../engine.ts';
+import { unlessMissing } from './docker-errors.ts';
+import type { Engine } from './engine.ts';
+import type { ImageAnswer } from './image-store.ts';
+
+type Description = Pick<ImageAnswer, 'Config' | 'Os' | 'Architecture'>;
+
+interface ContainerAnswer {
+  readonly Config?: ImageAnswer['Config'];
+  readonly ImageManifestDescriptor?: { readonly platform?: { readonly architecture?: string } } | null;
+}
+
+const rememberedMax = 512;
+/** By the id of the image, whose content never changes. */
+const remembered = new WeakMap<Engine, Map<string, Promise<Description>>>();
+
+/** The same answer, with what the engine has left out. */
+export async function described(engine: Engine, answer: ImageAnswer): Promise<ImageAnswer> {
+  if (answer.Os !== '' || answer.Descriptor === undefined) return answer;
+  const known = remembered.get(engine) ?? new Map<string, Promise<Description>>();
+  remembered.set(engine, known);
+  if (known.size > rememberedMax) known.clear();
+  const description = known.get(answer.Id) ?? fromContainer(engine, answer.Id);
+  known.set(answer.Id, description);
+  description.catch(() => known.delete(answer.Id));
+  // The store also has images that it cannot run, such as those of other platforms.
+  return { ...answer, ...(await description.catch(unlessAway)) };
+}
+
+function unlessAway(error: unknown): undefined {
+  if (isNoAnswer(error)) throw error;
+}
+
+/** A container gets the settings of its image. This one never starts. */
+function fromContainer(engine: Engine, id: string): Promise<Description> {
+  const name = `skep-look-${id.slice(-64, -48)}`;
+  // All who wait share the answer, so none of them may cancel the question. It has a deadline.
+  const call = { what: `read the settings of image ${id}`, signal: new AbortController().signal };
+  return engine.call(call, async (docker, abortSignal) => {
+    const remove = () => docker.getContainer(name).remove({ v: true, abortSignal }).catch(unlessMissing);
+    // An agent that died may have left one.
+    await remove();
+    const settings = { name, Image: id, Cmd: ['none'], HostConfig: { NetworkMode: 'none' } };
+    const made = await docker.createContainer({ ...settings, abortSignal });
+    try {
+      const { Config = null, ImageManifestDescriptor } = (await made.inspect({
+        abortSignal,
+      })) as ContainerAnswer;
+      return {
+        Config,
+        Os: 'linux',
+        Architecture: ImageManifestDescriptor?.platform?.architecture ?? process.arch,
+      };
+    } finally {
+      await remove();
+    }
+  });
+}

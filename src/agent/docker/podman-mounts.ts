@@ -1,0 +1,87 @@
+/**
+ * Podman reads no options of a volume from a mount, and creates a source that is missing. This file makes its mounts
+ * behave as those of Docker.
+ */
+
+import { stat } from 'node:fs/promises';
+import type Docker from 'dockerode';
+import { errnoOf } from '../../base/core/errno.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { ContainerMount } from '../core/container.ts';
+import { isPodmanBefore } from '../core/engine-name.ts';
+import { causeOf } from '../core/start-error.ts';
+import { engineError, unlessMissing } from './docker-errors.ts';
+
+/** Makes a container of the image. */
+export type CreateHelper = (
+  name: string,
+  settings: Docker.ContainerCreateOptions,
+) => Promise<Docker.Container>;
+
+type DriverMount = Extract<ContainerMount, { kind: 'driver' }>;
+
+export async function requireSources(mounts: readonly ContainerMount[]): Promise<void> {
+  for (const mount of mounts) {
+    if (mount.kind !== 'folder') continue;
+    await stat(mount.source).catch((error: unknown) => {
+      if (errnoOf(error) === 'ENOENT')
+        throw new SkepError('InvalidRequest', `bind source path does not exist: ${mount.source}`);
+    });
+  }
+}
+
+/** Gives an empty directory the files and the owner that the image has at `target`. */
+export async function fillOnPodman(
+  docker: Docker,
+  name: string,
+  { source, target }: { readonly source: string; readonly target: string },
+  create: CreateHelper,
+): Promise<void> {
+  const remove = async (): Promise<void> => {
+    await docker.getContainer(name).remove({ force: true, v: true }).catch(unlessMissing);
+    // Podman unmounts the volume first, so the directory keeps its files.
+    await docker.getVolume(name).remove().catch(unlessMissing);
+  };
+  // An agent that died may have left them.
+  await remove();
+  try {
+    await docker.createVolume({ Name: name, DriverOpts: { type: 'none', o: 'bind', device: source } });
+    const helper = await create(name, {
+      Entrypoint: ['/.skep-no-such-command'],
+      User: '0:0',
+      WorkingDir: '/',
+      Healthcheck: { Test: ['NONE'] },
+      HostConfig: { NetworkMode: 'none', Mounts: [{ Type: 'volume', Source: name, Target: target }] },
+    });
+    // Podman fills a volume when a container starts. The start then fails, so nothing of the image runs.
+    await helper.start().catch((error: unknown) => {
+      if (causeOf(engineError(error, 'start', 'podman')).code !== 'command') throw error;
+    });
+  } finally {
+    await remove();
+  }
+}
+
+export async function createDriverVolume(
+  docker: Docker,
+  mount: DriverMount,
+  engineName: string,
+): Promise<void> {
+  const { name, driver, options } = mount;
+  const isChowned = driver === 'local' && options['device'] !== undefined && isPodmanBefore(engineName, 5, 1);
+  const DriverOpts = isChowned ? keepingOwner(options) : { ...options };
+  await docker.createVolume({ Name: name, Driver: driver, DriverOpts });
+  // For a name that exists, Podman keeps the volume that it has.
+  const { Driver, Options, Mountpoint } = await docker.getVolume(name).inspect();
+  if (Driver === driver && (driver !== 'local' || Options?.['device'] === options['device'])) return;
+  const message = `Podman has volume ${name} as a plain directory of this host, without its driver and options. Copy what you need from ${Mountpoint}, then remove it: podman volume rm ${name}`;
+  throw new SkepError('InvalidRequest', message);
+}
+
+/**
+ * Podman before 5.1 gives even a full share the owner and mode of the image's directory, unless it finds `uid=` between
+ * two commas. NFS would refuse that option. So it stands inside a quoted `x-` option, which mount(8) drops.
+ */
+function keepingOwner(options: DriverMount['options']): Record<string, string> {
+  return { ...options, o: [options['o'], 'x-skep="keep,uid=0,owner"'].filter(Boolean).join() };
+}
