@@ -92,6 +92,13 @@ describe('gaps', () => {
     expect(asked).toEqual([[2, 5_000]]);
   });
 
+  test('a short gap after a long one is marked too', async () => {
+    const following = { ...missing, since: 0, monotonic: () => 0, hasBetween: async () => true };
+    const found: (boolean | undefined)[] = [];
+    for await (const one of mended(given(at(1), at(5_000), at(6_000)), following)) found.push(one.isAfterGap);
+    expect(found).toEqual([undefined, true, true]);
+  });
+
   test.each<[string, number[], (boolean | undefined)[]]>([
     ['was still to come', [2, 3, 4], [undefined, undefined]],
     ['is only in part there by now', [300, 301], [true, undefined]],

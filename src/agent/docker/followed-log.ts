@@ -84,6 +84,11 @@ export class Jumps {
     this.#unchecked += body.length;
   }
 
+  /** A real gap says nothing about the pauses of the workload, so the next jump is checked however short it is. */
+  confirm(): void {
+    this.#checkedMs = 0;
+  }
+
   /** Whether to ask the engine for messages between the last one and this one. || @param now by the monotonic clock */
   isSuspicious(message: Message, now: number): boolean {
     const last = this.#last;
@@ -146,6 +151,7 @@ export async function* mended(
     }
     const isDoubtful = jumps.isSuspicious(message, now);
     const isAfterGap = isDoubtful && last !== undefined && (await following.hasBetween(last, message));
+    if (isAfterGap) jumps.confirm();
     yield isAfterGap ? { ...message, isAfterGap } : message;
     last = message;
     ends.note(message);

@@ -79,6 +79,8 @@ inside() {
     fi
     sleep 0.5
   done
+  # Tests that run at the same time would all make it, and the containerd store refuses the second one.
+  sh "${self%/*}/../../../scripts/test-image.sh" skep-test/busybox:1
   "$@"
 }
 
