@@ -14,6 +14,7 @@ import { type Load, sleeper, startLoad } from './hosts/load.ts';
 import type { Marks } from './hosts/marks.ts';
 import { rig } from './hosts/rig.ts';
 import type { StoreWatch } from './hosts/store-watch.ts';
+import { Notes } from './notes.ts';
 
 /** What a session of rows shares. A row that makes a new store replaces the watch. */
 export interface Lab {
@@ -33,29 +34,21 @@ export interface RowDefinition {
   play(row: Row): Promise<void>;
 }
 
-export interface Figure {
-  readonly what: string;
-  readonly value: string;
-  readonly limit: string;
-  readonly isMet: boolean;
-}
-
-export class Row {
+export class Row extends Notes {
   readonly lab: Lab;
   readonly rng: Rng;
   /** All names of the row begin with it. */
   readonly prefix: string;
-  readonly figures: Figure[] = [];
   readonly losses: { -readonly [K in keyof Loss]: Loss[K] }[] = [];
   readonly kills: Kill[] = [];
   /** LRPs whose instances the row has replaced. Their containers start and end with good cause. */
   readonly replaced = new Set<string>();
   /** Changes that the row itself asked for. */
   readonly writes: Write[] = [];
-  readonly startedAt = Date.now();
   load: Load | undefined;
 
   constructor(lab: Lab, id: number, seed: number) {
+    super();
     this.lab = lab;
     this.rng = seededRng(seed * 1_000 + id);
     this.prefix = `r${id}x${seed}-${(Date.now() % 1e7).toString(36)}`;
@@ -65,34 +58,6 @@ export class Row {
     const { cluster, marks } = this.lab;
     const clients = servers.map((server) => cluster.client(server));
     this.load = startLoad({ clients, rng: this.rng, marks, prefix: this.prefix });
-  }
-
-  say(text: string): void {
-    process.stderr.write(
-      `    ${((Date.now() - this.startedAt) / 1_000).toFixed(1).padStart(6)} s  ${text}\n`,
-    );
-  }
-
-  /** A time that was measured, and the longest that is good. */
-  time(what: string, ms: number, limitMs: number): void {
-    const shown = `${(ms / 1_000).toFixed(ms < 1_000 ? 2 : 1)} s`;
-    this.#note({ what, value: shown, limit: `≤ ${limitMs / 1_000} s`, isMet: ms <= limitMs });
-  }
-
-  /** Something that was counted; what is good is a count too. */
-  count(what: string, value: number, limit: number, isAtLeast = false): void {
-    const isMet = isAtLeast ? value >= limit : value <= limit;
-    this.#note({ what, value: String(value), limit: `${isAtLeast ? '≥' : '≤'} ${limit}`, isMet });
-  }
-
-  /** Something that must hold. */
-  holds(what: string, isMet: boolean, detail = ''): void {
-    this.#note({ what, value: isMet ? 'yes' : `no${detail && `: ${detail}`}`, limit: 'yes', isMet });
-  }
-
-  #note(figure: Figure): void {
-    this.figures.push(figure);
-    this.say(`${figure.isMet ? 'ok  ' : 'MISS'} ${figure.what}: ${figure.value} (${figure.limit})`);
   }
 
   wait(ms: number): Promise<void> {

@@ -2,10 +2,20 @@
  * `npm run reliability -- [ROW…] [--seed N] [--keep] [--out FILE]`: makes five hosts, sets up three servers and two
  * cells on them by the commands of the README, plays the rows of the fault list, and prints what was measured as
  * Markdown. Removes everything it made, unless told to keep it for the next run. Status 1 when a row fell short.
+ * The rows of vm/ follow, on one host with a kernel of its own.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { cpus, release as kernel, loadavg, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -14,22 +24,26 @@ import { releaseFactory } from '../kit/release.ts';
 import { hosts, openCluster, prepareHost, servers } from './hosts/cluster.ts';
 import { followEngines } from './hosts/engines.ts';
 import { countMarks } from './hosts/marks.ts';
-import { clientNetwork, rig, rigFolder, rigName, rootOf, tryRig } from './hosts/rig.ts';
+import { clientNetwork, rig, rigFolder, rootOf, tryRig } from './hosts/rig.ts';
 import { currentRevision, watchStore } from './hosts/store-watch.ts';
 import type { Lab } from './row.ts';
 import { rows, setUp } from './rows/all.ts';
 import { type Played, play } from './session.ts';
 import { isGood, markdown } from './table.ts';
+import { vmRows } from './vm/rows.ts';
+import { playOnVm } from './vm/session.ts';
 
 const here = fileURLToPath(import.meta.url);
 const manifest = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')) as {
   version: string;
 };
 const nextVersion = manifest.version.replace(/\d+$/, (patch) => String(Number(patch) + 1));
+const releasesIn = (folder: string) =>
+  [manifest.version, nextVersion].map((version) =>
+    join(folder, `skep-${version}-linux-${process.arch}.run`),
+  ) as [string, string];
 const releaseFolder = join(rigFolder, 'releases');
-const releases = [manifest.version, nextVersion].map((version) =>
-  join(releaseFolder, `skep-${version}-linux-${process.arch}.run`),
-) as [string, string];
+const releases = releasesIn(releaseFolder);
 
 const { values: flags, positionals } = parseArgs({
   allowPositionals: true,
@@ -43,8 +57,12 @@ const { values: flags, positionals } = parseArgs({
   },
 });
 
+const isWanted = ({ id }: { readonly id: number }): boolean =>
+  positionals.length === 0 || positionals.includes(String(id));
+
 /** The machine's load average before each row: a figure is worth as much as what else was to be done. */
 const loads: number[] = [];
+let isInterrupted = false;
 
 /** Makes the hosts, then runs the other half where it reaches them; whatever happens, they go. */
 async function outside(): Promise<number> {
@@ -54,13 +72,18 @@ async function outside(): Promise<number> {
     return 2;
   }
   let child: ChildProcess | undefined;
-  for (const name of ['SIGINT', 'SIGTERM'] as const) process.on(name, () => child?.kill(name));
+  for (const name of ['SIGINT', 'SIGTERM'] as const)
+    process.on(name, () => {
+      isInterrupted = true;
+      child?.kill(name);
+    });
   try {
     if (!existsSync(releases[1])) {
       await rig('down');
       await rig('up', String(hosts.length));
-      weighHosts();
-      makeReleases();
+      // With the weight of one process, a busy machine starves five hosts beyond what any lease bears.
+      await rig('weigh', String(hosts.length * 4));
+      makeReleases(releaseFolder);
     }
     const words = [`--net=${clientNetwork}`, process.execPath, here, '--inside', ...process.argv.slice(2)];
     child = spawn('nsenter', words, { stdio: 'inherit' });
@@ -71,23 +94,14 @@ async function outside(): Promise<number> {
   }
 }
 
-/**
- * Five hosts are more than one process. Their control group has the weight of one unless told, and then a busy machine
- * starves them beyond what any lease bears, which no rack of hosts does.
- */
-function weighHosts(): void {
-  const file = `/sys/fs/cgroup/cpu/${rigName}/cpu.shares`;
-  if (existsSync(file)) writeFileSync(file, String(hosts.length * 4 * 1_024));
-}
-
 /** The release of this checkout, and the same with the next number. */
-function makeReleases(): void {
+function makeReleases(folder: string): void {
   process.stderr.write('making two releases\n');
   const factory = releaseFactory();
   try {
-    mkdirSync(releaseFolder, { recursive: true });
+    mkdirSync(folder, { recursive: true });
     for (const [at, version] of [manifest.version, nextVersion].entries()) {
-      cpSync(factory.whole(version), releases[at] as string);
+      cpSync(factory.whole(version), releasesIn(folder)[at] as string);
     }
   } finally {
     factory.remove();
@@ -96,7 +110,6 @@ function makeReleases(): void {
 
 async function inside(): Promise<number> {
   const seed = Number(flags.seed);
-  const wanted = positionals.length === 0 ? rows : rows.filter(({ id }) => positionals.includes(String(id)));
   const folder = mkdtempSync(join(tmpdir(), 'skep-reliability-'));
   const played: Played[] = [];
   try {
@@ -117,7 +130,7 @@ async function inside(): Promise<number> {
       marks: await countMarks(),
     };
     try {
-      for (const row of wanted) {
+      for (const row of rows.filter(isWanted)) {
         loads.push(loadavg()[0] ?? 0);
         played.push(await play(lab, row, seed));
         // A run takes half an hour: what is known by then is not lost with the rest.
@@ -147,8 +160,32 @@ function report(played: readonly Played[], seed: number): number {
   return played.every(isGood) ? 0 : 1;
 }
 
+async function onVm(): Promise<number> {
+  const folder = mkdtempSync(join(tmpdir(), 'skep-reliability-'));
+  try {
+    makeReleases(folder);
+    const files = { folder, releases: releasesIn(folder) };
+    const played = await playOnVm(vmRows.filter(isWanted), files, flags.keep);
+    const text = markdown(played, `${new Date().toISOString().slice(0, 16)} UTC, one host in QEMU.`);
+    process.stdout.write(text);
+    if (flags.out !== undefined) appendFileSync(flags.out, `\n${text}`);
+    return played.every(isGood) ? 0 : 1;
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+/** Each kind of row gets its hosts in turn. Row 0 is the installation of the five. */
+async function everything(): Promise<number> {
+  if (flags.out !== undefined) writeFileSync(flags.out, '');
+  const isOnVm = vmRows.some(isWanted);
+  const status = !isOnVm || [{ id: 0 }, ...rows].some(isWanted) ? await outside() : 0;
+  return isOnVm && !isInterrupted ? Math.max(status, await onVm()) : status;
+}
+
 if (flags.list) {
-  for (const { id, fault } of rows) process.stdout.write(`${String(id).padStart(2)}  ${fault}\n`);
+  for (const { id, fault } of [...rows, ...vmRows])
+    process.stdout.write(`${String(id).padStart(2)}  ${fault}\n`);
 } else {
-  process.exitCode = flags.inside ? await inside() : await outside();
+  process.exitCode = flags.inside ? await inside() : await everything();
 }

@@ -10,14 +10,15 @@ import { differences } from './checker/agreement.ts';
 import { check, type Verdict } from './checker/check.ts';
 import { hosts, servers, startAgent } from './hosts/cluster.ts';
 import { rig, rootOf, shell } from './hosts/rig.ts';
-import { call, type Figure, type Lab, Row, type RowDefinition } from './row.ts';
+import type { Figure } from './notes.ts';
+import { call, type Lab, Row, type RowDefinition } from './row.ts';
 
 export interface Played {
   readonly id: number;
   readonly fault: string;
   readonly seconds: number;
   readonly figures: readonly Figure[];
-  /** Undefined when the row broke off before anything could be judged. */
+  /** Undefined when the row broke off before anything could be judged, or when it has no cluster with a load. */
   readonly verdict: Verdict | undefined;
   /** Why it broke off. */
   readonly failure: string | undefined;

@@ -18,18 +18,20 @@ export function markdown(rows: readonly Played[], about: string): string {
     `${sum((v) => v.starts)} starts and ${sum((v) => v.ends)} ends of containers`,
     `${sum((v) => v.tasks)} tasks`,
   ];
-  return `${about}\n\n${lines.join('\n')}\n\nChecked: ${counted.join(', ')}. ${good} of ${rows.length} rows good.\n`;
+  const checked = last.some((verdict) => verdict !== undefined) ? `Checked: ${counted.join(', ')}. ` : '';
+  return `${about}\n\n${lines.join('\n')}\n\n${checked}${good} of ${rows.length} rows good.\n`;
 }
 
 export const isGood = ({ figures, verdict, failure }: Played): boolean =>
-  failure === undefined && verdict?.violations.length === 0 && figures.every(({ isMet }) => isMet);
+  failure === undefined && (verdict?.violations ?? []).length === 0 && figures.every(({ isMet }) => isMet);
 
 const figureCells = ({ what, value, limit, isMet }: Played['figures'][number]): string =>
   `${what}: ${escaped(value)} | ${limit} | ${isMet ? '' : '**short**'} |`;
 
 function verdictCells({ verdict, failure }: Played): string[] {
   if (failure !== undefined) return [`broke off: ${escaped(failure)} | | **short** |`];
-  const violations = verdict?.violations ?? [];
+  if (verdict === undefined) return [];
+  const { violations } = verdict;
   if (violations.length === 0) return ['acknowledged writes, claims, containers, tasks | nothing wrong | |'];
   return violations.map((violation) => `${escaped(violation)} | nothing wrong | **short** |`);
 }

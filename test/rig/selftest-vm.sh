@@ -7,7 +7,7 @@ cd "$(dirname "$(readlink -f "$0")")/../.."
 export RIG=${RIG:-rigt}
 vm=test/rig/vm.sh
 trap '$vm down' EXIT
-trap 'exit 130' HUP INT TERM
+trap 'exit 130' HUP INT PIPE TERM
 
 $vm up
 tar -cf - test/rig scripts/test-image.sh | $vm exec tar -C /root -xf -

@@ -10,7 +10,7 @@ passed=0
 failed=0
 output=$(mktemp)
 trap '$rig down; rm -f "$output"' EXIT
-trap 'exit 130' HUP INT TERM
+trap 'exit 130' HUP INT PIPE TERM
 
 try() { # WHAT COMMAND...
   local what=$1
@@ -35,7 +35,7 @@ get() { $rig exec "$1" curl -fsS -m "${3:-1}" "http://$2:8080/"; } # FROM TO
 carrier() { [ "$($rig exec "$1" cat /sys/class/net/eth0/carrier)" = "$2" ]; }
 container() { $rig exec h1 docker inspect -f '{{.Id}} {{.State.StartedAt}} {{.State.Pid}}' web; }
 same_container() { [ "$before" = "$(container)" ]; }
-processes_of() { find /sys/fs/cgroup -path "*/$RIG/$1/*" -name cgroup.procs -exec cat {} + 2>/dev/null | grep -q .; }
+processes_of() { [ -n "$(find /sys/fs/cgroup -path "*/$RIG/$1/*" -name cgroup.procs -exec cat {} + 2>/dev/null)" ]; }
 is() { $rig status | grep -E "^$1 +[0-9.]+ +$2 "; } # HOST STATE
 # The files of cgroup v1, or else those of v2.
 limited() {

@@ -4,7 +4,7 @@ import { eventually, run } from '../../kit/e2e-cluster.ts';
 import { hosts, readmeCommands, servers, type } from '../hosts/cluster.ts';
 import { image } from '../hosts/load.ts';
 import { addressOf, must, shell } from '../hosts/rig.ts';
-import type { Figure } from '../row.ts';
+import type { Figure } from '../notes.ts';
 import type { Played } from '../session.ts';
 
 class Proof {

@@ -18,8 +18,7 @@ export async function makeHosts(): Promise<void> {
   await rig.attempt(['down']);
   await rig.run(['up', String(hosts.length)]);
   // All hosts together have the weight of one process unless told, and a busy machine would starve them.
-  const shares = `/sys/fs/cgroup/cpu/${rig.name}/cpu.shares`;
-  if (existsSync(shares)) writeFileSync(shares, String(hosts.length * 4 * 1_024));
+  await rig.run(['weigh', String(hosts.length * 4)]);
   for (const name of ['postgres', 'nginx']) {
     const file = execFileSync('sh', [join(checkout, 'scripts/debian-image.sh'), name], { encoding: 'utf8' });
     await rig.run(['load', file.trim()], 600_000);

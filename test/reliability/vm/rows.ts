@@ -1,0 +1,172 @@
+/** Rows 55 to 59, on one host with Debian's own kernel: power cuts that lose the page cache, cgroup v2 and networkd. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { pack } from 'tar-stream';
+import type { Status } from '../../../src/api/core/status-shapes.ts';
+import { imageOf, oldLayout, tarOf } from '../../kit/image-files.ts';
+import type { Notes } from '../notes.ts';
+import { address, must, put, saidBy, until, vm } from './host.ts';
+
+export interface VmRow {
+  readonly id: number;
+  readonly fault: string;
+  play(notes: Notes, files: VmFiles): Promise<void>;
+}
+
+export interface VmFiles {
+  /** The release of this checkout, and the same with the next number. */
+  readonly releases: readonly [string, string];
+  /** For files of the run. */
+  readonly folder: string;
+}
+
+/** Cuts the power and waits until the agent is back by itself. The canary shows that this cut can lose a file. */
+async function cutPower(notes: Notes): Promise<Status> {
+  await must('echo unsynced >/var/tmp/canary.$$');
+  await vm('kill');
+  notes.say('the power is cut');
+  await vm('start');
+  const canary = await must('find /var/tmp -maxdepth 1 -name "canary.*" -size +0');
+  notes.holds('a file that nobody synced is lost', canary === '', canary);
+  await must(until(90, '[ -S /run/skep/skep.sock ]'));
+  // An empty launcher ends with 0 too, and prints nothing.
+  const hasCell = `skep status -o json >/run/status; tr -d ' \\n' </run/status | grep -q '"present":1'`;
+  const status = JSON.parse(await must(`${until(90, `{ ${hasCell}; }`)}; cat /run/status`)) as Status;
+  notes.holds('the agent comes back by itself, and leads', status.leader !== undefined);
+  return status;
+}
+
+/** What the installer and the first start of the agent have written: links, sizes, and the sums of small files. */
+const listFiles = `set -- /etc/skep /usr/local/bin/skep /opt/skep /var/lib/skep-install /var/lib/skep/releases \
+    /var/lib/skep/pki /var/lib/skep/cluster.json /etc/systemd/system
+  find "$@" -name cache -prune -o -type l -printf '%p %l\\n' -o -type f -printf '%p %s %m\\n' -size -64k -exec cksum {} +
+  grep ^skep: /etc/group`;
+
+async function keepsFiles(notes: Notes, installer: string): Promise<Status> {
+  await must(installer);
+  const before = (await must(listFiles)).split('\n');
+  const status = await cutPower(notes);
+  const after = new Set((await saidBy(listFiles)).split('\n'));
+  const changed = before.filter((line) => !after.has(line));
+  notes.holds('every installed file is as it was', changed.length === 0, changed.join('; '));
+  return status;
+}
+
+export const installed: VmRow = {
+  id: 55,
+  fault: 'a host loses power right after its installation',
+  async play(notes, { releases }) {
+    await vm('up');
+    notes.say(await must('uname -sr'));
+    await must(`mkfs.xfs -q /dev/vdb; mkdir -p /var/lib/skep/volumes
+      echo '/dev/vdb /var/lib/skep/volumes xfs defaults 0 0' >>/etc/fstab; mount /var/lib/skep/volumes
+      systemctl start docker; sync`);
+    const status = await keepsFiles(notes, `sh ${await put(releases[0])} --advertise-addr ${address}`);
+    const servers = JSON.stringify(status.servers);
+    notes.holds('it has the address that it was given', servers.includes(address), servers);
+  },
+};
+
+const upgraded: VmRow = {
+  id: 56,
+  fault: 'a host loses power right after an upgrade',
+  async play(notes, { releases }) {
+    const file = await put(releases[1]);
+    const { version } = await keepsFiles(notes, `skep upgrade ${file} --yes`);
+    notes.holds('it runs the new release', file.startsWith(`skep-${version}-`), version);
+  },
+};
+
+/** Puts an image with busybox and the file /seed/name on the host, and returns the command that loads it. */
+async function imageFile(name: string, folder: string): Promise<string> {
+  const layer = pack();
+  layer.entry({ name: 'bin/sh', mode: 0o755 }, readFileSync('/bin/busybox'));
+  layer.entry({ name: 'seed/name' }, `${name}\n`);
+  layer.finalize();
+  const file = join(folder, `${name}.tar`);
+  writeFileSync(file, await tarOf(oldLayout(imageOf([await buffer(layer)]), `skep-test/${name}:1`)));
+  return `skep image load ${await put(file)}`;
+}
+
+const acknowledged: VmRow = {
+  id: 57,
+  fault: 'a host loses power right after a new volume on XFS, `skep image load` and a secret',
+  async play(notes, { folder }) {
+    const [loadFirst, loadSecond] = [await imageFile('first', folder), await imageFile('second', folder)];
+    // In this order no step syncs what an earlier one wrote. No container has used the second image: that would sync it.
+    await must(`${loadFirst}
+      skep run writer skep-test/first:1 -v data:/seed -- /bin/sh -c 'echo row >>/seed/rows; sync /seed/rows; sleep 99999'
+      ${until(30, 'grep -qs row /var/lib/skep/volumes/*/data/rows')}
+      ${loadSecond}
+      echo hunter2 | skep secret set word`);
+    await cutPower(notes);
+    const seed = await saidBy('cat /var/lib/skep/volumes/*/data/name');
+    notes.holds('the volume has the file of its image', seed === 'first', seed);
+    const read = await saidBy(
+      `skep task run reader skep-test/second:1 --secret word -- /bin/sh -c 'cat /seed/name; wc -c /run/secrets/word'`,
+    );
+    notes.holds('the loaded image runs, and has its file', /^second$/m.test(read), read);
+    notes.holds('a container gets the secret', /^8 \/run\/secrets\/word$/m.test(read), read);
+    const rows = await saidBy(
+      until(60, '[ "$(cat /var/lib/skep/volumes/*/data/rows | wc -l)" -ge 2 ]') + '; echo again',
+    );
+    notes.holds('the instance runs again, on its data', rows === 'again', rows);
+  },
+};
+
+const hog = 'a=x; while :; do a=$a$a; done';
+
+const limits: VmRow = {
+  id: 58,
+  fault: 'containers use too much memory, and compete for the processor, under cgroup v2',
+  async play(notes, { folder }) {
+    await must(await imageFile('hog', folder));
+    const task = (name: string, script: string): Promise<string> =>
+      saidBy(`skep task run ${name} skep-test/hog:1 -m 16 -- /bin/sh -c '${script}'`);
+    const said = [await task('hog1', hog), await task('hog2', hog), await task('hog3', hog)];
+    const unnamed = said.filter((text) => !text.includes('failed: out of memory'));
+    notes.holds('three of three kills for memory are named', unnamed.length === 0, unnamed.join('; '));
+    const events = await must('docker events --since 1 --until 0s --filter event=oom');
+    notes.say(`Docker has noticed ${events.split('\n').filter(Boolean).length} of them`);
+    const parent = await task('parent', `(${hog}); sleep 3; exit 3`);
+    notes.holds(
+      'the kill of a child does not hide the status',
+      /out of memory, then exit 3/.test(parent),
+      parent,
+    );
+    // The weight counts among the groups of system.slice, where the containers are too.
+    for (const name of ['skep.mjs agent', 'etcd --', 'dnsmasq']) {
+      const weight =
+        await must(`group=$(cut -d / -f 2,3 /proc/$(pgrep -of '[${name[0]}]${name.slice(1)}')/cgroup)
+        cat "/sys/fs/cgroup/$group/cpu.weight"`);
+      notes.count(
+        `processor weight of ${name.split(/\W/)[0]}; a service has 100`,
+        Number(weight),
+        1_000,
+        true,
+      );
+    }
+  },
+};
+
+const networkd: VmRow = {
+  id: 59,
+  fault: 'systemd-networkd restarts; somebody deletes a routing rule',
+  async play(notes) {
+    const ours = 'ip rule show to 198.19.0.0/16';
+    await must(until(60, `[ "$(${ours} | wc -l)" = 2 ]`));
+    // The agent is paused, so that it mends nothing. Rule 95 shows when networkd has cleared away what is foreign.
+    const [before, after] = (
+      await must(`agent=$(systemctl show -P MainPID skep); kill -s STOP $agent; trap 'kill -s CONT $agent' EXIT
+        ${ours}; echo; ip rule add pref 95 to 192.0.2.0/24 lookup main; systemctl restart systemd-networkd
+        ${until(30, '[ -z "$(ip rule show pref 95)" ]')}; ${ours}`)
+    ).split('\n\n');
+    notes.holds('networkd deletes a foreign rule, and spares both of ours', before === after, after);
+    const back = await saidBy(`ip rule del pref 91; ${until(10, 'ip rule show pref 91 | grep blackhole')}`);
+    notes.holds('the agent adds a deleted rule again within 10 s', back.startsWith('91:'), back);
+  },
+};
+
+/** All need `installed` first. */
+export const vmRows: readonly VmRow[] = [installed, upgraded, acknowledged, limits, networkd];
