@@ -45,6 +45,7 @@ const listFiles = `set -- /etc/skep /usr/local/bin/skep /opt/skep /var/lib/skep-
 
 async function keepsFiles(notes: Notes, installer: string): Promise<Status> {
   await must(installer);
+  notes.say('it has ended with status 0');
   const before = (await must(listFiles)).split('\n');
   const status = await cutPower(notes);
   const after = new Set((await saidBy(listFiles)).split('\n'));
@@ -73,7 +74,10 @@ const upgraded: VmRow = {
   fault: 'a host loses power right after an upgrade',
   async play(notes, { releases }) {
     const file = await put(releases[1]);
-    const { version } = await keepsFiles(notes, `skep upgrade ${file} --yes`);
+    // As if this unit were new in the release: ext4 would flush by itself what replaces an old file.
+    const unit = '/etc/systemd/system/skep-address.service';
+    const upgrade = `rm ${unit}; sync; skep upgrade ${file} --local --yes; test -s ${unit}`;
+    const { version } = await keepsFiles(notes, upgrade);
     notes.holds('it runs the new release', file.startsWith(`skep-${version}-`), version);
   },
 };
