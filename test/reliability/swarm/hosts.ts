@@ -1,6 +1,6 @@
 /** Three hosts with a Swarm that runs the stacks of this folder, and with Skep beside it. h2 and h3 are workers. */
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, writeFileSync } from 'node:fs';
+import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { eventually } from '../../kit/e2e-cluster.ts';
 import { foundCluster } from '../../kit/host-cluster.ts';
