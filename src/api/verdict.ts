@@ -23,12 +23,12 @@ type Known = Pick<VerdictFacts, 'storms' | 'hasLeader' | 'survives' | 'rollouts'
 export function verdict(context: ApiContext, state: ClusterState, now: Millis, known: Known): Verdict {
   const { storms, hasLeader, survives, rollouts, lost, draining, engineDown, servers } = known;
   const { counts } = state;
-  const failed = [...counts.tasksFailed].flatMap((guid) => {
-    const task = state.tasks.get(guid)?.value;
-    return task !== undefined && task.seenAt === undefined && hasFailedLately(task, now)
-      ? [{ guid, at: task.firstCompletedAt ?? now }]
-      : [];
-  });
+  const lately = [...counts.tasksFailed]
+    .flatMap((guid) => state.tasks.get(guid)?.value ?? [])
+    .filter((task) => hasFailedLately(task, now));
+  const failed = lately
+    .filter(({ seenAt }) => seenAt === undefined)
+    .map(({ guid, firstCompletedAt = now }) => ({ guid, at: firstCompletedAt }));
   const [unplaced] = counts.tasksUnplaced;
   const waiting = unplaced === undefined ? undefined : parseKey(unplaced);
   return verdictOf({
@@ -53,6 +53,7 @@ export function verdict(context: ApiContext, state: ClusterState, now: Millis, k
     tasks: {
       known: state.tasks.size,
       failed,
+      hasFailed: lately.length > 0,
       unplaced: {
         count: counts.tasksUnplaced.size,
         first: waiting?.kind === 'task' ? waiting.guid : undefined,

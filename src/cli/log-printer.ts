@@ -1,10 +1,12 @@
 /** Prints the lines of many logs in the order of their time. */
+
 import type { LogListener } from '../api/client/log-source.ts';
 import { LogMerge, type MergedLine } from '../api/core/log-merge.ts';
 import { gapNote, type LogFrame, lineText } from '../api/core/stream-frames.ts';
 import type { Timer } from '../base/clock.ts';
 import type { Cli } from './cli.ts';
-import { escapeData } from './core/escape.ts';
+import { escapeData, escapeText } from './core/escape.ts';
+import { formatTime } from './core/format.ts';
 import { formatLogLine, type LogLineOptions } from './core/log-line.ts';
 import { displayWidth } from './core/table.ts';
 
@@ -19,7 +21,12 @@ export interface LogOrigin {
   readonly definition?: number;
 }
 
+/** With more instances, nobody reads the notes. */
+const lateNotesMax = 10;
+
 export interface PrinterOptions extends LogLineOptions {
+  /** The time of `--since`, if containers may have been replaced after it. */
+  readonly since?: number | undefined;
   readonly streams: readonly ('stdout' | 'stderr')[];
   readonly matches: (text: string) => boolean;
   /** JSON lines instead of text. */
@@ -30,6 +37,7 @@ export class LogPrinter {
   readonly #cli: Cli;
   readonly #options: PrinterOptions;
   readonly #merge = new LogMerge();
+  readonly #late = new Set<string>();
   readonly #origins = new Map<string, LogOrigin>();
   /** The definitions of each LRP. During an update, an instance and its replacement have one name. */
   readonly #definitions = new Map<string, Set<number | undefined>>();
@@ -51,7 +59,8 @@ export class LogPrinter {
     this.#width = Math.max(this.#width, displayWidth(this.#sourceOf(origin)));
     this.#merge.add(origin.id, clock.monotonic());
     return {
-      opened: () => {
+      opened: (startedAt) => {
+        this.#noteLateStart(origin, startedAt);
         this.#merge.opened(origin.id, clock.monotonic());
         this.flush();
       },
@@ -62,6 +71,16 @@ export class LogPrinter {
   end(origin: LogOrigin): void {
     this.#merge.end(origin.id);
     this.flush();
+  }
+
+  /** Otherwise the silence before the first line looks as if nothing had been written. */
+  #noteLateStart({ name }: LogOrigin, startedAt = 0): void {
+    const { since = Infinity } = this.#options;
+    if (startedAt <= since || this.#late.has(name) || this.#late.size >= lateNotesMax) return;
+    this.#late.add(name);
+    const time = formatTime(startedAt, this.#cli.io.offsetMinutes(startedAt)).slice(0, 19);
+    const note = `-- ${name}: its log begins at ${time}, when its container started. Earlier containers are not in it --`;
+    this.#cli.note(escapeText(note));
   }
 
   /** `web/2 host-a`, and with logs of several definitions also which one this is. */

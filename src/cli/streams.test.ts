@@ -59,6 +59,31 @@ describe('streams', () => {
     expect([run.out.text, run.err.text]).toEqual(['out', 'err']);
   });
 
+  test('logs says why a log broke off, even if nobody gave a reason', async () => {
+    await seedLrp('web', 1);
+    const run = start(['logs', 'web']);
+    const [cell] = await opened(1);
+    cell!.close(1011, '');
+    expect(await run.code).not.toBe(0);
+    expect(run.err.text).toMatch(
+      /was lost: the server or the cell ended it without a reason.*\n.*skep status/,
+    );
+  });
+
+  test.each([
+    [Date.UTC(2020, 0, 3), true],
+    [Date.UTC(2020, 0, 1), false],
+    [undefined, false],
+  ])('logs --since says when the container is younger: %s', async (startedAt, isSaid) => {
+    await seedLrp('web', 1);
+    const run = start(['logs', 'web', '--since', '2020-01-02T00:00Z']);
+    const [cell] = await opened(1);
+    await cell!.send(control({ kind: 'opened', startedAt }));
+    await cell!.send(control({ kind: 'exit' }));
+    expect(await run.code).toBe(0);
+    expect(/web\/0: its log begins at 2020-01-0.*Earlier containers/.test(run.err.text)).toBe(isSaid);
+  });
+
   test('console opens in an LRP, in a task where no LRP has the name, and in task:NAME', async () => {
     const task = buildTask({ guid: 'night', state: 'RUNNING', cellId: 'c-1', attempt: 'try-1' as never });
     const both = buildTask({ guid: 'web', state: 'RUNNING', cellId: 'c-1', attempt: 'try-2' as never });

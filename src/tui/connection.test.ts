@@ -6,7 +6,7 @@ import type { Status } from '../api/core/status-shapes.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { seededRng } from '../base/core/rng.ts';
 import { startConnection } from './connection.ts';
-import type { Connection } from './core/app-model.ts';
+import type { Connection } from './core/page.ts';
 
 const names = ['host-01', 'host-02', 'host-03'] as const;
 const addressOf = (at: number): string => `10.0.0.${at + 1}:7400`;

@@ -8,7 +8,7 @@ import { type Clock, pause } from '../base/clock.ts';
 import { backoffMs } from '../base/core/backoff.ts';
 import { messageOf } from '../base/core/errors.ts';
 import type { Rng } from '../base/core/rng.ts';
-import type { Connection } from './core/app-model.ts';
+import type { Connection } from './core/page.ts';
 
 /** While all is well. */
 const statusEveryMs = 2_000;

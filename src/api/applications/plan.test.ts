@@ -54,7 +54,7 @@ test('it says what differs, where instances go, and what does not fit beside the
       + service big
           image: big:1
           instances: 2
-          dialled ports: 5001 by web
+          opens port 5001 for web
           starts: shop_big/0 on b
           DOES NOT FIT: shop_big/1: insufficient resources: memory; nearest is a, which lacks 708 MiB memory
       + service more

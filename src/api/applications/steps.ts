@@ -1,6 +1,8 @@
 /** Decides from the records which steps of an apply have ended, and which may begin. */
+
 import type { Application, Revision, Step } from '../../model/application-record.ts';
 import { defaults } from '../../model/defaults.ts';
+import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { routeName } from '../../model/route.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { spanOf } from '../core/words.ts';
@@ -39,6 +41,13 @@ export function nextSteps(applying: Applying): { readonly steps: Step[]; readonl
   return { steps, due };
 }
 
+/** It is meant to end, or another service waits until it has. */
+export const mustComplete = ({ services }: Revision, step: Step, lrp: DesiredLrp): boolean =>
+  lrp.completes === 'must' ||
+  services.some(({ dependsOn }) =>
+    dependsOn.some((one) => one.service === step.name && one.condition === 'completed'),
+  );
+
 function judged({ state, application, revision, now }: Applying, step: Step): Step {
   const guid = guidOf(application, step.name);
   if (step.action === 'remove') {
@@ -52,11 +61,8 @@ function judged({ state, application, revision, now }: Applying, step: Step): St
   const service = revision.services.find(({ name }) => name === step.name);
   if (!desired || service === undefined)
     return { ...step, state: 'failed', text: 'somebody removed it meanwhile' };
-  const isAwaited = revision.services.some(({ dependsOn }) =>
-    dependsOn.some((one) => one.service === step.name && one.condition === 'completed'),
-  );
   const verdict = judge(
-    { state, desired, service, mustComplete: isAwaited || desired.completes === 'must', now },
+    { state, desired, service, mustComplete: mustComplete(revision, step, desired), now },
     step,
   );
   return verdict.state === 'going' ? step : { ...step, ...verdict };

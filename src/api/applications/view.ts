@@ -14,7 +14,7 @@ import { recordsOf } from '../views.ts';
 import { failureOf, isOver } from './next-record.ts';
 import { isGoing, ownLrp } from './records.ts';
 import { type ServiceHealth, serviceHealth } from './service-health.ts';
-import { type Applying, guidOf, obstacleOf } from './steps.ts';
+import { type Applying, guidOf, mustComplete, obstacleOf } from './steps.ts';
 import { volumesIn } from './volumes.ts';
 
 export interface Seeing {
@@ -140,7 +140,7 @@ export function applicationView(
     ],
     apply: {
       ...apply,
-      steps: apply.steps.map((step) => ({ ...step, text: step.text ?? doingOf(applying, step) })),
+      steps: apply.steps.map((step) => stepView(applying, step)),
     },
     history,
   };
@@ -169,6 +169,17 @@ function serviceView(
   };
 }
 
+/** The leader notes a moment later that a one-shot service has completed. It must not be `starting` meanwhile. */
+function stepView(applying: Applying, step: Step): Step {
+  const { state, application, now } = applying;
+  const text = step.text ?? doingOf(applying, step);
+  const guid = step.kind === 'service' && step.state === 'going' ? guidOf(application, step.name) : undefined;
+  const lrp = guid && ownLrp(state, application.name, guid);
+  if (!lrp || lrp.generation !== step.definition || activeRollout(state, lrp.guid)) return { ...step, text };
+  const { wanted, completed } = serviceHealth(state, lrp, now);
+  return { ...step, text, ...(wanted > 0 && completed === wanted && { state: 'done' }) };
+}
+
 /** What a step does or waits for. Nothing in it counts time, so a client prints it when it changes. */
 function doingOf(applying: Applying, step: Step): string | undefined {
   const { state, application, now } = applying;
@@ -187,7 +198,12 @@ function doingOf(applying: Applying, step: Step): string | undefined {
           : `${ready + completed} of ${wanted} ready`;
   if (step.state !== 'going') return counted;
   const rollout = activeRollout(state, lrp.guid);
-  if (rollout === undefined) return why === '' || why === counted ? counted : `${counted}; ${why}`;
+  if (rollout === undefined) {
+    const isUp = step.action !== 'keep' && wanted > completed && ready + completed === wanted;
+    const next = mustComplete(applying.revision, step, lrp) ? 'to complete' : 'to show that it stays up';
+    const doing = isUp && lrp.completes !== 'must' ? `runs, but has yet ${next}` : counted;
+    return why === '' || why === counted ? doing : `${doing}; ${why}`;
+  }
   const { done, of } = rolloutCounts(state, rollout);
   const progress = `${done} of ${of} instances are new`;
   const steer = `skep update --continue ${guid}, or skep update --abort ${guid}`;

@@ -31,7 +31,8 @@ export interface LogQuery {
 }
 
 export interface LogListener {
-  opened(): void;
+  /** @param startedAt when the container started, if its cell says so */
+  opened(startedAt?: number): void;
   /** The next line is read only after this resolves, so a slow reader slows the stream down. */
   line(frame: LogFrame, channel: 'stdout' | 'stderr'): Promise<void>;
 }
@@ -84,7 +85,7 @@ async function readOnce(
       if (message.kind === 'data') {
         if (message.channel !== 'stdin') await deliver(message.payload, message.channel, listener, seen);
       } else if (message.control.kind === 'opened') {
-        listener.opened();
+        listener.opened(message.control.startedAt);
       } else if (message.control.kind === 'exit') {
         const { code, end } = message.control;
         return { code, ...end };
@@ -100,7 +101,10 @@ async function readOnce(
   const end = await socket.closed;
   // Without `follow` a log may simply end. With it, an exit frame comes last.
   if (!query.follow && end.code === 1000) return {};
-  throw new SkepError('Unavailable', `the connection to the log of ${query.target} was lost: ${end.reason}`);
+  const why = end.reason || `the server or the cell ended it without a reason (code ${end.code})`;
+  throw new SkepError('Unavailable', `the connection to the log of ${query.target} was lost: ${why}`, {
+    hint: 'try again; `skep status` shows whether the servers and cells answer',
+  });
 }
 
 async function deliver(

@@ -85,7 +85,9 @@ function serviceEntry(service: ServicePlan): Entry {
     signs[action],
     `service ${name}${isFirst === true ? ' (first, because another service gets its port, name or volume)' : ''}`,
     ...differences.map(changeText),
-    ...line('dialled ports', action === 'keep' ? [] : dialled.map(({ port, by }) => `${port} by ${by}`)),
+    ...[...Map.groupBy(action === 'keep' ? [] : dialled, ({ port }) => port)].map(
+      ([port, all]) => `opens port ${port} for ${listed(all.map(({ by }) => by))}`,
+    ),
     ...line(
       'starts',
       starts.map((one) => `${nameOf(one)} on ${one.to}`),

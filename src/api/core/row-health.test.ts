@@ -129,6 +129,11 @@ describe('an LRP', () => {
       'warn /1 moves to host-c: pulling image (1 of 2 layers)',
     ],
     [
+      'is replaced on its own cell',
+      lrp([{ evacuating: leaving, ordinary: { state: 'CLAIMED', cellId: 'host-b' } }]),
+      'warn its replacement starts on host-b',
+    ],
+    [
       'loses its only instance for now',
       lrp([{ suspect: onLost, ordinary: { state: 'CLAIMED', cellId: 'host-a' } }]),
       'bad moves to host-a',
@@ -144,7 +149,7 @@ describe('an LRP', () => {
     [
       'starts for long',
       lrp([{ ordinary: { state: 'CLAIMED', cellId: 'host-c' } }], late),
-      'warn host-c: pulling image (1 of 2 layers)',
+      'bad host-c: pulling image (1 of 2 layers)',
     ],
     [
       'waits for its turn',

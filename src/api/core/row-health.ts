@@ -160,7 +160,8 @@ function troubleText(
     case 'stuck':
       return `does not stop on ${cellId}`;
     case 'moving':
-      return cellId === undefined ? `leaves ${old?.cellId}` : `moves to ${cellId}${pulling}`;
+      if (cellId === undefined) return `leaves ${old?.cellId}`;
+      return `${cellId === old?.cellId ? 'its replacement starts on' : 'moves to'} ${cellId}${pulling}`;
     case 'starting':
       if (cellId !== undefined) return pulling === '' ? `starts on ${cellId}` : `${cellId}${pulling}`;
       return placementError === undefined
@@ -210,9 +211,8 @@ export function lrpHealth(lrp: LrpSituation, facts: RowFacts): RowHealth {
   const isOne = wanted > 1 && worst?.count === 1;
   const text =
     worst === undefined ? 'waits for a place' : troubleText(trouble, worst.records, desired, facts);
-  const isDown = serving === 0 && trouble !== 'starting';
   return {
-    health: isOnItsWay(trouble, since, facts.now) ? 'ok' : isDown ? 'bad' : 'warn',
+    health: isOnItsWay(trouble, since, facts.now) ? 'ok' : serving === 0 ? 'bad' : 'warn',
     why: isOne ? `/${worst.index} ${text}` : text,
     retryAt: worst?.records.ordinary === undefined ? null : retryOf(worst.records.ordinary),
   };

@@ -52,6 +52,8 @@ export interface VerdictFacts {
     readonly known: number;
     /** Nobody has opened them yet. */
     readonly failed: readonly { readonly guid: string; readonly at: Millis }[];
+    /** Some have failed lately, even if somebody has opened them. The list marks them. */
+    readonly hasFailed?: boolean;
     readonly unplaced: Some;
   };
   readonly certificates?: readonly Item[];
@@ -90,7 +92,11 @@ export function verdictOf(facts: VerdictFacts): Verdict {
   return {
     level: levelOf(items),
     items,
-    lists: { lrps: levelOf(lrps), cells: levelOf([...cells, ...engines]), tasks: levelOf(tasks) },
+    lists: {
+      lrps: levelOf(lrps),
+      cells: levelOf([...cells, ...engines]),
+      tasks: facts.tasks.hasFailed ? 'bad' : levelOf(tasks),
+    },
   };
 }
 

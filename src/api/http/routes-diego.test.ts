@@ -104,12 +104,13 @@ describe('tasks', () => {
   test('that failed are news until somebody reads their log', async () => {
     const ended = { state: 'COMPLETED', failed: true, firstCompletedAt: Date.now() } as const;
     await seedTask(buildTask({ ...ended, guid: 'backup' }));
-    const level = async () => (await server.client.call('status', {}, limits)).verdict?.lists.tasks;
-    expect(await level()).toBe('bad');
+    const isNews = async () =>
+      (await server.client.call('status', {}, limits)).verdict?.items.some(({ list }) => list === 'tasks');
+    expect(await isNews()).toBe(true);
     // It never ran, so there is no log. But now somebody knows.
     const opening = server.client.openStream({ kind: 'logs', target: 'backup', task: true }, limits);
     expect(await refusal(opening)).toMatchObject({ code: 'NotRunning' });
-    await vi.waitFor(async () => expect(await level()).toBe('ok'));
+    await vi.waitFor(async () => expect(await isNews()).toBe(false));
   });
 
   test('[diego 28] are accepted, and told of, with no brain and no cell', async () => {

@@ -6,6 +6,7 @@ import { historyOf } from '../../store/core/definitions.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import { dueSecrets, type Need, whySkipped } from '../../store/core/secrets.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { isGoing } from '../applications/records.ts';
 import type { SecretUserView, SecretView } from '../core/secret-routes.ts';
 
 export function secretView(state: ClusterState, secret: Secret, needs: readonly Need[] = []): SecretView {
@@ -38,6 +39,17 @@ function progressOf(
     usesOfOne(one, secret).some(({ version }) => version === newest.number),
   );
   if (tried?.failed !== undefined) return { state: 'behind', why: `its update failed: ${tried.failed.text}` };
+  if (tried === undefined && awaitsApply(state, secret, lrp)) return { state: 'queued' };
   const skipped = tried === undefined ? whySkipped(newest, lrp.guid) : undefined;
   return { state: 'behind', why: skipped ?? 'it runs an earlier definition' };
+}
+
+/** A `skep up` that goes on has brought the secret, and has yet to update this LRP. */
+function awaitsApply(state: ClusterState, { kind, name }: Secret, { domain, guid }: DesiredLrp): boolean {
+  const application = state.applications.get(domain)?.value;
+  if (application === undefined || !isGoing(application)) return false;
+  const service = application.services.find((one) => one.guid === guid)?.name;
+  const step = application.apply.steps.find((one) => one.kind === 'service' && one.name === service);
+  const isDue = step?.action === 'update' && (step.state === 'waiting' || step.state === 'going');
+  return isDue && application.secrets.some((own) => own.kind === kind && own.name === name);
 }

@@ -59,8 +59,9 @@ export function logsCommand(host: Host): Command {
 }
 
 export async function logs(cli: Cli, names: readonly string[], flags: Flags): Promise<number> {
-  const printer = new LogPrinter(cli, await printerOptionsOf(cli, flags));
+  const options = await printerOptionsOf(cli, flags);
   const range = { tail: tailOf(flags), since: sinceOf(cli, flags) };
+  const printer = new LogPrinter(cli, { ...options, since: range.since });
   const targets: Target[] = [];
   for (const text of await namesOf(cli, names, flags)) {
     const target = parseTarget(text);

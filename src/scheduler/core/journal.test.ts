@@ -36,6 +36,12 @@ test('one retired instance is the subject itself', () => {
   ]);
 });
 
+test('an instance of a lost cell is given up, in the words of an operator', () => {
+  const because = { code: 'cell-lost', cellId: 'a' as CellId } as const;
+  const [event] = decisionEvents([{ kind: 'delete', record: record(0), because }], builtAt);
+  expect(event?.message).toBe('is given up: cell a is lost');
+});
+
 test('a thousand retired instances are one line, their indexes as ranges', () => {
   const indexes = Array.from({ length: 1_000 }, (_, i) => i).filter((index) => index !== 7);
   const decisions = indexes.map(

@@ -82,7 +82,7 @@ function linesOf(decision: Decision): Line[] {
         actualLine(
           'instance.retired',
           decision.record,
-          `its ${decision.record.value.state} record is deleted: ${because}`,
+          `${['RUNNING', 'CLAIMED'].includes(decision.record.value.state) ? 'is given up' : 'is removed'}: ${because}`,
         ),
       ];
     case 'recover':

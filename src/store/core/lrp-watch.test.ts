@@ -41,7 +41,8 @@ describe('an LRP', () => {
   test.each<readonly [what: string, records: readonly ActualChange[], after: number, group: string]>([
     ['runs', [running, running], 0, ''],
     ['starts', [claimed], late - 1, 'starting'],
-    ['starts for long', [claimed], late, 'shaken web'],
+    ['starts for long', [claimed], late, 'down web'],
+    ['starts one of two for long', [running, claimed], late, 'shaken web'],
     ['is not ready yet', [{ ...running, routable: false }], 0, 'starting'],
     ['is never ready', [{ ...running, routable: false }], late, 'down web'],
     ['finds no place', [noPlace], 0, 'down web'],
@@ -57,6 +58,15 @@ test('an LRP needs nobody while an old instance serves until the new one is read
   const actual = [buildActual(claimed), buildActual(old)];
   const { state } = stateReplica({ desired: [buildDesired()], actual });
   expect(brief(state.lrpWatch.at(builtAt))).toBe('');
+});
+
+test('an LRP is down at once when its only instance was on a lost cell', () => {
+  const actual = [
+    buildActual(claimed),
+    buildActual({ ...running, presence: 'SUSPECT', instanceGuid: 'old' }),
+  ];
+  const { state } = stateReplica({ desired: [buildDesired()], actual });
+  expect(brief(state.lrpWatch.at(builtAt))).toBe('down web');
 });
 
 test('a stopped or removed LRP needs nobody, and what is well again is forgotten', () => {

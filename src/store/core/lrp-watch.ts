@@ -12,8 +12,8 @@ interface Unwell {
   wanted: number;
   /** Wanted instances that do not serve. Below 0 while some stop. */
   missing: number;
-  /** How many indexes have each trouble. `hard` are all but these two. */
-  readonly count: { hard: number; unready: number; recovered: number };
+  /** How many indexes have each trouble. `hard` are all but these three. */
+  readonly count: { hard: number; unready: number; recovered: number; moving: number };
   /** When the last one of `recovered` began to run again. */
   recoveredAt: Millis;
 }
@@ -84,7 +84,7 @@ export class LrpWatch {
     for (const [guid, since] of this.#starting) {
       if (now - since < defaults.startLateMs) continue;
       const unwell = this.#unwell.get(guid);
-      const isDown = unwell !== undefined && unwell.count.unready > 0 && unwell.missing >= unwell.wanted;
+      const isDown = unwell !== undefined && unwell.missing >= unwell.wanted;
       (isDown ? down : shaken).push(guid);
     }
     const starting = this.#starting.size - down.length - shaken.length;
@@ -101,7 +101,12 @@ export class LrpWatch {
       known.wanted = wanted;
       return known;
     }
-    const fresh = { wanted, missing: 0, count: { hard: 0, unready: 0, recovered: 0 }, recoveredAt: 0 };
+    const fresh = {
+      wanted,
+      missing: 0,
+      count: { hard: 0, unready: 0, recovered: 0, moving: 0 },
+      recoveredAt: 0,
+    };
     this.#unwell.set(guid, fresh);
     return fresh;
   }
@@ -113,10 +118,11 @@ export class LrpWatch {
     this.#shaken.delete(guid);
     this.#starting.delete(guid);
     this.#recovered.delete(guid);
-    const { hard, unready, recovered } = count;
-    if (missing === 0 && hard + unready + recovered === 0) this.#unwell.delete(guid);
+    const { hard, unready, recovered, moving } = count;
+    if (missing === 0 && hard + unready + recovered + moving === 0) this.#unwell.delete(guid);
     else if (wanted === 0) return;
     else if (hard > 0) (missing >= wanted ? this.#down : this.#shaken).add(guid);
+    else if (moving > 0 && missing >= wanted) this.#down.add(guid);
     else if (missing > 0 || unready > 0) this.#starting.set(guid, startsSince ?? at);
     else if (recovered > 0) this.#recovered.set(guid, recoveredAt);
   }
@@ -138,10 +144,10 @@ function conditionOf(slots: ActualSlots | undefined): Condition {
   return { trouble: troubleOf(records), isServing: serves(records) };
 }
 
-/** A start counts as missing only. So does a move, because the old instance serves until the new one is ready. */
+/** A start counts as missing only. A move is no trouble while the old instance serves. */
 function tally({ count }: Unwell, trouble: Trouble | undefined, sign: 1 | -1): void {
-  if (trouble === undefined || trouble === 'starting' || trouble === 'moving') return;
-  count[trouble === 'unready' || trouble === 'recovered' ? trouble : 'hard'] += sign;
+  if (trouble === undefined || trouble === 'starting') return;
+  count[trouble === 'unready' || trouble === 'recovered' || trouble === 'moving' ? trouble : 'hard'] += sign;
 }
 
 const groupOf = (set: ReadonlySet<ProcessGuid>, more: readonly ProcessGuid[]): LrpGroup => ({

@@ -10,7 +10,7 @@ import type { Rect } from './frame.ts';
 import type { Key, Size } from './key.ts';
 import type { LineEditor } from './line-editor.ts';
 import type { Mouse } from './mouse.ts';
-import type { Data, Effect, FlashLevel, Page, Settings, Want } from './page.ts';
+import type { Connection, Data, Effect, FlashLevel, Page, Settings, Want } from './page.ts';
 import type { PageKind } from './subject.ts';
 import type { EndedUpdate } from './updates/running.ts';
 import {
@@ -42,15 +42,6 @@ export interface Message {
   readonly level: FlashLevel;
   readonly text: string;
   readonly hint?: string | undefined;
-}
-
-export interface Connection {
-  /** The server in use: its name, or its address while the name is not known. */
-  readonly server: string;
-  readonly state: 'connecting' | 'connected' | 'lost';
-  readonly since: Millis;
-  /** Why the UI has no connection, or why the data of the server may be old; '' when all is well. */
-  readonly reason: string;
 }
 
 export interface Prompt {

@@ -67,10 +67,10 @@ export function wantsOf(model: AppModel): readonly PageWant[] {
 }
 
 export function contextOf(model: AppModel): PageContext {
-  const { now, settings, status, size, context: cluster, ended } = model;
+  const { now, settings, status, size, context: cluster, ended, connection } = model;
   const { columns, rows } = bodyOf(size);
   const known = status === undefined ? {} : { status };
-  return { now, cluster, settings, size: { columns, rows }, ended, ...known };
+  return { now, cluster, settings, size: { columns, rows }, ended, connection, ...known };
 }
 
 /** The next state. A pure function: it depends only on its arguments. */

@@ -74,7 +74,7 @@ test('times are seen whole when they are no ages', () => {
 
 test('lists sessions, those of panes here marked, and which cell did not answer', () => {
   const world = new World();
-  expect(world.text()).toContain('Asking the cells');
+  expect(world.text()).toContain('for the consoles of the cells');
   world.on(answer());
   expect(world.text()).toContain('No console is open');
   world.on(

@@ -2,6 +2,7 @@
  * Lists the consoles that cells keep. You can return to one, watch it, or end it. Those that are open in panes here are
  * marked.
  */
+
 import { type ConsoleInfo, consoleRuns } from '../../api/core/console-shapes.ts';
 import type { Severity } from '../../api/core/view-columns.ts';
 import type { ViewRow } from '../../api/core/view-shapes.ts';
@@ -32,6 +33,7 @@ import {
   withRows,
 } from './table-local.ts';
 import { wrap } from './text.ts';
+import { waitingText } from './waiting.ts';
 
 const columns = [
   localColumn('target', 'INSTANCE', 1, [8, 32]),
@@ -161,11 +163,17 @@ function requestOf({ session, target, host }: ConsoleInfo, watch: boolean): Cons
   return { target, ...task, kind: 'shell', session, ...(watch ? { watch } : {}) };
 }
 
-function draw(state: State, canvas: Canvas, { theme, now, skewMs, settings: { times } }: DrawContext): void {
+function draw(state: State, canvas: Canvas, context: DrawContext): void {
+  const {
+    theme,
+    now,
+    skewMs,
+    settings: { times },
+  } = context;
   if (state.table.all.length === 0) {
     const text = state.isKnown
       ? 'No console is open. Press s on an instance to open one. It runs on for ten minutes after you leave it.'
-      : 'Asking the cells…';
+      : waitingText(context, 'the consoles of the cells');
     for (const [y, line] of wrap(text, canvas.columns - 2).entries())
       canvas.text(1, y + 1, line, theme.attr('dim'));
     return;

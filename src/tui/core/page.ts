@@ -214,6 +214,15 @@ export interface ViewSettings {
   readonly sort?: { readonly column: string; readonly descending: boolean } | undefined;
 }
 
+export interface Connection {
+  /** The server in use: its name, or its address while the name is not known. */
+  readonly server: string;
+  readonly state: 'connecting' | 'connected' | 'lost';
+  readonly since: Millis;
+  /** Why the UI has no connection, or why the data of the server may be old; '' when all is well. */
+  readonly reason: string;
+}
+
 /** What a page knows about its surroundings when it answers an event. */
 export interface PageContext {
   readonly now: Millis;
@@ -222,6 +231,7 @@ export interface PageContext {
   /** The size of the page itself. */
   readonly size: Size;
   readonly settings: Settings;
+  readonly connection?: Connection | undefined;
   /** The newest status of the cluster; absent before the first answer. */
   readonly status?: Status | undefined;
   /** How updates have ended while the UI was open, the newest last. */

@@ -1,4 +1,5 @@
 /** A page with a table whose rows it makes itself from the answers of the API, with lines of text above and below. */
+
 import type { Severity, ViewColumn } from '../../api/core/view-columns.ts';
 import type { ViewRow } from '../../api/core/view-shapes.ts';
 import type { ErrorBody } from '../../base/core/errors.ts';
@@ -19,6 +20,7 @@ import {
 import { clip, wrap } from './text.ts';
 import type { TextLine } from './text-page.ts';
 import { asciiGlyphs, type Glyphs } from './theme.ts';
+import { waitingText } from './waiting.ts';
 
 export interface Row extends ViewRow {
   readonly severity?: Severity | undefined;
@@ -139,7 +141,7 @@ function laidOut<T>(spec: RowsSpec<T>, state: State<T>, context: PageContext, gl
   const trouble = error && troubleOf(spec, error);
   const content: Content =
     answer === undefined
-      ? { columns: [], rows: [], none: trouble ?? 'asking the cluster' }
+      ? { columns: [], rows: [], none: trouble ?? waitingText(context, spec.title) }
       : spec.content(answer, { ...context, glyphs, more });
   const old: TextLine[] = answer && trouble ? [{ text: `this may be old: ${trouble}`, role: 'bad' }] : [];
   const texts = wrapped(

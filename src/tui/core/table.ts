@@ -7,7 +7,7 @@ import type { ViewRow } from '../../api/core/view-shapes.ts';
 import { isNumeric, type TimeWriting, valueText } from './columns-format.ts';
 import { barColumns, isBar, type PlacedColumn, placeColumns } from './columns-layout.ts';
 import { type Attr, type Canvas, inverted } from './frame.ts';
-import { clip, widthOf } from './text.ts';
+import { clip, widthOf, wrap } from './text.ts';
 import type { Role, Theme } from './theme.ts';
 
 export interface Sort {
@@ -32,6 +32,8 @@ export interface TableView {
   readonly severityOf?: ((row: ViewRow) => Severity | undefined) | undefined;
   /** The text of the column `why`; '' when there is nothing to say. Absent: the value of the row. */
   readonly reasonOf?: ((row: ViewRow) => string) | undefined;
+  /** `true`: a reason that the row of the cursor cuts stands below in full. */
+  readonly explains?: boolean | undefined;
   /** Keys of the rows whose state has just changed. */
   readonly changes?: ReadonlyMap<string, unknown> | undefined;
   readonly sort?: Sort | undefined;
@@ -53,9 +55,36 @@ export function drawTable(canvas: Canvas, view: TableView, style: TableStyle): v
   drawTitles(canvas, { ...view, columns }, placed, style.theme);
   for (let y = 1; y < canvas.rows; y += 1) {
     const place = view.top + y - 1;
-    if (place >= view.count) return;
+    if (place >= view.count) break;
     drawRow(canvas.within({ x: 0, y, columns: canvas.columns, rows: 1 }), view, placed, place, style);
   }
+  if (view.explains === true) drawWholeReason(canvas, view, placed, style.theme);
+}
+
+const reasonRowsMax = 4;
+
+/**
+ * The end of a long reason is often what helps. So that of the cursor's row stands in the last lines, if its row cuts
+ * it. There it covers other rows only in a high list that goes on below, and never the cursor.
+ */
+function drawWholeReason(
+  canvas: Canvas,
+  view: TableView,
+  placed: readonly PlacedColumn[],
+  theme: Theme,
+): void {
+  const row = view.rowAt(view.at);
+  const severity = row && view.severityOf?.(row);
+  if (row === undefined || (severity !== 'bad' && severity !== 'warn')) return;
+  const reason = placedReason(view, row, placed, severity);
+  if (reason === undefined || widthOf(reason.text) <= reason.columns) return;
+  const lines = ['', ...wrap(`${row.key}: ${reason.text}`, canvas.columns - 2).slice(0, reasonRowsMax)];
+  const top = canvas.rows - lines.length;
+  const mayCover = view.count - view.top >= canvas.rows && lines.length * 4 <= canvas.rows;
+  const lastKept = mayCover ? view.at : view.count - 1;
+  if (top <= lastKept - view.top + 1) return;
+  canvas.fill({ x: 0, y: top, columns: canvas.columns, rows: lines.length }, ' ', theme.attr('text'));
+  for (const [y, line] of lines.entries()) canvas.text(1, top + y, line, theme.attr(severity));
 }
 
 function drawTitles(canvas: Canvas, view: TableView, placed: readonly PlacedColumn[], theme: Theme): void {

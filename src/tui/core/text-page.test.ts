@@ -88,7 +88,7 @@ describe('what it draws', () => {
   });
   test('before the first answer it says so', () => {
     const { driver, act } = text([]);
-    expect(act()[0]).toBe(' asking the cluster');
+    expect(act()[0]).toBe(' asking the cluster for the page "t"');
     driver.send({ kind: 'data', want: 'lrp', data: { kind: 'answer', value: {} } });
     expect(act()[0]).toBe(' nothing is known about it');
   });

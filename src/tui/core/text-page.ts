@@ -1,4 +1,5 @@
 /** A page of text that scrolls, wraps, searches and filters. It makes its text again whenever new data comes. */
+
 import type { Severity } from '../../api/core/view-columns.ts';
 import { type ActionId, scrolling } from './actions.ts';
 import { type ListedEvent, withEvents } from './details/event-lines.ts';
@@ -8,6 +9,7 @@ import type { PageKind } from './subject.ts';
 import { problemText } from './subject.ts';
 import { clip, glyphsOf, isPlain, widthOf, wrap } from './text.ts';
 import type { Role } from './theme.ts';
+import { waitingText } from './waiting.ts';
 
 /** A line with its role. `key` stands before the text, in its own column and colour. */
 export interface TextLine {
@@ -272,18 +274,18 @@ function draw(spec: TextSpec, state: State, canvas: Canvas, context: DrawContext
     if (state.filter !== '' && matches(line, state.filter))
       highlight(canvas, x, y, shown, state.filter, context);
   }
-  if (lines.length === 0) canvas.text(1, 0, emptyText(spec, state), theme.attr('dim'));
+  if (lines.length === 0) canvas.text(1, 0, emptyText(spec, state, context), theme.attr('dim'));
   const below = lines.length - state.top - canvas.rows;
   if (below > 0)
     canvas.text(canvas.columns - 12, canvas.rows - 1, ` ${below} more `.padStart(11), theme.attr('dim'));
 }
 
 /** Says that the filter hides everything. Otherwise, an empty page looks like a cluster that does not answer. */
-const emptyText = (spec: TextSpec, { facts, filter, hides }: State): string =>
+const emptyText = (spec: TextSpec, { facts, filter, hides }: State, context: PageContext): string =>
   hides && filter !== ''
     ? 'no line matches'
     : spec.wants.length > Object.keys(facts.answers).length
-      ? 'asking the cluster'
+      ? waitingText(context, `the page "${spec.title}"`)
       : 'nothing is known about it';
 
 function highlight(

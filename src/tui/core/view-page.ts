@@ -2,6 +2,7 @@
  * The lists of the cluster: cells, LRPs, instances, tasks, routes, events. A page loads the part around the cursor,
  * and the next part before it is needed.
  */
+
 import type { Millis } from '../../model/ids.ts';
 import type { ActionId } from './actions.ts';
 import { valueText } from './columns-format.ts';
@@ -29,6 +30,7 @@ import {
   teaches,
   type ViewState,
 } from './view-state.ts';
+import { waitingText } from './waiting.ts';
 
 /** Makes a list page. `pages` makes the pages that it opens. */
 export const viewPage = (request: ListRequest, pages: PageFactories): Page =>
@@ -103,6 +105,7 @@ function drawView(state: ViewState, canvas: Canvas, context: DrawContext): void 
       isMarked: (key) => state.marks.has(key),
       severityOf: hasStates(request.kind) ? (row) => severityOf(request.kind, row) : undefined,
       reasonOf: (row) => reasonOf(request.kind, row, now) || updateNote(request.kind, row, context),
+      explains: true,
       changes: list.changes,
       sort: sortOf(state),
     },
@@ -112,16 +115,17 @@ function drawView(state: ViewState, canvas: Canvas, context: DrawContext): void 
 }
 
 /** Says why the table is empty, and what to do about it. */
-function drawNothing(state: ViewState, canvas: Canvas, { theme }: DrawContext): void {
-  const text = nothingText(state);
+function drawNothing(state: ViewState, canvas: Canvas, context: DrawContext): void {
+  const { theme } = context;
+  const text = nothingText(state, context);
   const shown = clip(text, canvas.columns - 2, theme.glyphs.more);
   const x = Math.max(1, Math.floor((canvas.columns - widthOf(shown)) / 2));
   canvas.text(x, Math.max(1, Math.floor(canvas.rows / 3)), shown, theme.attr('dim'));
 }
 
-function nothingText({ list, filter, faults, request }: ViewState): string {
+function nothingText({ list, filter, faults, request, old }: ViewState, context: PageContext): string {
   const { plural } = listKinds[request.kind];
-  if (!list.isFilled) return `asking for ${plural}`;
+  if (!list.isFilled) return waitingText(context, plural, old?.reason);
   if (filter !== '' && list.total > 0) return `no ${plural} match /${filter}: press Esc to clear the filter`;
   if (faults && list.total > 0) return `all ${plural} are as they should be: press Ctrl-Z to see them`;
   return `no ${titleOf(request)}`;

@@ -120,6 +120,15 @@ const isInner = (format: ViewColumn['format']): boolean => format === 'health' |
 
 export function severityOf(kind: ViewKind, { values }: ViewRow): Severity | undefined {
   const { health, state } = values;
+  // A start that is on its way is no alarm. But nothing is well while no instance is ready.
+  if (
+    kind === 'lrps' &&
+    health === 'ok' &&
+    values['state'] === 'starting' &&
+    values['ready'] === 0 &&
+    values['leaving'] === 0
+  )
+    return 'warn';
   if (health === 'ok' || health === 'warn' || health === 'bad' || health === 'idle') return health;
   const table = stateSeverity[kind];
   return typeof state === 'string' && Object.hasOwn(table, state) ? table[state] : undefined;

@@ -32,7 +32,7 @@ import type { TextLine } from '../text-page.ts';
 import { volumePage } from '../volumes/volume-pages.ts';
 import { downDialog, editApplicationDialog, revisionDialog } from './application-dialogs.ts';
 import { drawing } from './drawing.ts';
-import { instanceSeverity, readyText, volumesOf } from './service-facts.ts';
+import { instanceSeverity, readyText, signOf, volumesOf } from './service-facts.ts';
 
 const everyMs = 2_000;
 
@@ -93,7 +93,7 @@ function listRow(row: ApplicationRow, pages: PageFactories, context: PageContext
       errors: traffic ? Math.ceil(traffic.errorRate) : unknown,
       why: why || (state === 'down' ? 'down' : images),
     },
-    severity: health === 'ok' && traffic?.errorRate ? 'warn' : health,
+    severity: health === 'ok' && traffic?.errorRate ? 'warn' : signOf(row),
     details: () => [
       ...(health === 'bad' || health === 'warn' ? [{ text: why, role: health }] : []),
       ...headLines(row, context),
@@ -159,7 +159,7 @@ const partColumns = [
 const instancesShown = 5;
 
 function serviceRows(service: ApplicationServiceView, pages: PageFactories, context: PageContext): Row[] {
-  const { name, guid, health, image = '', instances } = service;
+  const { name, guid, image = '', instances } = service;
   const why = spoken(service.why, context);
   const own = instances.map((instance): Row => {
     const { index, state, presence, cellId = '', routable } = instance;
@@ -186,7 +186,7 @@ function serviceRows(service: ApplicationServiceView, pages: PageFactories, cont
     {
       key: guid,
       values: { name, ready: readyText(service), cell: '', why: why || imageName(image) },
-      severity: health,
+      severity: signOf(service),
       keys,
       details,
     },
@@ -225,6 +225,21 @@ function stepLines({ state, apply: { steps } }: ApplicationView, context: PageCo
   return [{ text: `${steps.length - open.length} of ${steps.length} steps are done` }, ...lines];
 }
 
+const reasonsShown = 2;
+/** What the sign, the name, READY and CELL take of a row, at least. */
+const beforeReason = 30;
+
+/** The end of a long reason is often what helps, and its row cuts that off. */
+function reasonLines({ services }: ApplicationView, context: PageContext): TextLine[] {
+  const longest = Math.max(0, ...services.map(({ name }) => name.length));
+  return services
+    .filter(
+      ({ health, why }) => health === 'bad' && beforeReason + longest + why.length > context.size.columns,
+    )
+    .slice(0, reasonsShown)
+    .map(({ name, why }) => ({ text: `${name}: ${spoken(why, context)}`, role: 'bad' }));
+}
+
 export const applicationPage = (name: string, pages: PageFactories): Page =>
   pageAbout(
     name,
@@ -237,7 +252,7 @@ export const applicationPage = (name: string, pages: PageFactories): Page =>
       command: `skep apps ${name}`,
     },
     (view, context) => ({
-      above: [...headLines(view, context), ...stepLines(view, context)],
+      above: [...headLines(view, context), ...reasonLines(view, context), ...stepLines(view, context)],
       columns: partColumns,
       rows: [
         ...view.services

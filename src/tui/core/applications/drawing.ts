@@ -6,7 +6,7 @@ import { localColumn } from '../table-local.ts';
 import { widthOf } from '../text.ts';
 import type { TextLine } from '../text-page.ts';
 import type { Glyphs } from '../theme.ts';
-import { instanceSeverity, readyText, volumesOf } from './service-facts.ts';
+import { instanceSeverity, readyText, signOf, volumesOf } from './service-facts.ts';
 import { type Link, usersFirst, wiring } from './wiring.ts';
 
 /** No service has a name with a blank. */
@@ -131,7 +131,7 @@ export function drawing(
     return {
       key,
       values: { ...values, ready: readyText(service), uses: usesText(view, key) },
-      severity: service.health,
+      severity: signOf(service),
       details: () => details(view, service),
       keys: keysOf(service),
     };

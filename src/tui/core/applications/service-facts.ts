@@ -10,6 +10,15 @@ export const readyText = ({
 }: Pick<ApplicationView, 'ready' | 'wanted' | 'completed'>): string =>
   wanted === completed ? '' : `${ready}/${wanted - completed}`;
 
+/** A start that is on its way is no alarm. But nothing is well while no instance is ready. */
+export const signOf = ({
+  health,
+  ready,
+  wanted,
+  completed,
+}: Pick<ApplicationView, 'health' | 'ready' | 'wanted' | 'completed'>): Severity =>
+  health === 'ok' && ready === 0 && wanted > completed ? 'warn' : health;
+
 export function instanceSeverity({
   state,
   presence,

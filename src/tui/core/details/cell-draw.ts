@@ -1,4 +1,5 @@
 /** Draws the cell page: state and facts, the drain if there is one, charts of the host, and its instances. */
+
 import { stateSeverity, type ViewColumn } from '../../../api/core/view-columns.ts';
 import { roughSpan } from '../../../api/core/words.ts';
 import { formatMb, grouped } from '../columns-format.ts';
@@ -8,6 +9,7 @@ import { contentWidths, drawTable, visibleRows } from '../table.ts';
 import { settled } from '../table-cursor.ts';
 import { clip, widthOf } from '../text.ts';
 import type { Role } from '../theme.ts';
+import { waitingText } from '../waiting.ts';
 import { type CellState, cellRows } from './cell-state.ts';
 import { bar, chartsOf, drawChart } from './chart.ts';
 import { cellState } from './describe-cell.ts';
@@ -61,14 +63,15 @@ export function drawCell(state: CellState, canvas: Canvas, context: DrawContext)
   drawInstances(state, canvas.within({ x: 0, y: canvas.rows - list, columns, rows: list }), context);
 }
 
-function drawFacts(state: CellState, canvas: Canvas, { theme, now, skewMs }: DrawContext): void {
+function drawFacts(state: CellState, canvas: Canvas, context: DrawContext): void {
+  const { theme, now, skewMs } = context;
   const problem = Object.values(state.problems).find((text) => text !== '');
   const second = (text: string, role: Role): void =>
     void canvas.text(0, 1, clip(text, canvas.columns, theme.glyphs.more), theme.attr(role));
   if (problem !== undefined) second(problem, 'bad');
   const { cell } = state;
   if (cell === undefined) {
-    if (problem === undefined) canvas.text(0, 0, 'asking the cluster', theme.attr('dim'));
+    if (problem === undefined) canvas.text(0, 0, waitingText(context, 'the cell'), theme.attr('dim'));
     return;
   }
   const status = cellState(cell);

@@ -53,7 +53,7 @@ export function joinedEvents(events: readonly JournalEvent[]): readonly JoinedEv
 }
 
 export const timesText = ({ times }: JoinedEvent): string =>
-  times === undefined ? '' : `, ${times} times since then`;
+  times === undefined ? '' : `, the first of ${times} times`;
 
 const lrpOf = (subject: string): string => subject.replace(/\/\d+$/, '');
 

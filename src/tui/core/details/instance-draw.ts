@@ -2,12 +2,14 @@
  * Draws the instance page: text that scrolls, and charts. On a wide screen the charts stand beside the text, otherwise
  * above it.
  */
+
 import type { ActionId } from '../actions.ts';
 import type { Canvas } from '../frame.ts';
 import type { DrawContext, PageContext } from '../page.ts';
 import { subjectName } from '../subject.ts';
 import { clip, wrap } from '../text.ts';
 import type { TextLine } from '../text-page.ts';
+import { waitingText } from '../waiting.ts';
 import { chartsOf, drawChart } from './chart.ts';
 import { historyLines } from './event-lines.ts';
 import { crashLines, factLines } from './instance-lines.ts';
@@ -70,7 +72,7 @@ export function instanceLines(state: InstanceState, context: PageContext): reado
   const history = historyLines(events, context);
   const isAsking = records === undefined && problems.length === 0;
   return [
-    ...(isAsking ? [{ text: 'asking the cluster', role: 'dim' as const }] : []),
+    ...(isAsking ? [{ text: waitingText(context, 'the instance'), role: 'dim' as const }] : []),
     ...problems.map((text): TextLine => ({ text, role: 'bad' })),
     ...(why === undefined ? [] : [...whyLines({ ...why, standing: undefined, events: [] }, context), gap]),
     ...(records === undefined ? [] : recordLines(state, context)),

@@ -12,6 +12,7 @@ import type { DrawContext } from '../page.ts';
 import { stateName } from '../subject.ts';
 import { clip, fit, widthOf } from '../text.ts';
 import type { Role, Theme } from '../theme.ts';
+import { waitingText } from '../waiting.ts';
 import { drawArea, sparkline } from './chart.ts';
 import { happened, isTrouble } from './event-lines.ts';
 import { knownSeconds, type RateCounts, rateSeries, rates, secondsMax } from './pulse-rates.ts';
@@ -67,8 +68,9 @@ function drawTroubles(state: PulsesState, canvas: Canvas, context: DrawContext):
 }
 
 /** The servers and cells may be fine while workloads have problems. */
-function calmText(state: PulsesState, { theme, status }: DrawContext): readonly [string, Role] {
-  if (status === undefined) return ['asking the cluster', 'dim'];
+function calmText(state: PulsesState, context: DrawContext): readonly [string, Role] {
+  const { theme, status } = context;
+  if (status === undefined) return [waitingText(context, 'the status'), 'dim'];
   const isBad = pulseKinds.some((kind) => {
     const known = state.totals[kind];
     return known !== undefined && partsOf(kind, known).some(({ severity }) => severity === 'bad');

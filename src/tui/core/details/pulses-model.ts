@@ -46,10 +46,11 @@ export function pulsesWithData(state: PulsesState, want: string, data: Data): Pu
   return { ...next, totals: { ...state.totals, [kind]: { total, counts } } };
 }
 
-/** First the broken feeds, then the problems that the cluster reports. */
+/** First the broken feeds, then the LRPs that are down, then the problems that the cluster reports. */
 export function troublesOf({ problems }: PulsesState, { status }: PageContext): readonly string[] {
   const broken = new Set(Object.values(problems).filter((text) => text !== ''));
-  return [...broken, ...(status?.problems ?? [])];
+  const down = (status?.verdict?.items ?? []).filter(({ level, list }) => level === 'bad' && list === 'lrps');
+  return [...broken, ...down.map(({ text }) => `${text}; :lrps says why`), ...(status?.problems ?? [])];
 }
 
 const order: readonly Severity[] = ['bad', 'warn', 'ok', 'idle'];

@@ -66,6 +66,12 @@ describe('the page', () => {
     expect(lines[0]).toContain('server host-03 does not answer');
     expect(driver.screen()).toMatch(/9,005 .*3 CRASHED.*2 STARTING.*9,000 RUNNING/);
   });
+  test('an LRP that is down comes before the other problems', () => {
+    const items = [{ level: 'bad', text: 'shop_web is down', list: 'lrps' }] as const;
+    const verdict = { level: 'bad', items, lists: { lrps: 'bad', cells: 'ok', tasks: 'ok' } } as const;
+    const driver = drivePage(pulsesPage(stubPages), { now, status: { ...clusterStatus, verdict } });
+    expect(driver.screen()).toMatch(/^ . shop_web is down.*\n.*server host-03 does not answer/);
+  });
   test('a broken feed is told above all, what was shown stays, and it is over when it answers', () => {
     const driver = drivePage(pulsesPage(stubPages), { now, status: clusterStatus });
     driver.send(view('cells', { ready: 4 }, 4));

@@ -43,7 +43,7 @@ describe('of everything', () => {
     expect(wants()).toEqual(['rows']);
     act('down', 'fold');
     expect(wants()).toEqual(['rows', 'lrp web']);
-    expect(driver.screen()).toContain('asking the cluster');
+    expect(driver.screen()).toContain('asking for its instances');
     driver.send(rows('lrp web', [instance('web/0'), instance('web/1', 'CRASHED')]));
     expect(driver.screen()).toContain('web/1  CRASHED  host-1  out of memory');
     act('left');
@@ -74,7 +74,7 @@ describe('of everything', () => {
   });
   test('an empty cluster, and one that does not answer', () => {
     const { driver, act } = open();
-    expect(driver.screen()).toContain('asking the cluster');
+    expect(driver.screen()).toContain('asking the cluster for the tree');
     driver.send(rows('rows', []));
     expect(driver.screen()).toContain('nothing is here');
     expect(act('enter', 'fold', 'down', 'logs')).toEqual([]);

@@ -1,4 +1,5 @@
 /** The cluster as a tree: LRPs with their instances, or a cell with its LRPs. Branches can be folded. */
+
 import { type ActionId, scrolling } from '../actions.ts';
 import type { Canvas } from '../frame.ts';
 import type { DrawContext, Effect, Page, PageContext, PageEvent, Turn } from '../page.ts';
@@ -7,6 +8,7 @@ import { type Subject, subjectName } from '../subject.ts';
 import { moved, settled } from '../table-cursor.ts';
 import { clip } from '../text.ts';
 import type { Theme } from '../theme.ts';
+import { waitingText } from '../waiting.ts';
 import type { TreeNode } from './tree-nodes.ts';
 import { folded, type TreeState, treeNodes, treeWants, treeWithData } from './tree-state.ts';
 
@@ -131,12 +133,17 @@ function pageFor(subject: Subject, pages: PageFactories): Page {
   return pages.list({ kind: 'instances', scope: { guid: subject.guid } });
 }
 
-function draw(state: TreeState, canvas: Canvas, { theme }: DrawContext): void {
+function draw(state: TreeState, canvas: Canvas, context: DrawContext): void {
+  const { theme } = context;
   const problem = Object.values(state.problems).find((text) => text !== '') ?? '';
   const nodes = treeNodes(state);
   if (nodes.length === 0) {
     const text =
-      problem !== '' ? problem : state.feeds['rows'] === undefined ? 'asking the cluster' : 'nothing is here';
+      problem !== ''
+        ? problem
+        : state.feeds['rows'] === undefined
+          ? waitingText(context, 'the tree')
+          : 'nothing is here';
     canvas.text(
       2,
       1,

@@ -110,7 +110,7 @@ function allNodes({ feeds, turned }: TreeState): readonly TreeNode[] {
 }
 
 function openedNodes(key: string, feed: TreeState['feeds'][string] | undefined): readonly TreeNode[] {
-  if (feed === undefined) return [noteNode(key, 1, 'asking the cluster')];
+  if (feed === undefined) return [noteNode(key, 1, 'asking for its instances')];
   if (feed.rows.length === 0) return [noteNode(key, 1, 'no instances')];
   const nodes = instanceNodes(feed.rows, 1, { namesCell: true });
   if (feed.matched <= feed.rows.length) return nodes;

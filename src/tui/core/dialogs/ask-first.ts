@@ -1,9 +1,11 @@
 /** A question that needs an answer of the cluster: it asks the cluster first, then becomes the dialog about the answer. */
+
 import type { RouteInput, RouteName, RouteOutput } from '../../../api/core/routes.ts';
 import type { ErrorBody } from '../../../base/core/errors.ts';
 import { call, type Page, type PageContext, type PageEvent, type Turn } from '../page.ts';
 import { problemText } from '../subject.ts';
 import { wrap } from '../text.ts';
+import { waitingText } from '../waiting.ts';
 import { drawBox } from './box.ts';
 import type { Line } from './plan-lines.ts';
 
@@ -28,9 +30,12 @@ export function notePage(
     actions: () => [],
     ownKeys: [['Esc', 'close']],
     on,
-    draw: (canvas, { theme }) => {
+    draw: (canvas, context) => {
+      const { theme } = context;
+      const shown =
+        lines === waiting ? [{ text: waitingText(context, 'its answer'), role: 'dim' as const }] : lines;
       const width = Math.min(80, canvas.columns - 6);
-      const rows = lines.flatMap(({ text, role }) => wrap(text, width).map((line) => ({ line, role })));
+      const rows = shown.flatMap(({ text, role }) => wrap(text, width).map((line) => ({ line, role })));
       const box = drawBox(canvas, theme, { title, rows: rows.length, danger: false });
       for (const [at, { line, role }] of rows.entries()) box.text(0, at, line, theme.attr(role));
     },

@@ -1,7 +1,9 @@
 /** A question that needs the record of an LRP: it asks the cluster first, then becomes the dialog about the answer. */
+
 import type { LrpView } from '../../../api/core/routes.ts';
 import { type Page, type PageEvent, poll, type Turn } from '../page.ts';
 import { problemText, type Target } from '../subject.ts';
+import { waitingText } from '../waiting.ts';
 import { drawBox, guidOf } from './box.ts';
 
 /** The record is asked for once. The dialog that follows asks for what changes. */
@@ -20,9 +22,10 @@ export function lrpDialog(verb: string, { subject }: Target, then: (view: LrpVie
     wants: [poll('lrp', 'getLrp', { params: { guid } }, foreverMs)],
     actions: () => [],
     on: (event) => turnOf(event, page, then),
-    draw: (canvas, { theme }) => {
+    draw: (canvas, context) => {
+      const { theme } = context;
       const box = drawBox(canvas, theme, { title, rows: 1, danger: false });
-      box.text(0, 0, 'asking the cluster', theme.attr('dim'));
+      box.text(0, 0, waitingText(context, guid), theme.attr('dim'));
     },
     command: () => `skep ps ${guid}`,
     lines: () => [title],

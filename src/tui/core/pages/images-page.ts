@@ -1,4 +1,5 @@
 /** Lists the images of each cell. You can remove one, or go to its cell. */
+
 import type { ImageList, ImageRow } from '../../../api/core/image-list-routes.ts';
 import { imageTitle, imageUsers, shortImageId } from '../../../api/core/image-rows.ts';
 import type { ViewRow } from '../../../api/core/view-shapes.ts';
@@ -20,6 +21,7 @@ import {
   withFilter,
   withRows,
 } from '../table-local.ts';
+import { waitingText } from '../waiting.ts';
 
 /** Each time, every cell asks its engine. */
 const everyMs = 15_000;
@@ -145,9 +147,15 @@ function removeDialog(row: ImageRow): Page {
   });
 }
 
-function draw({ table, list, problem }: State, canvas: Canvas, { theme, now, settings }: DrawContext): void {
+function draw({ table, list, problem }: State, canvas: Canvas, context: DrawContext): void {
+  const { theme, now, settings } = context;
   const severityOf = ({ values }: ViewRow) => (values['id'] === null ? 'bad' : undefined);
   if (table.all.length > 0) drawLocal(canvas, table, { theme, now, times: settings.times }, { severityOf });
   else
-    canvas.text(1, 1, problem || (list ? 'There is no image yet.' : 'Asking the cells…'), theme.attr('dim'));
+    canvas.text(
+      1,
+      1,
+      problem || (list ? 'There is no image yet.' : waitingText(context, 'the images of the cells')),
+      theme.attr('dim'),
+    );
 }

@@ -1,4 +1,5 @@
 /** Lists routes with their requests. You can follow one to its instances, and add, change or remove one. */
+
 import type { RouteList, RouteView } from '../../../api/core/edge-routes.ts';
 import {
   certificateCell,
@@ -25,6 +26,7 @@ import {
   withFilter,
   withRows,
 } from '../table-local.ts';
+import { waitingText } from '../waiting.ts';
 import { addRouteDialog, removeRouteDialog, targetsDialog } from './route-dialogs.ts';
 import { routePage } from './route-page.ts';
 
@@ -157,10 +159,11 @@ function effectsOf({ table, list, pages, guids }: State, action: ActionId): Effe
   }
 }
 
-function draw({ table, list, problem }: State, canvas: Canvas, { theme, now, settings }: DrawContext): void {
+function draw({ table, list, problem }: State, canvas: Canvas, context: DrawContext): void {
+  const { theme, now, settings } = context;
   const severityOf = ({ values: { severity } }: ViewRow) =>
     severity === 'bad' || severity === 'warn' ? severity : undefined;
   const none = 'There is no route. :route-data lists what LRPs say for other routers.';
   if (table.all.length > 0) drawLocal(canvas, table, { theme, now, times: settings.times }, { severityOf });
-  else canvas.text(1, 1, problem || (list ? none : 'Asking the server…'), theme.attr('dim'));
+  else canvas.text(1, 1, problem || (list ? none : waitingText(context, 'the routes')), theme.attr('dim'));
 }

@@ -1,4 +1,5 @@
 /** The list of secrets and files, and the versions of one. Neither has a value. */
+
 import type { RouteOutput } from '../../../api/core/routes.ts';
 import type { SecretView } from '../../../api/core/secret-routes.ts';
 import { behindLines, usersOfVersion, userText, versionText } from '../../../api/core/secret-text.ts';
@@ -24,6 +25,7 @@ import {
   withRows,
 } from '../table-local.ts';
 import { clip } from '../text.ts';
+import { waitingText } from '../waiting.ts';
 import { secretEffect } from './secret-effects.ts';
 
 interface State {
@@ -163,12 +165,14 @@ function effectOf(
   return secretEffect(action, chosen, of ? Number(localCursor(table)?.key) : chosen.versions[0].number);
 }
 
-function draw(state: State, canvas: Canvas, { theme, settings, now, skewMs }: DrawContext): void {
+function draw(state: State, canvas: Canvas, context: DrawContext): void {
+  const { theme, settings, now, skewMs } = context;
   const { of, table, secrets, problem } = state;
   const rows = canvas.rows - noteRows;
   const write = (y: number, text: string, role: 'dim' | 'warn' | 'bad'): void =>
     void canvas.text(1, y, clip(text, canvas.columns - 2, theme.glyphs.more), theme.attr(role));
-  if (secrets === undefined) return write(0, problem || 'asking the cluster', problem ? 'bad' : 'dim');
+  if (secrets === undefined)
+    return write(0, problem || waitingText(context, 'the secrets'), problem ? 'bad' : 'dim');
   if (table.all.length > 0) {
     const style = { theme, now: now + skewMs, times: settings.times };
     drawLocal(canvas.within({ x: 0, y: 0, columns: canvas.columns, rows }), table, style, { severityOf });

@@ -1,4 +1,5 @@
 /** The instances of an LRP or of a cell, sorted by cell. Those that do not run come first. */
+
 import { listColumns, type ViewColumn } from '../../../api/core/view-columns.ts';
 import type { ViewRow } from '../../../api/core/view-shapes.ts';
 import type { Canvas } from '../frame.ts';
@@ -7,6 +8,7 @@ import { subjectName, type Target } from '../subject.ts';
 import { contentWidths, drawTable } from '../table.ts';
 import { withDefinitions, withoutDefinition } from '../updates/two-definitions.ts';
 import { reasonOf, severityOf } from '../view-state.ts';
+import { waitingText } from '../waiting.ts';
 import { type Part, rowsOf } from './part.ts';
 
 /** More than fit into the largest pane. */
@@ -26,7 +28,8 @@ export function instancesPart({ subject }: Target): Part {
     draw(canvas, facts, context) {
       const rows = rowsOf(facts, 'instances').toSorted(byCell);
       if (rows.length === 0) {
-        const text = facts.answers['instances'] === undefined ? 'asking the server' : 'no instances';
+        const text =
+          facts.answers['instances'] === undefined ? waitingText(context, 'its instances') : 'no instances';
         canvas.text(1, 0, text, context.theme.attr('dim'));
         return 1;
       }

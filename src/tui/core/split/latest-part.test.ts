@@ -31,7 +31,7 @@ test('what happens again is one line, at the time when it began, and who did it 
     {
       at: 20 * minute,
       text: 'mailer crashed: exit 3: no such file',
-      times: ', 3 times since then',
+      times: ', the first of 3 times',
       isTrouble: true,
     },
     { at: 10 * minute, text: 'tom: worker instances 6 → 8', times: '', isTrouble: false },

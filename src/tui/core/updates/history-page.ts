@@ -1,4 +1,5 @@
 /** The history of an LRP: its definitions, the newest first, and what the selected one changed. */
+
 import { definitionBefore, differencesOf } from '../../../api/core/definition-diff.ts';
 import type { DefinitionView } from '../../../api/core/rollout-routes.ts';
 import type { RouteOutput } from '../../../api/core/routes.ts';
@@ -25,6 +26,7 @@ import {
 import { clip } from '../text.ts';
 import type { TextLine } from '../text-page.ts';
 import { undoDialog } from '../volumes/volume-dialogs.ts';
+import { waitingText } from '../waiting.ts';
 import { differenceLines, sidesOf, titleLine } from './side-by-side.ts';
 import { definitionsWant } from './update-facts.ts';
 
@@ -176,7 +178,7 @@ function drawHistory(state: State, canvas: Canvas, context: DrawContext): void {
     canvas.text(
       1,
       0,
-      problem === '' ? 'asking the cluster' : problem,
+      problem === '' ? waitingText(context, 'the definitions') : problem,
       theme.attr(problem === '' ? 'dim' : 'bad'),
     );
     return;
