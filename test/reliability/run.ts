@@ -2,7 +2,7 @@
  * `npm run reliability -- [ROW…] [--seed N] [--keep] [--out FILE]`: makes five hosts, sets up three servers and two
  * cells on them by the commands of the README, plays the rows of the fault list, and prints what was measured as
  * Markdown. Removes everything it made, unless told to keep it for the next run. Status 1 when a row fell short.
- * The rows of vm/ follow, on one host with a kernel of its own.
+ * The rows of vm/ follow, on one host with a kernel of its own, and then those of engines/.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -21,6 +21,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { releaseFactory } from '../kit/release.ts';
+import { engineRows, playEngine } from './engines/rows.ts';
 import { hosts, openCluster, prepareHost, servers } from './hosts/cluster.ts';
 import { followEngines } from './hosts/engines.ts';
 import { countMarks } from './hosts/marks.ts';
@@ -160,31 +161,46 @@ function report(played: readonly Played[], seed: number): number {
   return played.every(isGood) ? 0 : 1;
 }
 
+/** For the rows that follow those of the five hosts. */
+function reportMore(played: readonly Played[], where: string): number {
+  const text = markdown(played, `${new Date().toISOString().slice(0, 16)} UTC, ${where}.`);
+  process.stdout.write(text);
+  if (flags.out !== undefined) appendFileSync(flags.out, `\n${text}`);
+  return played.every(isGood) ? 0 : 1;
+}
+
 async function onVm(): Promise<number> {
   const folder = mkdtempSync(join(tmpdir(), 'skep-reliability-'));
   try {
     makeReleases(folder);
     const files = { folder, releases: releasesIn(folder) };
     const played = await playOnVm(vmRows.filter(isWanted), files, flags.keep);
-    const text = markdown(played, `${new Date().toISOString().slice(0, 16)} UTC, one host in QEMU.`);
-    process.stdout.write(text);
-    if (flags.out !== undefined) appendFileSync(flags.out, `\n${text}`);
-    return played.every(isGood) ? 0 : 1;
+    return reportMore(played, 'one host in QEMU');
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
 }
 
+async function onEngines(): Promise<number> {
+  const played: Played[] = [];
+  for (const row of engineRows.filter(isWanted)) if (!isInterrupted) played.push(await playEngine(row));
+  return reportMore(played, 'each engine in namespaces of this machine');
+}
+
 /** Each kind of row gets its hosts in turn. Row 0 is the installation of the five. */
 async function everything(): Promise<number> {
   if (flags.out !== undefined) writeFileSync(flags.out, '');
-  const isOnVm = vmRows.some(isWanted);
-  const status = !isOnVm || [{ id: 0 }, ...rows].some(isWanted) ? await outside() : 0;
-  return isOnVm && !isInterrupted ? Math.max(status, await onVm()) : status;
+  const others = [
+    ...(vmRows.some(isWanted) ? [onVm] : []),
+    ...(engineRows.some(isWanted) ? [onEngines] : []),
+  ];
+  let status = others.length === 0 || [{ id: 0 }, ...rows].some(isWanted) ? await outside() : 0;
+  for (const other of others) if (!isInterrupted) status = Math.max(status, await other());
+  return status;
 }
 
 if (flags.list) {
-  for (const { id, fault } of [...rows, ...vmRows])
+  for (const { id, fault } of [...rows, ...vmRows, ...engineRows])
     process.stdout.write(`${String(id).padStart(2)}  ${fault}\n`);
 } else {
   process.exitCode = flags.inside ? await inside() : await everything();

@@ -37,6 +37,7 @@ export async function carryOut(cli: Cli, guid: ProcessGuid, body: Body, flags: P
   const ifDefinition = plan.definition === undefined ? {} : { ifDefinition: plan.definition };
   const request = { params: { guid }, body: { ...body, ...ifDefinition } };
   const { id, ...begun } = await inFlags(client.call('startUpdate', request, { signal }));
+  for (const note of begun.notes ?? []) if (plan.warnings?.includes(note) !== true) cli.warn(note);
   if (cli.format === 'name') cli.print(guid);
   if (id !== undefined && flags.detach !== true) return await watchUpdate(cli, guid, { id });
   if (isData(cli)) await printData(cli, { guid, id, ...begun });
