@@ -74,6 +74,20 @@ describe('started', () => {
     expect(await s().ask('started', started('i-1'))).toBe('ActualLRPCannotBeStarted');
   });
 
+  test('of a replacement ends a suspect that served only when the replacement is ready', async () => {
+    const old = { ...s().claimed('i-1'), state: 'RUNNING', routable: true } as const;
+    await s().put(
+      actualKey(web, 0, 'suspect'),
+      encode('actual', withPresence(old, 'SUSPECT', s().clock.now())),
+    );
+    await s().put(actualKey(web, 0), encode('actual', s().claimed('i-2', other)));
+    expect(await s().ask('started', { ...started('i-2'), routable: false }, s().contextOf(other))).toBe('');
+    expect(await s().ask('started', started('i-1'))).toBe('');
+    expect(await s().actual('suspect')).toMatchObject({ instanceGuid: 'i-1' });
+    expect(await s().ask('started', started('i-2'), s().contextOf(other))).toBe('');
+    expect(await s().actual('suspect')).toBeUndefined();
+  });
+
   test('of an evacuating one is written to its own record, and refused to none else', async () => {
     await s().put(actualKey(web, 0), encode('actual', s().claimed('i-1')));
     expect(await s().ask('started', started('i-1'))).toBe('');

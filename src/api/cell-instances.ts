@@ -7,6 +7,7 @@ import type { CrashCause } from '../model/crash-cause.ts';
 import { type InstanceGuid, instanceName, type ProcessGuid } from '../model/ids.ts';
 import { lastWords } from '../model/last-words.ts';
 import { isStray } from '../model/restored.ts';
+import { takesOver } from '../model/trouble.ts';
 import type { Put } from '../store/bbs.ts';
 import { encode } from '../store/core/codec.ts';
 import { lrpOf } from '../store/core/definitions.ts';
@@ -47,7 +48,7 @@ export function reportStarted(context: CellContext, params: CellRequestParams<'s
   const name = instanceName(params.guid, params.index);
   return settle(context, params, (slots) => {
     const suspect = claimOf(context, params, slots.suspect);
-    if (suspect !== undefined) return decideSuspectStarted(name, slots);
+    if (suspect !== undefined) return decideSuspectStarted(name, slots, suspect.value);
     const evacuating = claimOf(context, params, slots.evacuating);
     if (evacuating !== undefined) return decideEvacuatingStarted(context, params, evacuating);
     if (slots.ordinary === 'corrupt' || slots.suspect === 'corrupt') return corruptRefusal(name);
@@ -79,10 +80,10 @@ const inDoubt = (name: string): Decision =>
     ),
   );
 
-/** As in Diego, news about a suspect instance is ignored until its replacement runs. */
-function decideSuspectStarted(name: string, slots: Slots): Decision {
-  const ordinary = slots.ordinary;
-  if (ordinary === undefined || ordinary === 'corrupt' || ordinary.value.state !== 'RUNNING') return nothing;
+/** As in Diego, news about a suspect instance is ignored until its replacement takes over. */
+function decideSuspectStarted(name: string, slots: Slots, suspect: ActualLrp): Decision {
+  const { ordinary } = slots;
+  if (ordinary === undefined || ordinary === 'corrupt' || !takesOver(ordinary.value, suspect)) return nothing;
   return cannotStart(name, `its replacement runs on ${ordinary.value.cellId}`);
 }
 
@@ -113,12 +114,13 @@ function decideStarted(
   context: CellContext,
   params: CellRequestParams<'started'>,
   ordinary: Versioned<ActualLrp>,
-  suspect: Versioned<ActualLrp> | undefined,
+  old: Versioned<ActualLrp> | undefined,
 ): Decision {
   const name = instanceName(params.guid, params.index);
   const before = ordinary.value;
   const move = start(before, { ...params, cellId: context.cellId }, context.clock.now());
   if (!move.ok) return cannotStart(name, describe(before));
+  const suspect = old !== undefined && takesOver(move.next, old.value) ? old : undefined;
   if (!move.changed && suspect === undefined) return nothing;
   const puts: Put[] = [];
   if (move.changed) puts.push({ key: ordinary.key, value: encode('actual', move.next) });

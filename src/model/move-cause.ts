@@ -21,6 +21,7 @@ const phrases = {
   crashed: ({ count }) => `restart after crash ${count}`,
 
   'cell-lost': ({ cellId }) => lostText(cellId),
+  /** Only in events of older releases. */
   'cell-lost-in-drain': ({ cellId }) => `cell ${cellId} was lost while it was being drained`,
   'cell-back': ({ cellId }) => `cell ${cellId} came back before a replacement ran`,
   'cell-back-drained': ({ cellId }) => `cell ${cellId} came back and is being drained`,

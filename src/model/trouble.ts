@@ -65,3 +65,7 @@ export const isPast = (trouble: Trouble, since: Millis, now: Millis): boolean =>
 /** A start that is simply on its way is no alarm. */
 export const isOnItsWay = (trouble: Trouble, since: Millis, now: Millis): boolean =>
   (trouble === 'starting' || trouble === 'unready') && now - since < defaults.startLateMs;
+
+/** Whether a replacement makes the old instance on a lost cell needless. One that is not ready yet does so only if the old one was not ready either. */
+export const takesOver = (next: ActualLrp, old: ActualLrp): boolean =>
+  next.state === 'COMPLETED' || (next.state === 'RUNNING' && (next.routable || !old.routable));

@@ -7,6 +7,7 @@ import { paceOf } from '../../model/healthcheck-pace.ts';
 import type { CellId, Millis, ProcessGuid } from '../../model/ids.ts';
 import { andLost, type MoveCause } from '../../model/move-cause.ts';
 import { nextStartOf } from '../../model/restart-policy.ts';
+import { takesOver } from '../../model/trouble.ts';
 import { nextDefinition, runsOnce } from '../../store/core/definitions.ts';
 import { actualKey } from '../../store/core/keys.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
@@ -19,7 +20,7 @@ import { drained, suspectIsDrained } from './drain.ts';
 import { isMisbound, whyLeaves } from './every-cell.ts';
 import { leaving } from './leaving.ts';
 import { isRouted, type Moment, stopGently, waitsForImage } from './replacement.ts';
-import { renewal } from './rollout.ts';
+import { renewal, suspectIsRenewed } from './rollout.ts';
 import { tieOf, writtenAlone, writtenBy } from './storage.ts';
 
 type Actual = Versioned<ActualLrp>;
@@ -71,7 +72,9 @@ export function convergeIndex(
     };
   }
   const old = leaving(context, slots, desired);
-  if (old.decision?.kind === 'recover') return decided(old.decision);
+  // These change the records that all other decisions would read.
+  const isAway = slots.evacuating !== undefined && isLost(state, slots.evacuating.value.cellId);
+  if (old.decision !== undefined && (isAway || old.decision.kind === 'recover')) return decided(old.decision);
   const rest =
     slots.ordinary === undefined ? missing(context, slots, desired, index) : wanted(context, slots, desired);
   // The usual case: no instance is leaving a cell.
@@ -176,11 +179,12 @@ function wanted(context: ConvergeContext, slots: ActualSlots, desired: DesiredLr
   const lrp = ordinary.value;
   const suspectIsBack = suspect !== undefined && !isLost(state, suspect.value.cellId);
   if (isAlive(lrp) && isLost(state, lrp.cellId)) return onLostCell(context, slots, suspectIsBack);
-  if (suspect !== undefined && (lrp.state === 'RUNNING' || lrp.state === 'COMPLETED')) {
+  if (suspect !== undefined && takesOver(lrp, suspect.value)) {
     return decided({ kind: 'delete', record: suspect, because: { code: 'replaced', cellId: lrp.cellId } });
   }
   if (suspect !== undefined && suspectIsBack) {
-    return decided(suspectIsDrained(state, slots) ?? recover(suspect, ordinary));
+    const goesOn = suspectIsDrained(state, slots) ?? suspectIsRenewed(state, slots, desired);
+    return decided(goesOn ?? recover(suspect, ordinary));
   }
   const before = completedBefore(state, ordinary);
   if (before !== undefined) return decided(before);

@@ -49,7 +49,7 @@ function linesOf(decision: Decision): Line[] {
         actualLine(
           'instance.suspect',
           decision.record,
-          `${because}; ${isBound(decision.record.value) ? 'it waits for this cell' : 'nothing replaces it yet, because the cell may come back'}`,
+          `${because}; ${isBound(decision.record.value) ? 'it waits for this cell' : decision.record.value.presence === 'EVACUATING' ? 'it stays until its replacement is ready' : 'nothing replaces it yet, because the cell may come back'}`,
         ),
       ];
     case 'evacuate': {

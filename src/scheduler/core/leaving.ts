@@ -7,10 +7,11 @@
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { isOutdated, type Rollout } from '../../model/rollout.ts';
+import { takesOver } from '../../model/trouble.ts';
 import { lrpToStart } from '../../store/core/definitions.ts';
 import { cellSpecKey, rebalanceKey, rolloutKey } from '../../store/core/keys.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
-import type { ActualSlots, ClusterState } from '../../store/core/state.ts';
+import type { ActualSlots, ClusterState, Versioned } from '../../store/core/state.ts';
 import { isLost } from './cell-watch.ts';
 import { cutShort, drainOf } from './drain.ts';
 import { refusalInsteadOf } from './plan-cells.ts';
@@ -34,12 +35,7 @@ export function leaving(moment: Moment, slots: ActualSlots, desired: DesiredLrp)
   if (record === undefined) return {};
   const { cellId, retire } = record.value;
   const rollout = turnOf(state, record.value);
-  if (cellId === undefined || isLost(state, cellId)) {
-    // It may still write, so its replacement must know of it.
-    if (writtenAlone(state, record.value).length > 0) return {};
-    const because = { code: rollout === undefined ? 'cell-lost-in-drain' : 'cell-lost', cellId } as const;
-    return { decision: { kind: 'delete', record, because, lostCell: cellId } };
-  }
+  if (cellId === undefined || isLost(state, cellId)) return leavingLostCell(state, slots, record);
   if (retire !== undefined) return {};
   const { ordinary } = slots;
   const drain = drainOf(state, cellId);
@@ -81,6 +77,27 @@ export function leaving(moment: Moment, slots: ActualSlots, desired: DesiredLrp)
   return {
     decision: { kind: 'recover', suspect: record, ordinary, because: { code: 'stays', cellId } },
   };
+}
+
+/** The cell may only be busy, and its container may serve on. So the old instance becomes suspect like any other. */
+function leavingLostCell(
+  state: ClusterState,
+  { ordinary, suspect }: ActualSlots,
+  record: Versioned<ActualLrp>,
+): ReplacementVerdict {
+  const old = record.value;
+  // It may still write, so its replacement must know of it.
+  if (writtenAlone(state, old).length > 0) return {};
+  const lostCell = old.cellId;
+  const because = { code: 'cell-lost', cellId: lostCell } as const;
+  const isReplaced = [ordinary, suspect].some((next) => next !== undefined && takesOver(next.value, old));
+  if (isReplaced || (old.retire ?? old.turnedAwayAt) !== undefined)
+    return { decision: { kind: 'delete', record, because, lostCell } };
+  if (suspect === undefined) return { decision: { kind: 'suspect', record, because, lostCell } };
+  // An index has one suspect. The replacement that was lost before it served gives up that place.
+  const { cellId } = suspect.value;
+  if (!isLost(state, cellId) || writtenAlone(state, suspect.value).length > 0) return {};
+  return { decision: { kind: 'delete', record: suspect, because: { ...because, cellId }, lostCell: cellId } };
 }
 
 /** Whether the replacement has a place, and waits only for the old instance to let go of a volume. */

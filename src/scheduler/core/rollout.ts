@@ -22,7 +22,7 @@ import { rolloutKey } from '../../store/core/keys.ts';
 import { activeRollout, rolloutCounts, takesPart } from '../../store/core/rollouts.ts';
 import type { ActualSlots, ClusterState, Versioned } from '../../store/core/state.ts';
 import { pauseUpdate, returnUpdate, type UpdateStep } from '../../store/core/updates.ts';
-import type { DecisionOf } from './decision.ts';
+import type { DecisionOf, LrpDecision } from './decision.ts';
 import { isReady, type Moment, type ReplacementVerdict, stopGently } from './replacement.ts';
 import { stepCommand } from './rollout-command.ts';
 import type { Work } from './rollout-fate.ts';
@@ -187,4 +187,16 @@ export function renewal(moment: Moment, slots: ActualSlots, desired: DesiredLrp)
   const work = { state, rollout, desired };
   if (!mustStopFirst(work, record.value)) return { decision: { kind: 'evacuate', record, because } };
   return mayStopFirst(work, record.value) ? stopGently(moment, record, because) : {};
+}
+
+/** The cell of a suspect is back during its turn. It serves on, and its replacement need not begin again. */
+export function suspectIsRenewed(
+  state: ClusterState,
+  { suspect: record, evacuating }: ActualSlots,
+  desired: DesiredLrp,
+): LrpDecision | undefined {
+  if (record?.value.state !== 'RUNNING' || record.value.retire !== undefined) return undefined;
+  const rollout = evacuating === undefined ? turnOf(state, record.value) : undefined;
+  if (rollout === undefined || mustStopFirst({ state, rollout, desired }, record.value)) return undefined;
+  return { kind: 'evacuate', record, because: causeOf(rollout) };
 }
