@@ -122,7 +122,7 @@ class PresenceKeeper implements Presence {
       this.#isWoken = false;
       let waitMs: number;
       try {
-        await this.#beat();
+        await this.#beat(failures);
         failures = 0;
         waitMs = toNextBeat(clock, defaults.heartbeatMs);
       } catch (error) {
@@ -134,7 +134,7 @@ class PresenceKeeper implements Presence {
     }
   }
 
-  async #beat(): Promise<void> {
+  async #beat(failures: number): Promise<void> {
     const { links, clock, signal, log } = this.#options;
     const presence = this.#options.current();
     if (presence === undefined) return;
@@ -150,7 +150,9 @@ class PresenceKeeper implements Presence {
     // A lease cannot change its length, so another length needs a new lease.
     const kept = ttlMs === this.#heldTtlMs ? this.#lease?.leaseId : undefined;
     const asked = ttlMs === undefined ? { presence, leaseId: kept } : { presence, leaseId: kept, ttlMs };
-    const { leaseId, revision } = await links.request('register', asked, how);
+    // Only the answer names the lease. So a busy server or a slow line gets more time when no server was quick enough.
+    const deadlineMs = Math.min(heartbeatDeadlineMs * (1 + failures), defaults.cellRequestDeadlineMs);
+    const { leaseId, revision } = await links.request('register', asked, { signal, deadlineMs });
     this.#lease = { leaseId, revision };
     this.#heldTtlMs = ttlMs;
     this.#said = saying;

@@ -58,14 +58,17 @@ export interface Brain {
 
 export function createBrain(options: BrainOptions): Brain {
   let current: Reign | undefined;
+  let since = options.servingSince;
   return {
     async lead(term) {
-      const reign = new Reign(options, term);
+      const reign = new Reign(since === undefined ? options : { ...options, servingSince: since }, term);
       current = reign;
       try {
         await reign.done;
       } finally {
         if (current === reign) current = undefined;
+        // A leader that lost its own lease may have been stalled. Then no cell could renew one through it either.
+        if (since !== undefined) since = options.clock.monotonic();
       }
     },
     stats: () => current?.stats() ?? notLeading,

@@ -18,7 +18,7 @@ import type { Replica } from '../store/replica.ts';
 import { addressMutation, addressSteps } from './core/addresses.ts';
 import { createAgenda } from './core/agenda.ts';
 import { autoRebalanceSteps } from './core/auto-rebalance.ts';
-import { cellEvents, type KnownCells, knownFromJournal, missingCells } from './core/cell-watch.ts';
+import { cellEvents, isLost, type KnownCells, knownFromJournal, missingCells } from './core/cell-watch.ts';
 import { convergeSteps } from './core/converge.ts';
 import type { Decision } from './core/decision.ts';
 import { decisionEvents, event } from './core/journal.ts';
@@ -173,8 +173,10 @@ export class Term {
     await this.#caughtUp();
     const { state } = this.#options.replica;
     if (this.#knownCells === undefined) {
-      await this.#untilCellsAreBack(state);
+      await this.#untilCellsAreBack(state, this.#options.servingSince);
       await this.#open(state);
+    } else if (this.#hasLostOwnCell(state)) {
+      await this.#untilCellsAreBack(state, this.#options.clock.monotonic());
     }
     if (sweep) {
       this.#widenForSweep();
@@ -229,8 +231,15 @@ export class Term {
     await replica.waitFor(revision, defaults.apiDeadlineMs, signal);
   }
 
-  async #untilCellsAreBack(state: ClusterState): Promise<void> {
-    const { clock, log, servingSince, signal } = this.#options;
+  /** The leader's own cell runs in this process. If its lease has ended, the server or its etcd was stalled. */
+  #hasLostOwnCell(state: ClusterState): boolean {
+    const cellId = this.#options.serverName as CellId;
+    return this.#knownCells?.has(cellId) === true && isLost(state, cellId);
+  }
+
+  /** @param servingSince when cells could renew their leases again */
+  async #untilCellsAreBack(state: ClusterState, servingSince: number | undefined): Promise<void> {
+    const { clock, log, signal } = this.#options;
     if (servingSince === undefined) return;
     const missing = missingCells(state);
     const until = servingSince + defaults.presenceTtlMs;
