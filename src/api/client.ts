@@ -34,7 +34,7 @@ export type { ViewFeed } from './client/view-feed.ts';
 
 export interface CallLimits {
   readonly signal: AbortSignal;
-  /** How long to wait for an answer, in ms. Default: 10 s. */
+  /** How long to wait for an answer, in ms. Default: 10 s, and 75 s for a change. */
   readonly deadlineMs?: number | undefined;
 }
 
@@ -85,6 +85,9 @@ export interface Client {
   ): AsyncIterable<Uint8Array>;
 }
 
+const patienceOf = (name: RouteName): number =>
+  paths[name].method === 'GET' ? defaults.apiDeadlineMs : defaults.changeCallMs;
+
 /** Throws `InvalidRequest` for an invalid address. It connects when it is first used. */
 export function createClient(options: ClientOptions): Client {
   const endpoints = new Endpoints(endpointsOf(options), options.clock);
@@ -115,7 +118,7 @@ export function createClient(options: ClientOptions): Client {
     get address() {
       return endpoints.current.address;
     },
-    call(name, input, { signal, deadlineMs = defaults.apiDeadlineMs }) {
+    call(name, input, { signal, deadlineMs = patienceOf(name) }) {
       const late = (): SkepError =>
         new SkepError(
           'Unavailable',

@@ -3,24 +3,18 @@
  * comparison. If somebody else was faster, it starts again. It answers when the change is stored and this server's own
  * copy shows it.
  */
-import { withDeadline } from '../base/clock.ts';
+
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import { randomName } from '../base/core/rng.ts';
+import { defaults } from '../model/defaults.ts';
 import type { EventType } from '../model/event.ts';
-import type { Mutation, Put, ReadResult, StoredRecord } from '../store/bbs.ts';
+import type { Mutation, Put, StoredRecord } from '../store/bbs.ts';
 import { decode, encodeAt, type Noun } from '../store/core/codec.ts';
 import { eventKey, type Key, leaderKey, turnKey } from '../store/core/keys.ts';
 import type { ClusterState } from '../store/core/state.ts';
-import { type ApiContext, type Call, replicaDeadlineMs } from './context.ts';
-import { lackOf } from './core/status-text.ts';
+import type { ApiContext, Call } from './context.ts';
+import { commitPatiently, readPatiently } from './patient-store.ts';
 
-/** The caller should learn within two seconds that there is no majority. The rest is for the way back. */
-const storeDeadlineMs = 1_700;
-/**
- * A server that has lost touch with the store gives up earlier. It still tries, because the majority may be back.
- * Nothing has changed by then, so the caller can ask another server at once.
- */
-const staleReadMs = 500;
 const maxTries = 5;
 
 /** What to write. It may be empty. Then the answer has the revision that was read. */
@@ -56,13 +50,7 @@ export async function write<T>(
   decide: (records: readonly (StoredRecord | undefined)[]) => Decision<T>,
 ): Promise<Written<T>> {
   await context.replica.untilCurrent();
-  const written = await withDeadline(
-    context.clock,
-    storeDeadlineMs,
-    call.signal,
-    () => noQuorum(storeDeadlineMs),
-    (signal) => tryWrite(context, keys, decide, { ...call, signal }),
-  );
+  const written = await tryWrite(context, keys, decide, call);
   await showWrite(context, written.revision, call.signal);
   return written;
 }
@@ -77,9 +65,9 @@ async function tryWrite<T>(
   const turns = [...new Set(wanted.flatMap((key) => (typeof key === 'string' ? [] : turnKey(key.unique))))];
   const keys = [...own, ...turns];
   for (let attempt = 1; attempt <= maxTries; attempt++) {
-    const { records, revision } = await readForWrite(context, keys, signal);
+    const { records, revision } = await readPatiently(context, keys, signal);
     const lastTurn = Math.max(0, ...records.slice(own.length).map((record) => record?.revision ?? 0));
-    if (lastTurn > 0) await context.replica.waitFor(lastTurn, replicaDeadlineMs, signal);
+    if (lastTurn > 0) await catchUp(context, lastTurn, signal);
     const { puts = [], deletes = [], result } = decide(records);
     if (puts.length === 0 && deletes.length === 0) return { revision, result };
     const compare = keys.map((key, i) => ({ key, revision: records[i]?.revision ?? 0 }));
@@ -88,8 +76,8 @@ async function tryWrite<T>(
       puts: [...puts, ...turns.map((key) => ({ key, value: '{}' }))],
       deletes,
     };
-    const [outcome] = await context.bbs.commit([mutation], { signal });
-    if (outcome?.committed) return { revision: outcome.revision, result };
+    const written = await commitPatiently(context, mutation, signal);
+    if (written !== undefined) return { revision: written, result };
     context.log.debug('api.write_conflict', { keys, attempt });
   }
   throw new SkepError('ResourceConflict', `others kept changing it: ${maxTries} tries to write it failed`, {
@@ -103,19 +91,8 @@ export async function readBeforeWrite(
   key: string,
   signal: AbortSignal,
 ): Promise<StoredRecord | undefined> {
-  const late = (): SkepError =>
-    new SkepError(
-      'Unavailable',
-      `nothing was changed, because no quorum answered within ${storeDeadlineMs / 1_000} s`,
-      {
-        hint: '`skep status` shows which servers are away or cut off',
-      },
-    );
   await context.replica.untilCurrent();
-  const { records } = await withDeadline(context.clock, storeDeadlineMs, signal, late, (inner) =>
-    readForWrite(context, [key], inner),
-  );
-  return records[0];
+  return (await readPatiently(context, [key], signal)).records[0];
 }
 
 /**
@@ -123,57 +100,31 @@ export async function readBeforeWrite(
  * needs that when it depends on records which it does not compare.
  */
 export async function latestState(context: ApiContext, signal: AbortSignal): Promise<ClusterState> {
-  const { replica, clock } = context;
-  await replica.untilCurrent();
-  const late = (): SkepError =>
-    new SkepError(
-      'Unavailable',
-      `nothing was changed, because server ${context.server} does not have the newest state`,
-      {
-        hint: 'try again, or ask another server; `skep status` shows which are away or cut off',
-      },
-    );
-  await withDeadline(clock, storeDeadlineMs, signal, late, async (inner) => {
-    const { revision } = await readForWrite(context, [leaderKey], inner);
-    await replica.waitFor(revision, replicaDeadlineMs, inner);
-  });
-  return replica.state;
+  await context.replica.untilCurrent();
+  const { revision } = await readPatiently(context, [leaderKey], signal);
+  await catchUp(context, revision, signal);
+  return context.replica.state;
 }
 
-function readForWrite(
-  { bbs, clock, replica, server, troubledHosts }: ApiContext,
-  keys: readonly string[],
-  signal: AbortSignal,
-): Promise<ReadResult> {
-  const reason = replica.staleReason ?? '';
-  if (reason === '') return bbs.read(keys, { signal });
-  const late = (): SkepError => {
-    const lack = lackOf(server, troubledHosts?.());
-    const why = `nothing was changed, because this server does not reach a quorum: ${lack?.what ?? reason}`;
-    const others =
-      'ask another server, or wait until this one reaches a majority: `skep status` shows which are away or cut off';
-    return new SkepError('Unavailable', why, { hint: lack?.remedy ?? others });
-  };
-  return withDeadline(clock, staleReadMs, signal, late, (inner) => bbs.read(keys, { signal: inner }));
+/** Waits until this server's copy has a revision on which a change depends. */
+export async function catchUp(context: ApiContext, revision: number, signal: AbortSignal): Promise<void> {
+  try {
+    await context.replica.waitFor(revision, defaults.apiDeadlineMs, signal);
+  } catch (error) {
+    signal.throwIfAborted();
+    const message = `nothing was changed, because server ${context.server} does not have the newest state`;
+    const hint = 'try again, or ask another server; `skep status` shows which are away or cut off';
+    throw new SkepError('Unavailable', message, { hint, cause: error });
+  }
 }
 
 /** The change is already stored, so a slow copy is only logged. */
 async function showWrite(context: ApiContext, revision: number, signal: AbortSignal): Promise<void> {
   try {
-    await context.replica.waitFor(revision, replicaDeadlineMs, signal);
+    await context.replica.waitFor(revision, defaults.apiDeadlineMs, signal);
   } catch (error) {
     context.log.warn('api.copy_lags', { revision, reason: messageOf(error) });
   }
-}
-
-function noQuorum(deadlineMs: number): SkepError {
-  return new SkepError(
-    'Unavailable',
-    `the store did not confirm the change within ${deadlineMs / 1_000} s: it may have been made or not`,
-    {
-      hint: 'see whether it was made before you try again; `skep status` shows which servers are away or cut off',
-    },
-  );
 }
 
 /**

@@ -134,6 +134,10 @@ export const defaults = {
   eventJournalMax: 10_000,
   slowConsumerMaxPending: 1_024,
   apiDeadlineMs: 10_000,
+  /** How long a server waits for a slow store, to read for a change and again to write it. */
+  changeDeadlineMs: 25_000,
+  /** How long a client waits for the answer to a change. It is longer, so that the client learns the outcome. */
+  changeCallMs: 75_000,
   /** One call to the store. It is shorter than an API call, so that the reason still reaches the client. */
   storeDeadlineMs: 5_000,
   cellRequestDeadlineMs: 5_000,

@@ -63,7 +63,7 @@ export interface Bbs {
   /** Feeds the observer until the signal aborts, then resolves. It reconnects and resumes by itself. */
   follow(observer: BbsObserver, options: CallOptions): Promise<void>;
   /** Reads some keys. The result shows every write that was committed before the call. */
-  read(keys: readonly string[], options: CallOptions): Promise<ReadResult>;
+  read(keys: readonly string[], options: ReadOptions): Promise<ReadResult>;
   /** Reads all keys with a prefix, sorted by key. The result shows every write that was committed before the call. */
   list(prefix: string, options: CallOptions): Promise<Snapshot>;
   /**
@@ -85,4 +85,9 @@ export interface Bbs {
   leaseAgeMs(leaseId: string, options: CallOptions): Promise<number>;
   /** Ends a lease now. This is no error when it has already ended. */
   revokeLease(leaseId: string, options: CallOptions): Promise<void>;
+}
+
+export interface ReadOptions extends CallOptions {
+  /** Throws at once when the store has no leader or cannot be reached, instead of trying for some seconds. */
+  readonly isImpatient?: boolean;
 }

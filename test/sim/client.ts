@@ -1,11 +1,13 @@
 /** Calls the real handlers of some server. Every refusal must be an error of the catalogue, and every call must end. */
+
 import type { ApiContext, Call } from '../../src/api/context.ts';
 import { SkepError } from '../../src/base/core/errors.ts';
 import { intBetween, type Rng } from '../../src/base/core/rng.ts';
+import { defaults } from '../../src/model/defaults.ts';
 import type { Cluster } from './cluster.ts';
 
 /** Every handler promises to end sooner. */
-const callMaxMs = 15_000;
+const callMaxMs = defaults.changeCallMs;
 
 export interface CallStats {
   calls: number;

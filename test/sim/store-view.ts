@@ -3,11 +3,12 @@
  * time and can be cut off, in either direction: a call that does not arrive, an answer that is lost after the
  * commit, a watch that is late or silent.
  */
+
 import type { Clock } from '../../src/base/clock.ts';
-import { SkepError } from '../../src/base/core/errors.ts';
 import { intBetween, type Rng } from '../../src/base/core/rng.ts';
 import { defaults } from '../../src/model/defaults.ts';
 import type { Bbs, BbsObserver, CallOptions, Fence, Mutation } from '../../src/store/bbs.ts';
+import { StoreFailure } from '../../src/store/core/failure.ts';
 import { root } from '../../src/store/core/keys.ts';
 import type { MemoryStore } from '../../src/store/memory/memory-store.ts';
 import type { SimProcess } from './process.ts';
@@ -153,8 +154,8 @@ function outcomeOf<T>(answer: () => T): { readonly value: T } | { readonly error
   }
 }
 
-function noQuorum(): SkepError {
-  return new SkepError('Unavailable', 'the store does not answer: no quorum', {
+function noQuorum(): StoreFailure {
+  return new StoreFailure('lost', 'Unavailable', 'the store does not answer: no quorum', {
     hint: 'wait for most servers',
   });
 }

@@ -14,14 +14,14 @@ import { applicationKey, secretKey } from '../../store/core/keys.ts';
 import { secretOf } from '../../store/core/secrets.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { admitService } from '../admit-service.ts';
-import { type ApiContext, currentState, type HandlerInput, replicaDeadlineMs } from '../context.ts';
+import { type ApiContext, currentState, type HandlerInput } from '../context.ts';
 import { pushedId } from '../copies/pushed.ts';
 import type { Adoption } from '../core/adoption.ts';
 import type { Difference } from '../core/plan-shapes.ts';
 import { admitRoute, refuseSameServerName } from '../handlers/routes.ts';
 import { pinImage } from '../images.ts';
 import { mountNotes } from '../volumes/notes.ts';
-import { readBeforeWrite } from '../write.ts';
+import { catchUp, readBeforeWrite } from '../write.ts';
 import { withAdopted } from './adopt.ts';
 import { checkedRoute, compareRoutes, goneRoutes, type RouteChange } from './compare-routes.ts';
 import { refusalOf, type ServiceChange } from './compare-services.ts';
@@ -70,7 +70,7 @@ export async function prepare(
   const state = await currentState(context, signal);
   // Another server may have stored an apply a moment ago.
   const stored = await readBeforeWrite(context, applicationKey(name), signal);
-  await context.replica.waitFor(stored?.revision ?? 0, replicaDeadlineMs, signal);
+  await catchUp(context, stored?.revision ?? 0, signal);
   const application = state.applications.get(name)?.value;
   const current =
     application && (await readRevision(context, application, application.history[0].number, signal));

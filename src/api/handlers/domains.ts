@@ -1,11 +1,9 @@
 /** Lists domains and says that they are up to date. Lists the journal. */
-import { withDeadline } from '../../base/clock.ts';
-import { SkepError } from '../../base/core/errors.ts';
 import type { Domain } from '../../model/cell.ts';
 import { isAbout, type JournalEvent } from '../../model/event.ts';
 import { domainKey } from '../../store/core/keys.ts';
-import { currentState, type Handler, replicaDeadlineMs } from '../context.ts';
-import { journal, nounOf, put, write } from '../write.ts';
+import { type ApiContext, currentState, type Handler } from '../context.ts';
+import { journal, nounOf, put, readBeforeWrite, write } from '../write.ts';
 
 /** Oldest first. If there are more than `limit`, only the newest. `web` also covers `web/2`. */
 export const listEvents: Handler<'listEvents'> = async (context, { query }, call) => {
@@ -28,7 +26,7 @@ export const listDomains: Handler<'listDomains'> = async (context, _input, call)
 export const upsertDomain: Handler<'upsertDomain'> = async (context, { params, body }, call) => {
   const { name } = params;
   const { ttlSeconds } = body;
-  const leaseId = ttlSeconds === 0 ? undefined : await lease(context, ttlSeconds * 1_000, call.signal);
+  const leaseId = ttlSeconds === 0 ? undefined : await lease(context, name, ttlSeconds * 1_000, call.signal);
   const { revision } = await write(context, call, [domainKey(name)], ([record]) => {
     const before = nounOf('domain', record);
     const domain: Domain = { v: 1, name, ttlSeconds, updatedAt: context.clock.now() };
@@ -43,12 +41,8 @@ export const upsertDomain: Handler<'upsertDomain'> = async (context, { params, b
   return { revision };
 };
 
-function lease(context: Parameters<typeof write>[0], ttlMs: number, signal: AbortSignal): Promise<string> {
-  const late = () =>
-    new SkepError('Unavailable', 'the store does not answer: no quorum of servers', {
-      hint: '`skep status` shows which servers answer; then try again',
-    });
-  return withDeadline(context.clock, replicaDeadlineMs, signal, late, (inner) =>
-    context.bbs.grantLease(ttlMs, { signal: inner }),
-  );
+async function lease(context: ApiContext, name: string, ttlMs: number, signal: AbortSignal): Promise<string> {
+  // Without a majority this fails as soon as the write would.
+  await readBeforeWrite(context, domainKey(name), signal);
+  return context.bbs.grantLease(ttlMs, { signal });
 }

@@ -1,5 +1,4 @@
 /** Lists instances, and stops one of them. */
-import { withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type ActualLrp, type Presence, retire } from '../../model/actual-lrp.ts';
 import { type CellId, instanceName, type ProcessGuid } from '../../model/ids.ts';
@@ -7,13 +6,13 @@ import { runsOnce } from '../../store/core/definitions.ts';
 import { actualKey, presenceKey } from '../../store/core/keys.ts';
 import type { ActualSlots, ClusterState } from '../../store/core/state.ts';
 import { asKnown } from '../away-cells.ts';
-import { type ApiContext, type Call, currentState, type Handler, replicaDeadlineMs } from '../context.ts';
+import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { usageField } from '../figures.ts';
 import { noSuchInstance } from '../lookup.ts';
 import { pageOf } from '../paging.ts';
 import { instanceWithPull } from '../pulls.ts';
 import { recordsOf } from '../views.ts';
-import { type Decision, journal, nounOf, put, write } from '../write.ts';
+import { type Decision, journal, nounOf, put, readBeforeWrite, write } from '../write.ts';
 
 type Query = Parameters<Handler<'listInstances'>>[1]['query'];
 
@@ -102,14 +101,7 @@ export const retireInstance: Handler<'retireInstance'> = async (context, { param
 
 /** The cell of the instance. The write then checks that the cell is still present or still away. */
 async function claimant(context: ApiContext, key: string, call: Call): Promise<CellId | undefined> {
-  const late = () =>
-    new SkepError('Unavailable', 'the store does not answer: no quorum of servers', {
-      hint: '`skep status` shows which servers answer',
-    });
-  const { records } = await withDeadline(context.clock, replicaDeadlineMs, call.signal, late, (signal) =>
-    context.bbs.read([key], { signal }),
-  );
-  return nounOf('actual', records[0])?.cellId;
+  return nounOf('actual', await readBeforeWrite(context, key, call.signal))?.cellId;
 }
 
 function decideRetire(

@@ -35,7 +35,7 @@ export function etcdBbs({ endpoints, clock, log, rng, ...access }: EtcdBbsOption
   const reset = bufferReset(clock, () => leases.grant(1_000, new AbortController().signal));
   return {
     follow: (observer, { signal }) => followEtcd({ connections, reader, clock, log, rng }, observer, signal),
-    read: (keys, { signal }) => reader.read(keys, signal),
+    read: (keys, { signal, isImpatient }) => reader.read(keys, signal, isImpatient),
     list: (prefix, { signal }) => reader.list(prefix, signal),
     pages: ({ signal }) => everything(reader, signal),
     commit: (mutations, options) =>

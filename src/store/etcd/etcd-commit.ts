@@ -7,9 +7,9 @@ import { SkepError } from '../../base/core/errors.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { MutationOutcome } from '../bbs.ts';
 import { type Batch, inBatches } from '../core/batches.ts';
+import { StoreFailure } from '../core/failure.ts';
 import type { Fence, Mutation } from '../core/records.ts';
 import type { EtcdConnections } from './etcd-connections.ts';
-import { EtcdFailure } from './etcd-errors.ts';
 import { decodeTxn, encodeTxn, type TxnAnswer, type TxnQuestion } from './txn-wire.ts';
 
 /** Well below etcd's own limit of 1.5 MiB for a request. */
@@ -54,7 +54,7 @@ export class EtcdCommitter {
     try {
       return await this.#sendTogether(mutations, options);
     } catch (error) {
-      const tooLarge = error instanceof EtcdFailure && error.kind === 'batchTooLarge';
+      const tooLarge = error instanceof StoreFailure && error.kind === 'batchTooLarge';
       if (!tooLarge || mutations.length === 1) throw error;
       const half = Math.ceil(mutations.length / 2);
       this.#maxItems = Math.min(this.#maxItems, half);

@@ -8,7 +8,8 @@ import { backoffMs } from '../../base/core/backoff.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Rng } from '../../base/core/rng.ts';
 import { defaults } from '../../model/defaults.ts';
-import { type EtcdFailure, lateFailure, toFailure } from './etcd-errors.ts';
+import { type StoreFailure } from '../core/failure.ts';
+import { lateFailure, toFailure } from './etcd-errors.ts';
 import type { StoreCredentials, StoreMaterial } from './grpc.ts';
 import { type Connection, callOnce, dial, isConnected, type Method } from './grpc.ts';
 
@@ -97,6 +98,8 @@ export interface CallPolicy {
   readonly service: Service;
   /** Whether the call may be sent again when it is not known if it was carried out. */
   readonly repeatable: boolean;
+  /** Gives up when each member has refused once. */
+  readonly isImpatient?: boolean | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -158,7 +161,7 @@ export class EtcdConnections {
   }
 
   /**
-   * One request, one answer. Throws EtcdFailure, or the signal's reason.
+   * One request, one answer. Throws StoreFailure, or the signal's reason.
    * @param requestOf returns what to send at the first try, the second, …
    */
   unary<Request, Response>(
@@ -203,8 +206,8 @@ export class EtcdConnections {
 
   /** Throws the failure when the call must not be repeated. Waits when every member has been asked. */
   async #pauseBeforeRetry(
-    failure: EtcdFailure,
-    { repeatable, signal }: CallPolicy,
+    failure: StoreFailure,
+    { repeatable, isImpatient, signal }: CallPolicy,
     tries: number,
     untilMs: number,
   ): Promise<void> {
@@ -212,7 +215,8 @@ export class EtcdConnections {
     const rounds = Math.floor(tries / this.#endpoints.length);
     const wholeRound = tries % this.#endpoints.length === 0;
     const waitMs = wholeRound ? backoffMs(roundBackoff, Math.max(1, rounds - quickRounds), this.#rng) : 0;
-    if (!again || this.#clock.monotonic() + waitMs >= untilMs) throw failure;
+    if (!again || (wholeRound && isImpatient === true) || this.#clock.monotonic() + waitMs >= untilMs)
+      throw failure;
     if (waitMs > 0) await this.#clock.sleep(waitMs, signal);
   }
 

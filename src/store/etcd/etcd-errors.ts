@@ -1,27 +1,7 @@
 /** Translates errors of gRPC and etcd. Some causes differ only in the text, so only this file looks at texts. */
-import { type ErrorCode, SkepError } from '../../base/core/errors.ts';
 
-/**
- * What may be done about a failure. `refused`: it was certainly not carried out and may go to another member. `lost`:
- * it may have been carried out. `compacted`, `pageTooLarge`, `batchTooLarge`: ask in another way. `final`: do not try
- * again.
- */
-export type FailureKind = 'refused' | 'lost' | 'compacted' | 'pageTooLarge' | 'batchTooLarge' | 'final';
-
-/** A SkepError that also says what may be done about it. */
-export class EtcdFailure extends SkepError {
-  readonly kind: FailureKind;
-
-  constructor(
-    kind: FailureKind,
-    code: ErrorCode,
-    message: string,
-    details: { hint?: string; cause?: unknown } = {},
-  ) {
-    super(code, message, details);
-    this.kind = kind;
-  }
-}
+import type { ErrorCode } from '../../base/core/errors.ts';
+import { type FailureKind, StoreFailure } from '../core/failure.ts';
 
 interface Row {
   readonly says: RegExp;
@@ -77,8 +57,8 @@ const byStatus: ReadonlyMap<number, Omit<Row, 'says'>> = new Map([
 ]);
 
 /** @param what the call and the member: `range on 127.0.0.1:7401` */
-export function toFailure(error: unknown, what: string): EtcdFailure {
-  if (error instanceof EtcdFailure) return error;
+export function toFailure(error: unknown, what: string): StoreFailure {
+  if (error instanceof StoreFailure) return error;
   const { code, details, message } = (error ?? {}) as {
     code?: unknown;
     details?: unknown;
@@ -88,12 +68,12 @@ export function toFailure(error: unknown, what: string): EtcdFailure {
   const row = byText.find(({ says }) => says.test(text)) ?? byStatus.get(Number(code));
   const hint = row?.hint === undefined ? {} : { hint: row.hint };
   const said = `etcd: ${what}: ${text}`;
-  return new EtcdFailure(row?.kind ?? 'final', row?.code ?? 'Internal', said, { ...hint, cause: error });
+  return new StoreFailure(row?.kind ?? 'final', row?.code ?? 'Internal', said, { ...hint, cause: error });
 }
 
 /** The error for a call without an answer in time. */
-export function lateFailure(what: string, ms: number, kind: 'refused' | 'lost'): EtcdFailure {
+export function lateFailure(what: string, ms: number, kind: 'refused' | 'lost'): StoreFailure {
   // Earlier tries may have used all the time.
   const when = ms > 0 ? `within ${ms} ms` : 'in time';
-  return new EtcdFailure(kind, 'Unavailable', `etcd: ${what}: no answer ${when}`, { hint: noQuorum });
+  return new StoreFailure(kind, 'Unavailable', `etcd: ${what}: no answer ${when}`, { hint: noQuorum });
 }

@@ -9,9 +9,9 @@ import { messageOf } from '../../base/core/errors.ts';
 import type { Rng } from '../../base/core/rng.ts';
 import type { Log } from '../../base/log.ts';
 import type { BbsObserver } from '../bbs.ts';
+import { StoreFailure } from '../core/failure.ts';
 import { root } from '../core/keys.ts';
 import type { EtcdConnections } from './etcd-connections.ts';
-import { EtcdFailure } from './etcd-errors.ts';
 import type { EtcdReader } from './etcd-reads.ts';
 import { watch } from './etcd-watch.ts';
 
@@ -70,7 +70,7 @@ export async function followEtcd(
       await followOnce();
     } catch (error) {
       if (signal.aborted) return;
-      if (!(error instanceof EtcdFailure)) throw error;
+      if (!(error instanceof StoreFailure)) throw error;
       if (error.kind === 'compacted') revision = undefined;
       else connections.leave(endpoint);
       failures += 1;

@@ -1,6 +1,7 @@
 /** Creates, extends and ends leases in etcd. No lease is extended automatically. */
+
+import { StoreFailure } from '../core/failure.ts';
 import type { Endpoint, EtcdConnections } from './etcd-connections.ts';
-import { EtcdFailure } from './etcd-errors.ts';
 import { KeepAlives } from './keep-alive-stream.ts';
 import { lease } from './messages.ts';
 
@@ -56,7 +57,7 @@ export class EtcdLeases {
     try {
       await this.#connections.unary(lease.revoke, () => ({ id: leaseId }), policy);
     } catch (error) {
-      if (!(error instanceof EtcdFailure && error.code === 'ResourceNotFound')) throw error;
+      if (!(error instanceof StoreFailure && error.code === 'ResourceNotFound')) throw error;
     }
   }
 }

@@ -4,9 +4,9 @@
  */
 import { defaults } from '../../model/defaults.ts';
 import type { ReadResult } from '../bbs.ts';
+import { StoreFailure } from '../core/failure.ts';
 import type { Snapshot, StoredRecord } from '../core/records.ts';
 import type { CallPolicy, EtcdConnections } from './etcd-connections.ts';
-import { EtcdFailure } from './etcd-errors.ts';
 import {
   decodeRange,
   encodeKeys,
@@ -34,16 +34,16 @@ export class EtcdReader {
   }
 
   /** Reads some keys, all at one revision. */
-  async read(keys: readonly string[], signal: AbortSignal): Promise<ReadResult> {
+  async read(keys: readonly string[], signal: AbortSignal, isImpatient = false): Promise<ReadResult> {
     const records: (StoredRecord | undefined)[] = [];
     let revision = 0;
     let limit = this.#maxKeys;
     do {
       const part = keys.slice(records.length, records.length + limit);
       const answer = await this.#unlessTooLarge(part.length, () =>
-        this.#readKeys({ keys: part, revision }, signal),
+        this.#readKeys({ keys: part, revision }, signal, isImpatient),
       );
-      if (answer instanceof EtcdFailure) {
+      if (answer instanceof StoreFailure) {
         limit = Math.ceil(part.length / 2);
         if (answer.kind === 'batchTooLarge') this.#maxKeys = Math.min(this.#maxKeys, limit);
         continue;
@@ -60,7 +60,7 @@ export class EtcdReader {
       try {
         return await this.#listOnce(prefix, signal);
       } catch (error) {
-        const compacted = error instanceof EtcdFailure && error.kind === 'compacted';
+        const compacted = error instanceof StoreFailure && error.kind === 'compacted';
         if (!compacted || restarts === maxRestarts) throw error;
       }
     }
@@ -85,7 +85,7 @@ export class EtcdReader {
     for (;;) {
       const question = { from, to, limit, revision };
       const page = await this.#unlessTooLarge(limit, () => this.#range(question, signal));
-      if (page instanceof EtcdFailure) {
+      if (page instanceof StoreFailure) {
         limit = Math.ceil(limit / 2);
         continue;
       }
@@ -99,12 +99,12 @@ export class EtcdReader {
   }
 
   /** Returns the failure when the question or the answer was too large and a smaller question is possible. */
-  async #unlessTooLarge<T>(size: number, ask: () => Promise<T>): Promise<T | EtcdFailure> {
+  async #unlessTooLarge<T>(size: number, ask: () => Promise<T>): Promise<T | StoreFailure> {
     try {
       return await ask();
     } catch (error) {
       const tooLarge =
-        error instanceof EtcdFailure && (error.kind === 'pageTooLarge' || error.kind === 'batchTooLarge');
+        error instanceof StoreFailure && (error.kind === 'pageTooLarge' || error.kind === 'batchTooLarge');
       if (tooLarge && size > 1) return error;
       throw error;
     }
@@ -114,8 +114,8 @@ export class EtcdReader {
     return this.#connections.unary(rangeMethod, () => question, reading('range', signal));
   }
 
-  #readKeys(question: KeysQuestion, signal: AbortSignal): Promise<TxnAnswer> {
-    return this.#connections.unary(keysMethod, () => question, reading('read', signal));
+  #readKeys(question: KeysQuestion, signal: AbortSignal, isImpatient: boolean): Promise<TxnAnswer> {
+    return this.#connections.unary(keysMethod, () => question, { ...reading('read', signal), isImpatient });
   }
 }
 

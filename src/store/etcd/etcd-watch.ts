@@ -3,10 +3,11 @@
  * watch asks for an answer, because a dead connection must not look like a quiet cluster.
  */
 import { type Clock, type Timer, toNextBeat } from '../../base/clock.ts';
+import { StoreFailure } from '../core/failure.ts';
 import { root } from '../core/keys.ts';
 import type { Change } from '../core/records.ts';
 import type { Endpoint } from './etcd-connections.ts';
-import { EtcdFailure, lateFailure, toFailure } from './etcd-errors.ts';
+import { lateFailure, toFailure } from './etcd-errors.ts';
 import { openStream, type Stream } from './grpc.ts';
 import { prefixEnd } from './range-wire.ts';
 import { decodeWatch, encodeWatch, type WatchAnswer, type WatchQuestion } from './watch-wire.ts';
@@ -40,7 +41,7 @@ export interface WatchRequest {
 }
 
 /**
- * Resolves when the signal aborts. Throws EtcdFailure when the watch broke, with kind `compacted` when etcd has deleted
+ * Resolves when the signal aborts. Throws StoreFailure when the watch broke, with kind `compacted` when etcd has deleted
  * the revision.
  */
 export async function watch(request: WatchRequest): Promise<void> {
@@ -97,13 +98,13 @@ function collector(request: WatchRequest): (answer: WatchAnswer) => void {
   };
 }
 
-function cancelled(endpoint: Endpoint, { compactRevision, cancelReason }: WatchAnswer): EtcdFailure {
+function cancelled(endpoint: Endpoint, { compactRevision, cancelReason }: WatchAnswer): StoreFailure {
   if (compactRevision === 0) return broken(endpoint, cancelReason || 'the member cancelled it');
-  return new EtcdFailure('compacted', 'Unavailable', `etcd: the log was compacted up to ${compactRevision}`);
+  return new StoreFailure('compacted', 'Unavailable', `etcd: the log was compacted up to ${compactRevision}`);
 }
 
-function broken({ address }: Endpoint, reason: string): EtcdFailure {
-  return new EtcdFailure('lost', 'Unavailable', `etcd: watch on ${address}: ${reason}`);
+function broken({ address }: Endpoint, reason: string): StoreFailure {
+  return new StoreFailure('lost', 'Unavailable', `etcd: watch on ${address}: ${reason}`);
 }
 
 /**

@@ -3,8 +3,10 @@
  * cost too much. A few streams are too slow: etcd answers the questions of a stream one by one, and before each answer
  * it applies all writes that wait. So each stream has one question at a time, and a busy store gets more streams.
  */
+
+import { StoreFailure } from '../core/failure.ts';
 import type { Endpoint } from './etcd-connections.ts';
-import { EtcdFailure, toFailure } from './etcd-errors.ts';
+import { toFailure } from './etcd-errors.ts';
 import { type Connection, openStream, type Stream } from './grpc.ts';
 import { lease } from './messages.ts';
 
@@ -141,8 +143,8 @@ export class KeepAlives {
     return `lease keep-alive on ${this.#endpoint.address}`;
   }
 
-  #broken(reason: string): EtcdFailure {
-    return new EtcdFailure('lost', 'Unavailable', `etcd: ${this.#what()}: ${reason}`);
+  #broken(reason: string): StoreFailure {
+    return new StoreFailure('lost', 'Unavailable', `etcd: ${this.#what()}: ${reason}`);
   }
 }
 
