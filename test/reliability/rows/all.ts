@@ -1,6 +1,7 @@
 /** The rows that can be played, in the order in which all of them are. */
 import type { RowDefinition } from '../row.ts';
 import { composeApplication } from './application.ts';
+import { busyHosts } from './busy.ts';
 import { asymmetric, blips, cellLost, lostTwice, massLoss, zombie } from './cells.ts';
 import { mariadbCopies, sqliteCopies } from './copies.ts';
 import { diskFull, diskSlow } from './disks.ts';
@@ -50,4 +51,5 @@ export const rows: readonly RowDefinition[] = [
   mariadbCopies,
   sqliteCopies,
   composeApplication,
+  busyHosts,
 ];

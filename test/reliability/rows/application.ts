@@ -13,9 +13,9 @@ import type { Row, RowDefinition } from '../row.ts';
 import { shown } from './services.ts';
 
 const files = fileURLToPath(new URL('../shop', import.meta.url));
-const services = { proxy: 1, web: 3, worker: 1, db: 1, redis: 1 };
+export const shopServices = { proxy: 1, web: 3, worker: 1, db: 1, redis: 1 };
 
-class Shop {
+export class Shop {
   /** The orders that a customer was told of. */
   readonly orders = new Set<string>();
   readonly row: Row;
@@ -39,7 +39,7 @@ class Shop {
   }
 
   async runs(except: readonly string[] = []): Promise<void> {
-    for (const [name, count] of Object.entries(services))
+    for (const [name, count] of Object.entries(shopServices))
       await this.row.untilRunning(this.guidOf(name), count, 120_000, except);
   }
 
@@ -79,7 +79,7 @@ class Shop {
   }
 }
 
-async function firstUp(shop: Shop): Promise<void> {
+export async function firstUp(shop: Shop): Promise<void> {
   const { row } = shop;
   const folder = join(rootOf('h1') ?? '', 'root', row.prefix);
   const password = randomBytes(12).toString('hex');
@@ -93,7 +93,7 @@ async function firstUp(shop: Shop): Promise<void> {
     await must('h1', `skep export ${row.prefix}`),
   ];
   row.holds('plans and the export hide the password', !said.join().includes(password));
-  row.count('hosts that it runs on', new Set(await shop.hostsOf(...Object.keys(services))).size, 3, true);
+  row.count('hosts that it runs on', new Set(await shop.hostsOf(...Object.keys(shopServices))).size, 3, true);
   await shop.isWhole('after skep up');
 }
 
@@ -169,7 +169,7 @@ export const composeApplication: RowDefinition = {
   hasLoad: false,
   async play(row) {
     const shop = new Shop(row);
-    for (const name of Object.keys(services)) row.replaced.add(shop.guidOf(name));
+    for (const name of Object.keys(shopServices)) row.replaced.add(shop.guidOf(name));
     await mountDisks();
     for (const image of ['nginx', 'postgres', 'redis']) await loadImage(image, hosts);
     for (const step of [firstUp, update, loseWebHost, loseDatabaseHost, downAndUp]) await step(shop);
