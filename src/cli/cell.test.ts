@@ -83,7 +83,9 @@ test('after a restore, a cell that has not spoken is not ready, and its instance
   expect((await skep(['ps'])).out).toMatch(/^web +1\/2 +1 suspect/m);
   expect((await skep(['ps', 'web'])).out).toMatch(/^web\/1 +running \(suspect\) +h2/m);
   const status = (await skep(['status'])).out;
-  expect(status).toMatch(/PROBLEM +not connected since the restore: h2\. Skep places nothing there/);
+  expect(status).toMatch(
+    /PROBLEM +not connected since the restore or recovery: h2\. Skep places nothing there/,
+  );
   expect(status).toMatch(/1 of 2 instances running, 1 suspect/);
 });
 

@@ -77,7 +77,7 @@ export async function runCli(
     isToldStale = true;
     io.stderr.write(`skep: this answer may be old: ${escapeLines(reason)}\n`);
     io.stderr.write(
-      "  hint: ask a server that 'skep status' does not call cut off: on its host, or by a context with --server HOST:PORT\n",
+      "  hint: the server is busy or cut off; 'skep status' says which. If there are others, ask one with --server HOST:PORT\n",
     );
   };
   const address: Address =

@@ -101,7 +101,7 @@ export function refusalText(cause: RefusalCause): string {
     case 'preempts':
       return `waiting for instances of lower priority to stop on cell ${cellId}`;
     case 'no-cells':
-      return `${noCell}: the cluster has no cells`;
+      return `${noCell}: all cells are away, or none has joined`;
     case 'no-usable-cell':
       return `${noCell}: none of ${count} is usable (${said})`;
     case 'platform':

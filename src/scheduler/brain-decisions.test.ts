@@ -77,7 +77,7 @@ describe('placement', () => {
     await b.lead();
     await b.clock.advance(soonMs);
     expect(ordinary(b.state)?.placementError?.message).toBe(
-      'found no compatible cell: the cluster has no cells',
+      'found no compatible cell: all cells are away, or none has joined',
     );
     await b.put({ cells: ['a'] });
     await b.clock.advance(soonMs);

@@ -81,7 +81,7 @@ test('no quorum answers, though the watch lives: said after a second, taken back
   await time.advance(1_000);
   expect(replica.staleReason).toBe('');
   await time.advance(1);
-  expect(replica.staleReason).toContain('no majority of the servers has answered');
+  expect(replica.staleReason).toContain('the store (etcd) has not answered');
   faults.reads = false;
   await time.advance(500);
   expect(replica.staleReason).toBe('');

@@ -59,7 +59,7 @@ export class CopyCheck {
       return 'the store was set back to an older state: restart the agent of this server';
     return this.#freshness.isBehind
       ? 'this server does not have the newest changes yet'
-      : 'no majority of the servers has answered this one within the last second';
+      : 'the store (etcd) has not answered within the last second';
   }
 
   /** Resolves when the copy is current, or when this cannot be shown soon. */

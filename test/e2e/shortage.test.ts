@@ -103,7 +103,7 @@ test('a disk that is full, under log, data and etcd of one server', async () => 
   await says('cell-2', /^cell-1: the disk of .* is full; see what fills it/);
   const etcd = cluster.etcdPid(agent());
   if (etcd !== undefined) process.kill(etcd, 'SIGKILL');
-  await says('cell-2', /^cell-1 of 3 servers does not answer/);
+  await says('cell-2', /^etcd does not answer on cell-1 \(1 of 3 servers\)/);
   await says('cell-1', /^cell-1: the disk of .* is full/);
   await takesChanges(4);
   disk.free();

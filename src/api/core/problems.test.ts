@@ -35,16 +35,20 @@ test.each<[string, object, string]>([
   ['a stale copy', { stale: 'no quorum' }, 'may be old: no quorum'],
   ['no leader', { hasLeader: false }, 'no server leads'],
   ['one server of three lost', { servers: silent('b') }, 'if one more is lost, nothing can be changed'],
-  ['two servers of three lost', { servers: silent('b', 'c') }, 'no quorum: b, c of 3 servers do not answer'],
+  [
+    'two servers of three lost',
+    { servers: silent('b', 'c') },
+    'no quorum: etcd does not answer on b, c (2 of 3 servers)',
+  ],
   [
     'a server that answers and follows nothing',
     { servers: cutOff('b') },
-    'b of 3 servers is cut off from the others: if one more is lost, nothing can be changed',
+    'b is cut off from the others (1 of 3 servers): if one more is lost, nothing can be changed',
   ],
   [
     'one of each',
     { servers: [...cutOff('b').slice(0, 2), ...silent('c').slice(2)] },
-    'no quorum: c of 3 servers does not answer, b of 3 servers is cut off from the others, so nothing',
+    'no quorum: etcd does not answer on c, and b is cut off from the others (2 of 3 servers), so nothing',
   ],
   ['no cells', { cellsPresent: 0 }, 'no cell is present'],
   ['an engine that is down', { engineDown: [{ cellId: 'a', reason: 'refused' }] }, 'a (refused)'],
@@ -85,7 +89,7 @@ test.each<[string, object, string]>([
   [
     'cells that have not found the restored state yet',
     { awaited: ['h2', 'h3'] },
-    'not connected since the restore: h2, h3. Skep places nothing there',
+    'not connected since the restore or recovery: h2, h3. Skep places nothing there',
   ],
   ['corrupt records', { corruptKeys: ['/skep/v1/x'] }, '1 record cannot be read'],
 ])('tells of %s', (_name, change, said) => {

@@ -1,7 +1,9 @@
 /**
  * The sentences of `skep status`: problems that need an operator, the most urgent first, and notes that need nobody.
  */
+
 import { instanceName } from '../../model/ids.ts';
+import { majorityOf } from '../../model/quorum.ts';
 import type { Storm } from '../../model/roster.ts';
 import { hostProblems, type TroubledHost } from './status-text.ts';
 import { spanOf } from './words.ts';
@@ -110,7 +112,7 @@ function awayProblems({ awaited, away, now }: Situation): string[] {
     awaited.length === 0
       ? []
       : [
-          `not connected since the restore: ${some(awaited)}. Skep places nothing there, and waits two minutes before it replaces what ran there`,
+          `not connected since the restore or recovery: ${some(awaited)}. Skep places nothing there, and waits two minutes before it replaces what ran there`,
         ];
   const [first] = away;
   if (first === undefined) return problems;
@@ -126,26 +128,28 @@ function awayProblems({ awaited, away, now }: Situation): string[] {
 function quorumProblems(servers: Situation['servers']): string[] {
   const voters = servers.filter(({ health }) => health !== 'learner');
   const lost = voters.filter(({ health }) => health === 'unknown');
-  if (lost.length === 0 || voters.length < 2) return [];
-  const spare = Math.ceil(voters.length / 2) - 1 - lost.length;
+  const [first] = lost;
+  if (first === undefined || voters.length < 2) return [];
+  const spare = voters.length - majorityOf(voters.length) - lost.length;
   const what = lostVoters(lost, voters.length);
-  if (spare < 0) return [`no quorum: ${what}, so nothing can be changed`];
+  if (spare < 0)
+    return [
+      `no quorum: ${what}, so nothing can be changed. If a majority is gone for good: skep server recover`,
+    ];
   const left = spare === 0 ? 'if one more is lost, nothing can be changed' : `${spare} more may be lost`;
-  return [`${what}: ${left}`];
+  return [`${what}: ${left}. If ${first.server} is gone for good: skep server remove ${first.server}`];
 }
 
 function lostVoters(lost: Situation['servers'], count: number): string {
   const behind = lost.filter(({ isBehind }) => isBehind === true).map(({ server }) => server);
   const silent = lost.filter(({ isBehind }) => isBehind !== true).map(({ server }) => server);
   const parts = [
-    silent.length === 0
-      ? ''
-      : `${some(silent)} of ${count} servers ${silent.length === 1 ? 'does' : 'do'} not answer`,
+    silent.length === 0 ? '' : `etcd does not answer on ${some(silent)}`,
     behind.length === 0
       ? ''
-      : `${some(behind)} of ${count} servers ${behind.length === 1 ? 'is' : 'are'} cut off from the others`,
+      : `${some(behind)} ${behind.length === 1 ? 'is' : 'are'} cut off from the others`,
   ];
-  return parts.filter((part) => part !== '').join(', ');
+  return `${parts.filter((part) => part !== '').join(', and ')} (${lost.length} of ${count} servers)`;
 }
 
 /** Servers whose agent does not answer, although their etcd does. */

@@ -76,7 +76,11 @@ export function refuseRemoving({ server, voters, isLearner, force, isCovered }: 
     });
   }
   if (!isSafe) {
-    const message = `without ${server}, ${reachable} of ${left} servers would keep up, but ${needed} must`;
+    const silent = voters.flatMap((voter) =>
+      voter.isReachable || voter.server === server ? [] : voter.server,
+    );
+    const why = `${silent.join(', ')} ${silent.length === 1 ? 'is' : 'are'} silent or cut off`;
+    const message = `${why}. Without ${server}, ${reachable} of ${left} servers would keep up, but ${needed} must`;
     throw new SkepError('InsufficientResources', message, {
       hint: 'start the servers that are silent, reconnect those that are cut off, or remove them first. If most of them are gone for good: skep server recover',
     });

@@ -6,7 +6,7 @@ import { silentLog } from '../../base/log.ts';
 import { encode } from '../../store/core/codec.ts';
 import { leaderKey, presenceKey, serverKey } from '../../store/core/keys.ts';
 import { createReplica } from '../../store/follow-replica.ts';
-import type { MemberStatus } from '../../store/members.ts';
+import type { Member, MemberStatus } from '../../store/members.ts';
 import { memoryBbs } from '../../store/memory/memory-bbs.ts';
 import type { ApiContext } from '../context.ts';
 import { status } from './status.ts';
@@ -17,7 +17,11 @@ const names = ['a', 'b', 'c'];
 async function answerOf(
   ask: ApiContext['memberStatuses'],
   reach?: ApiContext['reach'],
-  more: { readonly cells?: readonly string[]; readonly survives?: ApiContext['survives'] } = {},
+  more: {
+    readonly cells?: readonly string[];
+    readonly survives?: ApiContext['survives'];
+    readonly members?: readonly Member[];
+  } = {},
 ) {
   const clock = virtualClock();
   const stop = new AbortController();
@@ -49,6 +53,7 @@ async function answerOf(
     log: silentLog,
     memberStatuses: ask,
     reach,
+    members: more.members && { list: async () => more.members },
     survives: more.survives,
     clusterId: 'c',
     server: 'a',
@@ -76,7 +81,7 @@ test('a leader whose member has lost the majority leads no more', async () => {
     leader: undefined,
     problems: [
       expect.stringMatching(/^no server leads/),
-      expect.stringMatching(/^no quorum: b, c of 3 servers do not answer/),
+      expect.stringMatching(/^no quorum: etcd does not answer on b, c \(2 of 3 servers\)/),
       expect.stringMatching(/^no cell is present/),
     ],
   });
@@ -85,7 +90,30 @@ test('a leader whose member has lost the majority leads no more', async () => {
 test('one silent server of three is no lost quorum', async () => {
   const { healths, leader, problems } = await answerOf(says({ a: 'a', c: 'a' }));
   expect({ healths, leader }).toEqual({ healths: ['leader', 'unknown', 'follower'], leader: 'a' });
-  expect(problems.join()).toContain('b of 3 servers does not answer: if one more is lost');
+  expect(problems.join()).toContain('etcd does not answer on b (1 of 3 servers): if one more is lost');
+});
+
+const member = (server: string, learner = false): Member => ({
+  id: server,
+  server,
+  peerUrls: [],
+  clientUrls: [],
+  learner,
+});
+
+test('a voter whose join failed is counted and named, although it has no record', async () => {
+  const members = [...names, 'd'].map((name) => member(name));
+  const { healths, problems } = await answerOf(says({ a: 'a', b: 'a', c: 'a' }), undefined, { members });
+  expect(healths).toEqual(['leader', 'follower', 'follower', 'unknown']);
+  expect(problems[0]).toBe(
+    'etcd does not answer on d (1 of 4 servers): if one more is lost, nothing can be changed. If d is gone for good: skep server remove d',
+  );
+});
+
+test('a silent learner is listed, and costs no vote', async () => {
+  const members = [...names.map((name) => member(name)), member('d', true)];
+  const { healths, problems } = await answerOf(says({ a: 'a', b: 'a', c: 'a' }), undefined, { members });
+  expect([healths.at(-1), problems.join()]).toEqual(['learner', expect.not.stringContaining('etcd')]);
 });
 
 test('a server whose store answers but is cut off from the others has no vote, though the state names it leader', async () => {
@@ -96,7 +124,7 @@ test('a server whose store answers but is cut off from the others has no vote, t
     return new Map([...all].map(([id, one]) => [id, { ...one, keepsUp: id !== 'a' }]));
   });
   expect([healths, asked]).toEqual([['unknown', 'follower', 'follower'], [true]]);
-  expect(problems[0]).toContain('a of 3 servers is cut off from the others: if one more is lost');
+  expect(problems[0]).toContain('a is cut off from the others (1 of 3 servers): if one more is lost');
 });
 
 test('when no member can be asked, that is said, and nothing of a quorum', async () => {

@@ -2,14 +2,11 @@
  * The handler of `skep status`. It answers from this server's copy of the state, so it also works without a majority.
  */
 
-import { withDeadline } from '../../base/clock.ts';
-import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type CellId, instanceName, type Millis } from '../../model/ids.ts';
 import { stormsOf } from '../../model/roster.ts';
 import { movableWork } from '../../store/core/every-cell.ts';
 import { parseKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import type { MemberStatus } from '../../store/members.ts';
 import { awayCells, haveTimeToReturn, isAwaitedCell, statusNotes, unheardRunning } from '../away-cells.ts';
 import { type ApiContext, currentState, type Handler } from '../context.ts';
 import type { AwayCell } from '../core/cell-shapes.ts';
@@ -21,11 +18,9 @@ import { rolloutNeeds } from '../rollout-needs.ts';
 import { runningChanges } from '../running-changes.ts';
 import { verdict } from '../verdict.ts';
 import { volumeTroubles } from '../volumes/problems.ts';
+import { isLeaderless, serverHealth } from './server-health.ts';
 import { quorumView } from './servers.ts';
 
-/** A member that is cut off from the others needs a second to notice it. */
-const memberDeadlineMs = 2_000;
-const agentDeadlineMs = 1_000;
 const corruptMax = 100;
 
 export const version: Handler<'version'> = (context) =>
@@ -33,12 +28,8 @@ export const version: Handler<'version'> = (context) =>
 
 export const status: Handler<'status'> = async (context, _input, call) => {
   const state = await currentState(context, call.signal);
-  const [asked, agents] = await Promise.all([
-    statusesOf(context, call.signal),
-    agentProblems(context, state, call.signal),
-  ]);
+  const { servers, ...asked } = await serverHealth(context, state, call.signal);
   const stale = context.replica.staleReason ?? '';
-  const servers = serversOf(state, asked.statuses, agents);
   const engineDown = enginesDown(state);
   const { lrps, example, stuck } = countLrps(state);
   const tasks = countTasks(state);
@@ -131,80 +122,6 @@ function rebalanceOf(state: ClusterState): Status['rebalance'] {
   if (state.rebalance === undefined) return undefined;
   const { by, at, asked, moves } = state.rebalance.value;
   return { by, at, asked, left: moves.length };
-}
-
-interface Asked {
-  /** Undefined when nobody knows: with an etcd of your own, or without an answer in time. */
-  readonly statuses: ReadonlyMap<string, MemberStatus> | undefined;
-  /** Why nobody knows. '' with an etcd of your own, which Skep does not judge. */
-  readonly reason: string;
-}
-
-async function statusesOf(context: ApiContext, signal: AbortSignal): Promise<Asked> {
-  const ask = context.memberStatuses;
-  if (ask === undefined) return { statuses: undefined, reason: '' };
-  const late = () => new SkepError('Timeout', 'the members of the store do not answer');
-  try {
-    const statuses = await withDeadline(context.clock, memberDeadlineMs, signal, late, (inner) =>
-      ask({ signal: inner, checksVotes: true }),
-    );
-    return { statuses, reason: '' };
-  } catch (error) {
-    context.log.warn('api.members_silent', { reason: messageOf(error) });
-    return { statuses: undefined, reason: messageOf(error) };
-  }
-}
-
-/** Why the agents of other servers cannot be reached, by server. Their etcd may still run and vote. */
-async function agentProblems(
-  context: ApiContext,
-  state: ClusterState,
-  signal: AbortSignal,
-): Promise<ReadonlyMap<string, { readonly agentProblem: string }>> {
-  const { reach, clock, server } = context;
-  if (reach === undefined) return new Map();
-  const others = [...state.servers.values()].filter(({ value }) => value.server !== server);
-  const late = () => new SkepError('Timeout', `no answer within ${agentDeadlineMs / 1_000} s`);
-  const asked = await Promise.all(
-    others.map(async ({ value }) => {
-      const reached = withDeadline(clock, agentDeadlineMs, signal, late, () => reach(value.apiAddress));
-      const agentProblem = await reached.catch(messageOf);
-      return agentProblem === '' ? [] : [[value.server, { agentProblem }] as const];
-    }),
-  );
-  return new Map(asked.flat());
-}
-
-function serversOf(
-  state: ClusterState,
-  statuses: Asked['statuses'],
-  agents: Awaited<ReturnType<typeof agentProblems>>,
-): Status['servers'] {
-  return [...state.servers.values()]
-    .map(({ value }) => ({ ...value, ...healthOf(state, value, statuses), ...agents.get(value.server) }))
-    .sort((a, b) => (a.server < b.server ? -1 : 1));
-}
-
-/** True when no member that answers knows a leader. Then the leader in the state cannot change anything. */
-function isLeaderless(statuses: Asked['statuses']): boolean {
-  if (statuses === undefined || statuses.size === 0) return false;
-  return [...statuses.values()].every(({ leaderId }) => leaderId === '0');
-}
-
-type Health = Pick<Status['servers'][number], 'health' | 'isBehind'>;
-
-function healthOf(
-  state: ClusterState,
-  record: { readonly server: string; readonly memberId: string },
-  statuses: ReadonlyMap<string, MemberStatus> | undefined,
-): Health {
-  const leads = !isLeaderless(statuses) && state.leader?.value.server === record.server;
-  if (statuses === undefined) return { health: leads ? 'leader' : 'unknown' };
-  const member = statuses.get(record.memberId);
-  if (member === undefined) return { health: 'unknown' };
-  if (member.learner) return { health: 'learner' };
-  if (member.keepsUp === false) return { health: 'unknown', isBehind: true };
-  return { health: leads ? 'leader' : 'follower' };
 }
 
 function countLrps(state: ClusterState): { lrps: Status['lrps']; example: string; stuck: string[] } {

@@ -162,8 +162,10 @@ const serverColumns = (now: number): Column<Server>[] => [
   { title: 'VERSION', cell: ({ version }) => version },
   {
     title: 'UP',
-    cell: ({ health, agentProblem, startedAt }) =>
-      health === 'unknown' || agentProblem !== undefined ? '' : `up ${formatAge(startedAt, now)}`,
+    cell: ({ health, agentProblem, version, startedAt }) =>
+      health === 'unknown' || version === '' || agentProblem !== undefined
+        ? ''
+        : `up ${formatAge(startedAt, now)}`,
   },
 ];
 

@@ -37,7 +37,9 @@ describe('no cell', () => {
   test('[A.8 1] [diego 303] with no cell at all everything is refused, and it says so', () => {
     const result = auction([], [lrp('pg-7', 0, 10), task('job', 10)]);
     expect(result.placements).toEqual([]);
-    expect(messages(result)).toEqual(Array(2).fill('found no compatible cell: the cluster has no cells'));
+    expect(messages(result)).toEqual(
+      Array(2).fill('found no compatible cell: all cells are away, or none has joined'),
+    );
   });
 
   test('[diego 30] with no usable cell the refusal counts them and tells why', () => {

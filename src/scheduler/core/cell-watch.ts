@@ -52,7 +52,7 @@ export function cellEvents(known: KnownCells, state: ClusterState, now: Millis):
     const what = isDrained
       ? 'it was drained and is off'
       : isUnheard
-        ? 'it has not connected since the restore'
+        ? 'it has not connected since the restore or recovery'
         : 'it stopped answering';
     const message = `${what}; it held ${instances} instances and ${tasks} tasks`;
     events.push(event('cell.lost', now, cellId, message, cellId));

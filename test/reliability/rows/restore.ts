@@ -86,7 +86,7 @@ export const restoredWithout: RowDefinition = {
     const shown = await must('h1', 'skep status; skep cells');
     row.holds(
       'skep status says who was not heard of',
-      /not connected since the restore: h3, h5/.test(shown),
+      /not connected since the restore or recovery: h3, h5/.test(shown),
       shown,
     );
     row.holds('skep cells calls neither ready', !/^h[35] +ready/m.test(shown), shown);
