@@ -38,19 +38,21 @@ export function followEdge(links: EdgeLinks, { edge, addresses, clock, signal }:
     }
   };
 
-  async function report(): Promise<void> {
+  const report = async (): Promise<void> => {
     isDue = true;
     if (isAsking) return;
     isAsking = true;
     timer?.cancel();
     while (isDue && !signal.aborted) {
       isDue = false;
-      links.tellTraffic({ type: 'traffic', holds: newest?.mark, ...(await figures()) });
+      const holds = newest?.mark;
+      const told = await figures();
+      links.tellTraffic({ type: 'traffic', holds, ...told, gaps: hasRoutes() ? edge.gaps() : [] });
     }
     isAsking = false;
     if (hasRoutes() && !signal.aborted)
       timer = clock.after(toNextBeat(clock, reportEveryMs), () => void report());
-  }
+  };
 
   links.onEdge = (message) => {
     if (!isNewerList(message.mark, newest?.mark)) return;

@@ -52,6 +52,10 @@ export interface Dispatcher {
   acceptStream(streamId: string, socket: Socket, dialler?: string): void;
   /** Present cells whose hosts do not follow the list of services. Connections from there may go to old instances. */
   lateCells(): readonly LateCell[];
+  /** Present cells whose rules do not follow this revision of the store yet. */
+  cellsBehind?(revision: number): CellId[];
+  /** Hosts that do not answer their neighbours, each with those that say so. Undefined: all hosts avoid it. */
+  unreached?(): ReadonlyMap<CellId, readonly CellId[] | undefined>;
   /** What edge hosts say about their visitors. */
   readonly edge?: EdgeReports;
   /** Ends all connections when the server stops. */

@@ -208,6 +208,14 @@ class CellDispatcher implements Dispatcher, Hearing {
     return this.#routing.onChange(listener);
   }
 
+  cellsBehind(revision: number): CellId[] {
+    return this.#routing.behind(revision);
+  }
+
+  unreached(): ReadonlyMap<CellId, readonly CellId[] | undefined> {
+    return this.#services.unreached;
+  }
+
   lateCells(): readonly LateCell[] {
     return this.#routing.late();
   }

@@ -106,6 +106,15 @@ export class RoutingCells {
     return () => this.#listeners.delete(listener);
   }
 
+  /** Present cells whose rules do not follow this revision of the store. A host without power lets nobody in. */
+  behind(revision: number): CellId[] {
+    const { replica, feed } = this.#options;
+    return [...this.#followers].flatMap(([cellId, cell]) => {
+      const counts = replica.state.cells.get(cellId)?.value.knows?.includes(serviceAddresses) === true;
+      return counts && !feed.silent.has(cellId) && this.#followedBy(cell) < revision ? [cellId] : [];
+    });
+  }
+
   /** Present cells whose rules do not follow the list for 10 s. */
   late(): LateCell[] {
     const now = this.#options.clock.monotonic();

@@ -81,6 +81,15 @@ export class ServiceFeed {
     return this.#catalogue.silent;
   }
 
+  /** For each host that some do not reach: those that get no answer. Undefined: all hosts avoid it. */
+  get unreached(): ReadonlyMap<CellId, readonly CellId[] | undefined> {
+    const all = new Map<CellId, CellId[] | undefined>();
+    for (const [asker, cells] of this.#said)
+      for (const cell of cells) all.set(cell, [...(all.get(cell) ?? []), asker]);
+    for (const cell of this.silent) all.set(cell, undefined);
+    return all;
+  }
+
   /** The store has changed. Most LRPs have no ports, and cost two look-ups. */
   hear({ all, lrps, cells, settings }: Touched, state: ClusterState): void {
     if (!this.#isOn) return;

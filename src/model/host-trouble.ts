@@ -33,6 +33,9 @@ export const hostTroubleCodes = [
 ] as const;
 export type HostTroubleCode = (typeof hostTroubleCodes)[number];
 
+/** The `reason` of `network.route-port` when no program listens, and the kernel has given the port to a connection. */
+export const outgoingConnection = 'an outgoing connection';
+
 export const hostTroubleSchema = z.object({
   /** One of `hostTroubleCodes`. A host with a later release may report others. */
   code: z.string().min(1).max(64),

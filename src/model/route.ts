@@ -124,6 +124,26 @@ export const coversPath = (outer: string, inner: string): boolean =>
 export const needsCertificate = ({ protocol, https, host, endsTls }: RouteSpec): boolean =>
   protocol === 'tcp' ? endsTls === true : https !== 'off' && host !== anyHost;
 
+/** The ports of the edge hosts that the route needs. */
+export function edgePortsOf({
+  protocol,
+  listen,
+  https,
+  endsTls,
+}: Pick<RouteSpec, 'protocol' | 'listen' | 'https' | 'endsTls'>): number[] {
+  // The CA asks on port 80 before it gives a certificate.
+  if (protocol === 'tcp') return listen === undefined ? [] : endsTls ? [80, listen] : [listen];
+  return https === 'off' ? [80] : [80, 443];
+}
+
+/** HAProxy keeps this much room in the buffer of every connection, whichever route it is for. */
+export const headerBytes = ({ requestHeaders = [], responseHeaders = [] }: RouteSpec): number =>
+  Math.max(
+    ...[requestHeaders, responseHeaders].map((headers) =>
+      headers.reduce((all, { name, value }) => all + name.length + value.length + 8, 0),
+    ),
+  );
+
 /** The record: `at` and `by` say when it was last changed, and by whom. */
 export const routeSchema = z.object({ v: z.literal(1), ...routeShape, at: z.number(), by: z.string() });
 export type Route = Readonly<z.infer<typeof routeSchema>>;

@@ -1,11 +1,13 @@
 /** What takes visitors on an edge host, as the cell sees it. */
-import type { EdgeList, EdgeTraffic } from '../api/core/edge-shapes.ts';
+import type { EdgeGap, EdgeList, EdgeTraffic } from '../api/core/edge-shapes.ts';
 
 export interface Edge {
   /** Only the newest list comes here. Until the first one, the host keeps what it has. */
   take(list: EdgeList): void;
   /** Rejects when the proxy does not work. Operators see the message. */
   traffic(): Promise<EdgeTraffic>;
+  /** What it does not serve of the newest list. */
+  gaps(): EdgeGap[];
   /** Calls back when a request waits for a target without instances. */
   onWaiting(changed: () => void): void;
 }

@@ -84,6 +84,47 @@ test('a neighbour without power is silent until it answers again', async () => {
   expect(told).toEqual(['b', '']);
 });
 
+/** Watches b and c over a line whose round trip the test sets. */
+function overSlowLine(roundTripMs: () => number) {
+  const line = { open: 0, told: [] as string[] };
+  const slow: AskHost = (address, answered) => {
+    const timer = dead.has(address) ? undefined : clock.after(roundTripMs(), () => answered('alive'));
+    line.open += 1;
+    return () => {
+      line.open -= 1;
+      timer?.cancel();
+    };
+  };
+  const watch = watchNeighbours({
+    cellId: 'a' as CellId,
+    list: listOf(['b']),
+    ask: slow,
+    clock,
+    signal: life.signal,
+  });
+  watch.onChange(() => line.told.push(watch.unanswered.join()));
+  return line;
+}
+
+test('a line that becomes slow makes no host silent', async () => {
+  let roundTripMs = 60;
+  const line = overSlowLine(() => roundTripMs);
+  for (roundTripMs of [60, 160, 260, 500, 800, 1_100, 60]) await clock.advance(5_000);
+  expect(line.told).toEqual([]);
+});
+
+test('behind a slow line, a host without power is silent within a second, and the questions to it end', async () => {
+  const line = overSlowLine(() => 200);
+  await clock.advance(3_000);
+  dead.add('b');
+  await clock.advance(1_000);
+  expect(line.told).toEqual(['b']);
+  await clock.advance(60_000);
+  expect(line.open).toBeLessThan(30);
+  life.abort();
+  expect(line.open).toBe(0);
+});
+
 test('when no neighbour answers, this host goes on with all of them, but tells the servers', async () => {
   const list = listOf(['b']);
   const watch = watchNeighbours({ cellId: 'a' as CellId, list, ask, clock, signal: life.signal });

@@ -14,6 +14,8 @@ import type { ServiceList } from './list.ts';
 import type { Neighbours } from './parts.ts';
 
 const everyMs = 150;
+/** A question stays open for 2 s. So a slow line delays the answers, but they still come every 150 ms. */
+const openRounds = 14;
 
 export interface NeighbourWatch extends Neighbours {
   /**
@@ -46,7 +48,8 @@ class Watch implements NeighbourWatch {
   readonly #options: WatchOptions;
   readonly #silence = new Silence();
   readonly #listeners: (() => void)[] = [];
-  readonly #questions = new Map<CellId, () => void>();
+  /** For each of the last rounds, what ends its questions. */
+  readonly #rounds: (() => void)[][] = [];
   #neighbours: readonly CellId[] = [];
   #timer: Timer | undefined;
   silent: ReadonlySet<CellId> = new Set();
@@ -77,18 +80,18 @@ class Watch implements NeighbourWatch {
   #ask(): void {
     const { list, ask, clock } = this.#options;
     this.#judge();
-    for (const end of this.#questions.values()) end();
-    this.#questions.clear();
+    const round: (() => void)[] = [];
+    this.#rounds.push(round);
+    if (this.#rounds.length > openRounds) for (const end of this.#rounds.shift() ?? []) end();
     for (const cell of this.#neighbours) {
       const address = list.current?.cells.get(cell)?.address;
       if (address === undefined) continue;
       this.#silence.asked(cell);
       const end = ask(address, (answer) => {
-        this.#questions.delete(cell);
         if (answer === 'alive') this.#silence.answered(cell);
         else this.#silence.notAsked(cell);
       });
-      this.#questions.set(cell, end);
+      round.push(end);
     }
     this.#timer = clock.after(everyMs, () => this.#ask());
   }
@@ -105,8 +108,7 @@ class Watch implements NeighbourWatch {
   #stop(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
-    for (const end of this.#questions.values()) end();
-    this.#questions.clear();
+    for (const end of this.#rounds.splice(0).flat()) end();
     if (!this.#options.signal.aborted) this.#judge();
   }
 }

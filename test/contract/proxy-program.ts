@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
-import { createServer as createTcpServer } from 'node:net';
+import { connect, createServer as createTcpServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
@@ -44,6 +44,7 @@ let waiting = 0;
 let revision = 0;
 let echoed: number[] = [];
 let socket: WebSocket;
+let outgoing: Socket;
 let stopLoad: () => Promise<Visits>;
 
 async function answer(name: string, asked: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -82,6 +83,7 @@ const deeds = {
   },
   state: async () => ({
     troubles: proxy.troubles,
+    gaps: proxy.gaps(),
     waiting,
     isBehind: proxy.behind !== undefined,
     ...(await haproxy.worker()),
@@ -118,6 +120,19 @@ const deeds = {
     await once(server.listen(port, address), 'listening');
   },
   echoed: () => echoed,
+  /** Connects to the echo service, and returns the port that the kernel has given to the connection. */
+  async dial() {
+    outgoing = connect({ host: '198.19.1.3', port: 8000 });
+    await once(outgoing, 'connect');
+    return outgoing.localPort ?? 0;
+  },
+  hangUp: () => void outgoing.resetAndDestroy(),
+  /** As a reboot does. */
+  async endAll() {
+    agent.abort();
+    await haproxy.stop();
+    while ((await haproxy.worker().catch(() => 'ends')) !== undefined) await clock.sleep(25, common.signal);
+  },
   close: (name: string) => void servers.get(name)?.close(),
   load(host: string, address?: string, keepAlive?: boolean) {
     stopLoad = startVisitors(address ?? '127.0.0.1', [host], keepAlive);

@@ -1,111 +1,26 @@
 /** Routes with a real HAProxy in a network namespace, as curl meets them. */
-import { type ChildProcess, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
-import type { Readable } from 'node:stream';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { eventually } from '../kit/e2e-cluster.ts';
-import { Namespace, noNamespaces } from '../kit/namespaces.ts';
-import type { Deeds } from './proxy-program.ts';
-
-const reason =
-  noNamespaces() ?? (spawnSync('haproxy', ['-v']).status === 0 ? undefined : 'haproxy is missing');
-const it = test.skipIf(reason !== undefined);
-let folder: string;
-let space: Namespace;
-let program: ChildProcess;
-let answers: AsyncIterator<string, string | undefined>;
-
-async function ask<D extends keyof Deeds>(deed: D, ...args: Parameters<Deeds[D]>) {
-  program.stdin?.write(`${JSON.stringify([deed, ...args])}\n`);
-  const said = JSON.parse((await answers.next()).value ?? '') as {
-    value: Awaited<ReturnType<Deeds[D]>>;
-    error?: string;
-  };
-  if (said.error !== undefined) throw new Error(said.error);
-  return said.value;
-}
-
-const soon = <T>(check: () => Promise<T>) => eventually('the proxy follows', 25_000, check);
-const sh = (script: string) => space.sh(`cd ${folder}; ${script}`);
-const curlCommand = "curl -sk --noproxy '*' --path-as-is --connect-to ::127.0.0.1:";
-const curl = (words: string) => sh(`${curlCommand} ${words} || echo "exit $?"`);
-const status = (words: string) => curl(`-o /dev/null -w '%{http_code} ' ${words}`);
-const names = async (words: string) => (await curl(`-o /dev/null -w '%header{x-name} ' ${words}`)).split(' ');
-const seen = async (words: string) =>
-  JSON.parse(await curl(words)) as {
-    name: string;
-    url: string;
-    bytes: number;
-    from: string;
-    headers: Record<string, string>;
-  };
-const route = (host: string | undefined, guid: string, more = {}) => ({
-  host,
-  targets: [{ guid, port: 8000 }],
-  ...more,
-});
-
-async function take(routes: readonly object[], more = {}): Promise<void> {
-  await ask('take', { routes, certificates: [], proxyFrom: [], ...more });
-  await soon(() => ask('traffic'));
-}
-
-function service(guid: string, place: number, indexes = [0]) {
-  const instances = indexes.map((index) => {
-    const ports = [{ containerPort: 8000, hostPort: 30_000 + index, protocol: 'tcp' }];
-    return { index, instanceGuid: `${guid}-${index}`, cell: 'h1', ready: true, ports };
-  });
-  return { guid, application: 'shop', address: `198.19.1.${place}`, names: [guid], instances };
-}
-const usual = [service('a', 1), service('b', 2), service('echo', 3)];
-
-/** The name of the organisation tells which one a server shows. */
-async function certificate(serial: string) {
-  await sh(
-    `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /O=${serial}/CN=shop.test -keyout key -out shop.pem 2>&1; cat key >>shop.pem`,
-  );
-  return { certificates: [{ name: 'shop', hosts: ['shop.test', '*.shop.test'], serial }] };
-}
-const shows = (serial: string) =>
-  soon(async () => expect(await curl('-v https://shop.test/ 2>&1')).toContain(`O=${serial}`));
-
-beforeAll(async () => {
-  if (reason !== undefined) return;
-  // The user haproxy must get there, and the path of a socket must be short.
-  folder = mkdtempSync('/tmp/skep-proxy-');
-  space = await Namespace.open();
-  await sh('chmod 711 .; ip address add 198.19.0.1/16 dev lo');
-  program = space.spawn(process.execPath, [join(import.meta.dirname, 'proxy-program.ts'), folder]);
-  answers = createInterface({ input: program.stdout as Readable })[Symbol.asyncIterator]();
-  await ask('agent', 30_000);
-  await ask('services', usual);
-  await ask('serve', 'a', '198.19.1.1', 8000);
-  await ask('serve', 'b', '198.19.1.2', 8000);
-  await ask('echo', '198.19.1.3', 8000);
-});
-
-afterAll(async () => {
-  if (reason !== undefined) return;
-  program.stdin?.end();
-  if (program.exitCode === null) await once(program, 'exit');
-  space.close();
-  rmSync(folder, { recursive: true });
-});
-
-it('names the program that has port 80, serves the other ports, and takes it when it is free', async () => {
-  await ask('serve', 'other', '127.0.0.1', 80);
-  await take([route('shop.test', 'a'), route(undefined, 'b', { protocol: 'tcp', listen: 81 })]);
-  expect((await ask('state')).troubles).toEqual([
-    { code: 'network.route-port', figure: 80, reason: expect.stringMatching(/node|MainThread/) },
-  ]);
-  expect(await names('shop.test:81')).toEqual(['b']);
-  await ask('close', 'other');
-  await soon(async () => expect((await ask('state')).troubles).toEqual([]));
-  expect(await names('shop.test')).toEqual(['a']);
-});
+import { expect } from 'vitest';
+import {
+  ask,
+  certificate,
+  curl,
+  curlCommand,
+  folder,
+  it,
+  names,
+  route,
+  seen,
+  service,
+  sh,
+  shows,
+  soon,
+  space,
+  status,
+  take,
+  usual,
+} from './proxy-scene.ts';
 
 it('finds a route by host, wildcard and the longest path', async () => {
   const strip = { path: '/api/v1', stripPath: true };
@@ -360,12 +275,16 @@ it('fails no request and keeps a WebSocket while routes and certificates change,
     await take([...routes, route(`${serial}.test`, 'b')], await certificate(serial));
     await shows(serial);
   }
+  await soon(async () => expect((await ask('state')).gaps).toEqual([]));
   const broken = await certificate('four');
   await sh('cp key shop.pem');
   await take(routes, broken);
   await soon(async () =>
     expect((await ask('state')).troubles[0]?.reason).toMatch(/^the certificate shop is not in use/),
   );
+  expect((await ask('state')).gaps).toEqual([
+    { certificate: 'shop', reason: expect.stringContaining('HAProxy refuses it'), isUnderWay: false },
+  ]);
   const users = [{ name: 'ann', hash: '$unknown$method$of$hashing' }];
   await take([...routes, route('bad.test', 'a', { users }), route('good.test', 'b')], broken);
   expect(await status("'{bad,good}.test'")).toMatch(/^(401|503) 200/);
@@ -448,88 +367,4 @@ it('outlives the agent, starts again without a server, and leaves nothing after 
   await ask('take', { routes: [], certificates: [], proxyFrom: [] });
   await soon(async () => expect(existsSync(join(folder, 'proxy'))).toBe(false));
   expect(await curl('shop.test')).toBe('exit 7');
-});
-
-describe('in front of an old proxy', () => {
-  let visitor: Namespace;
-  const visit = (words: string) =>
-    visitor.sh(`curl -sk --noproxy '*' --connect-to ::10.9.0.1: ${words} || echo "exit $?"`);
-  const who = (url: string) => visit(`-o /dev/null -w '%header{x-name}' ${url}`);
-  const front = { front: {}, acmeThumbprint: 't'.repeat(43) };
-  const routes = [
-    route('shop.test', 'a'),
-    route('x.shop.test', 'b', { path: '/api' }),
-    route('bare.test', 'a'),
-  ];
-
-  beforeAll(async () => {
-    if (reason !== undefined) return;
-    visitor = await Namespace.open();
-    await space.connect('eth0', visitor, 'eth0');
-    await sh('ip address add 10.9.0.1/24 dev eth0; ip link set eth0 up');
-    await visitor.sh('ip address add 10.9.0.2/24 dev eth0; ip link set eth0 up');
-    await certificate('old');
-    await sh('mv shop.pem old-tls.pem');
-    await ask('serve', 'old', '0.0.0.0', 80);
-    await ask('serveTls', 'old-tls');
-  });
-  afterAll(() => void (reason === undefined && visitor.close()));
-
-  it('serves the names that have a route, passes all others on, and fails no request when it begins', async () => {
-    await ask('load', 'blog.test', '10.9.0.1', false);
-    await take([], front);
-    await take(routes, { ...front, ...(await certificate('new')) });
-    await soon(async () => expect(await who('https://shop.test')).toBe('a'));
-    expect(Object.keys(await ask('counts'))).toEqual(['old']);
-    expect((await ask('state')).troubles).toEqual([]);
-    expect(await visit('-v https://blog.test 2>&1')).toContain('O=old');
-    // The other paths of a name, and a name that has no certificate here yet.
-    for (const url of ['x.shop.test/api', 'x.shop.test/', 'bare.test', 'blog.test']) {
-      const [plain, secure] = { 'x.shop.test/api': ['', 'b'], 'bare.test': ['a', 'old-tls'] }[url] ?? [];
-      expect([await who(url), await who(`https://${url}`)], url).toEqual([
-        plain ?? 'old',
-        secure ?? 'old-tls',
-      ]);
-    }
-    const challenge = '/.well-known/acme-challenge/to-ken';
-    expect(await visit(`shop.test${challenge}`)).toBe(`to-ken.${front.acmeThumbprint}`);
-    expect(JSON.parse(await visit(`blog.test${challenge}`))).toMatchObject({
-      name: 'old',
-      // No list of private addresses lets this one in.
-      from: '198.19.0.1',
-      headers: { 'x-forwarded-for': '10.9.0.2' },
-    });
-    expect(await visit('blog.test:7455')).toBe('exit 7');
-  });
-
-  it('comes back after a flush, and steps aside', async () => {
-    await sh('nft flush ruleset');
-    await soon(async () => expect(await who('bare.test')).toBe('a'));
-    await take(routes);
-    await soon(async () => expect(await who('bare.test')).toBe('old'));
-    expect((await ask('state')).troubles).toMatchObject([{ figure: 80 }, { figure: 443 }]);
-  });
-
-  it('takes the ports without a failed request when the old proxy is gone', async () => {
-    await take(routes, front);
-    await soon(async () => expect(await who('bare.test')).toBe('a'));
-    await Promise.all([ask('close', 'old'), ask('close', 'old-tls')]);
-    expect(await visit('blog.test')).toBe(
-      'No route has this host name and path, and the old proxy does not answer.',
-    );
-    await ask('load', 'bare.test', '10.9.0.1', false);
-    await take(routes);
-    await soon(async () => expect(await sh('ss -Hltn; nft list ruleset')).not.toContain(':7455'));
-    expect(Object.keys(await ask('counts'))).toEqual(['a']);
-  });
-
-  it('tells the old proxy who the visitor is, also behind a load balancer', async () => {
-    await take(routes, { front: { proxyProtocol: true }, proxyFrom: ['10.9.0.2'] });
-    await soon(() => ask('echo', '10.9.0.1', 80));
-    const request =
-      'PROXY TCP4 192.0.2.7 192.0.2.1 5000 80\\r\\nGET / HTTP/1.0\\r\\nHost: blog.test\\r\\n\\r\\n';
-    await visitor.sh(`exec 3<>/dev/tcp/10.9.0.1/80; printf '${request}' >&3; cat <&3`);
-    // The addresses in the header of version 2.
-    expect((await ask('echoed')).slice(16, 24)).toEqual([192, 0, 2, 7, 10, 9, 0, 1]);
-  });
 });

@@ -18,8 +18,14 @@ const addressViewSchema = z.object({
 export type AddressView = z.infer<typeof addressViewSchema>;
 
 export const addressRoutes = {
-  /** The public addresses, and which host holds each. */
-  listAddresses: { ...paths.listAddresses, response: z.object({ rows: z.array(addressViewSchema) }) },
+  /** The public addresses, and which host holds each. `removed`: hosts that still hold an address that was removed. */
+  listAddresses: {
+    ...paths.listAddresses,
+    response: z.object({
+      rows: z.array(addressViewSchema),
+      removed: z.array(z.object({ address: z.string(), host: z.string() })).optional(),
+    }),
+  },
   /** Keeps an address on one edge host. Unless `force` is set, the edge hosts first check that it is free. */
   addAddress: {
     ...paths.addAddress,

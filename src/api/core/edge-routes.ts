@@ -8,7 +8,7 @@ import {
   routeTargetSchema,
 } from '../../model/route.ts';
 import { routeCertificateViewSchema } from './certificate-view.ts';
-import { trafficShape } from './edge-shapes.ts';
+import { edgeGapSchema, trafficShape } from './edge-shapes.ts';
 import { paths } from './paths.ts';
 import { serviceTraceSchema } from './service-shapes.ts';
 
@@ -74,7 +74,14 @@ export type RouteView = Readonly<z.infer<typeof routeViewSchema>>;
 const edgeViewSchema = z.object({
   /** A host without `address` is away. */
   hosts: z.array(
-    z.object({ cellId: cellIdSchema, address: z.string().optional(), problem: z.string().optional() }),
+    z.object({
+      cellId: cellIdSchema,
+      address: z.string().optional(),
+      problem: z.string().optional(),
+      /** `current`: it serves the newest routes, except for its `gaps`. `unable`: it has no service addresses. */
+      state: z.enum(['current', 'behind', 'failed', 'unable', 'away']).optional(),
+      gaps: z.array(edgeGapSchema).optional(),
+    }),
   ),
   /** `true`: nobody has chosen hosts, so they are the servers. */
   areServers: z.boolean(),

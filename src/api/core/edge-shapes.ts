@@ -48,6 +48,18 @@ export const edgeTrafficSchema = z.array(
 );
 export type EdgeTraffic = Readonly<z.infer<typeof edgeTrafficSchema>>;
 
+/** A part of its list that an edge host does not serve. Without `route`, `port` and `certificate` it is the whole list. */
+export const edgeGapSchema = z.object({
+  route: z.string().max(600).optional(),
+  port: z.number().int().optional(),
+  certificate: z.string().max(253).optional(),
+  reason: z.string().max(500),
+  /** `true`: nothing has failed, and the host is still at it. */
+  isUnderWay: z.boolean().optional(),
+});
+export type EdgeGap = Readonly<z.infer<typeof edgeGapSchema>>;
+export const edgeGapsMax = 500;
+
 /** Names a list. `epoch` is the time of the last restore, after which revisions began again. */
 const markSchema = z.object({ epoch: z.number(), revision: z.number(), digest: z.string().max(64) });
 export type ListMark = Readonly<z.infer<typeof markSchema>>;
@@ -70,5 +82,7 @@ export const trafficMessageSchema = z.object({
   rows: edgeTrafficSchema,
   /** Why the proxy does not work. */
   problem: z.string().max(500).optional(),
+  /** Of the list that it holds. Absent: the host has release 0.1.0. */
+  gaps: z.array(edgeGapSchema).max(edgeGapsMax).optional(),
 });
 export type TrafficMessage = Readonly<z.infer<typeof trafficMessageSchema>>;

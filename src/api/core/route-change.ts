@@ -2,7 +2,7 @@
 import { SkepError } from '../../base/core/errors.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { hashKindOf, isTooSlow } from '../../model/password-hash.ts';
-import { anyHost, type RouteSpec, routeName, routeSpecSchema } from '../../model/route.ts';
+import { anyHost, headerBytes, type RouteSpec, routeName, routeSpecSchema } from '../../model/route.ts';
 import type { RouteChange } from './edge-routes.ts';
 
 export type RoutePlace = Pick<RouteSpec, 'protocol' | 'host' | 'path' | 'listen'>;
@@ -38,7 +38,20 @@ export function changedRoute(
       'remove some first',
     );
   refuseUseless(route);
+  // An earlier release stored larger ones, and their other settings must still change.
+  if (before === undefined || headerBytes(route) > headerBytes(before)) refuseLargeHeaders(route);
   return route;
+}
+
+const headersMaxBytes = 8_192;
+
+export function refuseLargeHeaders(route: RouteSpec): void {
+  if (headerBytes(route) <= headersMaxBytes) return;
+  throw refusal(
+    'name',
+    `the headers of ${routeName(route)} are over ${headersMaxBytes / 1_024} KiB in one direction, and every connection of every route would need room for them`,
+    'let the application set the long ones',
+  );
 }
 
 function merged<T extends { readonly name: string }>(

@@ -30,6 +30,7 @@ import { backupViewSchema, doctorSchema, storeFiguresSchema } from './doctor-sha
 import { edgeRoutes } from './edge-routes.ts';
 import { httpsRoutes } from './https-routes.ts';
 import { imageListRoutes } from './image-list-routes.ts';
+import { lackSchema } from './in-force.ts';
 import { paths } from './paths.ts';
 import { ifShownSchema, planRequestSchema, planSchema } from './plan-shapes.ts';
 import { registryRoutes } from './registry-routes.ts';
@@ -37,7 +38,7 @@ import { rolloutRoutes } from './rollout-routes.ts';
 import { cellViewSchema, instanceViewSchema, lrpViewSchema, taskViewSchema } from './row-shapes.ts';
 import { secretRoutes } from './secret-routes.ts';
 import { serverRoutes } from './server-routes.ts';
-import { serviceTraceSchema, serviceViewSchema } from './service-shapes.ts';
+import { serviceQueryShape, serviceTraceSchema, serviceViewSchema } from './service-shapes.ts';
 import { statusSchema } from './status-shapes.ts';
 import { undoRoutes } from './undo-routes.ts';
 import { usageQuerySchema, usageSchema } from './usage-shapes.ts';
@@ -225,12 +226,8 @@ export const routes = {
   /** LRPs with an address, and where their instances are. With `connections`, cells count those that are open now. */
   listServices: {
     ...paths.listServices,
-    query: z.object({
-      domain: z.string().optional(),
-      connections: z.stringbool().default(false),
-      ...page,
-    }),
-    response: paged(serviceViewSchema),
+    query: z.object({ ...serviceQueryShape, ...page }),
+    response: paged(serviceViewSchema).extend({ lacks: z.array(lackSchema).optional() }),
   },
   /**
    * Follows a connection to `to`, such as `db:5432`, from the name to the instances. `from`: the application of the

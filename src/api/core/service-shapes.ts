@@ -12,6 +12,14 @@ export const serviceViewSchema = z.object({
 });
 export type ServiceView = Readonly<z.infer<typeof serviceViewSchema>>;
 
+export const serviceQueryShape = {
+  domain: z.string().optional(),
+  guid: z.string().optional(),
+  connections: z.stringbool().default(false),
+  /** `true`: the answer also says where the ports and rights of these services are not in force. */
+  lacks: z.stringbool().default(false),
+};
+
 export const serviceTraceSchema = z.object({
   /** The service that the name means. Absent: there is none. */
   service: serviceViewSchema.optional(),

@@ -34,6 +34,8 @@ export interface TraceFacts {
   readonly lateCells: readonly CellId[];
   /** Cells whose hosts have no service addresses. Nothing leads to their instances. */
   readonly withoutAddresses: ReadonlySet<CellId>;
+  /** Hosts that do not answer their neighbours, each with those that say so. Undefined: all hosts avoid it. */
+  readonly unreached?: ReadonlyMap<CellId, readonly CellId[] | undefined> | undefined;
   /** Where instances listen with the dialled protocol, by instance guid, as far as their cells have told. */
   readonly listening: ReadonlyMap<string, readonly string[]>;
   readonly troubles: ReadonlyMap<CellId, readonly HostTrouble[]>;
@@ -164,7 +166,11 @@ export function instanceSteps(
   { guid, instances, wanted }: ServiceView,
   index: number | undefined,
   { port, protocol }: Omit<Dialled, 'name'>,
-  { withoutAddresses, listening }: Pick<TraceFacts, 'withoutAddresses' | 'listening'>,
+  {
+    withoutAddresses,
+    listening,
+    unreached,
+  }: Pick<TraceFacts, 'withoutAddresses' | 'listening' | 'unreached'>,
 ): TraceStep[] {
   const asked = instances.filter((one) => index === undefined || one.index === index);
   const serves = (one: ListedInstance): boolean =>
@@ -188,12 +194,29 @@ export function instanceSteps(
   }
   const ready = serving.filter((one) => one.ready);
   const waiting = serving.filter((one) => !one.ready);
-  const steps = ready.map((one) => listenStep(guid, one, port, listening.get(one.instanceGuid)));
+  const steps = ready.map((one) =>
+    unreached?.has(one.cell)
+      ? silentStep(guid, one, unreached.get(one.cell))
+      : listenStep(guid, one, port, listening.get(one.instanceGuid)),
+  );
   for (const one of waiting) {
     const text = `${instanceName(guid, one.index)} on ${one.cell} runs, but is not ready`;
     steps.push({ ok: ready.length > 0, text, hint: `see why: skep why ${instanceName(guid, one.index)}` });
   }
   return steps;
+}
+
+function silentStep(
+  guid: string,
+  { index, cell }: ListedInstance,
+  askers: readonly CellId[] | undefined,
+): TraceStep {
+  const from = askers?.join(', ') ?? 'other hosts';
+  return {
+    ok: false,
+    text: `${instanceName(guid, index)} gets no new connections from ${from}: its host ${cell} does not answer them`,
+    hint: `see whether ${cell} has power, and whether its line and firewalls let TCP port 7454 through`,
+  };
 }
 
 function listenStep(

@@ -2,7 +2,12 @@
  * Sentences about the servers, about losses that the cluster survives, and about what hosts lack. `skep status`, `skep
  * doctor` and `skep server ls` use them.
  */
-import { type HostTrouble, type HostTroubleCode, isOfNetwork } from '../../model/host-trouble.ts';
+import {
+  type HostTrouble,
+  type HostTroubleCode,
+  isOfNetwork,
+  outgoingConnection,
+} from '../../model/host-trouble.ts';
 import type { Survives } from './plan-shapes.ts';
 import type { QuorumView } from './server-shapes.ts';
 import { spanOf } from './words.ts';
@@ -104,12 +109,14 @@ const says: Readonly<Record<HostTroubleCode, Say>> = {
   }),
   'network.route-port': ({ reason, figure }) => ({
     what: `routes do not answer at port ${figure} here, because it belongs to ${reason || 'another program'}`,
-    remedy: 'stop that program, or choose other edge hosts: skep route edge HOST…',
+    remedy:
+      reason === outgoingConnection
+        ? 'give the route a port below 20000, or add this one to the sysctl net.ipv4.ip_local_reserved_ports and end that connection'
+        : 'stop that program, or choose other edge hosts: skep route edge HOST…',
   }),
   'network.proxy': ({ reason }) => ({
     what: `not all routes work here: ${reason}`,
-    remedy:
-      'install HAProxy 2.6 or later (apt-get install haproxy), or see why: journalctl -u skep -u skep-proxy',
+    remedy: 'see more on that host: journalctl -u skep -u skep-proxy',
   }),
   'network.port': ({ reason, figure }) => ({
     what: `the published port ${figure} does not answer here, because ${reason ? `it belongs to ${reason}` : 'Skep cannot listen on it'}`,

@@ -28,3 +28,13 @@ export function addressDuties(state: ClusterState, cellId: CellId): Pick<EdgeLis
 
 export const addressViews = (state: ClusterState): AddressView[] =>
   (state.edge.addresses?.value.all ?? []).map((record) => addressView(record, addressHosts(state)));
+
+/** Hosts that still hold an address that the cluster has given up. */
+export function removedAddresses({ cells, edge }: ClusterState): { address: string; host: string }[] {
+  const wanted = new Set(edge.addresses?.value.all.map(({ address }) => address));
+  return [...cells].flatMap(([host, { value }]) =>
+    (value.addresses ?? []).flatMap(({ address, holds }) =>
+      holds && !wanted.has(address) ? [{ address, host }] : [],
+    ),
+  );
+}

@@ -50,6 +50,7 @@ async function start(edgeHost: string) {
     edge: {
       take: ({ routes }) => void cell.taken.push(routes[0]?.targets[0]?.guid),
       traffic: () => (cell.isBroken ? new Promise(() => undefined) : Promise.resolve([])),
+      gaps: () => [],
       onWaiting: () => undefined,
     },
   });

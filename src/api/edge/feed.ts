@@ -9,6 +9,7 @@ import { canBeEdge, chosenEdgeHosts } from '../../store/core/edge-hosts.ts';
 import type { ClusterState, Touched } from '../../store/core/state.ts';
 import type { Replica } from '../../store/replica.ts';
 import {
+  type EdgeGap,
   type EdgeMessage,
   type EdgeTraffic,
   isNewerList,
@@ -25,6 +26,8 @@ export interface EdgeReport {
   readonly rows: EdgeTraffic;
   /** Why its proxy tells nothing. Then `rows` is empty, although there may be visitors. */
   readonly problem?: string | undefined;
+  /** Undefined: the host has a release that does not tell. */
+  readonly gaps?: readonly EdgeGap[] | undefined;
   /** It has the list that this server would send. */
   readonly isCurrent: boolean;
 }
@@ -90,7 +93,7 @@ export class EdgeFeed implements EdgeReports {
       const { said, at = 0 } = this.#followers.get(cellId) ?? {};
       if (said?.holds === undefined || this.#clock.monotonic() - at > reportLifeMs) continue;
       const isCurrent = said.holds.digest === this.#listOf(cellId).digest;
-      reports.set(cellId, { rows: said.rows, problem: said.problem, isCurrent });
+      reports.set(cellId, { rows: said.rows, problem: said.problem, gaps: said.gaps, isCurrent });
     }
     return reports;
   }

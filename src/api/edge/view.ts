@@ -9,10 +9,12 @@ import { canBeEdge, chosenEdgeHosts, edgeHosts } from '../../store/core/edge-hos
 import type { ClusterState } from '../../store/core/state.ts';
 import { isAsleep } from '../core/autoscale-text.ts';
 import type { EdgeView, RouteView, Traffic } from '../core/edge-routes.ts';
+import type { EdgeGap } from '../core/edge-shapes.ts';
+import { closes } from '../core/in-force.ts';
 import { listedInstance } from '../core/listed-service.ts';
-import { troubleText } from '../core/status-text.ts';
 import { certificateViews } from '../https/views.ts';
 import type { EdgeReport } from './feed.ts';
+import { hostState } from './host-state.ts';
 import { isLiving, served } from './list.ts';
 import { instancesOf } from './ports.ts';
 
@@ -26,7 +28,7 @@ export function edgeView(state: ClusterState, reports: Reports = new Map()): Edg
   const hosts = (named ?? edgeHosts(state)).map((cellId) => ({
     cellId,
     address: state.cells.get(cellId)?.value.address,
-    problem: hostProblem(state, cellId, reports.get(cellId)),
+    ...hostState(state, cellId, reports.get(cellId)),
   }));
   const { serviceRange } = state.settings?.value ?? defaultBrainSettings;
   // On its own host, a request may come from the gateway of the container's network.
@@ -42,33 +44,20 @@ function whyNoEdge(state: ClusterState): string | undefined {
   return `no route answers, because ${chosenEdgeHosts(state).join(', ')} cannot take visitors. Choose other edge hosts: skep route edge ${able}`;
 }
 
-function hostProblem(
+/** @param gaps of each edge host */
+function whyClosed(
   state: ClusterState,
-  cellId: CellId,
-  report: EdgeReport | undefined,
+  route: Route,
+  gaps: readonly (readonly [CellId, readonly EdgeGap[]])[],
 ): string | undefined {
-  if (!state.cells.has(cellId)) return 'its agent is away';
-  if (!canBeEdge(state, cellId)) return 'it has no service addresses';
-  if (state.edge.routes.size === 0 && state.edge.settings?.value.front === undefined) return undefined;
-  if (report === undefined) return 'it does not report to this server';
-  const trouble = troublesOf(state, cellId).find(
-    ({ code }) => code === 'network.proxy' || code === 'network.route-port',
-  );
-  if (trouble !== undefined) return troubleText(trouble).what;
-  return report.problem ?? (report.isCurrent ? undefined : 'it does not have the newest routes yet');
-}
-
-const troublesOf = (state: ClusterState, cellId: CellId) => state.cells.get(cellId)?.value.troubles ?? [];
-
-function portProblem(state: ClusterState, { listen, https, host }: Route): string | undefined {
-  if (host === anyHost && state.edge.settings?.value.front !== undefined)
+  if (route.host === anyHost && state.edge.settings?.value.front !== undefined)
     return 'the old proxy gets all host names without a route of their own, until: skep route front --off';
-  const ports = listen === undefined ? [80, ...(https === 'off' ? [] : [443])] : [listen];
-  for (const cellId of edgeHosts(state)) {
-    const taken = troublesOf(state, cellId).find(
-      ({ code, figure = 0 }) => code === 'network.route-port' && ports.includes(figure),
-    );
-    if (taken !== undefined) return `port ${taken.figure} is taken on ${cellId}`;
+  for (const [cellId, own] of gaps) {
+    const gap = own.find((one) => closes(one, route));
+    if (gap === undefined) continue;
+    return gap.port === undefined
+      ? `HAProxy on ${cellId} refuses its settings`
+      : `port ${gap.port} is taken on ${cellId}`;
   }
   return undefined;
 }
@@ -93,6 +82,10 @@ export function routeViewer(
   );
   const known = (rows: readonly Traffic[]) => (working.length === 0 ? undefined : total(rows));
   const noEdge = edgeHosts(state).length === 0 ? 'there is no edge host' : 'no edge host says that it works';
+  const gaps = edgeHosts(state).map((cellId) => {
+    const { gaps: all = [] } = hostState(state, cellId, reports.get(cellId));
+    return [cellId, all.filter(({ certificate }) => certificate === undefined)] as const;
+  });
   const certificates = new Map(
     certificateViews(state, now).flatMap((view) => view.hosts.map((host) => [host, view] as const)),
   );
@@ -118,7 +111,7 @@ export function routeViewer(
       };
     });
     const problem =
-      working.length === 0 ? noEdge : (portProblem(state, route) ?? targetProblems(state, route)[0]);
+      working.length === 0 ? noEdge : (whyClosed(state, route, gaps) ?? targetProblems(state, route)[0]);
     const certificate = needsCertificate(route) ? certificates.get(route.host ?? '') : undefined;
     return {
       name,

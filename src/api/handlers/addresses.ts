@@ -11,15 +11,16 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { askCell } from '../ask-cell.ts';
 import { type ApiContext, currentState, type Handler } from '../context.ts';
 import { addressRefusal, freeRouterId } from '../core/public-addresses.ts';
-import { addressViews } from '../edge/addresses.ts';
+import { addressViews, removedAddresses } from '../edge/addresses.ts';
 import { journal, nounOf, put, write } from '../write.ts';
 
 const checkDeadlineMs = 5_000;
 const answerSchema = z.object({ obstacle: z.string().max(500).optional() });
 
-export const listAddresses: Handler<'listAddresses'> = async (context, _input, call) => ({
-  rows: addressViews(await currentState(context, call.signal)),
-});
+export const listAddresses: Handler<'listAddresses'> = async (context, _input, call) => {
+  const state = await currentState(context, call.signal);
+  return { rows: addressViews(state), removed: removedAddresses(state) };
+};
 
 export const addAddress: Handler<'addAddress'> = async (context, { params: { address }, body }, call) => {
   const state = await currentState(context, call.signal);

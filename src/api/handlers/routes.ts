@@ -85,7 +85,10 @@ export async function admitRoute(
   const { listen = 0, host } = place;
   const isWeb = listen === 80 || (listen === 443 && host === undefined);
   const why = isWeb ? 'HTTP routes use it' : whyReserved(listen);
-  if (why === undefined) return await refuseTaken(context, newPorts(state, place), edgeHosts(state), signal);
+  if (why === undefined) {
+    const notes = await refuseTaken(context, newPorts(state, place), edgeHosts(state), signal);
+    return isEphemeral(listen) ? [...notes, ephemeralNote(listen)] : notes;
+  }
   const hint = isWeb
     ? 'for HTTP, name a host without a port. To pass TLS on: HOST:443'
     : 'choose another port';
@@ -94,6 +97,12 @@ export async function admitRoute(
     hint,
   });
 }
+
+/** The default of the sysctl net.ipv4.ip_local_port_range. */
+const isEphemeral = (port: number): boolean => port >= 32_768 && port <= 60_999;
+
+const ephemeralNote = (port: number): string =>
+  `Linux may give port ${port} to an outgoing connection, also after a reboot. The route is closed while that lasts. To prevent it, add the port to the sysctl net.ipv4.ip_local_reserved_ports on the edge hosts.`;
 
 function refuseOwned(route: Route, named: readonly { readonly guid: string }[]): void {
   const owners: string[] = route.targets.map(({ guid }) => guid);

@@ -1,4 +1,5 @@
 /** Lists services, and follows a connection to one. */
+
 import { SkepError } from '../../base/core/errors.ts';
 import { serviceAddresses } from '../../model/cell.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
@@ -10,6 +11,7 @@ import { listedHead, listedInstance } from '../core/listed-service.ts';
 import type { ServiceView, TraceStep } from '../core/service-shapes.ts';
 import { findService, instanceSteps, parseDialled, traceService } from '../core/service-trace.ts';
 import { inOrder, pageOf } from '../paging.ts';
+import { serviceLacks } from '../service-lacks.ts';
 import { recordsOf } from '../views.ts';
 
 /** Undefined: the LRP has no address. */
@@ -25,13 +27,18 @@ function viewOf(state: ClusterState, lrp: DesiredLrp): ServiceView | undefined {
 
 export const listServices: Handler<'listServices'> = async (context, { query }, call) => {
   const state = await currentState(context, call.signal);
+  const isAsked = ({ domain, guid }: DesiredLrp): boolean =>
+    (query.domain ?? domain) === domain && (query.guid ?? guid) === guid;
   const page = pageOf(inOrder(state.desired, state.order.desired, query.after), query.limit, ({ value }) =>
-    query.domain === undefined || value.domain === query.domain ? viewOf(state, value) : undefined,
+    isAsked(value) ? viewOf(state, value) : undefined,
   );
   const rows = query.connections
     ? await withConnections(context, page.rows, state.cells, call.signal)
     : page.rows;
-  return { ...page, rows, revision: state.revision };
+  const answer = { ...page, rows, revision: state.revision };
+  if (!query.lacks) return answer;
+  const lrps = [...state.desired.values()].flatMap(({ value }) => (isAsked(value) ? [value] : []));
+  return { ...answer, lacks: serviceLacks(state, lrps, context.dispatcher) };
 };
 
 export const traceConnection: Handler<'traceConnection'> = async (context, { query }, call) => {
@@ -64,6 +71,7 @@ export const traceConnection: Handler<'traceConnection'> = async (context, { que
     mayReach,
     lateCells: context.dispatcher.lateCells().map(({ cellId }) => cellId),
     withoutAddresses: withoutAddresses(state),
+    unreached: context.dispatcher.unreached?.(),
     troubles: new Map([...state.cells].map(([cell, { value }]) => [cell, value.troubles ?? []])),
   });
 };
@@ -95,6 +103,7 @@ export async function traceInstances(
   const facts = {
     listening: await listeningOf(context, service, signal),
     withoutAddresses: withoutAddresses(state),
+    unreached: context.dispatcher.unreached?.(),
   };
   return instanceSteps(service, undefined, { port, protocol: 'tcp' }, facts);
 }

@@ -1,4 +1,5 @@
 /** Shows the plan of an application, asks, and applies it. `skep up` and `skep rollback` end here. */
+
 import type { ApplicationPlan } from '../../api/core/application-shapes.ts';
 import type { RouteInput } from '../../api/core/routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -10,11 +11,13 @@ import { whileAnswering } from '../feeds.ts';
 import { askPlan, confirm, confirmName } from '../prompt.ts';
 import { followApply, untilHealthy } from './follow.ts';
 import { applyTimeoutMs } from './follow-flags.ts';
+import { applicationInForce } from './in-force.ts';
 
 export interface ApplyFlags {
   readonly plan?: boolean;
   readonly message?: string;
   readonly deleteData?: boolean;
+  readonly takeOver?: boolean;
   readonly detach?: boolean;
   readonly timeout?: number;
 }
@@ -65,7 +68,12 @@ export async function planAndApply(
     return plan.hasChanges ? exitCodes.changes : exitCodes.done;
   }
   for (const line of lines) cli.note(line);
-  if (!plan.hasChanges) return await untilHealthy(cli, name, waiting);
+  // A take-over hands the ports over later.
+  const thenInForce = async (code: number): Promise<number> =>
+    code !== exitCodes.done || waiting.detach || flags.takeOver === true
+      ? code
+      : await applicationInForce(cli, plan);
+  if (!plan.hasChanges) return await thenInForce(await untilHealthy(cli, name, waiting));
   await ask(cli, plan, flags);
   await besides?.agreed(plan);
   const applied = besides?.applied?.(plan) ?? wish;
@@ -74,9 +82,9 @@ export async function planAndApply(
   const { id } = await whileAnswering(cli, `Storing ${name}`, ({ signal }) =>
     cli.client.call('applyApplication', { params, body }, { signal, deadlineMs: applyDeadlineMs }),
   );
-  return id === undefined
-    ? await untilHealthy(cli, name, waiting)
-    : await followApply(cli, name, id, waiting);
+  return await thenInForce(
+    await (id === undefined ? untilHealthy(cli, name, waiting) : followApply(cli, name, id, waiting)),
+  );
 }
 
 async function refuseOlderServer({ client, signal }: Cli, error: unknown): Promise<never> {

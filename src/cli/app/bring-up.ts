@@ -16,7 +16,6 @@ import { takeOver } from './take-over.ts';
 
 export interface UpFlags extends ApplyFlags {
   readonly pull?: boolean;
-  readonly takeOver?: boolean;
   readonly adopt?: readonly string[];
   readonly empty?: readonly string[];
   readonly refill?: readonly string[];

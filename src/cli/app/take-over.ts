@@ -29,11 +29,12 @@ import type { Cli } from '../cli.ts';
 import { logs } from '../commands/logs.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { settledRoutes } from '../route/outcome.ts';
+import { settleEdge } from '../in-force.ts';
 import { planAndApply, type Wish } from './apply.ts';
 import { applicationIfAny } from './find.ts';
 import { followApply } from './follow.ts';
 import { applyTimeoutMs } from './follow-flags.ts';
+import { applicationInForce } from './in-force.ts';
 import { type Move, sceneOf, surveyDeadlineMs, surveyOf } from './old-scene.ts';
 import { OldServices } from './old-services.ts';
 
@@ -131,7 +132,7 @@ class TakeOver {
       `Skep has taken ${this.#spec.name} over. Do not deploy the old one again: it would write to the same volumes.`,
     );
     this.#tellWayBack(this.#cli.note);
-    return exitCodes.done;
+    return await applicationInForce(this.#cli, { name: this.#spec.name, routes: [] });
   }
 
   /** The plan lacks the ports that old services hold, because the cluster would refuse them. */
@@ -234,7 +235,7 @@ class TakeOver {
       names.length > 0 && this.#up('port', 'last').length > 0;
       await cli.io.clock.sleep(1_000, cli.signal)
     ) {
-      const { rows, edge } = await settledRoutes(cli);
+      const { rows, edge } = await settleEdge(cli, () => ({}));
       const bare = rows.find(
         ({ name, certificate }) => names.includes(name) && certificate && certificate.notAfter === undefined,
       );

@@ -1,4 +1,5 @@
 /** `skep address`: public addresses that move between the edge hosts. */
+
 import { Command } from 'commander';
 import type { AddressView } from '../../api/core/address-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -7,6 +8,7 @@ import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { formatAge } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';
+import { settle, tellLacks } from '../in-force.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
 
@@ -118,16 +120,20 @@ async function list(cli: Cli): Promise<undefined> {
   for (const problem of rows.flatMap((row) => row.problems)) cli.warn(escapeText(problem));
 }
 
-async function remove(cli: Cli, address: string): Promise<undefined> {
+async function remove(cli: Cli, address: string): Promise<number> {
   const view = await viewOf(cli, address);
   if (view !== undefined) await confirm(cli, `Visitors will get no answer at ${address}. Remove it?`);
   const answer = await cli.client.call('removeAddress', { params: { address } }, { signal: cli.signal });
   if (isData(cli)) await printData(cli, answer);
+  const { lacks } = await settle(cli, async () => {
+    const { removed = [] } = await cli.client.call('listAddresses', {}, { signal: cli.signal });
+    const holders = removed.filter((one) => one.address === address);
+    return { lacks: holders.map(({ host }) => ({ text: `${host} still holds it`, isUnderWay: true })) };
+  });
+  const away = (view?.away ?? []).map((host) => ({
+    text: `No agent answers on ${host}. That host may hold the address until its agent is back.`,
+    isUnderWay: false,
+  }));
   cli.note(`Removed ${address}.`);
-  if (view?.away.length)
-    cli.warn(
-      escapeText(
-        `No agent answers on ${view.away.join(', ')}. Such a host may hold the address until its agent is back.`,
-      ),
-    );
+  return tellLacks(cli, [...lacks, ...away], 'skep cells');
 }

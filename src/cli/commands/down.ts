@@ -1,4 +1,5 @@
 /** `skep down`: removes the services and routes of an application. */
+
 import { Command } from 'commander';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ApplyFlags } from '../app/apply.ts';
@@ -9,6 +10,7 @@ import { type Cli, runCli } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { plural } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';
+import { edgeInForce } from '../in-force.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
 
@@ -41,11 +43,13 @@ async function down(
   name: string,
   { forget = false, detach = false, timeout = applyTimeoutMs }: Flags,
 ): Promise<number> {
-  const { state, services, wanted, volumes } = await findApplication(cli, name);
+  const { state, services, wanted, volumes, addresses } = await findApplication(cli, name);
   const runs = `${plural(services.length, 'service')} with ${plural(wanted, 'instance')}`;
   if (state !== 'down')
     await confirm(cli, `Take ${name} down (${runs})${forget ? ', and delete its history and secrets' : ''}?`);
   else if (forget) await confirm(cli, `Delete the history and the secrets of ${name}?`);
+  const { rows } = await cli.client.call('listRoutes', { query: {} }, { signal: cli.signal });
+  const hasRoutes = rows.some((route) => addresses.includes(route.name));
   const request = { params: { name }, query: { forget: String(forget) } };
   const { id } = await cli.client.call('removeApplication', request, { signal: cli.signal });
   if (id === undefined) cli.note(`${name} is down already.`);
@@ -54,5 +58,5 @@ async function down(
   const names = volumes.map((volume) => volumeText({ domain: name, name: volume.name }));
   if (code === exitCodes.done && names.length > 0)
     cli.note(`Its volumes stay: ${names.join(', ')}. To delete their data: skep volume rm VOLUME…`);
-  return code;
+  return code === exitCodes.done && hasRoutes && !detach ? await edgeInForce(cli, { revokes: true }) : code;
 }

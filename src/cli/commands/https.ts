@@ -1,4 +1,5 @@
 /** `skep https`: the certificates that visitors of routes see. */
+
 import { Command } from 'commander';
 import { certificateText, type RouteCertificateView } from '../../api/core/certificate-view.ts';
 import { roughSpan } from '../../api/core/words.ts';
@@ -9,6 +10,7 @@ import { withGlobals } from '../flags.ts';
 import { importCommand } from '../https/import.ts';
 import { readPemFile } from '../https/pem-file.ts';
 import { asciiName, rootCommand, setCommand } from '../https/settings.ts';
+import { edgeInForce } from '../in-force.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
 
@@ -88,7 +90,7 @@ async function list(cli: Cli): Promise<undefined> {
       cli.warn(escapeText(`The certificate of ${row.name} ${certificateText(row, now)}`));
 }
 
-async function save(cli: Cli, paths: readonly string[], force: boolean): Promise<undefined> {
+async function save(cli: Cli, paths: readonly string[], force: boolean): Promise<number> {
   const { client, signal } = cli;
   const files = await Promise.all(paths.map((path) => readPemFile(path, signal)));
   const certificate = files.flatMap((file) => file.certificates).join('');
@@ -113,6 +115,7 @@ async function save(cli: Cli, paths: readonly string[], force: boolean): Promise
     );
   if ((await rowsOf(cli)).some(({ name, state }) => name === saved.name && state === 'unused'))
     cli.note('No route uses it now: skep https ls -o wide');
+  return await edgeInForce(cli, { certificates: [saved.name] });
 }
 
 async function askAgain(cli: Cli, name: string): Promise<undefined> {
@@ -121,7 +124,7 @@ async function askAgain(cli: Cli, name: string): Promise<undefined> {
   cli.note(`Skep now asks for a new certificate for ${name}. See the result: skep https ls`);
 }
 
-async function remove(cli: Cli, name: string): Promise<undefined> {
+async function remove(cli: Cli, name: string): Promise<number> {
   const row = (await rowsOf(cli)).find((each) => each.name === name);
   if (row?.notAfter !== undefined) {
     const loss =
@@ -137,4 +140,5 @@ async function remove(cli: Cli, name: string): Promise<undefined> {
   );
   if (isData(cli)) await printData(cli, answer);
   cli.note(`The certificate ${name} is deleted.`);
+  return await edgeInForce(cli, { revokes: row?.notAfter !== undefined && row.hosts.length > 0 });
 }

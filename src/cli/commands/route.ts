@@ -1,12 +1,14 @@
 /** `skep route`: adds, changes and removes routes, and chooses the edge hosts. */
+
 import { Command } from 'commander';
-import { edgeLines, edgeProblems, parseRouteTarget, targetsText } from '../../api/core/route-text.ts';
+import { edgeLines, parseRouteTarget, targetsText } from '../../api/core/route-text.ts';
 import type { RouteOutput } from '../../api/core/routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { wrongValue } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
+import { edgeInForce, type SettledEdge, settleEdge } from '../in-force.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
 import {
@@ -17,7 +19,7 @@ import {
   withRouteResets,
 } from '../route/flags.ts';
 import { frontCommand } from '../route/front.ts';
-import { settledRoutes, tellRoute, warnAll } from '../route/outcome.ts';
+import { tellEdge, tellRoute, warnAll } from '../route/outcome.ts';
 import { inFlags } from '../spec-flags.ts';
 import { routesCommand } from './routes.ts';
 
@@ -78,7 +80,7 @@ function addCommand(host: Host): Command {
     .action((name: string, lrps: string[], flags: RouteFlags) =>
       runCli(host, command, async (cli) => {
         const body = { name, targets: targetsOf(lrps), ...(await routeFieldsOf(cli, flags)) };
-        return await tell(cli, cli.client.call('addRoute', { body }, { signal: cli.signal }));
+        return await tell(cli, cli.client.call('addRoute', { body }, { signal: cli.signal }), false);
       }),
     );
   return withGlobals(withRouteFlags(command));
@@ -104,18 +106,20 @@ function setCommand(host: Host): Command {
         return await tell(
           cli,
           cli.client.call('changeRoute', { body: { name, ...change } }, { signal: cli.signal }),
+          true,
         );
       }),
     );
   return withGlobals(withRouteResets(withRouteFlags(command)));
 }
 
-async function tell(cli: Cli, saving: Promise<RouteOutput<'addRoute'>>): Promise<undefined> {
+async function tell(cli: Cli, saving: Promise<RouteOutput<'addRoute'>>, revokes: boolean): Promise<number> {
   const { route, notes } = await inFlags(saving);
-  const now = await tellRoute(cli, route.name);
   warnAll(cli, notes);
+  const now = await tellRoute(cli, route.name, revokes);
   if (cli.format === 'name') cli.print(escapeText(route.name));
-  if (isData(cli)) await printData(cli, now);
+  if (isData(cli)) await printData(cli, now.route);
+  return now.code;
 }
 
 function removeCommand(host: Host): Command {
@@ -127,7 +131,7 @@ function removeCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-async function remove(cli: Cli, names: readonly string[]): Promise<undefined> {
+async function remove(cli: Cli, names: readonly string[]): Promise<number> {
   const { client, signal } = cli;
   const lists = await Promise.all(
     names.map((name) => client.call('listRoutes', { query: { name } }, { signal })),
@@ -139,8 +143,7 @@ async function remove(cli: Cli, names: readonly string[]): Promise<undefined> {
     await client.call('removeRoute', { query: { name } }, { signal });
     cli.note(escapeText(`The route ${name} has been removed.`));
   }
-  const { edge } = await settledRoutes(cli);
-  if (edge.problem === undefined) warnAll(cli, edgeProblems(edge));
+  return await edgeInForce(cli, { revokes: true });
 }
 
 interface EdgeFlags {
@@ -166,27 +169,28 @@ function edgeCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-async function chooseEdge(cli: Cli, named: string[], { servers, proxyFrom }: EdgeFlags): Promise<undefined> {
+async function chooseEdge(cli: Cli, named: string[], { servers, proxyFrom }: EdgeFlags): Promise<number> {
   const { client, signal } = cli;
   if (servers === true && named.length > 0)
     throw new SkepError('InvalidRequest', 'name hosts or --servers, not both');
   const hosts = servers === true ? null : named.length > 0 ? named : undefined;
   const { rows, edge: before } = await client.call('listRoutes', { query: {} }, { signal });
-  let edge = before;
+  let settled: SettledEdge = { rows, edge: before, lacks: [] };
   if (hosts !== undefined || proxyFrom !== undefined) {
-    const stays = hosts === undefined || rows.length === 0 || (hosts === null && edge.areServers);
-    const leaving = stays ? [] : edge.hosts.map(({ cellId }) => cellId).filter((id) => !named.includes(id));
+    const stays = hosts === undefined || rows.length === 0 || (hosts === null && before.areServers);
+    const leaving = stays ? [] : before.hosts.map(({ cellId }) => cellId).filter((id) => !named.includes(id));
     const where = hosts === null ? 'hosts that are no servers' : leaving.join(', ');
     if (leaving.length > 0)
       await confirm(cli, escapeText(`Routes will no longer answer at ${where}. Go on?`));
     const body = { hosts, proxyFrom: proxyFrom === false ? [] : proxyFrom };
     warnAll(cli, (await client.call('setEdge', { body }, { signal })).notes);
-    ({ edge } = await settledRoutes(cli));
+    settled = await settleEdge(cli, (routes) => ({ routes, revokes: proxyFrom !== undefined }));
   }
+  const { edge } = settled;
   const lines = cli.format === 'name' ? edge.hosts.map(({ cellId }) => cellId) : edgeLines(edge);
   if (isData(cli)) await printData(cli, edge);
   else for (const line of lines) cli.print(escapeText(line));
   if (edge.areServers && edge.hosts.length > 0)
     cli.note('The edge hosts are the servers, and change with them. To choose: skep route edge HOST…');
-  warnAll(cli, edgeProblems(edge));
+  return tellEdge(cli, settled);
 }

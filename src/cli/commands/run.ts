@@ -19,7 +19,7 @@ import {
   checkRoutes,
   portOfNew,
   type RouteOption,
-  tellRoutes,
+  tellReached,
   thenAddRoutes,
   withRouteOption,
 } from '../route/of-lrp.ts';
@@ -149,8 +149,8 @@ async function run(cli: Cli, input: Input): Promise<number> {
     port,
     follow(cli, desired, flags),
   );
-  if (code === 0) await tellRoutes(cli, routes);
-  return code;
+  if (code !== 0) return code;
+  return await tellReached(cli, name, routes, desired.service !== undefined && flags.detach !== true);
 }
 
 async function follow(cli: Cli, desired: DesiredLrp, flags: Flags): Promise<number> {

@@ -21,7 +21,7 @@ import { type LrpFlags, lrpFieldsOf, withLrpFlags } from '../lrp-flags.ts';
 import {
   checkRoutes,
   type RouteOption,
-  tellRoutes,
+  tellReached,
   thenAddRoutes,
   withRouteOption,
 } from '../route/of-lrp.ts';
@@ -152,8 +152,8 @@ async function update(
     flags.routePort,
     standby ? thenKeepStandby(cli, guid, work) : work,
   );
-  if (code === 0) await tellRoutes(cli, routes);
-  return code;
+  if (code !== 0) return code;
+  return await tellReached(cli, guid, routes, wish?.service !== undefined && flags.detach !== true);
 }
 
 function parseScript(text: string): string {

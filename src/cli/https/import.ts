@@ -1,9 +1,11 @@
 /** `skep https import`: takes over the certificates of Traefik. */
+
 import { Command } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { withGlobals } from '../flags.ts';
+import { edgeInForce } from '../in-force.ts';
 import type { Host } from '../io.ts';
 import { readAcmeJson, type StoredCertificate } from './acme-json.ts';
 
@@ -26,7 +28,7 @@ interface Outcome {
   readonly reason?: string;
 }
 
-async function importFile(cli: Cli, path: string): Promise<undefined> {
+async function importFile(cli: Cli, path: string): Promise<number> {
   const rows: Outcome[] = [];
   for (const stored of await readAcmeJson(path, cli.signal)) rows.push(await importOne(cli, stored));
   if (isData(cli)) await printData(cli, { rows });
@@ -35,6 +37,7 @@ async function importFile(cli: Cli, path: string): Promise<undefined> {
       hint: 'Skep gets a certificate for each route as soon as its name leads to an edge host',
     });
   cli.note('Routes for these hosts use them, and Skep renews them: skep https ls');
+  return await edgeInForce(cli, { certificates: rows.flatMap(({ imported }) => imported) });
 }
 
 async function importOne(cli: Cli, { label: entry, ...pair }: StoredCertificate): Promise<Outcome> {

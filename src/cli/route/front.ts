@@ -1,14 +1,16 @@
 /** `skep route front`: HAProxy stands in front of an old proxy while its sites move to Skep. */
+
 import { Command } from 'commander';
 import type { EdgeView } from '../../api/core/edge-routes.ts';
-import { edgeProblems, hostsText } from '../../api/core/route-text.ts';
+import { hostsText } from '../../api/core/route-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { withGlobals } from '../flags.ts';
+import { settleEdge } from '../in-force.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
-import { settledRoutes, warnAll } from './outcome.ts';
+import { tellEdge, warnAll } from './outcome.ts';
 
 interface FrontFlags {
   readonly off?: boolean;
@@ -35,7 +37,7 @@ export function frontCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-async function changeFront(cli: Cli, { off = false, proxyProtocol = false }: FrontFlags): Promise<undefined> {
+async function changeFront(cli: Cli, { off = false, proxyProtocol = false }: FrontFlags): Promise<number> {
   const { client, signal } = cli;
   if (off && proxyProtocol) throw new SkepError('InvalidRequest', 'name --off or --proxy-protocol, not both');
   const { rows, edge: before } = await client.call('listRoutes', { query: {} }, { signal });
@@ -44,10 +46,13 @@ async function changeFront(cli: Cli, { off = false, proxyProtocol = false }: Fro
     await confirm(cli, 'Where the old proxy still runs, it gets the visitors of all routes too. Go on?');
   const front = off ? null : { ...(proxyProtocol && { proxyProtocol }) };
   warnAll(cli, (await client.call('setEdge', { body: { front } }, { signal })).notes);
-  const { edge } = await settledRoutes(cli);
-  if (isData(cli)) await printData(cli, edge);
-  cli.note(escapeText(outcome(edge)));
-  warnAll(cli, edgeProblems(edge));
+  // After --off the old proxy may keep the ports, and the question has said so.
+  const settled = await settleEdge(cli, (routes) =>
+    off ? { revokes: before.front !== undefined } : { routes },
+  );
+  if (isData(cli)) await printData(cli, settled.edge);
+  if (settled.lacks.length === 0) cli.note(escapeText(outcome(settled.edge)));
+  return tellEdge(cli, settled);
 }
 
 const question = ({ hosts }: EdgeView, proxyProtocol: boolean): string =>

@@ -1,8 +1,11 @@
 /** `--route` of `skep run` and `skep update`. */
+
 import type { Command } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Cli } from '../cli.ts';
+import { exitCodes } from '../core/exit-codes.ts';
 import { parseWhole } from '../core/quantity.ts';
+import { servicesInForce } from '../in-force.ts';
 import { collect, inFlags } from '../spec-flags.ts';
 import { tellRoute, warnAll } from './outcome.ts';
 
@@ -69,8 +72,17 @@ export async function thenAddRoutes(
   return code;
 }
 
-export async function tellRoutes(cli: Cli, names: readonly string[]): Promise<void> {
-  for (const name of cli.signal.aborted ? [] : names) await tellRoute(cli, name);
+/** Waits until the routes, and the ports and rights of the LRP, are in force. Returns the exit status. */
+export async function tellReached(
+  cli: Cli,
+  guid: string,
+  routes: readonly string[],
+  hasServiceRules: boolean,
+): Promise<number> {
+  if (cli.signal.aborted) return exitCodes.done;
+  const codes = hasServiceRules ? [await servicesInForce(cli, { guid })] : [];
+  for (const name of routes) codes.push((await tellRoute(cli, name)).code);
+  return Math.max(exitCodes.done, ...codes);
 }
 
 const warnMissing = (cli: Cli, guid: string, names: readonly string[]): void =>

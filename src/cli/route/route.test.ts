@@ -277,7 +277,7 @@ test('skep why finds the route of a URL, and says where a request ends', async (
 test('it says so when no host can be an edge host', async () => {
   await seed({ cells: cellsThatKnow(newFields) });
   await api.seed({ deletes: [edgeSettingsKey] });
-  expect(await skep('route add a.test blue')).toContain('no host can be an edge host');
+  expect(await skep('route add a.test blue')).toMatch(/^failed: .*no host can be an edge host/s);
   expect(await skep('route edge c-1')).toContain('c-1 cannot be an edge host');
 });
 

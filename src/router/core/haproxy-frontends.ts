@@ -1,6 +1,6 @@
 /** The ports of an edge host, and how HAProxy finds the route of a request or a connection. */
 import type { EdgeList } from '../../api/core/edge-shapes.ts';
-import { anyHost, coversPath, frontPorts, pathKey, type RouteSpec } from '../../model/route.ts';
+import { anyHost, coversPath, edgePortsOf, frontPorts, pathKey, type RouteSpec } from '../../model/route.ts';
 import { addressAcl, cookieName } from './haproxy-backends.ts';
 import { noteAddress, oldProxy, oldProxySections, restoreAddress } from './haproxy-front.ts';
 import { routeId, type Target } from './haproxy-targets.ts';
@@ -27,12 +27,6 @@ export const frontendName = (port: number): string => `port-${port}`;
 export const wildcardOf = (host: string): string => host.replace(/^[^.]+/, '*');
 const tlsName = (port: number | undefined): string => `tls-${port}`;
 const isHttp = ({ protocol }: RouteSpec): boolean => protocol === 'http';
-
-export function portsOf({ protocol, listen, https, endsTls }: RouteSpec): number[] {
-  // The authority asks on port 80 before it gives a certificate.
-  if (protocol === 'tcp') return listen === undefined ? [] : endsTls ? [80, listen] : [listen];
-  return https === 'off' ? [80] : [80, 443];
-}
 
 export function frontends(entrance: Entrance): string[] {
   const { list, ports, folder, certificates } = entrance;
@@ -68,7 +62,7 @@ export function frontends(entrance: Entrance): string[] {
       );
       return ['mode tcp', ...listen(port, '', entrance), ...stream, `default_backend ${oldProxy.tls}`];
     }
-    const isWeb = web.some((route) => portsOf(route).includes(port));
+    const isWeb = web.some((route) => edgePortsOf(route).includes(port));
     if (port === 80 && (isWeb || streams.length === 0))
       return [...listen(port, '', entrance), ...serve('http', ownAnswers(list, false))];
     if (streams.length === 0) return [...listen(port, tls, entrance), ...serve('https')];

@@ -1,6 +1,6 @@
 /** The whole configuration of HAProxy on an edge host, as text. It needs HAProxy 2.6 or later. */
 import type { EdgeList } from '../../api/core/edge-shapes.ts';
-import { frontPorts, type RouteSpec } from '../../model/route.ts';
+import { frontPorts, headerBytes, type RouteSpec } from '../../model/route.ts';
 import { closedSection, sharedSections, targetSection } from './haproxy-backends.ts';
 import { frontends, wildcardOf } from './haproxy-frontends.ts';
 import { apr1Script, needsApr1 } from './haproxy-passwords.ts';
@@ -107,12 +107,6 @@ function global({ folder, list }: ProxyFacts, script: string | undefined): strin
       : ['.if feature(LUA)', `lua-load-per-thread ${quoted(`${folder}/${script}`)}`, '.endif']),
   ]);
 }
-
-const headerBytes = ({ requestHeaders = [], responseHeaders = [] }: RouteSpec): number =>
-  [...requestHeaders, ...responseHeaders].reduce(
-    (all, { name, value }) => all + name.length + value.length + 8,
-    0,
-  );
 
 /** Also the pause between two attempts. */
 const connectMs = 500;

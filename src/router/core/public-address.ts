@@ -4,7 +4,7 @@ import { z } from 'zod';
 import type { EdgeList } from '../../api/core/edge-shapes.ts';
 import { ipv4Number, ipv4Overlaps, ipv4Range, ipv4RangeText, ipv4Size } from '../../model/ipv4-range.ts';
 import type { AddressDuty, WantedAddress } from '../../model/public-address.ts';
-import { portsOf } from './haproxy-frontends.ts';
+import { edgePortsOf } from '../../model/route.ts';
 
 export interface HostNetwork {
   /** The address by which the cluster knows this host. */
@@ -66,7 +66,7 @@ export type ProxyUse = z.infer<typeof proxyUseSchema>;
 export function proxyUseOf({ routes, proxyFrom }: EdgeList): ProxyUse {
   const isBalancer = proxyFrom.some((range) => ipv4Overlaps(ipv4Range(range), ipv4Range('127.0.0.1')));
   return {
-    ports: [...new Set(routes.flatMap(portsOf))],
+    ports: [...new Set(routes.flatMap(edgePortsOf))],
     speaksHttp: !isBalancer && routes.every(({ listen }) => listen !== 80),
   };
 }

@@ -5,7 +5,7 @@
 import type { ListedCell } from '../../api/core/service-list.ts';
 import type { CellId } from '../../model/ids.ts';
 
-/** So many unanswered questions in a row mean that the host has no power. */
+/** So many questions since the last answer mean that the host has no power. */
 const enough = 4;
 
 interface Count {
@@ -38,7 +38,7 @@ export class Silence {
   /** This host could not ask, which says nothing about the neighbour. */
   notAsked(cell: CellId): void {
     const count = this.#counts.get(cell);
-    if (count !== undefined) count.unanswered -= 1;
+    if (count !== undefined) count.unanswered = Math.max(0, count.unanswered - 1);
   }
 
   /** Neighbours that do not answer. One whose agent is lost needs not have answered before. */

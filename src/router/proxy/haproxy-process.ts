@@ -28,6 +28,8 @@ export interface Worker {
 const answerMs = 5_000;
 const startMs = 20_000;
 const pollMs = 25;
+/** Most reloads are over before the master is asked whether one has failed. */
+const looksPerFailure = 20;
 /** A line to HAProxy may have 16 KiB. */
 const commandsPerLine = 12;
 
@@ -42,9 +44,15 @@ export class HaproxyProcess {
     this.#options = options;
   }
 
-  /** What HAProxy has against a configuration. Undefined: nothing. */
-  check(path: string): Promise<string | undefined> {
-    return this.#run(['-c', '-f', path]);
+  /** What HAProxy has against a configuration. Undefined: nothing. Throws when the cause is that HAProxy is too old. */
+  async check(path: string): Promise<string | undefined> {
+    const complaint = await this.#run(['-c', '-f', path]);
+    if (complaint === undefined) return undefined;
+    const { stdout } = await this.#execute(['-v']);
+    const [, version, major, minor] = /version ((\d+)\.(\d+)[\d.]*)/.exec(stdout) ?? [];
+    if (Number(major) * 100 + Number(minor) < 206)
+      throw new Error(`HAProxy ${version} is too old. Install version 2.6 or later`);
+    return complaint;
   }
 
   /** Undefined: HAProxy does not run. */
@@ -124,11 +132,13 @@ export class HaproxyProcess {
     const { clock, signal } = this.#options;
     if ((await this.worker()) === undefined) await this.start();
     if ((await this.worker())?.mark === mark) return;
-    await this.#processes();
+    const failures = failedReloads(await this.#processes());
     // The master may hang up in place of an answer.
     await this.#ask('master', 'reload').catch(() => undefined);
     const until = clock.monotonic() + startMs;
-    while ((await this.worker().catch(() => undefined))?.mark !== mark) {
+    for (let looks = 1; (await this.worker().catch(() => undefined))?.mark !== mark; looks++) {
+      if (looks % looksPerFailure === 0 && failedReloads(await this.#processes()) > failures)
+        throw new Error('HAProxy could not load the new routes. See why: journalctl -u skep-proxy');
       if (clock.monotonic() > until || !(await pause(clock, pollMs, signal)))
         throw new Error(`HAProxy has not loaded the new routes within ${startMs / 1_000} s`);
     }
@@ -149,20 +159,25 @@ export class HaproxyProcess {
     );
   }
 
+  #execute(args: readonly string[]): Promise<{ stdout: string }> {
+    const env = { PATH: `${process.env['PATH'] ?? ''}:/usr/local/sbin:/usr/sbin` };
+    return promisify(execFile)('haproxy', args, {
+      env,
+      cwd: '/',
+      timeout: startMs,
+      signal: this.#options.signal,
+    });
+  }
+
   /** Returns the first complaint. */
   async #run(args: readonly string[]): Promise<string | undefined> {
-    const env = { PATH: `${process.env['PATH'] ?? ''}:/usr/local/sbin:/usr/sbin` };
     try {
-      await promisify(execFile)('haproxy', args, {
-        env,
-        cwd: '/',
-        timeout: startMs,
-        signal: this.#options.signal,
-      });
+      await this.#execute(args);
       return undefined;
     } catch (error) {
       const { code, stderr = '' } = error as { readonly code?: unknown; readonly stderr?: string };
-      if (code === 'ENOENT') throw new Error('haproxy is not installed', { cause: error });
+      if (code === 'ENOENT')
+        throw new Error('haproxy is not installed: apt-get install haproxy', { cause: error });
       const complaint = /^\[ALERT\].*? : (?:config : )?(.*)/m.exec(stderr)?.[1];
       if (complaint === undefined) throw error;
       return complaint;
@@ -193,3 +208,5 @@ function pidIn(info: string): number | undefined {
   const pid = /^Pid: (\d+)/m.exec(info)?.[1];
   return pid === undefined ? undefined : Number(pid);
 }
+
+const failedReloads = (processes: string): number => Number(/\[failed: (\d+)\]/.exec(processes)?.[1] ?? 0);

@@ -1,19 +1,22 @@
 /** Keeps HAProxy on this host as the routes and the list of services say. Nothing runs here before the first route. */
+
 import { existsSync } from 'node:fs';
-import { type EdgeList, type EdgeTraffic, needsProxy } from '../../api/core/edge-shapes.ts';
+import { type EdgeGap, type EdgeList, type EdgeTraffic, needsProxy } from '../../api/core/edge-shapes.ts';
 import { pause } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Rng } from '../../base/core/rng.ts';
 import type { Log } from '../../base/log.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
 import type { HostTrouble } from '../../model/host-trouble.ts';
-import { frontPorts, isWebPort, routeName } from '../../model/route.ts';
+import { edgePortsOf, frontPorts, isWebPort, routeName } from '../../model/route.ts';
 import { blamedRoute, type ProxyConfig, type ProxyFacts, proxyConfig } from '../core/haproxy.ts';
-import { frontendName, portsOf } from '../core/haproxy-frontends.ts';
+import { frontendName } from '../core/haproxy-frontends.ts';
+import { hasClosedPorts, portsIn, withClosedPorts } from '../core/haproxy-resume.ts';
 import type { Stats } from '../core/haproxy-stats.ts';
 import { hasSlots, routeId, serverCommands, type Target, targetsOf } from '../core/haproxy-targets.ts';
 import type { KnownServices, ListChange } from '../core/list.ts';
 import { nameServers } from '../core/names.ts';
+import { gapsOf, type ProxyFaults, troublesOf } from '../core/proxy-gaps.ts';
 import type { Edge } from '../edge.ts';
 import type { Kernel } from '../kernel-port.ts';
 import type { ServiceList } from '../list.ts';
@@ -21,6 +24,7 @@ import type { ProxyState } from '../parts.ts';
 import { Front } from './front.ts';
 import { HaproxyProcess, type ProcessOptions, type Worker } from './haproxy-process.ts';
 import { digest, ProxyFolder } from './proxy-folder.ts';
+import { takenPorts } from './taken-ports.ts';
 import { TrafficMeter } from './traffic-meter.ts';
 
 export interface HostProxyOptions extends ProcessOptions {
@@ -41,7 +45,7 @@ const lingerMs = 2_000;
 /** How long the figures wait for a new list to come into force. */
 const settleMs = 3_000;
 const pollMs = 25;
-const mostPortTroubles = 8;
+const stillLoading = 'HAProxy is still loading the routes';
 
 export class HostProxy implements Edge, ProxyState {
   readonly #options: HostProxyOptions;
@@ -60,11 +64,15 @@ export class HostProxy implements Edge, ProxyState {
   #isStale = true;
   /** Of the worker that was right after the last pass. */
   #pid: number | undefined;
-  /** What HAProxy has against routes of this list, by their ids. */
+  /** The names of the routes of this list that HAProxy refuses, by their ids. */
   #refused = new Map<string, string>();
-  #takenPorts: readonly HostTrouble[] = [];
+  /** Who has each port that routes need. */
+  #takenPorts: ReadonlyMap<number, string> = new Map();
   #failure: string | undefined;
-  #certificateFailure: string | undefined;
+  /** Why certificates are not here, by their names. */
+  #certificateFailures: ReadonlyMap<string, string> = new Map();
+  /** The serials of the certificates that HAProxy shows, by their names. */
+  #shown: ReadonlyMap<string, string> = new Map();
   #changed = (): void => undefined;
   troubles: readonly HostTrouble[] = [];
   behind: ProxyState['behind'];
@@ -91,13 +99,29 @@ export class HostProxy implements Edge, ProxyState {
     this.#loops?.certificates.wake();
   }
 
-  /** Servers take an answer as the word that the newest list is in force. */
+  gaps(): EdgeGap[] {
+    if (this.#loops !== undefined && this.#tried !== this.#list)
+      return [{ reason: stillLoading, isUnderWay: true }];
+    const missing = this.#list?.certificates.filter(({ name, serial }) => this.#shown.get(name) !== serial);
+    return gapsOf(this.#faults(), missing?.map(({ name }) => name) ?? []);
+  }
+
+  #faults(): ProxyFaults {
+    return {
+      failure: this.#failure,
+      refused: [...this.#refused.values()],
+      ports: this.#takenPorts,
+      certificates: this.#certificateFailures,
+    };
+  }
+
+  /** Servers take an answer as the word that the newest list is in force, except for the `gaps`. */
   async traffic(): Promise<EdgeTraffic> {
     const { clock, signal } = this.#options;
     const until = clock.monotonic() + settleMs;
     while (this.#loops !== undefined && this.#tried !== this.#list) {
       if (clock.monotonic() > until || !(await pause(clock, pollMs, signal)))
-        throw new SkepError('Unavailable', this.#failure ?? 'HAProxy is still loading the routes');
+        throw new SkepError('Unavailable', this.#failure ?? stillLoading);
     }
     const rows = await this.#meter.read().finally(() => {
       if (!this.#isSeenWell()) this.#loops?.proxy.wake();
@@ -158,7 +182,7 @@ export class HostProxy implements Edge, ProxyState {
   /** Apart from the routes, so that a slow server does not hold them up. */
   async #fetch(): Promise<void> {
     const { certificate, signal } = this.#options;
-    let failure: string | undefined;
+    const failures = new Map<string, string>();
     let isNew = false;
     for (const one of this.#list?.certificates ?? []) {
       try {
@@ -166,29 +190,28 @@ export class HostProxy implements Edge, ProxyState {
         await this.#folder.putCertificate(one, await certificate(one.name, { signal }));
         isNew = true;
       } catch (error) {
-        failure ??= `the certificate ${one.name} is not in use: ${messageOf(error)}`;
+        failures.set(one.name, `the certificate ${one.name} is not in use: ${messageOf(error)}`);
       }
     }
-    this.#certificateFailure = failure;
+    this.#certificateFailures = failures;
     if (isNew) this.#wake();
     this.#report();
+    const [failure] = failures.values();
     if (failure !== undefined) throw new Error(failure);
   }
 
   async #pass(): Promise<void> {
     const { services, log, signal } = this.#options;
     const [list, known, isStale] = [this.#list, services.current, this.#isStale];
-    if (!isStale && this.#takenPorts.length === 0 && list?.front === undefined && this.#isSeenWell()) return;
+    if (!isStale && this.#takenPorts.size === 0 && list?.front === undefined && this.#isSeenWell()) return;
     this.#isStale = false;
     try {
       const worker = await this.#haproxy.worker();
       const isRight =
-        !isStale && worker !== undefined && worker.pid === this.#pid && this.#takenPorts.length === 0;
-      if (list === undefined || known === undefined) {
-        // No server has spoken yet. The routes of the last agent count.
-        if (worker === undefined && this.#folder.hasConfig) await this.#haproxy.start();
-      } else if (!needsProxy(list)) await this.#retire(list, known, worker);
-      else if (!isRight) await this.#apply(list, known, worker);
+        !isStale && worker !== undefined && worker.pid === this.#pid && this.#takenPorts.size === 0;
+      if (list === undefined || known === undefined) await this.#resume(worker);
+      else if (!needsProxy(list)) await this.#retire(list, known, worker);
+      else if (!isRight && !(await this.#apply(list, known, worker))) return;
       await this.#keepFront(list, known);
       this.#failure = undefined;
     } catch (error) {
@@ -206,6 +229,30 @@ export class HostProxy implements Edge, ProxyState {
     this.#changed();
   }
 
+  /** No server has spoken yet. The routes of the last agent count, at the ports that are still free. */
+  async #resume(worker: Worker | undefined): Promise<void> {
+    if (!this.#folder.hasConfig || (worker !== undefined && !hasClosedPorts(worker.mark))) return;
+    const last = await this.#folder.lastConfig();
+    const taken = await this.#taken(portsIn(last), worker && (await this.#haproxy.stats()));
+    if (await this.#hasOtherWorker(worker)) return;
+    this.#takenPorts = taken;
+    const { text, mark } = withClosedPorts(last, [...taken.keys()]);
+    await this.#folder.amendConfig(text);
+    await this.#haproxy.load(mark);
+  }
+
+  /** HAProxy may have started by itself. Then the ports that seemed taken are its own, and the pass begins again. */
+  async #hasOtherWorker(worker: Worker | undefined): Promise<boolean> {
+    const isOther = (await this.#haproxy.worker())?.pid !== worker?.pid;
+    if (isOther) this.#wake();
+    return isOther;
+  }
+
+  #taken(ports: readonly number[], stats: Stats | undefined): Promise<Map<number, string>> {
+    const missing = ports.filter((port) => stats?.has(frontendName(port)) !== true);
+    return takenPorts(missing, this.#options.kernel, this.#options.signal);
+  }
+
   /** The old proxy gets all visitors again when HAProxy is down, so its sites stay up. */
   async #keepFront(list: EdgeList | undefined, known: KnownServices | undefined): Promise<void> {
     if (list === undefined || known === undefined || (list.front === undefined && !this.#front.isOn)) return;
@@ -216,13 +263,16 @@ export class HostProxy implements Edge, ProxyState {
     this.#wake();
   }
 
-  async #apply(list: EdgeList, known: KnownServices, worker: Worker | undefined): Promise<void> {
+  /** False: it must be done again. */
+  async #apply(list: EdgeList, known: KnownServices, worker: Worker | undefined): Promise<boolean> {
     const { folder, holdMs, log } = this.#options;
     const targets = targetsOf(list.routes, known);
     this.#meter.follow(targets);
     const stats = worker && (await this.#moveServers(targets, worker));
     const ports = await this.#freePorts(list, stats);
-    if ((await this.#haproxy.worker())?.pid !== worker?.pid) return this.#wake();
+    if (await this.#hasOtherWorker(worker)) return false;
+    const shown = new Map<string, string>();
+    for (const one of list.certificates) if (await this.#folder.has(one)) shown.set(one.name, one.serial);
     const certificates = await this.#folder.held(list.certificates);
     const hasIpv6 = existsSync('/proc/net/if_inet6');
     const [source] = nameServers(known.range);
@@ -230,13 +280,14 @@ export class HostProxy implements Edge, ProxyState {
       { list, targets, certificates, ports, stats, folder, hasIpv6, source, holdMs, digest },
       worker,
     );
-    if (config.mark === worker?.mark) {
-      this.#pid = worker.pid;
-      return;
+    if (config.mark === worker?.mark) this.#pid = worker.pid;
+    else {
+      await this.#haproxy.load(config.mark);
+      log.info('proxy.loaded', { routes: list.routes.length, certificates: certificates.length });
+      await this.#folder.sweep(config, [...list.certificates, ...(this.#list?.certificates ?? [])]);
     }
-    await this.#haproxy.load(config.mark);
-    log.info('proxy.loaded', { routes: list.routes.length, certificates: certificates.length });
-    await this.#folder.sweep(config, [...list.certificates, ...(this.#list?.certificates ?? [])]);
+    this.#shown = shown;
+    return true;
   }
 
   /** Returns the figures of the worker. Old workers are told too, because requests may wait in them. */
@@ -257,21 +308,14 @@ export class HostProxy implements Edge, ProxyState {
     const isOwn = (port: number): boolean => front === undefined || !isWebPort(port);
     // These stay open until the kernel leads nobody there any more.
     const inFront = front !== undefined || this.#front.isOn ? Object.values(frontPorts) : [];
-    const needed = new Set([...routes.flatMap(portsOf).filter(isOwn), ...inFront]);
+    const needed = new Set([...routes.flatMap(edgePortsOf).filter(isOwn), ...inFront]);
     // Port 80 also tells load balancers that this host is alive.
     const wanted = [...new Set([...(routes.length > 0 && isOwn(80) ? [80] : []), ...needed])].sort(
       (a, b) => a - b,
     );
-    const missing = wanted.filter((port) => stats?.has(frontendName(port)) !== true);
-    const listeners =
-      missing.length === 0 ? [] : await this.#options.kernel.listeners({ signal: this.#options.signal });
-    const taken = missing.flatMap(
-      (port) => listeners.find((one) => one.port === port && one.protocol === 'tcp') ?? [],
-    );
-    this.#takenPorts = taken
-      .filter(({ port }) => needed.has(port))
-      .map(({ port, program }) => ({ code: 'network.route-port', figure: port, reason: program }));
-    return wanted.filter((port) => !taken.some((one) => one.port === port));
+    const taken = await this.#taken(wanted, stats);
+    this.#takenPorts = new Map([...taken].filter(([port]) => needed.has(port)));
+    return wanted.filter((port) => !taken.has(port));
   }
 
   /** A route that HAProxy refuses is closed, so that the others can still change. */
@@ -286,7 +330,7 @@ export class HostProxy implements Edge, ProxyState {
         throw new Error(`HAProxy refuses the new routes: ${complaint.replace(/^.*?\] ?: /, '')}`);
       // Its words may hold a header or the hash of a password, and every viewer reads troubles.
       this.#options.log.warn('proxy.route_refused', { route: routeName(route), reason: complaint });
-      refused.set(routeId(route), `HAProxy refuses the settings of ${routeName(route)}`);
+      refused.set(routeId(route), routeName(route));
     }
   }
 
@@ -304,18 +348,14 @@ export class HostProxy implements Edge, ProxyState {
     await this.#folder.remove();
     if (list !== this.#list) return this.#loops?.certificates.wake();
     this.#meter.follow([]);
-    this.#takenPorts = [];
-    this.#certificateFailure = undefined;
+    this.#takenPorts = new Map();
+    this.#certificateFailures = new Map();
     this.#loops?.end.abort();
     this.#loops = undefined;
   }
 
   #report(): void {
-    const reason = this.#failure ?? [...this.#refused.values()][0] ?? this.#certificateFailure;
-    const troubles = [
-      ...(reason === undefined ? [] : [{ code: 'network.proxy', reason: reason.slice(0, 256) }]),
-      ...this.#takenPorts.slice(0, mostPortTroubles),
-    ];
+    const troubles = troublesOf(this.#faults());
     if (JSON.stringify(troubles) === JSON.stringify(this.troubles)) return;
     this.troubles = troubles;
     this.#changed();

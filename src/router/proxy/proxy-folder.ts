@@ -32,6 +32,16 @@ export class ProxyFolder {
     return existsSync(join(this.#folder, 'haproxy.cfg'));
   }
 
+  /** The configuration on the disk. */
+  lastConfig(): Promise<string> {
+    return readFile(join(this.#folder, 'haproxy.cfg'), 'utf8');
+  }
+
+  /** For a change of `lastConfig` that needs no other file. */
+  async amendConfig(text: string): Promise<void> {
+    await this.#put('haproxy.cfg', text);
+  }
+
   /** Returns what HAProxy has against it. Then the old one stays. */
   async putConfig(
     { text, files }: ProxyConfig,

@@ -1,5 +1,5 @@
 /** The routes under `x-skep` of the services. */
-import { refuseHash, refuseUseless } from '../../../api/core/route-change.ts';
+import { refuseHash, refuseLargeHeaders, refuseUseless } from '../../../api/core/route-change.ts';
 import { anyHost, type RouteSpec, routeName, routeSpecSchema } from '../../../model/route.ts';
 import { refuseIssue } from './extension.ts';
 import type { Member } from './job.ts';
@@ -46,6 +46,7 @@ export function routesOf(
       for (const issue of error?.issues ?? []) refuseIssue(spot, issue);
       if (route === undefined) continue;
       spot.check(() => refuseUseless(route));
+      spot.check(() => refuseLargeHeaders(route));
       spot.check(() => route.users?.forEach(refuseHash));
       ports.expose.push({ port, protocol: 'tcp' });
       const { targets: others, ...before } = routes.get(routeName(route)) ?? route;

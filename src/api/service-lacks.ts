@@ -1,0 +1,36 @@
+/** Where the ports and rights of services are not in force, and why. */
+import { serviceAddresses } from '../model/cell.ts';
+import type { DesiredLrp } from '../model/desired-lrp.ts';
+import type { ClusterState } from '../store/core/state.ts';
+import { noAddresses } from './admit-service.ts';
+import type { Dispatcher } from './context.ts';
+import type { Lack } from './core/in-force.ts';
+import { troubleText } from './core/status-text.ts';
+
+export function serviceLacks(
+  state: ClusterState,
+  lrps: readonly DesiredLrp[],
+  dispatcher: Pick<Dispatcher, 'cellsBehind'>,
+): Lack[] {
+  const ports = new Set(
+    lrps.flatMap(({ service }) => service?.publish ?? []).map(({ hostPort }) => hostPort),
+  );
+  const cells = [...state.cells.values()].map(({ value }) => value);
+  if (!cells.some(({ knows }) => knows?.includes(serviceAddresses)))
+    return ports.size > 0 && cells.length > 0 ? [{ text: noAddresses, isUnderWay: false }] : [];
+  const taken = cells.flatMap(({ cellId, troubles = [] }) =>
+    troubles
+      .filter(({ code, figure = 0 }) => code === 'network.port' && ports.has(figure))
+      .map((trouble) => ({ text: `${cellId}: ${troubleText(trouble).what}`, isUnderWay: false })),
+  );
+  const revision = lrps.reduce(
+    (most, { guid }) =>
+      Math.max(most, state.desired.get(guid)?.revision ?? 0, state.services.get(guid)?.revision ?? 0),
+    0,
+  );
+  const behind = (dispatcher.cellsBehind?.(revision) ?? []).map((cellId) => ({
+    text: `${cellId}: the rules of its kernel are not up to date. To see why, run there: skep doctor`,
+    isUnderWay: true,
+  }));
+  return [...taken, ...behind];
+}

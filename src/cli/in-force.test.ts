@@ -1,0 +1,172 @@
+/** Commands that change the network end with 0 only when the hosts, which the test plays, have put the change in force. */
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { type ApiServer, startApiServer } from '../../test/kit/api-server.ts';
+import { buildCell, buildDesired, type ClusterRecords, clusterRecords } from '../../test/kit/builders.ts';
+import { runCli } from '../../test/kit/cli-run.ts';
+import { runningPut } from '../../test/kit/cli-scene.ts';
+import type { Dispatcher } from '../api/context.ts';
+import { edgeLacks } from '../api/core/in-force.ts';
+import type { EdgeReport } from '../api/edge/feed.ts';
+import type { Clock } from '../base/clock.ts';
+import { systemClock } from '../base/node/system-clock.ts';
+import { type CellPresence, newFields, serviceAddresses } from '../model/cell.ts';
+import type { CellId, ProcessGuid } from '../model/ids.ts';
+import { edgeSettingsKey, serviceKey } from '../store/core/keys.ts';
+
+const [first, second] = ['c-1', 'c-2'] as [CellId, CellId];
+const well: EdgeReport = { rows: [], isCurrent: true, gaps: [] };
+let api: ApiServer;
+let report: () => EdgeReport;
+let behind: CellId[];
+let unreached: Map<CellId, CellId[] | undefined>;
+
+const dispatcher: Partial<Dispatcher> = {
+  isConnected: () => true,
+  lateCells: () => [],
+  cellsBehind: () => behind,
+  unreached: () => unreached,
+  openStream: () => Promise.reject(new Error('the cell does not tell')),
+  edge: {
+    reports: () =>
+      new Map([
+        [first, well],
+        [second, report()],
+      ]),
+    onReport: () => () => undefined,
+  },
+};
+
+/** A pause between two looks takes no time, and counts as two seconds. */
+function hurriedClock(): Clock {
+  let skipped = 0;
+  return {
+    ...systemClock,
+    monotonic: () => systemClock.monotonic() + skipped,
+    sleep: async (ms, signal) => {
+      if (ms === 200) skipped += 2_000;
+      else await systemClock.sleep(ms, signal);
+    },
+  };
+}
+
+async function skep(line: string): Promise<string> {
+  const run = runCli(line.split(' '), { server: api.socketPath, clock: hurriedClock() });
+  return `${await run.code}: ${run.out.text}${run.err.text}`;
+}
+
+const seed = (records: ClusterRecords) =>
+  api.seed({ puts: clusterRecords(records).map(([key, value]) => ({ key, value })) });
+const cell = (id: CellId, more: Partial<CellPresence> = {}) =>
+  buildCell(id, { knows: [newFields, serviceAddresses], address: `10.0.0.${id.at(-1)}`, ...more });
+const edge = (...hosts: string[]) => ({ key: edgeSettingsKey, value: JSON.stringify({ v: 1, hosts }) });
+
+beforeEach(async () => {
+  [report, behind, unreached] = [() => well, [], new Map()];
+  api = await startApiServer({ dispatcher: dispatcher as Dispatcher, addressesOf: async () => ['10.0.0.1'] });
+  await seed({
+    cells: [cell(first), cell(second)],
+    desired: [buildDesired({ guid: 'web', instances: 1, ports: [80] })],
+  });
+  const service = {
+    key: serviceKey('web' as ProcessGuid),
+    value: JSON.stringify({ v: 1, guid: 'web', address: '198.19.1.1' }),
+  };
+  await api.seed({ puts: [edge(first, second), service, runningPut('web', 0)] });
+  await skep('route add ok.test web');
+  await skep('route add other.test web');
+});
+afterEach(() => api.close());
+
+test.each([
+  'route add new.test web',
+  'route set ok.test --allow-from 10.9.9.9',
+  'route rm ok.test -y',
+  'route edge --proxy-from 10.9.0.0/16',
+  'route front -y',
+  'update web --route new.test',
+  'run api api:1 -d -p 80 --route new.test',
+])('%s fails with the cause while a proxy does not work', async (line) => {
+  report = () => ({ ...well, gaps: [{ reason: 'HAProxy 2.4.22 is too old' }] });
+  expect(await skep(line)).toMatch(/^9: .*not in force:\n {2}edge host c-2: HAProxy 2.4.22 is too old\n/s);
+});
+
+test('a closed route fails its own command, and no other', async () => {
+  const gaps = [
+    { port: 51_266, reason: 'port 51266 belongs to an outgoing connection' },
+    { route: 'other.test', reason: 'HAProxy refuses the settings of other.test' },
+  ];
+  report = () => ({ ...well, gaps });
+  expect(await skep('route add :51266 web')).toMatch(
+    /^9: .*ip_local_reserved_ports.*c-2: port 51266 belongs/s,
+  );
+  expect(await skep('route set other.test --sticky')).toMatch(/^9: .*refuses the settings/s);
+  expect(await skep('route set ok.test --allow-from 10.9.9.9')).toMatch(/^0: .*only from 10.9.9.9/s);
+  expect(await skep('routes')).toMatch(
+    /:51266: port 51266 is taken on c-2.*other.test: HAProxy on c-2 refuses/s,
+  );
+});
+
+test('a command waits for a slow edge host, but not for ever', async () => {
+  let looks = 0;
+  report = () => ({ ...well, isCurrent: ++looks > 12 });
+  expect(await skep('route set ok.test --sticky')).toMatch(/^0: /);
+  report = () => ({ ...well, isCurrent: false });
+  expect(await skep('route set ok.test --no-sticky')).toMatch(
+    /^6: .*not in force yet.*c-2: it does not have/s,
+  );
+});
+
+test('an edge host that is away may go on without the new guard, but holds up no new route', async () => {
+  await api.seed({ puts: [edge(first, 'gone')] });
+  expect(await skep('route add new.test web')).toMatch(/^0: .*gone: its agent is away/s);
+  expect(await skep('route set ok.test --allow-from 10.9.9.9')).toMatch(/^9: .*gone: .*may still serve/s);
+});
+
+test('a host of the last release tells a taken port as its trouble', async () => {
+  report = () => ({ rows: [], isCurrent: true });
+  await seed({
+    cells: [cell(second, { troubles: [{ code: 'network.route-port', figure: 81, reason: 'nginx' }] })],
+  });
+  expect(await skep('route add :81 web')).toMatch(/^9: .*port 81 here, because it belongs to nginx/s);
+  expect(await skep('route add :82 web')).toMatch(/^0: /);
+});
+
+test('a certificate that an edge host lacks concerns only who has added it', async () => {
+  report = () => ({
+    ...well,
+    gaps: [{ certificate: 'ok.test', reason: 'HAProxy refuses it', isUnderWay: false }],
+  });
+  const { edge: view, rows } = await api.client.call('listRoutes', { query: {} }, api);
+  expect(edgeLacks(view, { routes: rows, certificates: ['other.test'] })).toEqual([]);
+  expect(edgeLacks(view, { certificates: ['ok.test'] })).toEqual([
+    { text: 'edge host c-2: HAProxy refuses it', isUnderWay: false },
+  ]);
+});
+
+test('a published port and its guard must be in force on every host', async () => {
+  expect(await skep('update web -p 8080:80 -y')).toMatch(/^0: /);
+  behind = [second];
+  expect(await skep('update web -p 8080:80 --allow-from 10.0.0.0/8 -y')).toMatch(
+    /^6: .*c-2: the rules of its kernel/s,
+  );
+  behind = [];
+  await seed({
+    cells: [cell(second, { troubles: [{ code: 'network.port', figure: 8081, reason: 'nginx' }] })],
+  });
+  expect(await skep('update web -p 8081:80 -y')).toMatch(/^9: .*c-2: the published port 8081 .*nginx/s);
+});
+
+test('the headers of one route cannot swell the buffers of all', async () => {
+  const header = (name: string) => `--response-header ${name}:${'x'.repeat(4_000)}`;
+  expect(await skep(`route set ok.test ${header('A')} ${header('B')}`)).toMatch(/^0: /);
+  expect(await skep(`route set ok.test ${header('C')}`)).toMatch(/^2: .*over 8 KiB/s);
+});
+
+test('why names a host that does not answer', async () => {
+  unreached.set(first, [second]);
+  expect(await skep('why web:80')).toMatch(
+    /^1: .*web\/0 gets no new connections from c-2: its host c-1 does not/s,
+  );
+  unreached.set(first, undefined);
+  expect(await skep('why http://ok.test')).toContain('web/0 gets no new connections from other hosts');
+});

@@ -1,0 +1,70 @@
+/** Ends a command that has changed the network: with status 0 only when the hosts have put the change in force. */
+import type { RouteList } from '../api/core/edge-routes.ts';
+import { type EdgeChange, edgeLacks, type Lack } from '../api/core/in-force.ts';
+import { pause } from '../base/clock.ts';
+import type { Cli } from './cli.ts';
+import { escapeText } from './core/escape.ts';
+import { exitCodes } from './core/exit-codes.ts';
+
+/** A busy host needs its time. */
+const patienceMs = 45_000;
+/** Hosts try again every 2 s, and a port may be just changing hands. */
+const retriesMs = 5_000;
+const lookEveryMs = 200;
+
+/** Looks until nothing lacks, something has failed for a while, or the time is over. */
+export async function settle<T extends { readonly lacks: readonly Lack[] }>(
+  { io: { clock }, signal }: Cli,
+  look: () => Promise<T>,
+): Promise<T> {
+  const until = clock.monotonic() + patienceMs;
+  let failedAt: number | undefined;
+  for (;;) {
+    const seen = await look();
+    const now = clock.monotonic();
+    failedAt = seen.lacks.every(({ isUnderWay }) => isUnderWay) ? undefined : (failedAt ?? now);
+    const isOver = seen.lacks.length === 0 || now >= until || now - (failedAt ?? now) >= retriesMs;
+    if (isOver || !(await pause(clock, lookEveryMs, signal))) return seen;
+  }
+}
+
+/** Names what lacks, and returns the exit status. || @param hint the command that shows the state later */
+export function tellLacks(cli: Cli, lacks: readonly Lack[], hint: string): number {
+  if (lacks.length === 0) return exitCodes.done;
+  const isUnderWay = lacks.every((lack) => lack.isUnderWay);
+  cli.warn(`skep: the change is stored, but it is not in force${isUnderWay ? ' yet' : ''}:`);
+  for (const text of new Set(lacks.map((lack) => lack.text))) cli.warn(escapeText(`  ${text}`));
+  cli.warn(escapeText(`  hint: Skep keeps trying. To see how far it is: ${hint}`));
+  return isUnderWay ? exitCodes.timedOut : exitCodes.partial;
+}
+
+export interface SettledEdge extends RouteList {
+  readonly lacks: readonly Lack[];
+}
+
+/** @param changeOf picks what must be in force from the routes of `query` */
+export const settleEdge = (
+  cli: Cli,
+  changeOf: (rows: RouteList['rows']) => EdgeChange,
+  query: { readonly name?: string } = {},
+): Promise<SettledEdge> =>
+  settle(cli, async () => {
+    const list = await cli.client.call('listRoutes', { query }, { signal: cli.signal });
+    return { ...list, lacks: edgeLacks(list.edge, changeOf(list.rows)) };
+  });
+
+/** Returns the exit status. */
+export const edgeInForce = async (cli: Cli, change: EdgeChange): Promise<number> =>
+  tellLacks(cli, (await settleEdge(cli, () => change)).lacks, 'skep routes');
+
+/** For the published ports and the rights of one LRP, or of all in an application. Returns the exit status. */
+export async function servicesInForce(
+  cli: Cli,
+  which: { readonly guid: string } | { readonly domain: string },
+): Promise<number> {
+  const { lacks } = await settle(cli, async () => {
+    const query = { ...which, lacks: 'true', limit: 1 };
+    return { lacks: (await cli.client.call('listServices', { query }, { signal: cli.signal })).lacks ?? [] };
+  });
+  return tellLacks(cli, lacks, 'skep status');
+}

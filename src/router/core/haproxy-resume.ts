@@ -1,0 +1,25 @@
+/**
+ * Closes and opens ports in a configuration that an earlier agent wrote. After a reboot somebody else may have one of its
+ * ports, and no server may be there to send the routes.
+ */
+import type { ProxyConfig } from './haproxy.ts';
+
+const frontend = /^frontend port-(\d+)\n(?: {2}disabled\n)?/gm;
+const description = /^ {2}description ([\da-f]+)\S*$/m;
+const closedSign = '-closed';
+
+export const portsIn = (text: string): number[] =>
+  [...text.matchAll(frontend)].map(([, port]) => Number(port));
+
+export const hasClosedPorts = (mark: string): boolean => mark.includes(closedSign);
+
+/** The same routes, of which exactly these ports are closed. */
+export function withClosedPorts(text: string, ports: readonly number[]): Pick<ProxyConfig, 'text' | 'mark'> {
+  const whole = description.exec(text)?.[1] ?? '';
+  const mark = ports.length === 0 ? whole : `${whole}${closedSign}-${ports.join('-')}`;
+  const closed = text.replace(
+    frontend,
+    (_title, port: string) => `frontend port-${port}\n${ports.includes(Number(port)) ? '  disabled\n' : ''}`,
+  );
+  return { text: closed.replace(description, `  description ${mark}`), mark };
+}
