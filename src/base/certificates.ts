@@ -54,6 +54,8 @@ export interface CertificateMaker {
   revocationList(authority: KeyPair, serials: readonly string[], now: number): Promise<Uint8Array>;
   /** SHA-256 of the request's public key, hexadecimal. Throws as `issue` does. */
   keyHash(request: string): Promise<string>;
+  /** The name of the first certificate in the text, as RFC 9773 makes it. Undefined: it does not name its CA's key. */
+  renewalId(pem: string): Promise<string | undefined>;
   /** SHA-256 of a certificate, as join tokens pin it. */
   certificateHash(certificate: string): Uint8Array;
 }

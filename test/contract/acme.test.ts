@@ -2,11 +2,13 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer, type ServerResponse } from 'node:http';
-import { createServer as createTlsServer } from 'node:https';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { createServer as createTlsServer, get } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import { json } from 'node:stream/consumers';
+import { getCACertificates, setDefaultCACertificates } from 'node:tls';
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { nodeAcme } from '../../src/api/acme/node-acme.ts';
 import { validityFrom } from '../../src/base/certificates.ts';
 import type { Clock } from '../../src/base/clock.ts';
@@ -19,7 +21,7 @@ import { httpsScene, soon } from '../kit/https-scene.ts';
 import { freePorts } from '../kit/ports.ts';
 import { virtualClock } from '../kit/virtual-clock.ts';
 
-const [httpPort = 0, badPort, ...ports] = await freePorts(6);
+const [httpPort = 0, badPort, advisingPort, ...ports] = await freePorts(7);
 const [pebble = '', dns = '', zone = '', nobody] = ports.map((port) => `127.0.0.1:${port}`);
 let clock: Clock = systemClock;
 const { lead, state, record, skep, route, issued, reason, pem, journal } = httpsScene(() =>
@@ -169,4 +171,62 @@ test('a slow authority holds up no other name, and a rate limit is kept', async 
     .end('{"type":"urn:ietf:params:acme:error:rateLimited"}');
   await soon(() => record('shop.test')?.attempt?.reason?.includes('asked too often'));
   expect(record('shop.test')?.attempt?.retryAt).toBeGreaterThan(Date.now() + dayMs);
+});
+
+test('a private CA counts beside the public ones', async () => {
+  const usual = getCACertificates();
+  onTestFinished(() => setDefaultCACertificates(usual));
+  setDefaultCACertificates([ca.certificate]);
+  await skep(`https set --ca ${file('other', (await x509Maker.authority('other', validity)).certificate)}`);
+  await route('shop.test');
+  await soon(() => record('shop.test')?.held ?? record('shop.test')?.attempt?.reason);
+  expect(record('shop.test')?.attempt?.reason).toBeUndefined();
+});
+
+/** Pebble's directory, with the renewal information that Debian's pebble lacks. Returns the ids that were asked for. */
+async function advise(days: () => readonly [number, number]): Promise<string[]> {
+  const asked: string[] = [];
+  const own = `https://127.0.0.1:${advisingPort}`;
+  const theirs = await new Promise<IncomingMessage>((got) =>
+    get(`https://${pebble}/dir`, { ca: ca.certificate }, got),
+  );
+  const directory = { ...((await json(theirs)) as object), renewalInfo: `${own}/info` };
+  const server = createTlsServer({ cert: certificate, key }, ({ url = '' }, response) => {
+    if (url === '/dir') return void response.end(JSON.stringify(directory));
+    asked.push(url.replace('/info/', ''));
+    const [start, end] = days().map((day) => new Date(Date.now() + day * dayMs));
+    response.end(JSON.stringify({ suggestedWindow: { start, end }, explanationURL: `${own}/incident` }));
+  }).listen(advisingPort, '127.0.0.1');
+  onTestFinished(() => server.close().closeAllConnections());
+  await skep(`https set --directory ${own}/dir`);
+  return asked;
+}
+
+test('it renews early only when the CA asks for that, as after a revocation', async () => {
+  let days: [number, number] = [59, 61];
+  const asked = await advise(() => days);
+  await route('shop.test');
+  const first = await issued('shop.test');
+  const { serialNumber } = new X509Certificate(await pem('shop.test'));
+  for (days of [
+    [59, 61],
+    [-1, -2],
+  ] as [number, number][]) {
+    const before = asked.length;
+    lead({ aheadMs: dayMs });
+    await soon(() => asked.length > before);
+    await route(`pass-${before}.internal`);
+    await issued(`pass-${before}.internal`);
+    expect(record('shop.test')).toEqual({
+      v: 1,
+      name: 'shop.test',
+      held: expect.objectContaining({ fingerprint: first }),
+    });
+  }
+  const [keyId, serial] = (asked[0] ?? '').split('.').map((part) => Buffer.from(part, 'base64url'));
+  expect([keyId?.length, BigInt(`0x${serial?.toString('hex')}`)]).toEqual([20, BigInt(`0x${serialNumber}`)]);
+  days = [-2, -1];
+  lead({ aheadMs: dayMs });
+  await issued('shop.test', first);
+  expect(journal('certificate.changed')).toContainEqual(expect.stringMatching(/its CA asks .*incident$/));
 });

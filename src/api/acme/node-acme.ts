@@ -1,4 +1,5 @@
 /** The Acme port over the real network. It loads acme-client at the first order. */
+
 import { randomBytes } from 'node:crypto';
 import { Resolver } from 'node:dns/promises';
 import { get, type IncomingMessage } from 'node:http';
@@ -7,6 +8,7 @@ import { messageOf } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import { connectionWords, type Knock } from '../core/acme-text.ts';
 import type { Acme } from '../https/acme.ts';
+import { askRenewalWindow } from './renewal-info.ts';
 
 interface Options {
   readonly clock: Clock;
@@ -17,6 +19,7 @@ interface Options {
 }
 
 const knockMs = 5_000;
+const renewalInfoMs = 30_000;
 
 export const nodeAcme = ({ clock, log, nameServers, httpPort }: Options): Acme => ({
   async addresses(host) {
@@ -63,6 +66,15 @@ export const nodeAcme = ({ clock, log, nameServers, httpPort }: Options): Acme =
       return { address, answer: 'none', detail: connectionWords(code) };
     }
   },
+
+  renewalWindow: (settings, id, outer) =>
+    withDeadline(
+      clock,
+      renewalInfoMs,
+      outer,
+      () => new Error(`silent for ${renewalInfoMs / 1_000} s`),
+      (signal) => askRenewalWindow(settings, id, clock.now(), signal),
+    ),
 
   order: async (order, signal) => (await import('./order.ts')).placeOrder(order, { clock, log, signal }),
 });

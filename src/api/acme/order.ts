@@ -1,5 +1,5 @@
 /** One order at an ACME authority, from the account to the chain. */
-import { Agent } from 'node:https';
+
 import acme from 'acme-client';
 import { z } from 'zod';
 import type { KeyPair } from '../../base/certificates.ts';
@@ -10,6 +10,7 @@ import { connectionWords, refusalText } from '../core/acme-text.ts';
 import type { Failure } from '../core/certificate-step.ts';
 import type { Order } from '../https/acme.ts';
 import { runDnsCommand } from './dns-command.ts';
+import { agentFor } from './trust.ts';
 
 // The package would repeat requests on timers that nothing can stop, and lose the error of a failed connection.
 acme.axios.interceptors.request.clear();
@@ -40,6 +41,9 @@ class Talk {
   readonly #client: acme.Client;
   #stage: Failure['stage'] = 'contact';
   #waitMs = 0;
+  #hasRenewalInfo = false;
+  /** Of the last answer. */
+  #status = 0;
 
   constructor(order: Order, around: Surroundings) {
     this.#order = order;
@@ -51,7 +55,7 @@ class Talk {
       http: { request: (url: string, method: string, options?: object) => Promise<Answer> };
     };
     const send = http.request.bind(http);
-    const limits = { httpsAgent: new Agent({ ca }), maxContentLength: 262_144, maxRedirects: 0 };
+    const limits = { httpsAgent: agentFor(ca), maxContentLength: 262_144, maxRedirects: 0 };
     const late = () => new Error(`silent for ${requestMs / 1_000} s`);
     http.request = (url, method, options) =>
       withDeadline(around.clock, requestMs, around.signal, late, (signal) =>
@@ -68,7 +72,7 @@ class Talk {
     try {
       const contact = settings.email === undefined ? [] : [`mailto:${settings.email}`];
       await client.createAccount({ termsOfServiceAgreed: true, contact });
-      const order = await client.createOrder({ identifiers: [{ type: 'dns', value: host }] });
+      const order = await this.#create();
       this.#stage = 'order';
       await this.#prove(order);
       const [key, request] = await acme.crypto.createCsr(
@@ -85,6 +89,19 @@ class Talk {
     }
   }
 
+  /** A CA may free an order from its rate limits when it names the certificate that it replaces. */
+  async #create(): Promise<acme.Order> {
+    const { host, replaces } = this.#order;
+    const plain = { identifiers: [{ type: 'dns', value: host }] };
+    if (replaces === undefined || !this.#hasRenewalInfo) return await this.#client.createOrder(plain);
+    const replacing = { ...plain, replaces };
+    return await this.#client.createOrder(replacing).catch((error: unknown) => {
+      // An earlier order may have named it, or it belongs to an account whose key is lost.
+      if (this.#status < 400 || this.#status >= 429) throw error;
+      return this.#client.createOrder(plain);
+    });
+  }
+
   #accepted(answer: Answer, url: string): Answer {
     const { status, headers, data } = answer;
     const isDirectory = typeof data === 'object' && data !== null && 'newOrder' in data;
@@ -92,6 +109,8 @@ class Talk {
       throw new Error(
         `${url} is no ACME directory (status ${status}). Correct it: skep https set --directory URL`,
       );
+    if (isDirectory) this.#hasRenewalInfo = 'renewalInfo' in data;
+    this.#status = status;
     const refusal = refusalSchema.safeParse(data).data;
     // After a bad nonce the package sends the request again.
     if (status < 400 || refusal?.type.endsWith(':badNonce')) return answer;

@@ -10,6 +10,18 @@ export interface Order {
   readonly accountKey: string;
   /** Proves the name over DNS. Absent: the edge hosts prove it over HTTP. */
   readonly dnsCommand?: string | undefined;
+  /** The `renewalId` of the certificate that this one follows. */
+  readonly replaces?: string | undefined;
+}
+
+/** When the CA wants a certificate to be renewed. For a revoked one that is in the past. */
+export interface RenewalWindow {
+  readonly start: number;
+  readonly end: number;
+  /** The address of a page that says why. */
+  readonly explanation?: string | undefined;
+  /** When to ask again. */
+  readonly waitMs?: number | undefined;
 }
 
 export interface Acme {
@@ -17,6 +29,12 @@ export interface Acme {
   addresses(host: string): Promise<string[]>;
   /** Asks an address as the authority would. */
   knock(address: string, host: string, thumbprint: string, signal: AbortSignal): Promise<Knock>;
+  /** Undefined: the CA gives no such advice. Throws when it gives no valid answer. */
+  renewalWindow(
+    settings: Order['settings'],
+    id: string,
+    signal: AbortSignal,
+  ): Promise<RenewalWindow | undefined>;
   /** The chain with its new key, or why there is none. */
   order(order: Order, signal: AbortSignal): Promise<KeyPair | Failure>;
 }

@@ -2,6 +2,7 @@
  * Gets and renews the certificates of routes, and warns before one expires. It runs on the leader, and decides from
  * records alone. So the next leader goes on where this one died, and keeps its waits.
  */
+
 import type { Timer } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
@@ -21,12 +22,14 @@ import {
   borrows,
   type CertificateStep,
   certificateStep,
+  dueAt,
   type Failure,
   failed,
   ordering,
 } from '../core/certificate-step.ts';
 import { certificateText, certificateView } from '../core/certificate-view.ts';
 import { journal, nounOf, put, write } from '../write.ts';
+import { RenewalAdvice } from './advice.ts';
 import { type Chain, readChain } from './chain.ts';
 import { type Issuing, planOrder, prepareAccount, prepareRoot, signInternal } from './obtain.ts';
 import { openSealed, sealedPut } from './sealed.ts';
@@ -64,6 +67,7 @@ class Keeper {
   readonly #orders = new Set<string>();
   /** Records whose key this server has decrypted. */
   readonly #readable = new WeakSet<RouteCertificate>();
+  readonly #advice: RenewalAdvice;
   #timer: Timer | undefined;
 
   constructor(context: Issuing) {
@@ -71,6 +75,7 @@ class Keeper {
     const { signal } = this.#over;
     this.#context = context;
     this.#call = { actor: `server ${server}`, signal };
+    this.#advice = new RenewalAdvice(context, signal, () => this.loop.wake());
     const times = { everyMs: sweepMs, debounceMs: 100, maxDelayMs: 1_000 };
     this.loop = startLoop({
       name: 'certificates',
@@ -98,7 +103,10 @@ class Keeper {
       if (this.#orders.has(domainOf(name)) || state.corrupt.has(routeCertificateKey(name))) continue;
       const job = new Job(this.#context, this.#call, name);
       if (!this.#readable.has(job.certificate) && (await job.checkKey())) this.#readable.add(job.certificate);
-      if (hosts.length > 0) await job.borrow();
+      if (hosts.length > 0) {
+        await job.borrow();
+        await this.#heed(job, httpsSettingsOf(state));
+      } else this.#advice.forget(name);
       const step = certificateStep(job.certificate, hosts.length > 0, httpsSettingsOf(state));
       if (step === undefined) continue;
       if (step.at > clock.now()) nextAt = Math.min(nextAt, step.at);
@@ -107,6 +115,15 @@ class Keeper {
     this.#timer?.cancel();
     if (!this.#over.signal.aborted)
       this.#timer = clock.after(Math.max(0, nextAt - clock.now()), () => this.loop.wake());
+  }
+
+  /** The CA may want a certificate renewed before its time, as when it has revoked it. */
+  async #heed(job: Job, settings: HttpsSettings): Promise<void> {
+    const { name, held } = job.certificate;
+    const now = this.#context.clock.now();
+    if (held === undefined || dueAt(job.certificate, settings) <= now) return;
+    const advice = this.#advice.of(name, held, settings);
+    if (advice !== undefined && advice.at <= now) await job.renewEarly(advice.explanation);
   }
 
   async #take({ deed }: CertificateStep, job: Job): Promise<void> {
@@ -168,6 +185,11 @@ class Job {
     const { held } = readChain({ certificate: pem, key: pem }, 'imported', clock.now());
     const message = `uses the imported certificate ${wildcard.name}`;
     await this.#save({ v: 1, name, held }, ['certificate.changed', message], pem);
+  }
+
+  async renewEarly(explanation: string | undefined): Promise<void> {
+    const message = `its CA asks for a new certificate now${explanation === undefined ? '' : `: ${explanation}`}`;
+    await this.#save({ ...this.certificate, renew: true }, ['certificate.changed', message]);
   }
 
   async delete(): Promise<void> {

@@ -91,6 +91,16 @@ export async function signInternal(
   return { certificate, key };
 }
 
+/** Undefined: the key is lost, or the certificate has no such name. */
+export async function renewalIdOf(
+  context: Issuing,
+  name: string,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const pem = await openSealed(context, sealedKey('certificate', name), signal);
+  return pem && (await context.maker.renewalId(pem));
+}
+
 /** Chooses between HTTP and DNS. Throws the reason when neither can work. */
 export async function planOrder(
   context: Issuing,
@@ -102,7 +112,8 @@ export async function planOrder(
   const accountKey = await openSealed(context, sealedKeys.thumbprint, signal);
   if (accountKey === undefined)
     throw new Error(`server ${server} cannot decrypt the key of the ACME account: skep doctor`);
-  const order = { host, settings, accountKey };
+  const replaces = held?.source === settings.directory ? await renewalIdOf(context, host, signal) : undefined;
+  const order = { host, settings, accountKey, replaces };
   if (host.startsWith('*.')) {
     if (dnsCommand !== undefined) return { ...order, dnsCommand };
     throw new Error(

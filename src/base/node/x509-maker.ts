@@ -39,6 +39,15 @@ export const x509Maker: CertificateMaker = {
     return { certificate: `${certificate.toString('pem')}\n`, key: await keyText(keys.privateKey) };
   },
 
+  async renewalId(pem) {
+    const x509 = await load();
+    const certificate = new x509.X509Certificate(x509.PemConverter.decodeFirst(pem));
+    const keyId = certificate.getExtension(x509.AuthorityKeyIdentifierExtension)?.keyId;
+    // As in DER, where a first bit that is set would make the number negative.
+    const serial = certificate.serialNumber.replace(/^(?=[89a-f])/i, '00');
+    return keyId && [keyId, serial].map((hex) => Buffer.from(hex, 'hex').toString('base64url')).join('.');
+  },
+
   async request(name) {
     const keys = await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
     return { key: await keyText(keys.privateKey), request: await signedRequest(name, keys) };

@@ -14,6 +14,7 @@ const unasked = () => Promise.reject(new Error('internal names need no ACME'));
 const { scene, lead, state, skep, route, issued, pem, journal } = httpsScene(() => ({
   addresses: unasked,
   knock: unasked,
+  renewalWindow: unasked,
   order: unasked,
 }));
 const folder = mkdtempSync(join(tmpdir(), 'skep-https-'));

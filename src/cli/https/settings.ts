@@ -28,7 +28,7 @@ export function setCommand(host: Host): Command {
     .option('--no-email', 'give it no address')
     .option('--directory <url>', 'the ACME directory of another authority')
     .option('--no-directory', "use Let's Encrypt")
-    .option('--ca <file>', 'trust this private CA when talking to the directory')
+    .option('--ca <file>', 'trust this private CA too when talking to the directory')
     .option('--no-ca', 'trust the public ones only')
     .option('--acme-for <domain>', 'ask the directory for this internal domain too', more)
     .option('--no-acme-for', 'for none')
