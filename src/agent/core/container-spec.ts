@@ -1,10 +1,11 @@
 /** Describes the container for an LRP or a task. */
 
-import { withPort } from '../../model/address.ts';
+import { isLoopback, withPort } from '../../model/address.ts';
 import { optionsOf } from '../../model/container-options.ts';
 import { type DesiredLrp, definitionOf } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
 import { imageToRun } from '../../model/image-name.ts';
+import { isIpv4 } from '../../model/ip.ts';
 import type { Task } from '../../model/task.ts';
 import { fillTemplates } from '../../model/templates.ts';
 import type { EnvVar } from '../../model/workload.ts';
@@ -79,7 +80,10 @@ export function lrpSpec(
   const env = lrpEnvironment(lrp.env, { ...names, address: owner.address, ports });
   const { guid, stopGraceMs } = lrp;
   const identity = { kind: 'lrp', guid, ...names, definition: definitionOf(lrp), stopGraceMs } as const;
-  return withTemplates({ ...common(owner, lrp, identity), env, ports }, owner, lrp);
+  // The address of the host may be that of a VPN. On loopback, several cells share one machine.
+  const isOpen = lrp.fixedPorts.length > 0 && isIpv4(owner.address) && !isLoopback(owner.address);
+  const open = isOpen && { openPorts: lrp.fixedPorts };
+  return withTemplates({ ...common(owner, lrp, identity), env, ports, ...open }, owner, lrp);
 }
 
 export function taskSpec(owner: SpecOwner, task: Task, attempt: string): ContainerSpec {

@@ -109,6 +109,8 @@ export interface ContainerSpec {
   readonly ports: readonly PortMapping[];
   /** The address of host ports. */
   readonly hostAddress: string;
+  /** Those of `ports` that answer at all IPv4 addresses of the host. */
+  readonly openPorts?: readonly PortMapping[] | undefined;
   /** Absent: the default network of the engine, with any address. */
   readonly place?: ContainerPlace | undefined;
   readonly exposed?: readonly ExposedMapping[] | undefined;

@@ -114,7 +114,10 @@ function portBindings(spec: ContainerSpec): Record<string, { HostIp: string; Hos
   const bindings: Record<string, { HostIp: string; HostPort: string }[]> = {};
   for (const port of spec.ports) {
     const list = (bindings[portKey(port)] ??= []);
-    list.push({ HostIp: spec.hostAddress, HostPort: String(port.hostPort) });
+    const isOpen = spec.openPorts?.some(
+      (one) => one.hostPort === port.hostPort && portKey(one) === portKey(port),
+    );
+    list.push({ HostIp: isOpen ? '0.0.0.0' : spec.hostAddress, HostPort: String(port.hostPort) });
   }
   return bindings;
 }

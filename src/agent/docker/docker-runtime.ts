@@ -25,6 +25,7 @@ import { ensureImage } from './images.ts';
 import { KnownContainers } from './known-containers.ts';
 import { MemoryKills } from './memory-kills.ts';
 import { prepareMounts } from './mounts.ts';
+import { withFreeOpenPorts } from './open-ports.ts';
 import type { CreateHelper } from './podman-mounts.ts';
 import { testSource } from './registry-sources.ts';
 import { RegistryTags } from './registry-tags.ts';
@@ -72,7 +73,8 @@ export function dockerRuntime(options: DockerRuntimeOptions): Runtime {
     testSource: (source, { signal }) => testSource(engine, source, signal),
     images: ({ signal }) => listImages(engine, signal),
     removeImage: (id, { signal }) => removeImage(engine, id, signal),
-    create: async (spec, { signal }) => createContainer(engine, spec, await info(), signal),
+    create: async (spec, { signal }) =>
+      createContainer(engine, await withFreeOpenPorts(spec), await info(), signal),
     start: (id, { signal }) =>
       onContainer(
         engine,
