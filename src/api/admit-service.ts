@@ -2,8 +2,10 @@
 
 import { SkepError } from '../base/core/errors.ts';
 import { serviceAddresses } from '../model/cell.ts';
+import { hasPorts, serviceNames } from '../model/service.ts';
 import { takenNames } from '../store/core/networks.ts';
 import { type ApiContext, currentState } from './context.ts';
+import { dnsLimits, isInDns } from './core/name-clashes.ts';
 import { refuseRoutedPorts } from './edge/ports.ts';
 import { refuseListeners } from './listeners.ts';
 import { type Reached, refuseReached } from './service-refusals.ts';
@@ -18,7 +20,11 @@ export async function admitService(
   before: Reached | undefined,
   signal: AbortSignal,
 ): Promise<{ notes?: string[] }> {
-  if ((lrp.service ?? lrp.expose ?? lrp.networks) === undefined && lrp.fixedPorts.length === 0) return {};
+  // Diego's clients have long names, and reach such an LRP at the ports of its hosts.
+  const isNameless = hasPorts(lrp) && !serviceNames(lrp).some((name) => isInDns(name, lrp));
+  const ofName = isNameless ? [`${lrp.guid} has no name that others can look up: ${dnsLimits}`] : [];
+  if ((lrp.service ?? lrp.expose ?? lrp.networks) === undefined && lrp.fixedPorts.length === 0)
+    return isNameless ? { notes: ofName } : {};
   const state = await currentState(context, signal);
   refuseReached(state, lrp);
   const known = (before?.service?.publish ?? []).map(({ hostPort, protocol }) => `${hostPort}/${protocol}`);
@@ -32,6 +38,7 @@ export async function admitService(
   if (isReached && cells.length > 0 && routing.length === 0) return { notes: [noAddresses] };
   const ids = routing.map(({ cellId }) => cellId);
   const notes = [
+    ...ofName,
     ...takenNames(state, lrp),
     ...refuseRoutedPorts(state, lrp),
     ...(await refuseListeners(context, ids, fresh, signal)),

@@ -4,9 +4,16 @@ import { SkepError } from '../base/core/errors.ts';
 import { capabilities } from '../model/capabilities.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
 import { chosenPorts, isChosen, whyReserved } from '../model/reserved-ports.ts';
-import { applicationZone, hasPorts, type ServiceSettings, serviceNames } from '../model/service.ts';
+import {
+  applicationZone,
+  hasPorts,
+  needsAddress,
+  type ServiceSettings,
+  serviceNames,
+} from '../model/service.ts';
 import { refuseOlderHosts } from '../store/core/older-hosts.ts';
 import type { ClusterState } from '../store/core/state.ts';
+import { dnsLimits, isInDns, sharedName } from './core/name-clashes.ts';
 import { refuseRoutedPorts } from './edge/ports.ts';
 import type { Unique } from './write.ts';
 
@@ -23,14 +30,17 @@ export function refuseReached(state: ClusterState, lrp: Reached): void {
   refuseContradiction(lrp);
   refuseRoutedPorts(state, lrp);
   for (const port of portsOf(lrp)) if (port.isPublished) refuseReserved(port.hostPort);
-  if (portsOf(lrp).length === 0 && chosenNames(lrp.service).length === 0) return;
-  const had = chosenNames(state.desired.get(lrp.guid)?.value.service);
-  const names = chosenNames(lrp.service).filter((name) => !had.includes(name));
+  const mayNest = needsAddress(lrp) && (lrp.domain.includes('.') || lrp.service?.nameInstances === true);
+  if (portsOf(lrp).length === 0 && chosenNames(lrp.service).length === 0 && !mayNest) return;
+  const before = state.desired.get(lrp.guid)?.value;
+  const names = chosenNames(lrp.service).filter((name) => !chosenNames(before?.service).includes(name));
+  refuseOutsideDns(lrp, names);
   for (const { value: other } of state.desired.values()) {
     if (other.guid === lrp.guid || other.removedAt !== undefined) continue;
     if (other.service !== undefined || other.fixedPorts.length > 0) refusePorts(lrp, other);
     const isService = other.service !== undefined || hasPorts(other) || state.services.has(other.guid);
     if (isService && names.length > 0) refuseNames(lrp, names, other);
+    if (isService) refuseSharedName(lrp, before, other);
   }
 }
 
@@ -138,4 +148,31 @@ function refuseNames(lrp: Reached, names: readonly string[], other: DesiredLrp):
   const message = `"${name}" is taken: ${other.guid} has this name in the application ${other.domain}`;
   const hint = 'choose another name, or put the LRP into another application';
   throw new SkepError('ResourceExists', message, { field: 'service.name', hint });
+}
+
+function refuseOutsideDns(lrp: Reached, names: readonly string[]): void {
+  const name = names.find((one) => !isInDns(one, lrp));
+  if (name === undefined) return;
+  throw new SkepError(
+    'InvalidRequest',
+    `nobody could look up "${name}" in the application ${lrp.domain}: ${dnsLimits}`,
+    {
+      field: 'service.name',
+      hint: 'choose a shorter name for the application or the service',
+    },
+  );
+}
+
+/** An earlier release let such names in, and those LRPs must still change. */
+function refuseSharedName(lrp: Reached, before: DesiredLrp | undefined, other: DesiredLrp): void {
+  const name = sharedName(lrp, other);
+  if (name === undefined || (before && needsAddress(before) && sharedName(before, other) === name)) return;
+  throw new SkepError(
+    'ResourceExists',
+    `${name} is taken: ${other.guid} of the application ${other.domain} has it`,
+    {
+      field: 'service.name',
+      hint: 'choose another name, or put the LRP into another application',
+    },
+  );
 }

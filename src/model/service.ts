@@ -157,7 +157,15 @@ export function serviceNames({ guid, service }: Named): string[] {
 /** The name of an application as a part of host names. */
 export const applicationZone = (domain: string): string => domain.toLowerCase();
 
-/** The same for a shared network. No application begins with `_`. */
+/** The name under which every container and host finds it. */
+export const fullName = (name: string, zone: string): string => `${name}.${zone}.${serviceZone}`;
+
+const hostNamePattern = /^(?:[a-z0-9_-]{1,63}\.)*[a-z0-9_-]{1,63}$/;
+
+/** Whether the DNS can hold it. */
+export const isHostName = (text: string): boolean => text.length <= 253 && hostNamePattern.test(text);
+
+/** The zone of a shared network. No application begins with `_`. */
 export const networkZone = (name: string): string => `_${name.toLowerCase()}`;
 
 /** Stands for a network inside an application, where rights name applications. No application has a `/`. */

@@ -68,6 +68,33 @@ describe('refuses', () => {
     expect(server.replica.state.desired.has('new' as ProcessGuid)).toBe(false);
   });
 
+  const inShop = { domain: 'shop', service: { name: 'web', aliases: ['api.eu'], nameInstances: true } };
+  const inEu = { domain: 'eu.shop', ports: [80] };
+  test.each<[string, Partial<DesiredLrp> & { guid: string }, Partial<DesiredLrpInput>]>([
+    ['api.eu.shop', { guid: 'api' as ProcessGuid, ...inEu }, inShop],
+    ['api.eu.shop', { guid: 'web' as ProcessGuid, ...inShop }, { guid: 'api', ...inEu }],
+    [
+      'tasks.web.shop',
+      { guid: 'web' as ProcessGuid, ...inShop },
+      { domain: 'web.shop', service: { name: 'tasks' } },
+    ],
+  ])('the name %s that another application has', async (name, other, fields) => {
+    await seed({ desired: [buildDesired(other)] });
+    expect((await refusal(run(fields))).message).toContain(
+      `${name}.skep.internal is taken: ${other.guid} of`,
+    );
+  });
+
+  test('a chosen name that the DNS cannot hold, and says so of any other', async () => {
+    const domain = 'a'.repeat(70);
+    expect((await refusal(run({ domain, service: { name: 'db' } }))).message).toContain(
+      'nobody could look up "db"',
+    );
+    expect((await run({ domain, ports: [80] })).notes).toContainEqual(
+      expect.stringContaining('new has no name'),
+    );
+  });
+
   test.each([{ name: 'db' }, { publish: [tcp(80)] }])(
     'all but one who ask for %j at once',
     async (service) => {

@@ -6,7 +6,7 @@ import { networkOwners } from '../../api/core/network-names.ts';
 import type { ListedService } from '../../api/core/service-list.ts';
 import type { ContainerOptions } from '../../model/container-options.ts';
 import { ipv4Range, ipv4Text } from '../../model/ipv4-range.ts';
-import { applicationZone, networkZone, serviceZone } from '../../model/service.ts';
+import { applicationZone, fullName, isHostName, networkZone, serviceZone } from '../../model/service.ts';
 
 /** A port of their own, so that whatever holds port 53 of the host may keep it. The rules of the kernel lead here. */
 export const namePort = 7453;
@@ -33,7 +33,7 @@ function hostLines(services: readonly ListedService[]): HostLine[] {
   const taken = new Set<string>();
   const lines: HostLine[] = [];
   const put = (zone: string, name: string, addresses: Iterable<string>): boolean => {
-    const host = `${name}.${zone}.${serviceZone}`;
+    const host = fullName(name, zone);
     if (taken.has(host) || !isHostName(host)) return false;
     taken.add(host);
     for (const address of addresses) lines.push({ zone, name, address });
@@ -65,7 +65,7 @@ const readyAddresses = ({ instances }: ListedService): string[] => [
 
 /** One hosts file for each application and each shared network. */
 export function hostsFiles(services: readonly ListedService[]): Map<string, string> {
-  const text = ({ zone, name, address }: HostLine): string => `${address} ${name}.${zone}.${serviceZone}\n`;
+  const text = ({ zone, name, address }: HostLine): string => `${address} ${fullName(name, zone)}\n`;
   const zones = Map.groupBy(hostLines(services), ({ zone }) => zone);
   return new Map([...zones].map(([zone, lines]) => [zone, lines.map(text).sort().join('')]));
 }
@@ -115,10 +115,6 @@ function namesKey({
     .map((one) => [one.index, one.address, one.ready]);
   return JSON.stringify([application, address, names, named ?? false, own, dnsrr, networks, since]);
 }
-
-const hostNamePattern = /^(?:[a-z0-9_-]{1,63}\.)*[a-z0-9_-]{1,63}$/;
-
-const isHostName = (text: string): boolean => text.length <= 253 && hostNamePattern.test(text);
 
 /** musl ignores a longer line, and old versions of glibc read no more domains than that. */
 const searchChars = 255;

@@ -19,6 +19,7 @@ import { keepEtcHosts } from './etc-hosts.ts';
 import {
   detachedNameServer,
   isUnderSystemd,
+  keepsOldNames,
   lastWords,
   type NameServer,
   startFailure,
@@ -77,6 +78,7 @@ export class HostNames implements Names {
   #well = { range: '', until: 0 };
   /** Which of the two name servers the last pass asked: 0 or 1. */
   #asked = 0;
+  #keepsOldNames: Promise<boolean> | undefined;
   #diskFailure: string | undefined;
   #troubles: readonly HostTrouble[] = [];
   #changed: () => void = () => undefined;
@@ -141,13 +143,19 @@ export class HostNames implements Names {
   #write(): Promise<void> {
     this.#writing = this.#writing.then(async () => {
       try {
-        await this.#names.write(this.#list?.services ?? []);
+        if (await this.#names.write(this.#list?.services ?? [])) await this.#dropOldNames();
         this.#diskFailure = undefined;
       } catch (error) {
         this.#diskFailure = messageOf(error);
       }
     });
     return this.#writing;
+  }
+
+  async #dropOldNames(): Promise<void> {
+    if (!(await (this.#keepsOldNames ??= keepsOldNames()))) return;
+    // One that does not run reads the files when it starts.
+    for (const { server } of this.#servers) await server.reread().catch(() => undefined);
   }
 
   async #pass(isSweep: boolean): Promise<void> {

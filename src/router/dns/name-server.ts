@@ -16,6 +16,8 @@ export interface NameServer {
   start(): Promise<void>;
   /** Starts it again with its new settings. Meanwhile the other one gets its questions. */
   restart(): Promise<void>;
+  /** It forgets all names, and reads their files again. */
+  reread(): Promise<void>;
 }
 
 export interface NameServerOptions {
@@ -36,6 +38,21 @@ const run = async (file: string, args: readonly string[]): Promise<void> => {
   await promisify(execFile)(file, args, { timeout: commandMs });
 };
 
+const withSbin = () => ({
+  ...process.env,
+  PATH: `${process.env['PATH'] ?? ''}:/usr/local/sbin:/usr/sbin:/sbin`,
+});
+
+/** Before version 2.88, dnsmasq adds the names of a changed file, and keeps the old ones. If in doubt, it does. */
+export async function keepsOldNames(): Promise<boolean> {
+  const { stdout } = await promisify(execFile)('dnsmasq', ['--version'], {
+    env: withSbin(),
+    timeout: commandMs,
+  }).catch(() => ({ stdout: '' }));
+  const [, major, minor] = /version (\d+)\.(\d+)/.exec(stdout) ?? [];
+  return !(Number(major) * 1_000 + Number(minor) >= 2_088);
+}
+
 /** Whether systemd runs this agent, and so its name servers too. */
 export const isUnderSystemd = (): boolean =>
   existsSync('/run/systemd/system') && process.env['INVOCATION_ID'] !== undefined;
@@ -45,6 +62,7 @@ export function systemdNameServer({ which }: NameServerOptions): NameServer {
   return {
     start: () => run('systemctl', ['start', unit]),
     restart: () => run('systemctl', ['restart', unit]),
+    reread: () => run('systemctl', ['kill', '--signal=HUP', '--kill-who=main', unit]),
   };
 }
 
@@ -68,6 +86,10 @@ export function detachedNameServer(options: NameServerOptions): NameServer {
 
   return {
     start,
+    async reread() {
+      const pid = await ours();
+      if (pid !== undefined) process.kill(pid, 'SIGHUP');
+    },
     async restart() {
       const pid = await ours();
       if (pid === undefined) return await start();
@@ -90,9 +112,8 @@ export function detachedNameServer(options: NameServerOptions): NameServer {
 async function launch(conf: string): Promise<number> {
   const said = openSync(conf.replace(/\.conf$/, '.log'), 'w');
   try {
-    const env = { ...process.env, PATH: `${process.env['PATH'] ?? ''}:/usr/local/sbin:/usr/sbin:/sbin` };
     const stdio = ['ignore', 'ignore', said] as ('ignore' | number)[];
-    const child = spawn('dnsmasq', ['-C', conf], { cwd: '/', env, detached: true, stdio });
+    const child = spawn('dnsmasq', ['-C', conf], { cwd: '/', env: withSbin(), detached: true, stdio });
     await new Promise<void>((resolve, reject) => {
       child.once('spawn', resolve);
       child.once('error', reject);

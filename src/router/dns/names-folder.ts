@@ -20,9 +20,9 @@ export class NamesFolder {
     this.#path = path;
   }
 
-  /** Rejects when the disk refuses a file. Then call it again. */
-  async write(services: readonly ListedService[]): Promise<void> {
-    if (this.#texts !== undefined && !this.#differs(services)) return;
+  /** Returns whether a file may have changed. Rejects when the disk refuses one. Then call it again. */
+  async write(services: readonly ListedService[]): Promise<boolean> {
+    if (this.#texts !== undefined && !this.#differs(services)) return false;
     const texts = this.#texts ?? (await this.#look());
     // After a failure nobody knows what is there.
     this.#texts = undefined;
@@ -35,6 +35,7 @@ export class NamesFolder {
     }
     this.#texts = wanted;
     this.#services = new Map(services.map((service) => [service.guid, service]));
+    return true;
   }
 
   async #look(): Promise<ReadonlyMap<string, string>> {

@@ -1,0 +1,33 @@
+/** Names of services that the DNS cannot hold, or that two applications would share. */
+import { applicationZone, fullName, isHostName, type Named, serviceNames } from '../../model/service.ts';
+
+type InApplication = Named & { readonly domain: string };
+
+export const dnsLimits = 'the DNS allows 1 to 63 characters between two dots, and 253 in all';
+
+export const isInDns = (name: string, { domain }: InApplication): boolean =>
+  isHostName(fullName(name, applicationZone(domain)));
+
+/** Only `eu.shop` and `shop` can share a name: `api` of the one is `api.eu` of the other. */
+export function areNested(one: string, other: string): boolean {
+  const [a, b] = [applicationZone(one), applicationZone(other)];
+  return a.endsWith(`.${b}`) || b.endsWith(`.${a}`);
+}
+
+const fullNames = (lrp: InApplication): string[] =>
+  serviceNames(lrp).map((name) => fullName(name, applicationZone(lrp.domain)));
+
+/** Whether the service answers to this name, or its instances do. */
+function answersTo(lrp: InApplication, name: string): boolean {
+  const ofInstances = lrp.service?.nameInstances === true ? name.replace(/^(\d+|tasks)\./, '') : name;
+  return fullNames(lrp).some((own) => own === name || own === ofInstances);
+}
+
+/** A full name that these services of different applications would both have. */
+export function sharedName(one: InApplication, other: InApplication): string | undefined {
+  if (!areNested(one.domain, other.domain)) return undefined;
+  return (
+    fullNames(one).find((name) => answersTo(other, name)) ??
+    fullNames(other).find((name) => answersTo(one, name))
+  );
+}
