@@ -6,7 +6,7 @@ import { networkNameSchema } from './container-network.ts';
 import { desiredLrpSpecSchema } from './desired-lrp.ts';
 import { dockerVolumePatternSchema } from './docker-volume.ts';
 import { backPaceSchema, rolloutAtOnceMax } from './rollout.ts';
-import { routeName, routeSpecSchema } from './route.ts';
+import { applicationRouteSchema, routeName } from './route.ts';
 import { secretKindSchema, secretNameSchema } from './secret.ts';
 import { volumeDriverSchema, volumeNameSchema } from './volume.ts';
 import { standbySettingSchema } from './volume-standby.ts';
@@ -103,7 +103,7 @@ export const applicationShape = {
   /** Volumes with settings. A volume that is only mounted is created too. */
   volumes: z.array(volumeSchema).max(limits.volumes).default([]),
   /** Their targets are LRPs of this application. */
-  routes: z.array(routeSpecSchema).max(limits.routes).default([]),
+  routes: z.array(applicationRouteSchema).max(limits.routes).default([]),
   /** Every secret and file that a service names. */
   secrets: z.array(secretSchema).max(limits.secrets).default([]),
   /** Middlewares that the files of other applications may name. */

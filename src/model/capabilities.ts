@@ -47,6 +47,8 @@ export const capabilities = {
     fields: { volume: ['startsEmpty', 'backedUpAs'], event: ['type=volume.renamed'] },
   },
   moreFound: { what: 'long lists of sets', format: 1, fields: { presence: ['volumeDisk.moreFound'] } },
+  // An older server cannot read a revision whose route has the port 0.
+  imagePorts: { servers: 'image-ports', what: 'routes without a port', format: 1 },
 } as const satisfies Record<string, Capability>;
 
 export const allCapabilities: readonly Capability[] = Object.values(capabilities);

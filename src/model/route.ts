@@ -100,6 +100,21 @@ export const routeShape = {
 export const routeSpecSchema = z.object(routeShape);
 export type RouteSpec = Readonly<z.infer<typeof routeSpecSchema>>;
 
+/** In the route of an application, this port stands for the only one that the image names. */
+export const imagePort = 0;
+
+export const applicationRouteSchema = routeSpecSchema.extend({
+  targets: z
+    .array(
+      routeTargetSchema.extend({
+        /** Port of the container. 0: the only one that its image names. */
+        port: z.number().int().min(imagePort).max(65_535),
+      }),
+    )
+    .min(1)
+    .max(16),
+});
+
 /** `shop.example.com/api`, `:5432` or `db.example.com:443`. No two routes have the same name. */
 export const routeName = ({
   host = '',

@@ -96,3 +96,16 @@ hostTest('requests wait while the only instance stops before the new one starts'
   });
   expect(met.filter((name) => name !== 'one')).toEqual(['three', 'two']);
 });
+
+hostTest('a route on the port of an outgoing connection fails alone, and says why', async () => {
+  const toStore = await net.rig.must('h1', "ss -Htn state established dport = 7401 | awk '{ print $3 }'");
+  const port = /:(\d+)$/m.exec(toStore)?.[1];
+  expect(await net.skep(['route', 'add', `:${port}`, 'web'])).toMatchObject({
+    code: 9,
+    stderr: expect.stringContaining(`port ${port} here, because it belongs to an outgoing connection`),
+  });
+  await skep('route set shop.test --allow-from 10.09.9.9');
+  const visit = `curl -s -o /dev/null -w '%{http_code}' --noproxy '*' -H 'Host: shop.test' ${net.rig.addressOf('h1')}`;
+  expect(await net.rig.must('client', visit)).toBe('403');
+  await skep(`route rm :${port} --yes`);
+});

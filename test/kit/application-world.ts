@@ -74,6 +74,8 @@ export class ApplicationWorld {
   readonly stopped: string[] = [];
   /** The `VOLUME`s of images. Undefined: no cell has it. The cells have all other images, and those declare none. */
   readonly imageVolumes = new Map<string, string[] | undefined>();
+  /** The TCP ports that images name. */
+  readonly imagePorts = new Map<string, number[]>();
   /** So many of the next questions about an image get no answer. */
   missedImageQuestions = 0;
   /** What cell `a` says about Docker's own volumes. */
@@ -254,10 +256,22 @@ export class ApplicationWorld {
     this.#seen.add(instanceGuid);
     const [verb, status] = lrpOf(this.state, lrp)?.action.args ?? [];
     const crashCause = { code: 'exited', status: Number(status) };
+    const exposed = this.imagePorts.get(lrpOf(this.state, lrp)?.image ?? '')?.map((containerPort) => ({
+      containerPort,
+      hostPort: 30_000 + containerPort,
+      protocol: 'tcp' as const,
+    }));
     if (verb === 'exit')
       tell(reportCrashed(context, { ...ref, reason: `Exited with status ${status}`, crashCause }));
     else if (verb !== 'hang' && state === 'CLAIMED')
-      tell(reportStarted(context, { ...ref, netInfo, containerId: 'c', routable: true }));
+      tell(
+        reportStarted(context, {
+          ...ref,
+          netInfo: { ...netInfo, exposed },
+          containerId: 'c',
+          routable: true,
+        }),
+      );
   }
 }
 

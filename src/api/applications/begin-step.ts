@@ -1,4 +1,5 @@
 /** Begins one step of an apply, through the same functions as the commands that people type. */
+
 import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationService } from '../../model/application.ts';
 import type { Step } from '../../model/application-record.ts';
@@ -14,6 +15,7 @@ import { admitRoute, removeRoute, saveRoute } from '../handlers/routes.ts';
 import { beginUpdate } from '../handlers/updates.ts';
 import { checkedRoute } from './compare-routes.ts';
 import { hasOtherNotes } from './compare-services.ts';
+import { withImagePorts } from './image-ports.ts';
 import { isOwnRoute, ownLrp } from './records.ts';
 import { stuckIndexes, updateFor } from './service-change.ts';
 import { type Applying, guidOf } from './steps.ts';
@@ -132,9 +134,10 @@ async function changeRoute(
       await removeRoute(context, { query: { name } }, call);
     return;
   }
+  const wanted = withImagePorts(state, route);
   await admitRoute(context, route, call.signal);
   await saveRoute(context, call, route, (before, portsOf) => {
-    if (before === undefined || isOwnRoute(before, true, guids)) return checkedRoute(route, portsOf);
+    if (before === undefined || isOwnRoute(before, true, guids)) return checkedRoute(wanted, portsOf);
     throw new SkepError(
       'InvalidStateTransition',
       `somebody has taken it meanwhile: it leads to ${targetsText(before)}`,

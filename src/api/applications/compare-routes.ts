@@ -1,4 +1,5 @@
 /** Compares the routes of an application with those that the edge hosts serve. */
+
 import type { Application, Revision } from '../../model/application-record.ts';
 import { type RouteSpec, routeName, routeSpecSchema } from '../../model/route.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -7,6 +8,7 @@ import type { Difference } from '../core/plan-shapes.ts';
 import { changedRoute, type PortsOf } from '../core/route-change.ts';
 import { settingsOf, targetsText } from '../core/route-text.ts';
 import { hostPortsOf } from '../edge/ports.ts';
+import { withKnownPorts } from './image-ports.ts';
 import { isOwnRoute } from './records.ts';
 
 export type RouteChange = ApplicationPlan['routes'][number] & { readonly isFirst?: boolean };
@@ -14,19 +16,19 @@ export type RouteChange = ApplicationPlan['routes'][number] & { readonly isFirst
 /** The route as `skep route add` would store it. Throws what that would refuse. */
 export function checkedRoute(route: RouteSpec, portsOf?: PortsOf): RouteSpec {
   const { protocol, host, path, listen, ...settings } = route;
+  // `imagePort` is no port, so another one stands in for it during the check.
+  const targets = route.targets.map((one) => ({ ...one, port: Math.max(one.port, 1) }));
   // The ports that only an image names are known when its instances run.
-  const all = route.targets.map(({ port }) => port);
+  const all = targets.map(({ port }) => port);
   const change = {
     ...settings,
+    targets,
     name: routeName(route),
     ...(protocol === 'tcp' && { https: 'off' as const }),
   };
-  return changedRoute(
-    { protocol, host, path, listen },
-    undefined,
-    change,
-    portsOf ?? (() => ({ declared: all, all })),
-  );
+  const place = { protocol, host, path, listen };
+  const checked = changedRoute(place, undefined, change, portsOf ?? (() => ({ declared: all, all })));
+  return { ...checked, targets: route.targets };
 }
 
 /** The application's routes that left its file. */
@@ -48,7 +50,8 @@ export function compareRoutes(
   application: Application | undefined,
   target: Revision,
 ): RouteChange[] {
-  const changes = target.routes.flatMap((route): RouteChange[] => {
+  const changes = target.routes.flatMap((wished): RouteChange[] => {
+    const route = withKnownPorts(state, target, wished);
     const name = routeName(route);
     const before = state.edge.routes.get(name)?.value;
     if (before === undefined) {

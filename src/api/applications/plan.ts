@@ -1,5 +1,5 @@
 /** The answer of a plan: the comparison, with where the instances would go and what to know about their images. */
-import { routeName } from '../../model/route.ts';
+import { imagePort, routeName } from '../../model/route.ts';
 import type { ApiContext, Call } from '../context.ts';
 import type { ApplicationPlan, ServicePlan } from '../core/application-shapes.ts';
 import type { ImageOutlook } from '../core/image-outlook.ts';
@@ -87,8 +87,8 @@ async function outlookOf(
 function portWarnings({ replica }: ApiContext, { target }: Prepared): string[] {
   return target.routes.flatMap((route) => {
     const had = replica.state.edge.routes.get(routeName(route))?.value.targets ?? [];
-    const moved = route.targets.find(({ guid, port }) =>
-      had.some((one) => one.guid === guid && one.port !== port),
+    const moved = route.targets.find(
+      ({ guid, port }) => port !== imagePort && had.some((one) => one.guid === guid && one.port !== port),
     );
     if (moved === undefined) return [];
     return `the route ${routeName(route)} gets port ${moved.port} when ${moved.guid} is updated. If the new version does not answer on the old port, visitors get errors until then`;

@@ -1,4 +1,5 @@
 /** What speaks against an application: its own form, and the names, ports and routes that others own. */
+
 import { SkepError } from '../../base/core/errors.ts';
 import { type ApplicationSpec, specProblem } from '../../model/application.ts';
 import { applicationLimits } from '../../model/application-names.ts';
@@ -6,7 +7,7 @@ import type { Application } from '../../model/application-record.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
-import { routeName } from '../../model/route.ts';
+import { imagePort, routeName } from '../../model/route.ts';
 import { secretText } from '../../model/secret-use.ts';
 import { applicationZone } from '../../model/service.ts';
 import { utf8Length } from '../../model/workload.ts';
@@ -14,12 +15,15 @@ import { applicationKey, desiredKey } from '../../store/core/keys.ts';
 import { knownNetworks } from '../../store/core/networks.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState, Versioned } from '../../store/core/state.ts';
+import { areNested } from '../core/name-clashes.ts';
 import { targetsText } from '../core/route-text.ts';
 import { isOwnRoute } from './records.ts';
 import type { ComparedSecret } from './secrets.ts';
 
 export function refuseForm(state: ClusterState, name: string, spec: ApplicationSpec): void {
   refuseOlderHosts(state, capabilities.volumes, 'applications');
+  if (spec.routes.some(({ targets }) => targets.some(({ port }) => port === imagePort)))
+    refuseOlderHosts(state, capabilities.imagePorts);
   const problem =
     spec.name === name ? specProblem(spec) : `the path names ${name}, and the body ${spec.name}`;
   if (problem !== undefined) throw new SkepError('InvalidRequest', problem, { field: 'spec' });
@@ -128,7 +132,8 @@ export function rivalsOf(
     const mayClash =
       (service?.publish ?? networks ?? mounts) !== undefined ||
       fixedPorts.length > 0 ||
-      applicationZone(domain) === name;
+      applicationZone(domain) === name ||
+      areNested(domain, name);
     if (mayClash && !(guids.has(guid) && domain === name)) rivals.set(guid, record);
   }
   return rivals;

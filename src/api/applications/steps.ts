@@ -3,7 +3,7 @@
 import type { Application, Revision, Step } from '../../model/application-record.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
-import { routeName } from '../../model/route.ts';
+import { imagePort, routeName } from '../../model/route.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { spanOf } from '../core/words.ts';
 import { isOver } from './next-record.ts';
@@ -113,9 +113,11 @@ function beforeRoute({ state, application, revision }: Applying, steps: readonly
   const had = state.edge.routes.get(step.name)?.value.targets ?? [];
   const { targets = [] } = revision.routes.find((route) => routeName(route) === step.name) ?? {};
   return targets.map(({ guid, port }) => {
-    const isKnown =
-      had.some((one) => one.guid === guid && one.port === port) && ownLrp(state, application.name, guid);
     const other = steps.find(({ kind, name }) => kind === 'service' && guidOf(application, name) === guid);
+    const stays = (before: number): boolean =>
+      port === imagePort ? other?.action === 'keep' : before === port;
+    const isKnown =
+      had.some((one) => one.guid === guid && stays(one.port)) && ownLrp(state, application.name, guid);
     return isKnown || other === undefined ? undefined : behind(other, 'is healthy');
   });
 }

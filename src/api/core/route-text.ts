@@ -1,6 +1,6 @@
 /** Routes in words, for commands, the terminal UI and the journal. */
 import { withPort } from '../../model/address.ts';
-import { barePath, type RouteSpec } from '../../model/route.ts';
+import { barePath, imagePort, type RouteSpec } from '../../model/route.ts';
 import type { EdgeView, RouteView, Traffic } from './edge-routes.ts';
 
 type Target = RouteSpec['targets'][number] | RouteView['targets'][number];
@@ -11,9 +11,9 @@ export function targetsText({ targets }: { readonly targets: readonly Target[] }
   const sum = targets.reduce((all, one) => all + (isRemoved(one) ? 0 : one.weight), 0);
   const share = (one: Target): string =>
     isRemoved(one) ? ' removed' : ` ${Number(((100 * one.weight) / (sum || 1)).toFixed(1))}%`;
-  return targets
-    .map((one) => withPort(one.guid, one.port) + (targets.length > 1 ? share(one) : ''))
-    .join(', ');
+  const place = ({ guid, port }: Target): string =>
+    port === imagePort ? `${guid} at the port of its image` : withPort(guid, port);
+  return targets.map((one) => place(one) + (targets.length > 1 ? share(one) : '')).join(', ');
 }
 
 /** Reads `LRP[:PORT][=WEIGHT]`. Undefined: it is something else. */

@@ -28,9 +28,10 @@ export const instancesOf = (state: ClusterState, guid: ProcessGuid) =>
 export function containerPortsOf(
   state: ClusterState,
   lrp: DesiredLrp,
+  instances = instancesOf(state, lrp.guid),
 ): { declared: number[]; all: number[] } {
   const declared = tcpPortsOf(lrp);
-  const running = instancesOf(state, lrp.guid)
+  const running = instances
     .flatMap(({ netInfo }) => netInfo?.exposed ?? [])
     .flatMap(({ containerPort, protocol }) => (protocol === 'tcp' ? containerPort : []));
   return { declared, all: [...new Set([...declared, ...running])] };

@@ -42,7 +42,7 @@ export const withRouteFlags = (command: Command): Command =>
     .option('--strip-path', 'remove the path of the route from each request')
     .option('--sticky', 'keep each visitor with one instance, by a cookie')
     .option('--per-instance', 'count requests for each instance too')
-    .option('--timeout <duration>', 'how long an instance may be silent, such as 5m', (text) =>
+    .option('--timeout <duration>', 'how long an instance may be silent (default: 60s; TCP: 24h)', (text) =>
       parseDurationMs('--timeout', text),
     )
     .option('--max-body <size>', 'refuse larger requests, such as 512k or 10M', parseBytes)

@@ -2,6 +2,7 @@
  * Writes an application as a Compose file. It reads its own result back, and puts whatever differs under `x-skep`. So
  * `skep up` of the file changes nothing, also after somebody changed an LRP by hand.
  */
+
 import { Document, Scalar, visit } from 'yaml';
 import { validate } from '../../../api/core/validation.ts';
 import { SkepError } from '../../../base/core/errors.ts';
@@ -13,7 +14,7 @@ import {
 import { lrpNameOf } from '../../../model/application-names.ts';
 import { type DesiredLrp, desiredLrpSpecSchema } from '../../../model/desired-lrp.ts';
 import { holdsPassword } from '../../../model/passwords.ts';
-import { routeName } from '../../../model/route.ts';
+import { imagePort, routeName } from '../../../model/route.ts';
 import { usesOf } from '../../../model/secret-use.ts';
 import { serviceNames } from '../../../model/service.ts';
 import { volumeMounts } from '../../../model/volume-use.ts';
@@ -170,7 +171,7 @@ function routesOf({ routes }: ApplicationSpec, guid: string): unknown[] {
         ({ port, weight }) =>
           new Kept({
             name: routeName(route),
-            port,
+            port: port === imagePort ? undefined : port,
             weight: weight === 100 ? undefined : weight,
             https: isUsual ? undefined : https,
             ...settings,

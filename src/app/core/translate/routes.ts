@@ -1,6 +1,12 @@
 /** The routes under `x-skep` of the services. */
 import { refuseHash, refuseLargeHeaders, refuseUseless } from '../../../api/core/route-change.ts';
-import { anyHost, type RouteSpec, routeName, routeSpecSchema } from '../../../model/route.ts';
+import {
+  anyHost,
+  applicationRouteSchema,
+  imagePort,
+  type RouteSpec,
+  routeName,
+} from '../../../model/route.ts';
 import { refuseIssue } from './extension.ts';
 import type { Member } from './job.ts';
 import type { Ports } from './ports.ts';
@@ -8,7 +14,7 @@ import { distinct } from './spot.ts';
 
 const nameForm = /^(?:https?:\/\/)?([^:/]*)(?::(\d+)|(\/.*))?$/;
 
-/** Two services with the same route share its requests. The ports of routes are added to `expose`. */
+/** Two services with the same route share its requests. The ports that routes name are added to `expose`. */
 export function routesOf(
   services: readonly { readonly member: Member; readonly ports: Ports }[],
 ): RouteSpec[] {
@@ -23,7 +29,7 @@ export function routesOf(
     ]);
     for (const [at, { name, port: given, weight, ...settings }] of member.extension.routes.entries()) {
       const spot = member.spot.at('x-skep', 'routes', at);
-      const port = given ?? (known.length === 1 ? known[0] : undefined);
+      const port = given ?? (known.length > 1 ? undefined : (known[0] ?? imagePort));
       const [, host, listen, path = ''] = nameForm.exec(name) ?? [];
       if (host === undefined || (host === '' && listen === undefined)) {
         spot.refuse('Write shop.example.com or shop.example.com/api. For TCP: :5432 or db.example.com:443.');
@@ -31,11 +37,11 @@ export function routesOf(
       }
       if (port === undefined) {
         spot.refuse(
-          `The service has ${known.length} ports, so the route must name one: {name: ${name}, port: ${known[0] ?? 80}}.`,
+          `The service has ${known.length} ports, so the route must name one: {name: ${name}, port: ${known[0]}}.`,
         );
         continue;
       }
-      const { data: route, error } = routeSpecSchema.safeParse({
+      const { data: route, error } = applicationRouteSchema.safeParse({
         ...(listen !== undefined && { protocol: 'tcp', listen: Number(listen), https: 'off' }),
         ...(host === anyHost && { https: 'off' }),
         ...settings,
@@ -48,7 +54,7 @@ export function routesOf(
       spot.check(() => refuseUseless(route));
       spot.check(() => refuseLargeHeaders(route));
       spot.check(() => route.users?.forEach(refuseHash));
-      ports.expose.push({ port, protocol: 'tcp' });
+      if (port !== imagePort) ports.expose.push({ port, protocol: 'tcp' });
       const { targets: others, ...before } = routes.get(routeName(route)) ?? route;
       const { targets, ...now } = route;
       if (others === targets) routes.set(routeName(route), route);

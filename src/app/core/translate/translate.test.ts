@@ -190,13 +190,23 @@ test.each([
   ],
   ['x-skep: {rotes: []}', '', '2 refused services.a.x-skep.rotes: Skep does not know this key'],
   ['x-skep: {lrp: {memoryMb: x}}', '', '2 refused services.a.x-skep.lrp.memoryMb'],
-  ['x-skep: {routes: [a.example.com]}', '', '2 refused services.a.x-skep.routes[0]: The service has 0 ports'],
+  [
+    'expose: [80, 81], x-skep: {routes: [a.example.com]}',
+    '',
+    '2 refused services.a.x-skep.routes[0]: The service has 2 ports',
+  ],
   [
     'x-skep: {routes: [{name: ":99", port: 1, sticky: true}]}',
     '',
     '2 refused services.a.x-skep.routes[0]: :99 is a TCP route',
   ],
 ])('%s %s', (keys, rest, expected) => expect(said(keys, rest)).toContain(expected));
+
+test('the route of a service without ports leaves its port to the image', () => {
+  const { routes, services } = specOf(translated(fileWith('x-skep: {routes: [a.example.com]}', '')));
+  expect(routes[0]?.targets).toEqual([{ guid: 'shop_a', port: 0, weight: 100 }]);
+  expect(services[0]?.lrp.expose).toBeUndefined();
+});
 
 test('an internal network lets nothing out and publishes nothing', () => {
   const lrp = lrpOf('ports: ["80:80"]', 'networks: {default: {internal: true}}');
