@@ -1,11 +1,10 @@
 /** A real HAProxy whose ports somebody else has: a program, a connection, or an old proxy. */
-import { afterAll, beforeAll, describe, expect } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Namespace } from '../kit/namespaces.ts';
 import {
   ask,
   certificate,
   curl,
-  it,
   names,
   reason,
   route,
@@ -15,6 +14,8 @@ import {
   status,
   take,
 } from './proxy-scene.ts';
+
+const it = test.skipIf(reason !== undefined);
 
 it('names the program that has port 80, serves the other ports, and takes it when it is free', async () => {
   await ask('serve', 'other', '127.0.0.1', 80);

@@ -5,14 +5,13 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect } from 'vitest';
 import { eventually } from '../kit/e2e-cluster.ts';
 import { Namespace, noNamespaces } from '../kit/namespaces.ts';
 import type { Deeds } from './proxy-program.ts';
 
 export const reason =
   noNamespaces() ?? (spawnSync('haproxy', ['-v']).status === 0 ? undefined : 'haproxy is missing');
-export const it = test.skipIf(reason !== undefined);
 export let folder: string;
 export let space: Namespace;
 let program: ChildProcess;

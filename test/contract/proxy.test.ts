@@ -1,15 +1,15 @@
 /** Routes with a real HAProxy in a network namespace, as curl meets them. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect } from 'vitest';
+import { expect, test } from 'vitest';
 import {
   ask,
   certificate,
   curl,
   curlCommand,
   folder,
-  it,
   names,
+  reason,
   route,
   seen,
   service,
@@ -21,6 +21,8 @@ import {
   take,
   usual,
 } from './proxy-scene.ts';
+
+const it = test.skipIf(reason !== undefined);
 
 it('finds a route by host, wildcard and the longest path', async () => {
   const strip = { path: '/api/v1', stripPath: true };
