@@ -131,7 +131,8 @@ mount_cgroups() {
 step_etcd() {
   step 'etcd' 6
   if release_has etcd; then
-    step_ok "version $(header etcd), in the release"
+    brought=$(header etcd)
+    step_ok "${brought:+version $brought, }in the release"
     return 0
   fi
   if ! have etcd; then

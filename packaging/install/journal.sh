@@ -232,9 +232,10 @@ keep_if_joined() {
   echo "  Nothing was undone, because $host has joined the cluster."
   if agent_runs; then echo '  Its agent goes on trying.'; fi
   echo "  To go on, without a new token: ${SUDO}$CURRENT/install.sh"
-  if is_server; then leave="skep server rm $host; "; else leave=; fi
-  echo "  To give up, first on another server: ${leave}skep cert revoke $host"
-  echo "    and then here: ${SUDO}$CURRENT/install.sh --uninstall --purge --no-drain"
+  echo '  To give up, in this order:'
+  if is_server; then hint '  skep server remove NAME' 'on another server, as skep server ls names this one'; fi
+  hint "  skep cert revoke $host" 'on a server'
+  echo "    ${SUDO}$CURRENT/install.sh --uninstall --purge --no-drain"
 }
 
 # Whether this run has started the host's first agent, with settings that name a cluster.

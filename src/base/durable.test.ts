@@ -14,6 +14,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { breakSync } from '../../test/kit/broken-sync.ts';
 import { syncTree, writeDurably, writeDurablySync } from './durable.ts';
 
 /** The syncs and renames that reached the kernel, in their order. */
@@ -49,7 +50,6 @@ beforeEach(() => {
   recordCalls();
 });
 afterEach(() => {
-  vi.unstubAllEnvs();
   vi.restoreAllMocks();
   syncBuiltinESMExports();
   rmSync(folder, { recursive: true, force: true });
@@ -121,10 +121,7 @@ describe('syncTree', () => {
   it('syncs the file system of a large tree, and fails when that fails', async () => {
     mkdirSync(path);
     for (let one = 0; one < 100; one++) writeFileSync(join(path, String(one)), '');
-    writeFileSync(join(folder, 'sync'), '#!/bin/sh\necho "$*: Input/output error" >&2; exit 1', {
-      mode: 0o755,
-    });
-    vi.stubEnv('PATH', folder);
+    breakSync();
     await expect(syncTree(path, signal)).rejects.toThrow(`-f ${path}: Input/output error`);
   });
 });

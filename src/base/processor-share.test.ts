@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, readFileSync } from 'node:fs';
-import { setPriority } from 'node:os';
-import { expect, onTestFinished, test } from 'vitest';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { setPriority, tmpdir } from 'node:os';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { because } from '../../test/kit/skips.ts';
-import { favourProcess } from './processor-share.ts';
+import { favourProcess, yieldToContainers } from './processor-share.ts';
 
 const noAutogroup = existsSync('/proc/self/autogroup') ? undefined : 'this kernel has no autogroups';
 
@@ -29,4 +29,25 @@ test.skipIf(because(noAutogroup))('a process in the session of another changes n
   setPriority(pid, 3);
   favourProcess(pid);
   expect(shareOf(pid)).toBe(before);
+});
+
+test.each([
+  ['a child of the service gets a scope of its own', '0::/system.slice/skep.service', false, true],
+  ['one that ends at once does not', '0::/system.slice/skep.service', true, false],
+  ['nor does a child of a command', '0::/user.slice/session-1.scope', false, false],
+])('%s', async (_name, groups, hasEnded, isMoved) => {
+  const folder = mkdtempSync(`${tmpdir()}/skep-share-`);
+  writeFileSync(`${folder}/calls`, '');
+  // It refuses, which must do no harm.
+  writeFileSync(`${folder}/busctl`, `#!/bin/sh\necho "$*" >${folder}/calls; exit 1`, { mode: 0o755 });
+  vi.stubEnv('PATH', folder);
+  onTestFinished(() => {
+    vi.unstubAllEnvs();
+    rmSync(folder, { recursive: true });
+  });
+  const ended = hasEnded ? AbortSignal.abort() : new AbortController().signal;
+  await yieldToContainers(77, { sleep: async () => undefined }, ended, groups);
+  expect(readFileSync(`${folder}/calls`, 'utf8').includes('skep-work-77.scope fail 2 PIDs au 1 77')).toBe(
+    isMoved,
+  );
 });

@@ -3,8 +3,12 @@
  * sched_autogroup), and applies niceness only within each. So without this, a daemon gets no more than any terminal
  * beside it.
  */
+
+import { execFile } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { getPriority } from 'node:os';
+import { promisify } from 'node:util';
+import { type Clock, pause } from './clock.ts';
 import { statField } from './core/proc-stat.ts';
 
 /**
@@ -19,4 +23,32 @@ export function favourProcess(pid: number): void {
 
 function sessionOf(pid: number): number {
   return Number(statField(readFileSync(`/proc/${pid}/stat`, 'utf8'), 'session'));
+}
+
+const ownGroups = (): string =>
+  existsSync('/proc/self/cgroup') ? readFileSync('/proc/self/cgroup', 'utf8') : '';
+
+/**
+ * Moves a child that has worked for a second out of skep.service, into a scope of the usual weight. With the weight of the
+ * agent, a backup would take the processor from every container. If systemd refuses, the child stays.
+ *
+ * @param ended aborts when the child has ended
+ */
+export async function yieldToContainers(
+  pid: number | undefined,
+  clock: Pick<Clock, 'sleep'>,
+  ended: AbortSignal,
+  groups = ownGroups(),
+): Promise<void> {
+  if (pid === undefined || !groups.includes('/skep.service') || !(await pause(clock, 1_000, ended))) return;
+  const manager = [
+    'org.freedesktop.systemd1',
+    '/org/freedesktop/systemd1',
+    'org.freedesktop.systemd1.Manager',
+  ];
+  const unit = ['StartTransientUnit', 'ssa(sv)a(sa(sv))', `skep-work-${pid}.scope`, 'fail'];
+  const settings = ['2', 'PIDs', 'au', '1', String(pid), 'CollectMode', 's', 'inactive-or-failed', '0'];
+  await promisify(execFile)('busctl', ['call', ...manager, ...unit, ...settings], { timeout: 30_000 }).catch(
+    () => undefined,
+  );
 }

@@ -6,6 +6,7 @@ import { pipeline } from 'node:stream/promises';
 import { type Clock, pause } from './clock.ts';
 import { errnoOf } from './core/errno.ts';
 import { SkepError } from './core/errors.ts';
+import { yieldToContainers } from './processor-share.ts';
 
 export interface ProgramOptions {
   readonly clock: Clock;
@@ -49,6 +50,7 @@ export async function runProgram(
     throw new SkepError('InvalidConfig', `${program} is not installed: apt-get install ${program}`);
   });
   const [failed, over] = [new AbortController(), new AbortController()];
+  void yieldToContainers(child.pid, clock, over.signal);
   const ending = AbortSignal.any([signal, failed.signal]);
   const fail = (error: unknown): void => failed.abort(error);
   const stop = async (): Promise<void> => {

@@ -1,10 +1,12 @@
-import { expect, test } from 'vitest';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { expect, onTestFinished, test } from 'vitest';
 import { recordingLog } from '../../test/kit/recording-log.ts';
 import { virtualClock } from '../../test/kit/virtual-clock.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { seededRng } from '../base/core/rng.ts';
 import type { AgentContext } from './context.ts';
-import { untilVoter } from './etcd-joining.ts';
+import { bootstrapOf, untilVoter } from './etcd-joining.ts';
 
 test('a member that answers late is asked again, and the agent goes on', async () => {
   const clock = virtualClock();
@@ -21,4 +23,17 @@ test('a member that answers late is asked again, and the agent goes on', async (
   await done;
   expect(asked).toBe(4);
   expect(lines.map(({ event }) => event)).toEqual(Array(3).fill('server.store_unavailable'));
+});
+
+test('a server whose first try to join left no log asks the others again', async () => {
+  const folder = mkdtempSync(`${tmpdir()}/skep-joining-`);
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const config = { name: 'a', join: ['127.0.0.1:1'] };
+  const context = { clock: virtualClock(), rng: seededRng(1), config } as unknown as AgentContext;
+  // Only a question to the others notices this signal.
+  const begin = () => bootstrapOf(context, folder, 'https://a', AbortSignal.abort(new Error('it asked')));
+  mkdirSync(`${folder}/data/member/snap`, { recursive: true });
+  await expect(begin()).rejects.toThrow('it asked');
+  mkdirSync(`${folder}/data/member/wal`);
+  expect(await begin()).toMatchObject({ initialCluster: 'a=https://a', initialClusterState: 'existing' });
 });

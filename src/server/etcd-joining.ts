@@ -28,7 +28,8 @@ export async function bootstrapOf(
 ): Promise<Bootstrap> {
   const { config, rng } = context;
   const alone = `${config.name}=${peerUrl}`;
-  const hasData = existsSync(join(etcdDataFolder(dataDir), 'member'));
+  // An etcd that could not reach the others leaves `member` without a log. It must be told about them again.
+  const hasData = existsSync(join(etcdDataFolder(dataDir), config.join.length > 0 ? 'member/wal' : 'member'));
   if (hasData || config.join.length === 0) {
     return {
       initialCluster: alone,

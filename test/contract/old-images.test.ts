@@ -10,6 +10,7 @@ import { imageMemory } from '../../src/agent/host/image-memory.ts';
 import { PulledImages } from '../../src/agent/pulled-images.ts';
 import { silentLog } from '../../src/base/log.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
+import { breakSync } from '../kit/broken-sync.ts';
 import { docker, testImage } from '../kit/docker.ts';
 import { type DockerRegistry, dockerRegistry, noRegistry, pushImage } from '../kit/docker-registry.ts';
 import { FakeImageEngine } from '../kit/fake-image-engine.ts';
@@ -78,6 +79,13 @@ describe.skipIf(because(noRegistry))('a disk with room for two large images', ()
 
   const images = () => imageEngine({ dockerHost: engine.host, clock: systemClock, log: silentLog }, files);
   imageEngineContract(images);
+
+  test('an image counts as loaded only when its files are on the disk, also at a second try', async () => {
+    const { content, names, data } = await sampleImage();
+    breakSync();
+    await expect(images().load(content, names, data, signal)).rejects.toThrow('Input/output error');
+    await expect(images().name(content, names, signal)).rejects.toThrow('Input/output error');
+  });
 
   test('a pushed image goes with both of its tags, but keeps both while a container needs it', async () => {
     const runtime = dockerRuntime({ dockerHost: engine.host, clock: systemClock, log: silentLog });

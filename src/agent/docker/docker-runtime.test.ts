@@ -13,6 +13,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import url from 'node:url';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { breakSync } from '../../../test/kit/broken-sync.ts';
 import { buildContainerSpec } from '../../../test/kit/container-spec.ts';
 import { type VirtualClock, virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { silentLog } from '../../base/log.ts';
@@ -256,6 +257,34 @@ describe('events', () => {
   });
 });
 
+test('no container is made before the files that its volume got from the image are on the disk', async () => {
+  breakSync();
+  answer = (request, response) => {
+    if (request.method === 'POST')
+      for (let one = 0; one < 100; one++) writeFileSync(join(folder, `${one}`), '');
+    response.end('{"Id":"abc"}');
+  };
+  const mount = {
+    kind: 'folder',
+    source: folder,
+    target: '/seed',
+    isReadOnly: false,
+    isFilled: true,
+  } as const;
+  const identity = {
+    clusterId: 'c',
+    cellId: 'a',
+    kind: 'lrp',
+    guid: 'web',
+    index: 0,
+    instanceGuid: 'i',
+  } as const;
+  const spec = buildContainerSpec({ identity, image: 'app', args: [], mounts: [mount] });
+  const made = runtime.create(spec, { signal });
+  await expect(made).rejects.toThrow(`-f ${folder}: Input/output error`);
+  expect(requests.filter((one) => one.startsWith('POST'))).toEqual([expect.stringContaining('skep-fill-')]);
+});
+
 describe('a pull', () => {
   let pulling: ServerResponse | undefined;
 
@@ -288,11 +317,7 @@ describe('a pull', () => {
 
   test('is over only when the files of the image are on the disk', async () => {
     info = { DockerRootDir: folder };
-    writeFileSync(join(folder, 'sync'), '#!/bin/sh\necho "$*: Input/output error" >&2; exit 1', {
-      mode: 0o755,
-    });
-    vi.stubEnv('PATH', folder);
-    onTestFinished(() => void vi.unstubAllEnvs());
+    breakSync();
     const pulled = expect(pull()).rejects.toThrow(`-f ${folder}: Input/output error`);
     await vi.waitFor(() => expect(pulling).toBeDefined());
     pulling?.end();

@@ -1,0 +1,17 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { onTestFinished, vi } from 'vitest';
+
+/** Until the test ends, the command `sync` fails with `ARGUMENTS: Input/output error`. So a test sees who waits for it. */
+export function breakSync(): void {
+  const folder = mkdtempSync(join(tmpdir(), 'skep-sync-'));
+  writeFileSync(join(folder, 'sync'), '#!/bin/sh\necho "$*: Input/output error" >&2; exit 1', {
+    mode: 0o755,
+  });
+  vi.stubEnv('PATH', `${folder}:${process.env['PATH']}`);
+  onTestFinished(() => {
+    vi.unstubAllEnvs();
+    rmSync(folder, { recursive: true });
+  });
+}
