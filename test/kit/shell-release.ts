@@ -79,7 +79,7 @@ export function shellReleases(folder: string): ShellReleases {
   };
 }
 
-/** What changes a machine, and what install.sh asks its agent with. */
+/** What changes a machine, and what install.sh asks its agent with. A `sync` changes nothing that a kill shows. */
 const counted = [
   'chmod',
   'cp',
@@ -91,7 +91,6 @@ const counted = [
   'rm',
   'rmdir',
   'setsid',
-  'sync',
   'tar',
   'timeout',
   'touch',
