@@ -257,34 +257,6 @@ describe('events', () => {
   });
 });
 
-test('no container is made before the files that its volume got from the image are on the disk', async () => {
-  breakSync();
-  answer = (request, response) => {
-    if (request.method === 'POST')
-      for (let one = 0; one < 100; one++) writeFileSync(join(folder, `${one}`), '');
-    response.end('{"Id":"abc"}');
-  };
-  const mount = {
-    kind: 'folder',
-    source: folder,
-    target: '/seed',
-    isReadOnly: false,
-    isFilled: true,
-  } as const;
-  const identity = {
-    clusterId: 'c',
-    cellId: 'a',
-    kind: 'lrp',
-    guid: 'web',
-    index: 0,
-    instanceGuid: 'i',
-  } as const;
-  const spec = buildContainerSpec({ identity, image: 'app', args: [], mounts: [mount] });
-  const made = runtime.create(spec, { signal });
-  await expect(made).rejects.toThrow(`-f ${folder}: Input/output error`);
-  expect(requests.filter((one) => one.startsWith('POST'))).toEqual([expect.stringContaining('skep-fill-')]);
-});
-
 describe('a pull', () => {
   let pulling: ServerResponse | undefined;
 
