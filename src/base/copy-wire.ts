@@ -11,12 +11,14 @@ import type { Socket } from './socket.ts';
 const silenceMs = 3_600_000;
 
 const size = z.number().min(0);
+/** Older releases neither send nor pass one on. Then only the fingerprints compare. */
+const proof = z.string().max(100).optional();
 const each = <T extends z.ZodType>(one: T) => z.array(one).max(1_000);
 
 const messageSchema = z.discriminatedUnion('kind', [
   /** The sender has the data that counts. */
   z.object({ kind: z.literal('offer'), bytes: each(size) }),
-  /** The receiver has room. `origin`: the set whose files it begins with. */
+  /** The receiver has room. `origin`: the set whose files it begins with, if they are as a copy has left them. */
   z.object({
     kind: z.literal('ready'),
     sets: each(z.object({ origin: z.string().optional(), hasLinks: z.boolean() })),
@@ -26,7 +28,7 @@ const messageSchema = z.discriminatedUnion('kind', [
   /** To the sender: copy while the containers run, until the passes stop shrinking. */
   z.object({ kind: z.literal('live') }),
   z.object({ kind: z.literal('pass') }),
-  /** The disk of the receiver has every change before these times. */
+  /** The disk of the receiver has every change before these times. Only older servers read them. */
   z.object({ kind: z.literal('passed'), since: each(size) }),
   /** To the sender: copy the rest in a pause. Without a limit the containers must have stopped. */
   z.object({ kind: z.literal('last'), pauseLimitMs: z.number().optional() }),
@@ -34,12 +36,16 @@ const messageSchema = z.discriminatedUnion('kind', [
     kind: z.literal('sent'),
     at: size,
     pausedMs: size,
-    sets: each(z.object({ fingerprint: z.string().max(100), bytes: size, since: size })),
+    sets: each(z.object({ fingerprint: z.string().max(100), proof, bytes: size, since: size })),
   }),
   /** The sender gave up at the limit of the pause. */
   z.object({ kind: z.literal('late') }),
   /** To the receiver: compare, write to the disk, and mark as complete. */
-  z.object({ kind: z.literal('complete'), fingerprints: each(z.string()) }),
+  z.object({
+    kind: z.literal('complete'),
+    fingerprints: each(z.string()),
+    proofs: each(z.string()).optional(),
+  }),
   z.object({ kind: z.literal('done') }),
   z.object({ kind: z.literal('run'), set: z.number().int().min(0) }),
   z.object({ kind: z.literal('end') }),

@@ -49,6 +49,7 @@ export const capabilities = {
   moreFound: { what: 'long lists of sets', format: 1, fields: { presence: ['volumeDisk.moreFound'] } },
   // An older server cannot read a revision whose route has the port 0.
   imagePorts: { servers: 'image-ports', what: 'routes without a port', format: 1 },
+  provedCopies: { cells: 'proved-copies', what: 'copies that are compared by content', format: 1 },
 } as const satisfies Record<string, Capability>;
 
 export const allCapabilities: readonly Capability[] = Object.values(capabilities);

@@ -5,17 +5,21 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import tar from 'tar-stream';
-import { beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { packFrame } from '../../src/api/core/stream-frames.ts';
 import {
+  adoptData,
   beginCell,
   cell,
   files,
   inNext,
+  nextRelease,
   serve,
   set,
   sets,
+  shell,
   signal,
+  twoReleases,
   volume,
   write,
 } from '../kit/backup-cell.ts';
@@ -26,7 +30,8 @@ test('a file that was written since the last flush is read again, although its s
   const [ledger, copy] = [join(cell.data, 'ledger'), join(cell.root, 'copy')];
   const since = await files.flush(cell.data, signal);
   write('ledger', 'first');
-  await files.mirror(cell.data, copy, undefined, signal);
+  const mirror = files.mirror(cell.data, copy);
+  await mirror(true, signal);
   const before = fs.statSync(ledger, { bigint: true });
   await files.flush(cell.data, signal);
   await files.markWritten(cell.data, since, signal);
@@ -39,7 +44,7 @@ test('a file that was written since the last flush is read again, although its s
   // As a write through a shared mapping does.
   write('ledger', 'other');
   execFileSync('touch', ['-r', join(copy, 'ledger'), ledger]);
-  await files.mirror(cell.data, copy, since, signal);
+  await mirror(false, signal);
   expect(fs.readFileSync(join(copy, 'ledger'), 'utf8')).toBe('other');
 });
 
@@ -78,6 +83,54 @@ test('an export holds the last write, and an import keeps owners, modes, links a
   expect(fs.statSync(inNext('dir'))).toMatchObject({ uid: owner, mode: 0o42750 });
   expect(fs.statSync(inNext('hard'))).toMatchObject({ uid: owner, mode: 0o100600, nlink: 2 });
   expect(fs.readlinkSync(inNext('soft'))).toBe('/etc/nowhere');
+});
+
+const listing = `find . -printf '%p %y %m %U:%G %l\\n' -type f -printf '%p %n %T@\\n' -exec cksum {} ';' | sort`;
+const exporting = () => serve({ action: 'export', volume, pauseLimitMs: 170_000 });
+
+test('an export of a Docker volume on another disk holds what was replaced just before the pause', async () => {
+  cell.canSnapshot = true;
+  await adoptData();
+  shell(`${twoReleases}; ln ledger hard; mkfifo pipe; mknod null c 1 3; touch none; truncate -s 3M sparse; echo x >>sparse
+    truncate -s 4M sparse; for name in 'a" link to "b' 'c\\d' grün "$(printf 'n\\nl\\377')"; do echo 8 >"$name"; done; sleep 1.1`);
+  cell.lastWrite = () => shell(`${nextRelease}; rm hard; echo other >hard`);
+  await importing(await exporting());
+  expect(shell(listing, inNext('.'))).toBe(shell(listing));
+});
+
+test('a volume that is empty can be exported and imported', async () => {
+  shell('rm ledger');
+  await importing(await exporting());
+  expect(fs.readdirSync(inNext('.'))).toEqual([]);
+});
+
+test('an import takes all of two joined archives, and the later of two entries with one name', async () => {
+  const later = await archiveOf({ name: 'b' }, { name: './a', type: 'symlink', linkname: 'b' });
+  await importing(Buffer.concat([await archiveOf({ name: '/a' }), later]));
+  expect([fs.readlinkSync(inNext('a')), fs.statSync(inNext('b')).size]).toEqual(['b', 2_048]);
+});
+
+test.each([
+  ['a', 'printf x | dd of=a conv=notrunc status=none'],
+  ['d', 'rmdir d'],
+])('an import fails when %s on the disk is not what was sent', async (name, script) => {
+  const spoil = `case "$*" in *--same-owner*) ${script};; esac`;
+  fs.writeFileSync(join(cell.root, 'tar'), `#!/bin/sh -e\nPATH=\${PATH#*:}\ntar "$@"\n${spoil}\n`, {
+    mode: 0o755,
+  });
+  vi.stubEnv('PATH', `${cell.root}:${process.env['PATH']}`);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const archive = await archiveOf({ name: 'a' }, { name: 'd', type: 'directory' });
+  await expect(importing(archive)).rejects.toThrow(
+    `${name} on the disk of the cell differs from the archive`,
+  );
+  expect(await sets()).toEqual(['now']);
+});
+
+test('an import names the entry that leads out of the volume', async () => {
+  await expect(importing(await archiveOf({ name: '../up' }))).rejects.toThrow(
+    /^the archive has an entry that leads out of the volume: \.\.\/up$/,
+  );
 });
 
 test.each<[string, (whole: Buffer) => Uint8Array]>([

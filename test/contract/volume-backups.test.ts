@@ -14,11 +14,13 @@ import {
   files,
   folders,
   inNext,
+  nextRelease,
   serve,
   set,
   sets,
   shell,
   signal,
+  twoReleases,
   volume,
   write,
 } from '../kit/backup-cell.ts';
@@ -94,7 +96,7 @@ describe('a backup', () => {
     await withTmpfs(inner, 'rw', async () => {
       write('inner/file', 'rows');
       expect((await backUp()).backup.bytes).toBe('first'.length + 'rows'.length);
-      await files.mirror(cell.data, join(cell.root, 'mirror'), undefined, signal);
+      await files.mirror(cell.data, join(cell.root, 'mirror'))(false, signal);
       expect(fs.readFileSync(join(cell.root, 'mirror/inner/file'), 'utf8')).toBe('rows');
     });
   });
@@ -168,6 +170,18 @@ describe('a restore', () => {
     await restore((await backUp()).backup.id);
     expect(shell(listing, inNext('.'))).toBe(shell(listing));
     expect(fs.readdirSync(inNext('..')).sort()).toEqual(['data', 'set.json']);
+  });
+
+  test.each([
+    ['directory', nextRelease],
+    ['file', 'cp -p next/conf current/conf'],
+  ])('from snapshots has a %s that was replaced by one with the same sizes and times', async (_, script) => {
+    cell.canSnapshot = true;
+    shell(twoReleases);
+    await backUp();
+    shell(script);
+    await restore((await backUp()).backup.id);
+    expect(fs.readFileSync(inNext('current/conf'), 'utf8')).toBe('price=99\n');
   });
 
   test('brings back a volume that is empty', async () => {

@@ -19,6 +19,12 @@ export function fakeCopier(folders: FakeVolumeFolders, clock: Clock): FakeCopier
   };
   const bytesOf = (files: Iterable<[string, string]>) =>
     [...files].reduce((sum, [, content]) => sum + content.length, 0);
+  const sumAt = (path: string): string => {
+    let sum = 0;
+    for (const char of [...setAt(path).files].map(String).sort().join())
+      sum = (sum * 31 + char.charCodeAt(0)) % 2 ** 40;
+    return String(sum);
+  };
   return {
     state,
     async check() {
@@ -27,19 +33,24 @@ export function fakeCopier(folders: FakeVolumeFolders, clock: Clock): FakeCopier
     flush: async () => clock.now(),
     async survey(path) {
       const { files } = setAt(path);
-      let sum = 0;
-      for (const char of [...files].map(String).sort().join())
-        sum = (sum * 31 + char.charCodeAt(0)) % 2 ** 40;
       const changed = { changedFiles: undefined, changedFolders: undefined };
       return {
         entries: files.size,
         bytes: bytesOf(files),
-        fingerprint: String(sum),
+        changedAt: 0,
+        fingerprint: sumAt(path),
         hasLinks: false,
         folders: new Map(),
         ...changed,
       };
     },
+    prover: async (path) => ({
+      wasThere: () => true,
+      readAhead: async () => undefined,
+      prove: async () => sumAt(path),
+      proveLater: async (_settledAt, snapshot) => async () => sumAt(snapshot),
+      remember: async () => undefined,
+    }),
     async send(path, _run, line, signal) {
       const bytes = Buffer.from(JSON.stringify([...setAt(path).files]));
       if (state.runMs > 0) await clock.sleep(state.runMs, signal);

@@ -30,16 +30,14 @@ export async function exportVolume(work: Work, socket: Socket, { volume, pauseLi
     await requireRoom(work, await folders.size(volume.data, { signal }));
     await withScratch(work, volume, async (id) => {
       const to = folders.pathOf(id);
-      let since: number | undefined;
+      const mirror = files.mirror(from, to);
       await inPasses(work, volume, pauseLimitMs, {
-        async live() {
+        live() {
           work.tell('copies the volume on its disk');
-          const syncedAt = await files.flush(from, signal);
-          await files.mirror(from, to, since, signal);
-          since = syncedAt;
+          return mirror(true, signal);
         },
         prepare: () => Promise.resolve(),
-        paused: (inner) => files.mirror(from, to, since, inner),
+        paused: (inner) => mirror(false, inner),
       });
       await pack(to);
     });

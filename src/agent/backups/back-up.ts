@@ -79,14 +79,25 @@ async function read(
     return { ...made, addedBytes };
   };
   const lastOf = (wanted: string) => known.find(({ source }) => source === wanted);
-  const ofCopy = await withSnapshot(work, volume, pauseLimitMs, async (folder, paused) => {
-    const source = `${volume.data}:snapshot`;
-    const options = { of: { copy: paused.at }, parent: lastOf(source)?.id, signal };
-    return { ...paused, result: await pass(folder, source, options) };
-  });
+  const folder = cell.volumes.folders.pathOf(volume.data);
+  const copied = `${volume.data}:copy`;
+  // In a snapshot restic can compare only sizes and mtimes. Where those may lie, it reads everything.
+  let trusted = lastOf(copied);
+  const ofCopy = await withSnapshot(
+    work,
+    volume,
+    pauseLimitMs,
+    async (snapshot, paused) => ({
+      ...paused,
+      result: await pass(snapshot, copied, { of: { copy: paused.at }, parent: trusted?.id, signal }),
+    }),
+    async (within) => {
+      if (trusted !== undefined && (await files.hidesChanges(folder, trusted.at, within)))
+        trusted = undefined;
+    },
+  );
   if (ofCopy !== undefined) return ofCopy;
 
-  const folder = cell.volumes.folders.pathOf(volume.data);
   let parent: Pick<Snapshot, 'id' | 'syncedAt'> | undefined = lastOf(volume.data);
   let syncedAt = 0;
   const prepare = async (): Promise<void> => {

@@ -50,11 +50,13 @@ export interface VolumeFiles {
   flush(folder: string, signal: AbortSignal): Promise<number>;
   /** Renews the change time of the files that were written since then, so that restic reads them. */
   markWritten(folder: string, since: number, signal: AbortSignal): Promise<void>;
-  /** Makes `to` the same as `from`. Files that were written after `since` are compared by content. */
-  mirror(from: string, to: string, since: number | undefined, signal: AbortSignal): Promise<void>;
+  /** Whether a file may have got other content since then, with the size and mtime that its path had before. */
+  hidesChanges(folder: string, since: number, signal: AbortSignal): Promise<boolean>;
+  /** Each call of the result makes `to` the same as `from`. It compares by content what has changed since the last one. */
+  mirror(from: string, to: string): (isLive: boolean, signal: AbortSignal) => Promise<void>;
   /** Writes the folder as a tar. */
   pack(folder: string, write: (chunk: Uint8Array) => Promise<void>, signal: AbortSignal): Promise<void>;
-  /** Fills an empty folder from a tar or tar.gz. Throws when the archive is cut off or damaged. */
+  /** Fills an empty folder from a tar or tar.gz, and reads it again. Throws when the archive is damaged, or a file differs. */
   unpack(folder: string, archive: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<void>;
 }
 

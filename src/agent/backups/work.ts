@@ -57,6 +57,7 @@ export async function withSnapshot<T>(
   volume: HomeVolume,
   limitMs: number,
   use: (folder: string, paused: Paused<void>) => Promise<T>,
+  alsoInPause?: (signal: AbortSignal) => Promise<void>,
 ): Promise<T | undefined> {
   const { cell, signal } = work;
   const { folders } = cell.volumes;
@@ -65,9 +66,10 @@ export async function withSnapshot<T>(
     work.tell('makes a snapshot');
     // A reflink writes the dirty pages of each file, and that should not happen in the pause.
     await work.files.flush(folders.pathOf(volume.data), signal);
-    const paused = await inPause(work, volume, limitMs, (within) =>
-      folders.copy(volume.data, id, { isSnapshot: true, signal: within }),
-    );
+    const paused = await inPause(work, volume, limitMs, async (within) => {
+      await folders.copy(volume.data, id, { isSnapshot: true, signal: within });
+      await alsoInPause?.(within);
+    });
     return paused && (await use(folders.pathOf(id), paused));
   });
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isWorthAnotherPass, mappedInodes, Surveyor } from './copy-survey.ts';
+import { hiddenChanges, isWorthAnotherPass, mappedInodes, Surveyor } from './copy-survey.ts';
 
 test.each([
   [[], true],
@@ -22,10 +22,26 @@ test('only files that are mapped shared and writable count', () => {
   expect(mappedInodes(maps.map((line) => `7f00-7f01 ${line}\n`).join(''))).toEqual(['11']);
 });
 
-test('in the first pass, old files in a folder that was renamed are compared by content', () => {
-  const surveyor = new Surveyor({ since: 50_000 });
-  const times = { '': '1 60', renamed: '1 60', 'renamed/f': '1 1', busy: '60 60', 'busy/f': '1 1' };
-  for (const [path, two] of Object.entries(times))
-    surveyor.add(`${path.endsWith('/f') ? 'f' : 'd'} 7 1 1 8 ${two} ${path}`);
-  expect(surveyor.survey.changedFiles).toEqual(['renamed/f']);
+test.each([
+  ['renamed', ['renamed/f']],
+  ['', ['renamed/f', 'busy/f']],
+])(
+  'in the first pass, old files are compared by content below a folder that was not there: "%s"',
+  (other, files) => {
+    const surveyor = new Surveyor({ since: 50_000, wasThere: (path) => path !== other });
+    const times = { '': '1 60', renamed: '60 60', 'renamed/f': '1 1', busy: '60 60', 'busy/f': '1 1' };
+    for (const [path, two] of Object.entries(times))
+      surveyor.add(`${path.endsWith('/f') ? 'f' : 'd'} 7 1 1 8 ${two} ${path}`);
+    expect(surveyor.survey.changedFiles).toEqual(files);
+  },
+);
+
+test.each([
+  [['d 55 ', 'f 55 log', 'd 55 base/1', 'f 55 base/1/table'], false],
+  [['f 1 conf'], true],
+  [['f 99 conf'], true],
+  [['d 55 ', 'd 55 current'], true],
+  [['d 55 a', 'd 1 a/b'], true],
+])('sizes and mtimes may hide one of the changes %j: %s', (entries, mayHide) => {
+  expect(entries.some(hiddenChanges(50_000, 60_000))).toBe(mayHide);
 });

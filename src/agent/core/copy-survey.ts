@@ -3,11 +3,18 @@
  * is the same: a write through a shared mapping changes neither. So each file with a new ctime is compared by content.
  */
 
+/** The kernel gives files the time of its last tick. */
+export const tickMs = 20;
+/** Some file systems keep only whole seconds. */
+export const coarseTickMs = 1_000;
+
 export interface SurveyOptions {
   /** The target has every change before this time, in ms since 1970. 0: nothing is known about the target. */
   readonly since: number;
   /** The inode of each folder at the last pass. Absent: there was none. */
   readonly known?: ReadonlyMap<string, string> | undefined;
+  /** For the first pass: whether the target has this very folder at this path. Absent: that is not known. */
+  readonly wasThere?: ((path: string, inode: string) => boolean) | undefined;
   /** Inodes of files that a process has mapped for writing. */
   readonly mapped?: ReadonlySet<string> | undefined;
   /** `true`: programs write meanwhile, so files may vanish. */
@@ -19,7 +26,9 @@ export interface Survey {
   readonly entries: number;
   /** What the files take on a disk. */
   readonly bytes: number;
-  /** The same for folders with the same names, kinds, sizes and mtimes. */
+  /** The newest ctime, in ms since 1970. */
+  readonly changedAt: number;
+  /** The same for folders with the same names, kinds, sizes and mtimes. Older releases compare nothing else. */
   readonly fingerprint: string;
   /** Some file has several names. */
   readonly hasLinks: boolean;
@@ -47,8 +56,14 @@ const entryPattern = /^(.) (\d+) (\d+) (\d+) (\d+) (\S+) (\S+) (.*)$/s;
 
 /** Longer lists would take too much memory, and save little. */
 const listMax = 100_000;
+
 /** File systems differ in the times that they can hold. */
-const latestSecond = 2 ** 31 - 1;
+export const comparableSecond = (mtime: string | undefined): number =>
+  Math.min(2 ** 31 - 1, Math.max(0, Math.floor(Number(mtime))));
+
+/** Whether find has complained only of entries that went away while it walked. */
+export const onlyVanished = (complaint: string): boolean =>
+  /^(.*: (No such file or directory|Not a directory)\n)+$/.test(complaint);
 
 export class Surveyor {
   readonly #options: SurveyOptions;
@@ -59,6 +74,7 @@ export class Surveyor {
   #moved: string | undefined;
   #entries = 0;
   #bytes = 0;
+  #changedAt = 0;
   #sum = 0;
   #hasLinks = false;
 
@@ -71,17 +87,17 @@ export class Surveyor {
   /** Takes one entry in `entryFormat`. A folder comes right before all that it holds. */
   add(entry: string): void {
     const [, kind, inode = '', links, size, blocks, mtime, ctime, path = ''] = entryPattern.exec(entry) ?? [];
-    const { since, known, mapped } = this.#options;
-    const second = Math.min(latestSecond, Math.max(0, Math.floor(Number(mtime))));
+    const { since, known, wasThere, mapped } = this.#options;
+    const second = comparableSecond(mtime);
     this.#entries += 1;
+    this.#changedAt = Math.max(this.#changedAt, Math.floor(Number(ctime) * 1_000));
     this.#bytes += Number(blocks) * 512;
     this.#sum =
       (this.#sum + hashOf(kind === 'f' ? `${size} ${second} ${path}` : `${kind} ${path}`)) % 2 ** 52;
     if (this.#moved !== undefined && !path.startsWith(this.#moved)) this.#moved = undefined;
     const isRecent = Number(ctime) * 1_000 >= since;
-    // Without an earlier pass: a rename sets only the ctime of a folder, while a new entry sets both times.
-    const isMoved = known === undefined ? isRecent && ctime !== mtime : known.get(path) !== inode;
-    if (kind === 'd' && path !== '' && isMoved) this.#moved ??= `${path}/`;
+    if (kind === 'd' && !(known === undefined ? wasThere?.(path, inode) : known.get(path) === inode))
+      this.#moved ??= path === '' ? '' : `${path}/`;
     const isChanged = isRecent || this.#moved !== undefined;
     if (kind === 'd') {
       this.#folders.set(path, inode);
@@ -99,6 +115,7 @@ export class Surveyor {
     return {
       entries: this.#entries,
       bytes: this.#bytes,
+      changedAt: this.#changedAt,
       fingerprint: `${this.#entries}-${this.#sum}`,
       hasLinks: this.#hasLinks,
       folders: this.#folders,
@@ -112,7 +129,7 @@ function listed(list: string[] | undefined, path: string): string[] | undefined 
   return list !== undefined && list.push(path) <= listMax ? list : undefined;
 }
 
-/** FNV-1a. It finds mistakes, and need not resist an attack. */
+/** FNV-1a, because older releases make their fingerprints with it. */
 function hashOf(text: string): number {
   let hash = 0x811c9dc5;
   for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
@@ -127,6 +144,23 @@ export function runsFor({ changedFiles, changedFolders }: Survey): Pick<CopyRun,
     { paths: changedFolders, byContent: false },
   ];
   return runs.filter(({ paths }) => paths?.length !== 0);
+}
+
+/** For `find -printf`, of the entries with a new ctime. */
+export const recentFormat = '%y %T@ %P\\0';
+
+/**
+ * Takes the entries that changed in a period. Returns true for one that sizes and mtimes may not show: a file whose mtime
+ * lies outside the period, or a folder that may have been renamed, which also changes the folder above it.
+ */
+export function hiddenChanges(from: number, to: number): (entry: string) => boolean {
+  const folders = new Set<string>();
+  return (entry) => {
+    const [, kind, mtime, path = ''] = /^(.) (\S+) (.*)$/s.exec(entry) ?? [];
+    if (kind !== 'd') return kind === 'f' && (Number(mtime) * 1_000 < from || Number(mtime) * 1_000 > to);
+    folders.add(path);
+    return path !== '' && folders.has(path.slice(0, Math.max(0, path.lastIndexOf('/'))));
+  };
 }
 
 const livePassesMax = 8;

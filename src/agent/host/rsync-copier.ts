@@ -10,11 +10,10 @@ import type { Duplex, Readable, Writable } from 'node:stream';
 import type { Clock } from '../../base/clock.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { type CopyRun, entryFormat, mappedInodes, Surveyor } from '../core/copy-survey.ts';
+import { type CopyRun, coarseTickMs, entryFormat, onlyVanished, Surveyor } from '../core/copy-survey.ts';
 import type { Copier, Line } from '../volumes/copier.ts';
+import { folderProver, mappedBy } from './folder-prover.ts';
 
-/** Some file systems keep only whole seconds. */
-const tickMs = 1_000;
 const [partial, vanished] = [23, 24];
 /** What rsync says about a file that shrinks, or a path that changes, while it reads. The next pass sends those again. */
 const raced =
@@ -52,14 +51,14 @@ write only = yes
 `;
 
 /** @param searchPath where the programs are */
-export function rsyncCopier(clock: Pick<Clock, 'now'>, searchPath = process.env['PATH']): Copier {
+export function rsyncCopier(clock: Clock, searchPath = process.env['PATH']): Copier {
   const env = { PATH: searchPath, LC_ALL: 'C' };
   return {
     async check(signal) {
       requireSuccess(await start('rsync', ['--version'], { env }, signal).ended);
     },
     async flush(path, signal) {
-      const at = clock.now() - tickMs;
+      const at = clock.now() - coarseTickMs;
       requireSuccess(await start('sync', ['--file-system', path], { env }, signal).ended);
       return at;
     },
@@ -74,19 +73,14 @@ export function rsyncCopier(clock: Pick<Clock, 'now'>, searchPath = process.env[
         for (const entry of entries) surveyor.add(entry);
       });
       const end = await ended;
-      const haveVanished =
-        /^(.*: (No such file or directory|Not a directory)\n)+$/.test(end.complaint) &&
-        surveyor.survey.entries > 0;
+      const haveVanished = onlyVanished(end.complaint) && surveyor.survey.entries > 0;
       if (!(options.isLive === true && haveVanished)) requireSuccess(end);
       return surveyor.survey;
     },
+    prover: folderProver(clock),
     send: (path, run, line, signal) =>
-      inScratch(async (scratch) => {
-        const list = join(scratch, 'paths');
-        // rsync would take a name that begins with "#" or ";" for a comment.
-        if (run.paths !== undefined)
-          await fs.writeFile(list, run.paths.map((one) => `./${one}\0`).join(''), 'latin1');
-        const args = [...always, ...compressed, ...flagsOf(run, list), shell, `${path}/`, 'cell::set/'];
+      withFlags(run, async (flags) => {
+        const args = [...flags, ...compressed, shell, `${path}/`, 'cell::set/'];
         const { child, ended } = start(
           'rsync',
           args,
@@ -121,6 +115,25 @@ export function rsyncCopier(clock: Pick<Clock, 'now'>, searchPath = process.env[
         );
       }),
   };
+}
+
+/** One run between two folders of this host. */
+export function copyOnHost(from: string, to: string, run: CopyRun, signal: AbortSignal): Promise<void> {
+  return withFlags(run, async (flags) => {
+    const env = { PATH: process.env['PATH'], LC_ALL: 'C' };
+    const end = await start('rsync', [...flags, `${from}/`, `${to}/`], { env }, signal).ended;
+    if (!(run.isLive && hasRaced(end))) requireSuccess(end);
+  });
+}
+
+function withFlags(run: CopyRun, work: (flags: string[]) => Promise<void>): Promise<void> {
+  return inScratch(async (scratch) => {
+    const list = join(scratch, 'paths');
+    // rsync would take a name that begins with "#" or ";" for a comment.
+    if (run.paths !== undefined)
+      await fs.writeFile(list, run.paths.map((one) => `./${one}\0`).join(''), 'latin1');
+    await work([...always, ...flagsOf(run, list)]);
+  });
 }
 
 function flagsOf({ paths, byContent, hasLinks, isLive }: CopyRun, list: string): string[] {
@@ -254,19 +267,4 @@ async function inScratch(work: (folder: string) => Promise<void>): Promise<void>
   } finally {
     await fs.rm(folder, { recursive: true, force: true });
   }
-}
-
-/** The processes of a container are those that share its mounts. */
-async function mappedBy(pids: readonly number[]): Promise<Set<string>> {
-  const mapped = new Set<string>();
-  const mountsOf = (pid: number | string) => fs.readlink(`/proc/${pid}/ns/mnt`).catch(() => '');
-  const wanted = new Set((await Promise.all(pids.map(mountsOf))).filter((mounts) => mounts !== ''));
-  if (wanted.size === 0) return mapped;
-  const all = (await fs.readdir('/proc')).filter((name) => /^\d+$/.test(name));
-  const mounts = await Promise.all(all.map(mountsOf));
-  for (const pid of all.filter((_, place) => wanted.has(mounts[place] ?? ''))) {
-    for (const inode of mappedInodes(await fs.readFile(`/proc/${pid}/maps`, 'latin1').catch(() => '')))
-      mapped.add(inode);
-  }
-  return mapped;
 }

@@ -11,6 +11,27 @@ export interface Line {
   end(): Promise<void>;
 }
 
+/**
+ * Makes the proofs of one folder. `settledAt`: each change from this time on shows in the ctime of a file. Undefined: only
+ * copies write to the folder, and none runs now.
+ */
+export interface Prover {
+  /** Whether this very folder was at this path in every proof since that time. */
+  wasThere(since: number, path: string, inode: string): boolean;
+  /** Reads the settled files while programs write, so that a proof need not. */
+  readAhead(settledAt: number | undefined, signal: AbortSignal): Promise<void>;
+  /** The same text for folders that hold the same. Nothing may write meanwhile. */
+  prove(settledAt: number | undefined, pids: readonly number[], signal: AbortSignal): Promise<string>;
+  /** Lists the folder now, in a pause. The result makes the proof of that moment, with the content of the snapshot. */
+  proveLater(
+    settledAt: number,
+    snapshot: string,
+    signal: AbortSignal,
+  ): Promise<(signal: AbortSignal) => Promise<string>>;
+  /** Keeps what the last proof has read for the next prover of the set. */
+  remember(): Promise<void>;
+}
+
 /** A call settles only when its programs have ended. It throws `InsufficientResources` when the disk is full. */
 export interface Copier {
   /** Throws `InvalidConfig` when a program is missing. */
@@ -26,6 +47,11 @@ export interface Copier {
     options: Omit<SurveyOptions, 'mapped'> & { readonly pids?: readonly number[] },
     signal: AbortSignal,
   ): Promise<Survey>;
+  /**
+   * @param setFolder holds the label of the set, and what its provers remember
+   * @param isAnew it trusts nothing that earlier provers have read
+   */
+  prover(path: string, setFolder: string, isAnew: boolean): Promise<Prover>;
   send(path: string, run: CopyRun, line: Line, signal: AbortSignal): Promise<void>;
   /** Writes only inside `path`, whatever the sender says. */
   receive(path: string, line: Line, signal: AbortSignal): Promise<void>;

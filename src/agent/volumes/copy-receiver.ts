@@ -3,9 +3,11 @@ import type { ReceiveAsk } from '../../api/core/copy-asks.ts';
 import { sizeText } from '../../api/core/volume-text.ts';
 import type { CopyMessageOf } from '../../base/copy-wire.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import type { Prover } from './copier.ts';
 import type { Copying } from './copy-sender.ts';
 
 type Wanted = ReceiveAsk['sets'][number];
+type Target = Wanted & { readonly path: string; readonly prover: Prover };
 
 /** A copy must not fill the disk that other volumes live on. */
 const reserveOf = (totalBytes: number): number => Math.min(2 ** 30, totalBytes / 20);
@@ -16,30 +18,53 @@ export async function receiveVolumes(copying: Copying, { sets, images }: Receive
   await copier.check(signal);
   await refuseOldEpochs(copying, sets);
   for (const image of images) await copying.images.ensure(image, { signal });
-  await wire.send({ kind: 'ready', sets: await prepare(copying, sets) });
-  const paths = sets.map(({ id }) => folders.pathOf(id));
+  const ready = await prepare(copying, sets);
+  const targets: Target[] = [];
+  for (const [place, set] of sets.entries()) {
+    const path = folders.pathOf(set.id);
+    const prover = await copier.prover(path, `${folders.root}/${set.id}`, ready[place]?.origin === undefined);
+    targets.push({ ...set, path, prover });
+  }
+  await wire.send({ kind: 'ready', sets: ready });
   const next = () => wire.receive('run', 'flush', 'complete');
   let order = await next();
   for (; order.kind !== 'complete'; order = await next()) {
     if (order.kind === 'flush') {
-      for (const path of paths) await copier.flush(path, signal);
+      for (const { path, prover } of targets) {
+        await copier.flush(path, signal);
+        await prover.readAhead(undefined, signal);
+      }
       await wire.send({ kind: 'flushed' });
       continue;
     }
-    const path = paths[order.set];
+    const { path } = targets[order.set] ?? {};
     if (path === undefined) throw new SkepError('InvalidRequest', `this copy has no set ${order.set}`);
     await copier.receive(path, wire.line(), signal);
   }
-  for (const [place, { id, name }] of sets.entries()) {
-    const { fingerprint } = await copier.survey(folders.pathOf(id), { since: 0 }, signal);
-    if (fingerprint !== order.fingerprints[place])
-      throw new SkepError(
-        'ResourceConflict',
-        `the copy of ${name} differs from the original; does a program of the host write to it?`,
-      );
-    await folders.complete(id, { signal });
-  }
+  for (const [place, target] of targets.entries())
+    await compare(copying, target, order.proofs?.[place], order.fingerprints[place]);
+  for (const { id } of targets) await folders.complete(id, { signal });
   await wire.send({ kind: 'done' });
+  for (const { prover } of targets) await prover.remember();
+}
+
+/** A set that differs stays incomplete. So the next try compares all of its content. */
+async function compare(
+  { copier, signal }: Copying,
+  { name, path, prover }: Target,
+  proof: string | undefined,
+  fingerprint: string | undefined,
+): Promise<void> {
+  const isSame =
+    proof === undefined
+      ? (await copier.survey(path, { since: 0 }, signal)).fingerprint === fingerprint
+      : (await prover.prove(undefined, [], signal)) === proof;
+  if (isSame) return;
+  throw new SkepError(
+    'ResourceConflict',
+    `the copy of ${name} differs from the original; does a program of the host write to it?`,
+    { hint: 'try again: the next copy reads all files' },
+  );
 }
 
 async function refuseOldEpochs({ volumes }: Copying, sets: readonly Wanted[]): Promise<void> {
@@ -57,18 +82,25 @@ async function refuseOldEpochs({ volumes }: Copying, sets: readonly Wanted[]): P
 async function prepare(copying: Copying, sets: readonly Wanted[]): Promise<CopyMessageOf<'ready'>['sets']> {
   const { volumes, copier, signal } = copying;
   const { folders } = volumes;
-  const survey = (id: string) => copier.survey(folders.pathOf(id), { since: 0 }, signal);
   const first = async (ids: readonly (string | undefined)[], { volumeId }: Wanted) => {
-    for (const id of ids) if (id !== undefined && (await folders.read(id))?.volumeId === volumeId) return id;
+    for (const id of ids) {
+      const label = id === undefined ? undefined : await folders.read(id);
+      if (label?.volumeId !== volumeId) continue;
+      const { bytes, hasLinks, changedAt } = await copier.survey(
+        folders.pathOf(label.id),
+        { since: 0 },
+        signal,
+      );
+      return { id: label.id, bytes, hasLinks, isAsProved: label.isComplete && changedAt <= label.at };
+    }
     return undefined;
   };
   const plans = [];
   let needed = 0;
   for (const set of sets) {
     const spare = await first(set.spares, set);
-    const held = spare === undefined ? undefined : await survey(spare);
-    needed += Math.max(0, set.bytes - (held?.bytes ?? 0));
-    plans.push({ set, spare, held });
+    needed += Math.max(0, set.bytes - (spare?.bytes ?? 0));
+    plans.push({ set, spare });
   }
   const { freeBytes, totalBytes } = await folders.disk();
   if (needed > 0 && needed + reserveOf(totalBytes) > freeBytes) {
@@ -78,13 +110,14 @@ async function prepare(copying: Copying, sets: readonly Wanted[]): Promise<CopyM
     });
   }
   const ready = [];
-  for (const { set, spare, held } of plans) {
-    if (spare !== undefined) await folders.rename(spare, set.id);
+  for (const { set, spare } of plans) {
+    if (spare !== undefined) await folders.rename(spare.id, set.id);
     await folders.begin(set);
     const seed = spare === undefined ? await first([set.seed], set) : undefined;
     if (seed !== undefined)
-      await folders.copy(seed, set.id, { isSnapshot: await volumes.canSnapshot(seed), signal });
-    ready.push({ origin: spare ?? seed, hasLinks: (held ?? (await survey(set.id))).hasLinks });
+      await folders.copy(seed.id, set.id, { isSnapshot: await volumes.canSnapshot(seed.id), signal });
+    const { id, isAsProved = false, hasLinks = false } = spare ?? seed ?? {};
+    ready.push({ origin: isAsProved ? id : undefined, hasLinks });
   }
   return ready;
 }

@@ -6,7 +6,7 @@ import { randomName } from '../../base/core/rng.ts';
 import type { CellContext } from '../cell-context.ts';
 import { isWorthAnotherPass, runsFor, type Survey } from '../core/copy-survey.ts';
 import type { Container } from '../runtime.ts';
-import type { Copier } from './copier.ts';
+import type { Copier, Prover } from './copier.ts';
 
 export interface Copying extends Pick<CellContext, 'volumes' | 'clock' | 'rng'> {
   readonly images: Pick<CellContext['images'], 'ensure'>;
@@ -27,10 +27,12 @@ interface Source {
   since: number;
   known?: Survey['folders'];
   hasLinks: boolean;
+  readonly prover: Prover;
 }
 
 type Surveyed = readonly (readonly [Source, Survey])[];
-type Last = Pick<CopyMessageOf<'sent'>, 'at' | 'pausedMs'> & { readonly result: Surveyed };
+type Proved = { readonly surveyed: Surveyed; readonly proofs: readonly string[] };
+type Last<T = Proved> = Pick<CopyMessageOf<'sent'>, 'at' | 'pausedMs'> & { readonly result: T };
 
 /** Runs the work inside all the wrappers. */
 export function inAll<T, R>(
@@ -39,6 +41,20 @@ export function inAll<T, R>(
   work: () => Promise<R>,
 ): Promise<R> {
   return all.reduce((inner, one) => () => wrap(one, inner), work)();
+}
+
+/** Reads beside a run, which mostly waits for the other cell. When one of the two fails, the other is ended first. */
+async function beside<T>(
+  signal: AbortSignal,
+  run: (signal: AbortSignal) => Promise<void>,
+  read: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const failed = new AbortController();
+  const either = AbortSignal.any([signal, failed.signal]);
+  const [running, reading] = [run(either), read(either)];
+  await Promise.all([running, reading].map((one) => one.catch((error: unknown) => failed.abort(error))));
+  failed.signal.throwIfAborted();
+  return await reading;
 }
 
 export function sendVolumes(copying: Copying, ask: SendAsk): Promise<void> {
@@ -61,17 +77,19 @@ class Sender {
     const { volumes, copier, wire, signal } = this.#copying;
     await copier.check(signal);
     const sizes: Survey[] = [];
-    for (const [set, volume] of ask.volumes.entries()) {
-      const path = await volumes.dataPath(volume);
-      this.#sources.push({ volume, path, set, since: 0, hasLinks: false });
-      sizes.push(await copier.survey(path, { since: 0, isLive: true }, signal));
-    }
+    for (const volume of ask.volumes)
+      sizes.push(await copier.survey(await volumes.dataPath(volume), { since: 0, isLive: true }, signal));
     const isSmall = sizes.reduce((sum, { entries }) => sum + entries, 0) <= snapshotEntriesMax;
     const canSnapshot = await Promise.all(ask.volumes.map(({ data }) => volumes.canSnapshot(data)));
     const bySnapshot = ask.maySnapshot && isSmall && canSnapshot.every(Boolean);
     await wire.send({ kind: 'offer', bytes: sizes.map(({ bytes }) => bytes) });
     const { sets } = await wire.receive('targets');
-    for (const source of this.#sources) Object.assign(source, sets[source.set]);
+    for (const [set, volume] of ask.volumes.entries()) {
+      const { since = 0, hasLinks = true } = sets[set] ?? {};
+      const path = volumes.folders.pathOf(volume.data);
+      const prover = await copier.prover(path, `${volumes.folders.root}/${volume.data}`, since === 0);
+      this.#sources.push({ volume, path, set, since, hasLinks, prover });
+    }
     let order = await wire.receive('live', 'last');
     for (; order.kind === 'live'; order = await wire.receive('live', 'last')) {
       if (!bySnapshot) await this.#livePasses();
@@ -87,7 +105,11 @@ class Sender {
       await wire.send({ kind: 'pass' });
       const since = await this.#flush();
       const surveyed = await this.#survey(true, [], signal);
-      await this.#send(surveyed, true, signal);
+      await beside(
+        signal,
+        (inner) => this.#send(surveyed, true, inner),
+        (inner) => this.#each(({ prover }) => prover.readAhead(since, inner)),
+      );
       // Otherwise the last pass would wait for the disk of the receiver.
       await wire.send({ kind: 'flush' });
       await wire.receive('flushed');
@@ -107,14 +129,26 @@ class Sender {
       if (limitMs === undefined || !(error instanceof SkepError && error.code === 'Timeout')) throw error;
       return await wire.send({ kind: 'late' });
     }
-    const sets = last.result.map(([{ since }, { fingerprint, bytes }]) => ({ fingerprint, bytes, since }));
+    // After a move, this data is the source of no other copy.
+    if (limitMs !== undefined) await this.#each(({ prover }) => prover.remember());
+    const { surveyed, proofs } = last.result;
+    const sets = surveyed.map(([{ set, since }, { fingerprint, bytes }]) => ({
+      fingerprint,
+      proof: proofs[set],
+      bytes,
+      since,
+    }));
     await wire.send({ kind: 'sent', at: last.at, pausedMs: last.pausedMs, sets });
   }
 
-  async #rest(pids: readonly number[], signal: AbortSignal): Promise<Surveyed> {
+  async #rest(pids: readonly number[], signal: AbortSignal): Promise<Proved> {
     const surveyed = await this.#survey(false, pids, signal);
-    await this.#send(surveyed, false, signal);
-    return surveyed;
+    const proofs = await beside(
+      signal,
+      (inner) => this.#send(surveyed, false, inner),
+      (inner) => this.#each(({ prover, since }) => prover.prove(since, pids, inner)),
+    );
+    return { surveyed, proofs };
   }
 
   #whileStopped(): Promise<Last> {
@@ -124,10 +158,10 @@ class Sender {
   }
 
   /** One pause for all volumes, because a program may need them as they were at one moment. */
-  #whilePaused(
+  #whilePaused<T>(
     limitMs: number,
-    work: (signal: AbortSignal, pids: number[]) => Promise<Surveyed>,
-  ): Promise<Last> {
+    work: (signal: AbortSignal, pids: number[]) => Promise<T>,
+  ): Promise<Last<T>> {
     const { volumes, signal } = this.#copying;
     const running = async (): Promise<Container[]> => {
       const all = await Promise.all(this.#volumeIds.map((id) => volumes.mounting(id, signal)));
@@ -154,19 +188,21 @@ class Sender {
         if (label !== undefined) await folders.begin({ ...label, id });
       }
       const since = await this.#flush();
+      const paths = snapshots.map(({ id }) => folders.pathOf(id));
       const last = await this.#whilePaused(limitMs, async (inTime, pids) => {
         for (const { volume, id } of snapshots)
           await folders.copy(volume.data, id, { isSnapshot: true, signal: inTime });
-        return await this.#survey(false, pids, inTime);
+        const later = await this.#each(({ prover, set }) =>
+          prover.proveLater(since, paths[set] ?? '', inTime),
+        );
+        return { later, surveyed: await this.#survey(false, pids, inTime) };
       });
-      await this.#send(
-        last.result,
-        false,
-        signal,
-        snapshots.map(({ id }) => folders.pathOf(id)),
-      );
+      const { later, surveyed } = last.result;
+      await this.#send(surveyed, false, signal, paths);
+      const proofs: string[] = [];
+      for (const prove of later) proofs.push(await prove(signal));
       for (const source of this.#sources) source.since = since;
-      return last;
+      return { ...last, result: { surveyed, proofs } };
     };
     try {
       return await inAll(snapshots, ({ id }, inner) => volumes.using(id, inner), work);
@@ -186,16 +222,19 @@ class Sender {
     return Math.min(...(await Promise.all(this.#sources.map(({ path }) => copier.flush(path, signal)))));
   }
 
-  async #survey(isLive: boolean, pids: readonly number[], signal: AbortSignal): Promise<Surveyed> {
-    const surveyed: [Source, Survey][] = [];
-    for (const source of this.#sources) {
-      const { path, since, known } = source;
-      surveyed.push([
-        source,
-        await this.#copying.copier.survey(path, { since, known, pids, isLive }, signal),
-      ]);
-    }
-    return surveyed;
+  async #each<T>(work: (source: Source) => Promise<T>): Promise<T[]> {
+    const results: T[] = [];
+    for (const source of this.#sources) results.push(await work(source));
+    return results;
+  }
+
+  #survey(isLive: boolean, pids: readonly number[], signal: AbortSignal): Promise<Surveyed> {
+    return this.#each(async (source) => {
+      const { path, since, known, prover } = source;
+      const wasThere = (name: string, inode: string): boolean => prover.wasThere(since, name, inode);
+      const options = { since, known, wasThere, pids, isLive };
+      return [source, await this.#copying.copier.survey(path, options, signal)] as const;
+    });
   }
 
   async #send(

@@ -35,6 +35,7 @@ import {
   receivingCell,
   refuseApart,
   refuseLimits,
+  refuseOlderCell,
   volumeOrNew,
 } from '../volumes/backups/restore-job.ts';
 import { nextRun } from '../volumes/backups/schedule.ts';
@@ -261,6 +262,7 @@ export const restoreVolume: Handler<'restoreVolume'> = async (context, input, ca
   refuseApart(context.replica.state, volume, cell);
   refuseLimits(context.replica.state, volume);
   const backup = chosenBackup(backups, volumeText(volume), id);
+  refuseOlderCell(context.replica.state, volume, cell, backup, from !== undefined);
   const job = {
     kind: 'restore',
     id: randomName(context.rng),

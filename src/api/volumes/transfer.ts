@@ -2,9 +2,11 @@
 import { type CopyMessage, type CopyMessageOf, CopyWire, oneOf } from '../../base/copy-wire.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { DataSet, Volume } from '../../model/volume.ts';
 import type { Spare } from '../../model/volume-standby.ts';
+import type { ClusterState } from '../../store/core/state.ts';
 import type { ReceiveAsk, SendAsk } from '../core/copy-asks.ts';
 import type { RunningJob } from './running-job.ts';
 
@@ -18,6 +20,9 @@ export class CellFault extends SkepError {
     this.cellId = cellId;
   }
 }
+
+export const cellProves = ({ cells }: ClusterState, cellId: CellId): boolean =>
+  cells.get(cellId)?.value.knows?.includes(capabilities.provedCopies.cells) === true;
 
 export interface Route {
   readonly from: CellId;
@@ -95,10 +100,13 @@ export class Transfer {
     await this.#changeSpares((spares, id) =>
       spares.filter((spare) => spare.cellId !== to || spare.id === id),
     );
+    // An older cell would miss a replaced directory, or a copy that somebody has changed. So all content is compared.
+    const { state } = this.#job.context.replica;
+    const mayGoOn = cellProves(state, from) && cellProves(state, to);
     const targets = this.#sets.map(({ volume }, place) => {
       const { origin, hasLinks = true } = ready.sets[place] ?? {};
       const { baseline } = [...volume.sets, ...(volume.spares ?? [])].find(({ id }) => id === origin) ?? {};
-      return { since: baseline?.data === volume.data ? baseline.at : 0, hasLinks };
+      return { since: mayGoOn && baseline?.data === volume.data ? baseline.at : 0, hasLinks };
     });
     await this.#with(from, (wire) => wire.send({ kind: 'targets', sets: targets }));
     this.#received = this.#relayBack();
@@ -107,12 +115,7 @@ export class Transfer {
 
   /** Copies while the containers run, until the passes stop shrinking. */
   async live(): Promise<void> {
-    const { since } = await this.#order({ kind: 'live' }, ['passed']);
-    await this.#changeSpares((spares, id, place, { data }) =>
-      spares.map((spare) =>
-        spare.id === id ? { ...spare, baseline: { data, at: since[place] ?? 0 } } : spare,
-      ),
-    );
+    await this.#order({ kind: 'live' }, ['passed']);
   }
 
   /**
@@ -125,8 +128,10 @@ export class Transfer {
     this.#text = 'copying the rest';
     const sent = await this.#order({ kind: 'last', pauseLimitMs }, ['sent', 'late']);
     if (sent.kind === 'late') return undefined;
+    const proofs = sent.sets.flatMap(({ proof }) => proof ?? []);
     await this.#toReceiver({
       kind: 'complete',
+      ...(proofs.length > 0 && { proofs }),
       fingerprints: sent.sets.map(({ fingerprint }) => fingerprint),
     });
     await this.#received;
@@ -153,12 +158,10 @@ export class Transfer {
     throw new SkepError('ResourceConflict', 'other data of the volume has begun to count meanwhile');
   }
 
-  #changeSpares(
-    change: (spares: readonly Spare[], id: string, place: number, volume: Volume) => Spare[],
-  ): Promise<void> {
+  #changeSpares(change: (spares: readonly Spare[], id: string) => Spare[]): Promise<void> {
     return this.#job.save((volume) => {
-      const place = this.#placeOf(volume);
-      return { ...volume, spares: change(volume.spares ?? [], this.#sets[place]?.id ?? '', place, volume) };
+      const id = this.#sets[this.#placeOf(volume)]?.id ?? '';
+      return { ...volume, spares: change(volume.spares ?? [], id) };
     });
   }
 

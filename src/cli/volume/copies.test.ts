@@ -1,4 +1,5 @@
 /** Moves, standby copies and takeovers, from the command to the folders of the cells. */
+import { buffer } from 'node:stream/consumers';
 import { describe, expect, test, vi } from 'vitest';
 import { buildDrained, buildTask } from '../../../test/kit/builders.ts';
 import { copyWorld } from '../../../test/kit/copy-world.ts';
@@ -80,7 +81,10 @@ describe('a move', () => {
     [
       'a copy that differs',
       ({ cells }) =>
-        vi.spyOn(cells.b.copier, 'survey').mockResolvedValue({ fingerprint: '', hasLinks: false } as never),
+        vi.spyOn(cells.b.copier, 'receive').mockImplementation(async (_path, line) => {
+          await buffer(line.chunks);
+          await line.end();
+        }),
       'differs from the original',
     ],
     [

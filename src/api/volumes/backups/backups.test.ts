@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { buildDesired, buildState } from '../../../../test/kit/builders.ts';
 import { buildVolume, mountOf, volumeCell, volumeTexts } from '../../../../test/kit/volume-play.ts';
+import { wordsOf } from '../../../model/capabilities.ts';
 import type { CellId } from '../../../model/ids.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { backupDefaults, type VolumeBackup } from '../../../model/volume-backup.ts';
@@ -17,7 +18,7 @@ import {
 import { withoutValues } from '../../core/hidden-values.ts';
 import { setVolumeBackup } from '../../handlers/volume-backups.ts';
 import { prepareExport } from './archives.ts';
-import { receivingCell, refuseApart } from './restore-job.ts';
+import { receivingCell, refuseApart, refuseOlderCell } from './restore-job.ts';
 import { backupDueAt, nextRun } from './schedule.ts';
 
 const at = (time: string): number => Date.parse(`2026-${time}Z`);
@@ -185,4 +186,20 @@ test('new data goes to the volumes of its application, and never away from one t
   expect(() => refuseApart(stateWith(a, b), data, a)).toThrow('together with logs, which is on host-b');
   expect(() => receivingCell(stateWith(a), data, undefined)).toThrow('is away');
   expect(() => refuseApart(stateWith(a), data, a)).not.toThrow();
+});
+
+test('an older cell restores no backup that may be of an adopted Docker volume', () => {
+  const state = buildState({ cells: [volumeCell(a), volumeCell(b, { knows: wordsOf('cells') })] });
+  const plain = buildVolume('data', a);
+  const adopted = { ...plain, adopted: { name: 'shop_data', cellId: a, set: plain.data } };
+  const [own, earlier] = [{ at: plain.createdAt + 1 }, { at: plain.createdAt - 1 }];
+  expect(() => refuseOlderCell(state, plain, a, own, false)).not.toThrow();
+  for (const [volume, backup, isForeign] of [
+    [adopted, own, false],
+    [plain, own, true],
+    [plain, earlier, false],
+  ] as const) {
+    expect(() => refuseOlderCell(state, volume, a, backup, isForeign)).toThrow('as an empty volume');
+    expect(() => refuseOlderCell(state, volume, b, backup, isForeign)).not.toThrow();
+  }
 });
