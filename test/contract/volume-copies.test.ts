@@ -80,12 +80,17 @@ async function twoCells(disk = tmpdir()) {
     const save = async (change: (one: Volume) => Volume) => void (volume = change(volume));
     const job = { context, signal, volumes: [volume], save, progress: () => undefined };
     const route = { from: 'a' as CellId, to: 'b' as CellId, maySnapshot: !isMove, images: [] };
-    await withTransfer(job as never, route, async (transfer) => {
+    const failure = await withTransfer(job as never, route, async (transfer) => {
       await transfer.live();
       between(cells.b.folders.pathOf(volume.spares?.at(-1)?.id ?? ''));
       const arrival = await transfer.last(isMove ? undefined : standby.pauseLimitMs);
       if (arrival !== undefined) volume = refreshed(volume, arrival.setOf(volume), 0);
-    }).finally(() => Promise.all(served));
+    }).then(
+      () => undefined,
+      (error: unknown) => error,
+    );
+    await Promise.all(served);
+    if (failure !== undefined) throw failure;
     expect(shell(listing, copied())).toBe(shell(listing, home()));
   }
   const copied = () => cells.b.folders.pathOf(standbyCopyOf(volume)?.id ?? '');
@@ -173,7 +178,7 @@ test.each(['a', 'b'] as const)(
 );
 
 test('a Docker volume on another disk is copied without a snapshot', async () => {
-  const { copy, home, a, data, volumeId } = await twoCells(xfs.path);
+  const { copy, a, data, volumeId } = await twoCells(xfs.path);
   const path = join(mkdtempSync(join(tmpdir(), 'skep-docker-')), '_data');
   onTestFinished(() => rmSync(join(path, '..'), { recursive: true }));
   mkdirSync(path);

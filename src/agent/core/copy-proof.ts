@@ -56,7 +56,10 @@ export class Proof {
     const { settledAt, isLive, mapped } = this.#options;
     this.#entries += 1;
     if (kind === 'd') this.#noteFolder(folderKey(path, inode));
-    if (kind !== 'f') return void this.#count(`${kind} ${rights} ${path}//${target}`);
+    if (kind !== 'f') {
+      this.#count(`${kind} ${rights} ${path}//${target}`);
+      return undefined;
+    }
     if (links !== '1') {
       const { names = 0, sum = 0 } = this.#linked.get(inode) ?? {};
       this.#linked.set(inode, { names: names + 1, sum: withText(sum, path) });
@@ -69,8 +72,10 @@ export class Proof {
       this.#count(`f ${rights} ${size} ${comparableSecond(mtime)} ${digest} ${path}`);
     };
     const known = mapped?.has(inode) === true ? undefined : (this.#before.get(key) ?? this.memory.get(key));
-    if (known !== undefined) return void add(known);
-    return isLive && !isSettled ? undefined : { path, inode, size: Number(size), add };
+    if (known !== undefined) add(known);
+    return known !== undefined || (isLive && !isSettled)
+      ? undefined
+      : { path, inode, size: Number(size), add };
   }
 
   get text(): string {
