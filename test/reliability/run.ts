@@ -27,6 +27,7 @@ import { followEngines } from './hosts/engines.ts';
 import { countMarks } from './hosts/marks.ts';
 import { clientNetwork, rig, rigFolder, rootOf, tryRig } from './hosts/rig.ts';
 import { currentRevision, watchStore } from './hosts/store-watch.ts';
+import { playRestic, resticRow } from './restic/rows.ts';
 import type { Lab } from './row.ts';
 import { rows, setUp } from './rows/all.ts';
 import { type Played, play } from './session.ts';
@@ -191,6 +192,7 @@ async function onEngines(): Promise<number> {
 async function everything(): Promise<number> {
   if (flags.out !== undefined) writeFileSync(flags.out, '');
   const others = [
+    ...(isWanted(resticRow) ? [async () => reportMore([playRestic()], 'this machine')] : []),
     ...(vmRows.some(isWanted) ? [onVm] : []),
     ...(engineRows.some(isWanted) ? [onEngines] : []),
   ];
@@ -200,7 +202,7 @@ async function everything(): Promise<number> {
 }
 
 if (flags.list) {
-  for (const { id, fault } of [...rows, ...vmRows, ...engineRows])
+  for (const { id, fault } of [...rows, resticRow, ...vmRows, ...engineRows])
     process.stdout.write(`${String(id).padStart(2)}  ${fault}\n`);
 } else {
   process.exitCode = flags.inside ? await inside() : await everything();
