@@ -14,6 +14,7 @@ const readers: Readonly<Record<string, string>> = {
   'src/agent/host/': 'files of the kernel, other programs',
   'src/agent/core/cgroup-files.ts': 'files of the kernel',
   'src/agent/core/restic-text.ts': 'what restic and ssh say',
+  'src/agent/core/tar-text.ts': 'what tar says',
   'src/router/kernel/': 'what iptables and conntrack say',
   'src/store/etcd/': 'what etcd says',
   'src/store/core/etcd-': 'what etcd says',

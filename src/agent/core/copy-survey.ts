@@ -61,10 +61,6 @@ const listMax = 100_000;
 export const comparableSecond = (mtime: string | undefined): number =>
   Math.min(2 ** 31 - 1, Math.max(0, Math.floor(Number(mtime))));
 
-/** Whether find has complained only of entries that went away while it walked. */
-export const onlyVanished = (complaint: string): boolean =>
-  /^(.*: (No such file or directory|Not a directory)\n)+$/.test(complaint);
-
 export class Surveyor {
   readonly #options: SurveyOptions;
   readonly #folders = new Map<string, string>();

@@ -5,12 +5,16 @@ import { SkepError } from '../../base/core/errors.ts';
 import { writeDurably } from '../../base/durable.ts';
 import { inLines, runProgram } from '../../base/run-program.ts';
 import { Proof, type ProofOptions, proofFormat, wasThere } from '../core/copy-proof.ts';
-import { mappedInodes, onlyVanished, tickMs } from '../core/copy-survey.ts';
+import { mappedInodes, tickMs } from '../core/copy-survey.ts';
 import { NumberTable } from '../core/number-table.ts';
 import type { Copier } from '../volumes/copier.ts';
 import { fileDigest, forEachFile, pathIn } from './file-digest.ts';
 
 type Take = (entries: string[]) => Promise<void> | void;
+
+/** Whether find has complained only of entries that went away while it walked. */
+export const onlyVanished = (complaint: string): boolean =>
+  /^(.*: (No such file or directory|Not a directory)\n)+$/.test(complaint);
 
 export const folderProver =
   (clock: Clock): Copier['prover'] =>

@@ -10,9 +10,9 @@ import type { Duplex, Readable, Writable } from 'node:stream';
 import type { Clock } from '../../base/clock.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { type CopyRun, coarseTickMs, entryFormat, onlyVanished, Surveyor } from '../core/copy-survey.ts';
+import { type CopyRun, coarseTickMs, entryFormat, Surveyor } from '../core/copy-survey.ts';
 import type { Copier, Line } from '../volumes/copier.ts';
-import { folderProver, mappedBy } from './folder-prover.ts';
+import { folderProver, mappedBy, onlyVanished } from './folder-prover.ts';
 
 const [partial, vanished] = [23, 24];
 /** What rsync says about a file that shrinks, or a path that changes, while it reads. The next pass sends those again. */
