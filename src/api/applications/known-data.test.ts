@@ -168,6 +168,16 @@ test('an earlier cluster had the fixed name in another application', async () =>
   );
 });
 
+test('a service on every cell stops for the data of a cell that is away', async () => {
+  const world = await ApplicationWorld.begin();
+  await store(world, buildVolume('blog/pg.b', 'b'));
+  await world.pass(1_000);
+  await world.setCell('b', false);
+  const db = buildService('db', { everyCell: true, mounts: [mountOf('pg')] });
+  const spec = buildShop([db], { volumes: [{ name: 'pg', adopt: 'pg' }] });
+  expect(await refusalOf(world.plan(spec))).toContain('skep volume rename blog/pg.b shop/pg.b\n');
+});
+
 test('an adoption that was interrupted goes on', async () => {
   const world = await withFound('shop/data');
   const set = { id: 's0', volumeId: 'v0', domain: 'shop', name: 'data' };

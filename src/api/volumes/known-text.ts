@@ -44,12 +44,12 @@ export function stopCommands(state: ClusterState, id: VolumeId): string[] {
   return [...new Set(commands)];
 }
 
-export const bringCommands = ({ wanted, data }: Known): string[] => [
+const bringCommands = ({ wanted, data }: Known): string[] => [
   ...(isFound(data) ? [`skep volume use ${volumeText(data)} ${data.id}`] : []),
   ...(isSameVolume(wanted, data) ? [] : [`skep volume rename ${volumeText(data)} ${volumeText(wanted)}`]),
 ];
 
-export const emptyCommand = ({ wanted }: Known): string => `skep volume create ${volumeText(wanted)} --empty`;
+const emptyCommand = ({ wanted }: Known): string => `skep volume create ${volumeText(wanted)} --empty`;
 
 /** For an instance that waits. It goes on by itself after either command. */
 export const waysOn = (known: Known): string =>

@@ -18,13 +18,18 @@ interface Work extends Mounting {
   readonly autoscale?: { readonly max: number } | undefined;
 }
 
+/** A cell that is away gets its instance when it returns. */
+const cellsOf = ({ cells, roster }: ClusterState): string[] => [
+  ...new Set([...cells.keys(), ...Object.keys(roster?.value.cells ?? {})]),
+];
+
 /** The names of the volumes that the work mounts now, or when it scales by itself. */
 function namesOf(state: ClusterState, work: Work): string[] {
   const most = Math.max(1, work.instances ?? 1, work.autoscale?.max ?? 1);
   return volumeMounts(work).flatMap(({ volume: name, each }) => {
     const hasDriver = volumeOf(state, { domain: work.domain, name })?.driver !== undefined;
     if (hasDriver || (each !== true && work.everyCell !== true)) return name;
-    if (work.everyCell === true) return [...state.cells.keys()].map((cellId) => `${name}.${cellId}`);
+    if (work.everyCell === true) return cellsOf(state).map((cellId) => `${name}.${cellId}`);
     return Array.from({ length: Math.min(most, clusterLimits.volume.max + 1) }, (_, at) => `${name}.${at}`);
   });
 }
