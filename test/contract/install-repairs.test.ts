@@ -13,6 +13,7 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { type Installation, installation } from '../kit/install.ts';
 import { type ShellReleases, shellReleases } from '../kit/shell-release.ts';
+import { because, noRoot } from '../kit/skips.ts';
 
 let folder: string;
 let here: Installation;
@@ -49,7 +50,7 @@ afterEach(async () => {
   rmSync(folder, { recursive: true });
 });
 
-describe.skipIf(process.getuid?.() !== 0)('install.sh', { timeout: 120_000 }, () => {
+describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
   const settings = 'etc/skep/agent.yaml';
   const state = ['choices', 'config.sum', 'made', 'releases', 'started'].map(
     (name) => `var/lib/skep-install/${name}`,

@@ -1,6 +1,7 @@
 /** A real HAProxy whose ports somebody else has: a program, a connection, or an old proxy. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Namespace } from '../kit/namespaces.ts';
+import { because } from '../kit/skips.ts';
 import {
   ask,
   certificate,
@@ -15,7 +16,7 @@ import {
   take,
 } from './proxy-scene.ts';
 
-const it = test.skipIf(reason !== undefined);
+const it = test.skipIf(because(reason));
 
 it('names the program that has port 80, serves the other ports, and takes it when it is free', async () => {
   await ask('serve', 'other', '127.0.0.1', 80);

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { because } from '../kit/skips.ts';
 import {
   ask,
   certificate,
@@ -22,7 +23,7 @@ import {
   usual,
 } from './proxy-scene.ts';
 
-const it = test.skipIf(reason !== undefined);
+const it = test.skipIf(because(reason));
 
 it('finds a route by host, wildcard and the longest path', async () => {
   const strip = { path: '/api/v1', stripPath: true };

@@ -12,10 +12,11 @@ import {
   docker,
   dockerContainers,
   freePort,
+  notOn,
   onPodman,
-  testEngine,
 } from '../kit/docker.ts';
 import { type Registry, startRegistry } from '../kit/registry.ts';
+import { because } from '../kit/skips.ts';
 
 const waiting = { timeout: 20_000, interval: 20 };
 const { signal } = new AbortController();
@@ -97,7 +98,7 @@ describe('limits', () => {
   });
 
   // With cgroup v1, Podman 4 reports only the status.
-  test.skipIf(testEngine === 'podman-4')('[diego 192] that are exceeded kill, and say why', async () => {
+  test.skipIf(because(notOn('podman-4')))('[diego 192] that are exceeded kill, and say why', async () => {
     // A string that doubles takes any amount of memory within milliseconds.
     // Docker hears of the kill and of the end by two ways, and drops the kill if the end comes first. So the end waits.
     const id = await containers.run(sh('(a=x; while :; do a=$a$a; done); s=$?; sleep 3; exit $s'), {
@@ -170,7 +171,7 @@ describe('a container', () => {
   });
 
   // Podman has no such minimum.
-  test.skipIf(onPodman)('with too little memory to start is refused in words', async () => {
+  test.skipIf(because(notOn('podman')))('with too little memory to start is refused in words', async () => {
     await expect(containers.run(['true'], { memoryMb: 1 })).rejects.toMatchObject({
       code: 'InvalidRequest',
       message: expect.stringMatching(/minimum memory limit/i),

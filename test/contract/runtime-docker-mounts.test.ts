@@ -13,10 +13,10 @@ import {
   type Containers,
   docker,
   dockerContainers,
-  onPodman,
-  testEngine,
+  onlyOn,
   testImage,
 } from '../kit/docker.ts';
+import { because } from '../kit/skips.ts';
 
 const { signal } = new AbortController();
 const runtime = dockerRuntime({ clock: systemClock, log: silentLog });
@@ -145,7 +145,7 @@ describe('a volume with options', () => {
   });
 
   // Only Podman made such volumes.
-  test.skipIf(!onPodman)(
+  test.skipIf(because(onlyOn('podman')))(
     'that an earlier release made without them is refused, and its data is named',
     async () => {
       const mount = share(directory());
@@ -166,7 +166,7 @@ test.each([
 });
 
 // It writes into /run, which only an engine of with-engine.sh has for itself.
-test.skipIf(testEngine !== 'podman-5')('Podman finds a GPU by its CDI name', async () => {
+test.skipIf(because(onlyOn('podman-5')))('Podman finds a GPU by its CDI name', async () => {
   const devices = [{ name: 'GPU-1234', containerEdits: { env: ['CARD=1234'] } }];
   mkdirSync('/run/cdi', { recursive: true });
   writeFileSync(

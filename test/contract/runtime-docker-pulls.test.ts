@@ -9,9 +9,10 @@ import { dockerRuntime } from '../../src/agent/docker/docker-runtime.ts';
 import { imageEngine } from '../../src/agent/docker/image-engine.ts';
 import { silentLog } from '../../src/base/log.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
-import { docker, onPodman, testEngine } from '../kit/docker.ts';
+import { docker, notOn, onlyOn, testEngine } from '../kit/docker.ts';
 import { imageOf, oldLayout, tarOf } from '../kit/image-files.ts';
 import { startRegistry } from '../kit/registry.ts';
+import { because } from '../kit/skips.ts';
 import { virtualClock } from '../kit/virtual-clock.ts';
 import { imageEngineContract } from './image-engine.contract.ts';
 
@@ -91,18 +92,21 @@ test('when the registry refuses the login of the cluster, that of the host is tr
 });
 
 describe('a question about a tag', () => {
-  test.skipIf(onPodman)('fetches no manifest while the tag stays, and notices when it moves', async () => {
-    const registry = await registryWith();
-    const fetches = () => registry.requests.filter((one) => /^GET .*manifests/.test(one)).length;
-    const first = await runtime.registryImage(registry.image, { signal });
-    const before = fetches();
-    expect(await runtime.registryImage(registry.image, { signal })).toEqual(first);
-    expect(fetches()).toBe(before);
-    const digest = await registry.renew();
-    expect(await runtime.registryImage(registry.image, { signal })).toMatchObject({ digest });
-  });
+  test.skipIf(because(notOn('podman')))(
+    'fetches no manifest while the tag stays, and notices when it moves',
+    async () => {
+      const registry = await registryWith();
+      const fetches = () => registry.requests.filter((one) => /^GET .*manifests/.test(one)).length;
+      const first = await runtime.registryImage(registry.image, { signal });
+      const before = fetches();
+      expect(await runtime.registryImage(registry.image, { signal })).toEqual(first);
+      expect(fetches()).toBe(before);
+      const digest = await registry.renew();
+      expect(await runtime.registryImage(registry.image, { signal })).toMatchObject({ digest });
+    },
+  );
 
-  test.skipIf(!onPodman)('is refused by Podman, with the reason', async () => {
+  test.skipIf(because(onlyOn('podman')))('is refused by Podman, with the reason', async () => {
     const { image } = await registryWith();
     await expect(runtime.registryImage(image, { signal })).rejects.toThrow('needs Podman 6 or Docker');
   });
@@ -143,14 +147,16 @@ test('a loaded image is from no registry, and has the same fingerprint on every 
 });
 
 // Podman keeps no trace of it.
-test.skipIf(onPodman)('an imported image is from no registry', async () => {
+test.skipIf(because(notOn('podman')))('an imported image is from no registry', async () => {
   const name = `skep-test/imported:${process.pid}`;
   execFileSync('docker', ['import', '-', name], { input: await newLayer() });
   removeLater(name);
   expect(await runtime.heldImage(name, { signal })).toMatchObject({ isFromRegistry: false });
 });
 
-// It leaves images behind. old-images.test.ts runs it for the engine of this machine.
-describe.skipIf(testEngine === 'docker')('images that are sent and received', () => {
+// It leaves images behind.
+const elsewhere =
+  testEngine === 'docker' ? 'old-images.test.ts runs the contract of images for this engine' : undefined;
+describe.skipIf(because(elsewhere))('images that are sent and received', () => {
   imageEngineContract(() => imageEngine(tools, files));
 });

@@ -4,8 +4,11 @@ import { dockerRuntime } from '../../src/agent/docker/docker-runtime.ts';
 import type { ExecOptions, LogLine, LogOptions, ProcessStream, Runtime } from '../../src/agent/runtime.ts';
 import { silentLog } from '../../src/base/log.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
-import { type Containers, dockerContainers, onPodman, testEngine } from '../kit/docker.ts';
+import { type Containers, dockerContainers, notOn } from '../kit/docker.ts';
+import { because } from '../kit/skips.ts';
 
+const dockerTest = test.skipIf(because(notOn('podman')));
+const notPodman4 = test.skipIf(because(notOn('podman-4')));
 const waiting = { timeout: 20_000, interval: 20 };
 const { signal } = new AbortController();
 const runtime: Runtime = dockerRuntime({ clock: systemClock, log: silentLog });
@@ -65,7 +68,7 @@ describe('logs', () => {
     expect(await textsOf(id, { tail: 100 })).toHaveLength(50);
   });
 
-  test.skipIf(testEngine === 'podman-4')('show whole lines in the tail, whatever their length', async () => {
+  notPodman4('show whole lines in the tail, whatever their length', async () => {
     const id = await containers.run(
       sh(
         'echo first; head -c 17000 /dev/zero | tr "\\0" x; echo; head -c 50000 /dev/zero | tr "\\0" y; echo',
@@ -82,7 +85,7 @@ describe('logs', () => {
   });
 
   // docs/installing.md names this and the other differences of Podman.
-  test.skipIf(onPodman)('show what came since a moment, to the millisecond', async () => {
+  dockerTest('show what came since a moment, to the millisecond', async () => {
     const id = await containers.run(sh('for i in 1 2 3 4 5; do echo $i; sleep 0.02; done'));
     await containers.exited(id);
     const all = await linesOf(id);
@@ -101,7 +104,7 @@ describe('logs', () => {
     expect(texts).toEqual(['one', 'two']);
   });
 
-  test.skipIf(onPodman)(
+  dockerTest(
     'follow a flood over several files of the engine: nothing comes twice, and gaps are marked',
     async () => {
       const flood =
@@ -281,7 +284,7 @@ describe('a command that is ended', () => {
     await vi.waitFor(async () => expect(await processes()).not.toMatch(/sleep 4243|\[s(h|leep)\]/), waiting);
   });
 
-  test.skipIf(onPodman)('leaves nothing in the background, also when it has ended itself', async () => {
+  dockerTest('leaves nothing in the background, also when it has ended itself', async () => {
     const process = await exec(idle, sh('sleep 4244 >/dev/null 2>&1 & echo begun'));
     expect(await outputOf(process)).toEqual({ stdout: 'begun\n', stderr: '' });
     expect(await processes()).toContain('sleep 4244');
@@ -323,7 +326,7 @@ describe('a terminal', () => {
 });
 
 describe('attach', () => {
-  test.skipIf(testEngine === 'podman-4')('goes on with the output when its input ends', async () => {
+  notPodman4('goes on with the output when its input ends', async () => {
     const id = await containers.run(sh('while read word; do sleep 0.2; echo "got $word"; done'));
     const stop = new AbortController();
     const process = await runtime.attach(id, { stdin: true, signal: stop.signal });
@@ -354,7 +357,7 @@ describe('attach', () => {
     expect(await process.exitCode).toBe(5);
   });
 
-  test.skipIf(onPodman)('leaves the process running when its signal aborts', async () => {
+  dockerTest('leaves the process running when its signal aborts', async () => {
     const id = await containers.run(sh('while read word; do echo "got $word"; done'));
     const stop = new AbortController();
     const left = await runtime.attach(id, { stdin: true, signal: stop.signal });

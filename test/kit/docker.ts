@@ -17,6 +17,12 @@ export const testImage = 'skep-test/busybox:1';
 export const testEngine = process.env['SKEP_TEST_ENGINE'] ?? 'docker';
 export const onPodman = testEngine.startsWith('podman');
 
+/** Reasons to skip a test. `podman` stands for all its versions. */
+export const notOn = (engine: string): string | undefined =>
+  testEngine.startsWith(engine) ? `${testEngine} cannot do what they test` : undefined;
+export const onlyOn = (engine: string): string | undefined =>
+  testEngine.startsWith(engine) ? undefined : `they need ${engine}, which npm run reliability brings`;
+
 /** Makes the test image unless it is there. */
 export async function ensureTestImage(): Promise<void> {
   await run('sh', [fileURLToPath(new URL('../../scripts/test-image.sh', import.meta.url)), testImage]);

@@ -57,6 +57,11 @@ const focused = noMatch(
   'focuses or skips a test',
   withoutComments,
 );
+const silentSkip = noMatch(
+  /\.runIf\(|\.skipIf\((?!because\(|$)/,
+  'skips without a reason: write skipIf(because(REASON)), see test/kit/skips.ts',
+  withoutComments,
+);
 
 const everything = sources('src', 'test', 'bench', 'scripts').filter((f) => !f.path.startsWith('test/repo/'));
 const shipped = everything.filter((file) => file.path.startsWith('src/') && !isTest(file.path));
@@ -118,8 +123,10 @@ describe('focused and skipped tests', () => {
     "test.todo('x');",
     "xit('x', f);",
   ])('bite on %s', (text) => expect(focused(sample(text))).toHaveLength(1));
-  test('may say why they cannot run here', () => {
-    expect(focused(sample("test.skipIf(!docker)('x', f);"))).toEqual([]);
+  test('say why they cannot run here', () => {
+    const good = sample("test.skipIf(because(noDocker))('x', f);");
+    expect([focused(good), silentSkip(good), tests.flatMap(silentSkip)].flat()).toEqual([]);
+    expect(silentSkip(sample("test.skipIf(!docker)('x', f);"))).toHaveLength(1);
   });
 });
 
