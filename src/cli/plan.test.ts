@@ -173,6 +173,16 @@ describe('skep status', () => {
     expect(JSON.parse((await skep('status', '-o', 'json')).out)).toMatchObject({ survives });
   });
 
+  test.each([
+    [['leader'], 'any one cell but server s0;'],
+    [['leader', 'follower'], 'any one cell but server s0 or s1;'],
+    [['leader', 'follower', 'follower'], 'any one cell;'],
+    [['leader', 'follower', 'unknown'], 'any one cell but server s0 or s1;'],
+  ])('names the servers that the majority needs: %j', (healths, text) => {
+    const servers = healths.map((health, at) => ({ server: `s${at}`, health }));
+    expect(survivesText(survives, servers)).toContain(text);
+  });
+
   const loss = { name: 'c1', unplaced: 1, reason: 'disk' };
   test.each<[Partial<Survives>, string]>([
     [{ zone: true, worstZones: [] }, 'the loss of any one cell, or of any one zone'],

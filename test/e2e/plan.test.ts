@@ -65,5 +65,7 @@ it('status says which loss would be survived', async () => {
     expect(survives).toMatchObject({ cellCount: 3, cell: true, zoneCount: 1, zone: false });
   });
   const { stdout } = await cluster.skep(['status']);
-  expect(stdout).toMatch(/^Survives {3}the loss of any one cell; not of the zone: there is only one$/m);
+  expect(stdout).toMatch(
+    /^Survives {3}the loss of any one cell but server \S+; not of the zone: there is only one$/m,
+  );
 });

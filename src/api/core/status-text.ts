@@ -33,12 +33,25 @@ export function lastChangeLine({ last }: QuorumView, now: number): string | unde
   return `${server} was ${kind === 'add' ? 'added' : 'removed'} ${ago}: ${reason}`;
 }
 
+type Servers = readonly { readonly server: string; readonly health: string }[];
+
 /** `the loss of any one cell; not of zone b: 12 instances would not fit (memory)`. */
-export function survivesText(survives: Survives): string {
+export function survivesText(survives: Survives, servers: Servers = []): string {
+  const voters = servers.filter(({ health }) => health !== 'learner');
+  const answering = voters.flatMap(({ server, health }) => (health === 'unknown' ? [] : server));
+  // Without a majority nobody replaces what ran on the host.
+  const isTight = survives.cellCount > 1 && survives.cell && (answering.length - 1) * 2 <= voters.length;
+  return roomText(
+    survives,
+    isTight && answering.length > 0 ? `any one cell but server ${answering.join(' or ')}` : 'any one cell',
+  );
+}
+
+function roomText(survives: Survives, anyCell: string): string {
   const { cell, cellCount, worstCells, zone, zoneCount, worstZones } = survives;
   if (cellCount === 0) return 'no loss: no cell is present';
   if (cellCount === 1) return 'no loss of a cell: there is only one place to run anything';
-  const yes = [cell ? 'any one cell' : '', zone ? 'any one zone' : ''].filter((part) => part !== '');
+  const yes = [cell ? anyCell : '', zone ? 'any one zone' : ''].filter((part) => part !== '');
   const no = [
     cell ? '' : lossText('cell', worstCells),
     zone ? '' : zoneCount < 2 ? 'the zone: there is only one' : lossText('zone', worstZones),

@@ -113,7 +113,9 @@ export function statusLines(status: Status, now: number, paint: Paint): string[]
     `Cluster    ${escapeText(status.clusterId)}`,
     `Leader     ${escapeText(leads)}`,
     `Cells      ${cells.present} present${(cells.lost ?? 0) > 0 ? `, ${cells.lost} lost` : ''}${cells.engineDown > 0 ? `, ${cells.engineDown} with their engine down` : ''}`,
-    ...(status.survives === undefined ? [] : [`Survives   ${escapeText(survivesText(status.survives))}`]),
+    ...(status.survives === undefined
+      ? []
+      : [`Survives   ${escapeText(survivesText(status.survives, status.servers))}`]),
     ...quorumLines(status, now),
     ...rebalanceLines(status, now),
     ...restartLines(status, now),

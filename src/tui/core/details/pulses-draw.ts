@@ -177,7 +177,7 @@ function drawSafety(canvas: Canvas, y: number, { status, theme, now, skewMs }: D
   const isGood = leader !== undefined && healthy === servers.length && stale === '';
   const said = [lead, quorum, ...(stale === '' ? [] : [stale])].join(', ');
   drawLabelled(canvas, y, 'brain', said, theme, isGood ? 'ok' : 'bad');
-  const text = survives === undefined ? 'not known yet' : survivesText(survives);
+  const text = survives === undefined ? 'not known yet' : survivesText(survives, servers);
   const role = survives === undefined ? 'dim' : survives.cell ? 'ok' : 'warn';
   drawLabelled(canvas, y + 1, 'survives', text, theme, role);
   return y + 2;

@@ -94,7 +94,7 @@ function linesOf(state: PulsesState, context: PageContext): readonly string[] {
       return `${kind}: ${totals.total}${parts.length === 0 ? '' : ` (${parts.join(', ')})`}`;
     }),
     ...(status === undefined ? [] : [`leader: ${status.leader?.server ?? 'none'}`]),
-    ...(status?.survives === undefined ? [] : [`survives ${survivesText(status.survives)}`]),
+    ...(status?.survives === undefined ? [] : [`survives ${survivesText(status.survives, status.servers)}`]),
     ...[...state.events].reverse().map(({ type, subject, message }) => `${type} ${subject}: ${message}`),
   ];
 }
