@@ -1,8 +1,10 @@
 /** What every request of a cell has in common, and its presence. */
+
 import { describe, expect, test } from 'vitest';
 import { cell, cellRequests, crashed, other, presence, web } from '../../test/kit/cell-requests.ts';
 import { virtualClock } from '../../test/kit/virtual-clock.ts';
 import { silentLog } from '../base/log.ts';
+import { wordsOf } from '../model/capabilities.ts';
 import { defaults } from '../model/defaults.ts';
 import type { CellId } from '../model/ids.ts';
 import { rolloutRecords } from '../model/rollout.ts';
@@ -44,16 +46,18 @@ describe('presence', () => {
   test('that an older server may have cut is registered again, once, when the last server is upgraded', async () => {
     const server = { v: 1, server: 'a', apiAddress: '', memberId: '', version: '', startedAt: 0 } as const;
     const register = async () => {
-      const answer = await answerCellRequest(s().contextOf(), 'register', {
-        presence: { ...presence, knows: undefined },
-      });
+      const answer = await answerCellRequest(s().contextOf(), 'register', { presence });
       await s().clock.settle();
       return (answer as { result: { leaseId: string; revision: number } }).result;
     };
-    const cut = await register();
-    await s().put(serverKey('a'), encode('server', server));
-    expect(await s().ask('heartbeat', cut)).toBe('');
+    const { leaseId } = await register();
+    const asOlder = { key: presenceKey(cell), value: JSON.stringify({ ...presence, leaseId }), leaseId };
+    await s().bbs.commit([{ compare: [], puts: [asOlder] }], s().contextOf());
+    await s().clock.settle();
+    const cut = { leaseId, revision: s().replica.state.revision };
     await s().put(serverKey('a'), encode('server', { ...server, knows: [rolloutRecords] }));
+    expect(await s().ask('heartbeat', cut)).toBe('');
+    await s().put(serverKey('a'), encode('server', { ...server, knows: wordsOf('servers') }));
     expect(await s().ask('heartbeat', cut)).toBe('ResourceNotFound');
     expect(await s().ask('heartbeat', await register())).toBe('');
   });

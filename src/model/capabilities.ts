@@ -50,6 +50,12 @@ export const capabilities = {
   // An older server cannot read a revision whose route has the port 0.
   imagePorts: { servers: 'image-ports', what: 'routes without a port', format: 1 },
   provedCopies: { cells: 'proved-copies', what: 'copies that are compared by content', format: 1 },
+  wholePresence: {
+    servers: 'format-3',
+    what: 'all that cells report',
+    format: 1,
+    fields: { presence: ['writtenIn'] },
+  },
 } as const satisfies Record<string, Capability>;
 
 export const allCapabilities: readonly Capability[] = Object.values(capabilities);

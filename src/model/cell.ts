@@ -86,6 +86,8 @@ export const cellPresenceSchema = z.object({
   /** What its release knows and the first one did not. Absent: its release is older. */
   knows: z.array(z.string()).optional(),
   registeredAt: z.number(),
+  /** The newest format that the server knew which wrote this record. An older server has dropped fields. */
+  writtenIn: z.number().int().optional(),
   /** The lease that this record lives under. The cell may extend no other. */
   leaseId: z.string().optional(),
 });

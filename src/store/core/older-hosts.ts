@@ -1,6 +1,6 @@
 /** Hosts of older releases. They would drop what they do not know, so some changes must wait until they are upgraded. */
 import { SkepError } from '../../base/core/errors.ts';
-import { type Capability, capabilities } from '../../model/capabilities.ts';
+import { allCapabilities, type Capability, newestFormat } from '../../model/capabilities.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import type { ClusterState, Versioned } from './state.ts';
 
@@ -39,11 +39,11 @@ export function refuseOlderHosts(state: ClusterState, capability: Capability, wh
 }
 
 /**
- * An older server drops the new fields of a presence, so an upgraded cell would look old for ever. True when such a
+ * An older server drops the new fields of a presence, and the cell sends them again only when they change. True when such a
  * server may have written it, and none is left. `quorum` changes when a server is removed.
  */
 export function mayBeCut(state: ClusterState, presence: Versioned<CellPresence>): boolean {
-  if (presence.value.knows !== undefined || olderServer(state, capabilities.rollouts) !== undefined)
-    return false;
+  if ((presence.value.writtenIn ?? 0) >= newestFormat) return false;
+  if (allCapabilities.some((capability) => olderServer(state, capability) !== undefined)) return false;
   return [...state.servers.values(), state.quorum].some((one) => (one?.revision ?? 0) > presence.revision);
 }
