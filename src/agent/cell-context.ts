@@ -38,6 +38,8 @@ import type { CellVolumes } from './volumes/cell-volumes.ts';
 import type { Copier } from './volumes/copier.ts';
 import type { VolumeFolders } from './volumes/folders.ts';
 import type { HostPaths } from './volumes/host-paths.ts';
+import type { ImageFiles } from './volumes/image-files.ts';
+import type { ImageVolumes } from './volumes/image-volumes.ts';
 
 export interface CellConfig extends Allowed {
   /** Undefined until a server has told it. If it is set, the cell refuses servers of other clusters. */
@@ -86,6 +88,8 @@ export interface CellOptions {
   readonly copier?: Copier | undefined;
   /** Absent: this cell refuses containers with mounts. */
   readonly hostPaths?: HostPaths | undefined;
+  /** Absent: the data in a `VOLUME` of an image goes with its container. */
+  readonly imageFiles?: ImageFiles | undefined;
   /** Absent: this cell makes no backups, exports and imports. */
   readonly backupTools?: BackupTools | undefined;
   /** Absent: this cell adopts no Docker volumes. */
@@ -138,6 +142,7 @@ export interface CellContext {
   readonly volumes: CellVolumes;
   readonly mounts: CellMounts;
   readonly adopted: AdoptedVolumes;
+  readonly imageVolumes: ImageVolumes;
   /** Limits how many containers are created at once. */
   readonly creations: Limit;
   readonly checks: HealthChecks;

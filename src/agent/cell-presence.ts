@@ -38,6 +38,7 @@ export function presenceOf(
         (word !== serviceAddresses || router?.isOn) && (word !== volumeRecords || options.volumeFolders),
     ),
     ...ofMounts,
+    ...cell.imageVolumes.said,
     ...(serving === undefined ? {} : { serving }),
     ...(options.hostShell === undefined ? {} : { hostShell: true }),
     ...(troubles.length === 0 ? {} : { troubles }),

@@ -42,6 +42,7 @@ import { AdoptedVolumes } from './volumes/adopted.ts';
 import { volumeAsks } from './volumes/asks.ts';
 import { CellMounts } from './volumes/cell-mounts.ts';
 import { CellVolumes } from './volumes/cell-volumes.ts';
+import { ImageVolumes } from './volumes/image-volumes.ts';
 import { VolumeKeeper } from './volumes/keeper.ts';
 
 export type { CellConfig, CellOptions } from './cell-context.ts';
@@ -146,6 +147,7 @@ class RunningCell implements Cell {
       this.#options.router?.done,
       this.#usage.done,
       this.#volumes.done,
+      this.#cell.imageVolumes.done,
       this.#consoles.done,
       events,
       room,
@@ -181,6 +183,7 @@ class RunningCell implements Cell {
         const next = foldAssignments(this.#assigned, address, message);
         if (next === this.#assigned) return;
         this.#assigned = next;
+        this.#cell.imageVolumes.heard();
         this.#instances.assign(next);
         this.#tasks.assign(next);
         this.#cell.network.look();
@@ -196,7 +199,10 @@ class RunningCell implements Cell {
   #context(images: ImageSupply): CellContext {
     const { config, runtime, clock, rng, log, signal, prober, witness, metrics = noMetrics } = this.#options;
     const engine = this.#engine;
-    const volumes = new CellVolumes({ ...this.#options, owner: () => this.#owner() });
+    const parts = { ...this.#options, cell: () => this.#cell, assigned: () => this.#assigned };
+    const imageVolumes = new ImageVolumes({ ...parts, onChange: () => this.#presence.wake() });
+    const gather = (volumeId: string) => imageVolumes.joinAll(volumeId);
+    const volumes = new CellVolumes({ ...this.#options, owner: () => this.#owner(), gather });
     return {
       config,
       runtime,
@@ -219,7 +225,8 @@ class RunningCell implements Cell {
       }),
       volumes,
       adopted: new AdoptedVolumes(this.#options.foreign, () => this.#cell),
-      mounts: new CellMounts({ ...this.#options, cell: () => this.#cell, assigned: () => this.#assigned }),
+      mounts: new CellMounts(parts),
+      imageVolumes,
       creations: limit(config.maxCreations ?? defaultMaxCreations),
       checks: healthChecks({ clock, prober, runtime, engine, witness, pauses: volumes.pauses }),
       owner: () => this.#owner(),
@@ -352,12 +359,10 @@ class RunningCell implements Cell {
 
   /** Lists all containers and compares them with the assignments. Without an engine or a cluster nothing is known. */
   async #listContainers(): Promise<void> {
-    const { runtime, config, signal } = this.#options;
-    const { clusterId } = this.#links;
-    if (!this.#engine.status.ok || clusterId === undefined) return;
+    if (!this.#engine.status.ok || this.#links.clusterId === undefined) return;
     const marks = { lrp: this.#instances.beginList(), task: this.#tasks.beginList() };
     try {
-      const all = await runtime.list({ clusterId, cellId: config.cellId, signal });
+      const all = await this.#cell.imageVolumes.look(this.#options.signal);
       const of = (kind: 'lrp' | 'task') => all.filter(({ identity }) => identity.kind === kind);
       this.#instances.observe(of('lrp'), marks.lrp);
       this.#tasks.observe(of('task'), marks.task);

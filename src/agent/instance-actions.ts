@@ -173,10 +173,10 @@ export class InstanceActions {
   }
 
   async remove(instance: Instance, { container, keep }: StepOf<'remove'>): Promise<void> {
-    const { runtime, signal, clock, hostPorts } = this.#cell;
+    const { imageVolumes, clock, hostPorts } = this.#cell;
     const end = logEndOf(instance, clock.monotonic(), clock.now());
     const surplus = keep ? this.#kept.keep(container, clock.now(), end) : [container];
-    for (const one of surplus) await runtime.remove(one.id, { signal });
+    for (const one of surplus) await imageVolumes.removeContainer(one.id);
     hostPorts.release(instance.key);
     sawContainer(instance, undefined);
     instance.hadContainer = false;
@@ -220,15 +220,16 @@ export class InstanceActions {
     this.#at(instance, 'starting');
     await runtime.start(id, { signal });
     sawContainer(instance, await runtime.inspect(id, { signal }));
+    this.#cell.imageVolumes.saw(instance.container);
   }
 
   async #removeForAnother(instance: Instance, id: string, error: unknown): Promise<void> {
-    const { runtime, signal, log } = this.#cell;
+    const { imageVolumes, log } = this.#cell;
     log.info('instance.port_taken', {
       instance: instance.label,
       reason: this.#hidden(instance, error).message,
     });
-    await runtime.remove(id, { signal });
+    await imageVolumes.removeContainer(id, false);
     sawContainer(instance, undefined);
     instance.hadContainer = false;
   }
@@ -314,6 +315,7 @@ function startingOf(
     user: { kind: 'lrp', guid: work.guid, index, instanceGuid },
     instanceGuid,
     work,
+    image: imageToRun(work),
     isRestart: (instance.crash ?? instance.localRestart) !== undefined,
     signal,
     onWait(reason) {

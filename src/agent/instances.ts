@@ -54,7 +54,12 @@ export class Instances {
       retire: retireInstance,
       forgotten: ({ key }) => cell.hostPorts.release(key),
       dueReport: (instance) =>
-        dueInstanceReport(withoutOwnPause(cell, instance), cell.config.address, exposedBy(cell, instance)),
+        dueInstanceReport(
+          withoutOwnPause(cell, instance),
+          cell.config.address,
+          exposedBy(cell, instance),
+          cell.imageVolumes.foldersOf(instance),
+        ),
       answered,
       refused,
     });
@@ -255,8 +260,8 @@ export class Instances {
 
   /** If the engine refuses, the next list of containers brings the container back. */
   #removeAll(containers: readonly Container[]): void {
-    const { runtime, signal } = this.#cell;
-    for (const { id } of containers) this.#units.workers.run(id, () => runtime.remove(id, { signal }));
+    const { imageVolumes } = this.#cell;
+    for (const { id } of containers) this.#units.workers.run(id, () => imageVolumes.removeContainer(id));
     this.#cell.secrets.look();
   }
 

@@ -6,7 +6,7 @@ import type { HeldImage, RegistryImage } from '../api/core/image-shapes.ts';
 import type { Source } from '../model/registry.ts';
 import type { ExposedPort } from '../model/service.ts';
 import type { EnvVar, PullPolicy } from '../model/workload.ts';
-import type { Container, ContainerIdentity, ContainerSpec } from './core/container.ts';
+import type { Container, ContainerIdentity, ContainerMount, ContainerSpec } from './core/container.ts';
 import type { ImageHealthcheck } from './core/healthcheck.ts';
 import type { StoredImage } from './core/old-images.ts';
 import type { PullProgress } from './core/pull-progress.ts';
@@ -101,6 +101,14 @@ export interface ProcessStream {
   readonly exitCode: Promise<number | undefined>;
 }
 
+interface EngineVolumes {
+  has(name: string, options: { readonly signal: AbortSignal }): Promise<boolean>;
+  /** Returns false when the engine refuses, because a container mounts it. One that does not exist counts as removed. */
+  remove(name: string, options: { readonly signal: AbortSignal }): Promise<boolean>;
+  /** Does now what `create` does for a mount with `isFilled`. */
+  fill(image: string, mount: ContainerMount, options: { readonly signal: AbortSignal }): Promise<void>;
+}
+
 export interface Runtime {
   info(options: { readonly signal: AbortSignal }): Promise<RuntimeInfo>;
   /** The ports that Docker Swarm publishes on this host now. */
@@ -157,8 +165,13 @@ export interface Runtime {
   pause(id: string, options: { readonly signal: AbortSignal }): Promise<void>;
   /** Does nothing when the container is not paused or does not exist. */
   unpause(id: string, options: { readonly signal: AbortSignal }): Promise<void>;
-  /** Removes the container with its data. Does nothing when it does not exist. */
-  remove(id: string, options: { readonly signal: AbortSignal }): Promise<void>;
+  /** Removes the container, and its `imageVolumes` unless it keeps them. Does nothing when it does not exist. */
+  remove(
+    id: string,
+    options: { readonly signal: AbortSignal; readonly keepsVolumes?: boolean },
+  ): Promise<void>;
+  /** Absent: the engine makes no volumes for the `VOLUME`s of an image. */
+  readonly volumes?: EngineVolumes;
   /**
    * Calls `onEvent` for every event of this cell's containers until the signal aborts. Throws when the engine ends the
    * connection.

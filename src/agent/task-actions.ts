@@ -125,8 +125,7 @@ export class TaskActions {
   }
 
   async remove(attempt: TaskAttempt, container: Container): Promise<void> {
-    const { runtime, signal } = this.#cell;
-    await runtime.remove(container.id, { signal });
+    await this.#cell.imageVolumes.removeContainer(container.id);
     sawTaskContainer(attempt, undefined);
   }
 
@@ -144,7 +143,13 @@ export class TaskActions {
       await images.ensure(task.image, { signal: unwanted, pull: task.pull });
       await this.#cell.devices.reserve(attempt.key, task, unwanted);
       const user = { kind: 'task', guid: task.guid } as const;
-      const starting = { user, instanceGuid: attempt.key, work: task, patienceMs: mountPatienceMs };
+      const starting = {
+        user,
+        instanceGuid: attempt.key,
+        work: task,
+        image: task.image,
+        patienceMs: mountPatienceMs,
+      };
       await mounts.run({ ...starting, signal: unwanted, onWait: () => undefined }, async () => {
         const id = await this.#create(attempt, task, unwanted);
         if (!unwanted.aborted) await start(id);

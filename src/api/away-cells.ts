@@ -10,6 +10,7 @@ import type { AwayCell } from './core/cell-shapes.ts';
 import { notesOf } from './core/problems.ts';
 import type { Status } from './core/status-shapes.ts';
 import { memberOf, zoneOf } from './views/instances.ts';
+import { imageDataNotes } from './volumes/image-data.ts';
 import { asideNotes } from './volumes/problems.ts';
 
 // The part of `skep status` that asks nobody to act: cells that are off on purpose, and what a restore left behind.
@@ -34,7 +35,7 @@ export function statusNotes(
       .filter(({ cellId }) => state.cells.has(cellId))
       .map(({ guid, index }) => ({ guid, index, isWanted: state.desired.has(guid as ProcessGuid) })),
   });
-  notes.push(...asideNotes(state));
+  notes.push(...asideNotes(state), ...imageDataNotes(state));
   return { notes, ...(strays.length === 0 ? {} : { strays: strays.slice(0, straysMax) }) };
 }
 

@@ -5,6 +5,7 @@ import { type ActualLrp, awaitingHome, crash, start } from '../model/actual-lrp.
 import { withPort } from '../model/address.ts';
 import type { CrashCause } from '../model/crash-cause.ts';
 import { type InstanceGuid, instanceName, type ProcessGuid } from '../model/ids.ts';
+import { cellWithData } from '../model/image-data.ts';
 import { lastWords } from '../model/last-words.ts';
 import { isStray } from '../model/restored.ts';
 import { takesOver } from '../model/trouble.ts';
@@ -236,11 +237,11 @@ function removal(context: CellContext, subject: string, record: Versioned<Actual
   const puts = told === undefined ? [] : journalPuts(context, { ...told, subject });
   const compare = [{ key: record.key, revision: record.revision }];
   const { value, key } = record;
-  if ((value.home ?? value.completed) === undefined || value.presence !== 'ORDINARY') {
+  if ((value.home ?? value.completed ?? cellWithData(value)) === undefined || value.presence !== 'ORDINARY') {
     return { kind: 'write', mutation: { compare, puts, deletes: [key] } };
   }
   // A sticky instance must go back to its volume, and only the record knows where that is. The same holds for what
-  // has completed. If it is not wanted any more, the converger deletes the record.
+  // has completed, or has data in a VOLUME of its image. If it is not wanted any more, the converger deletes the record.
   const waiting = { key, value: encode('actual', awaitingHome(value, context.clock.now())) };
   return { kind: 'write', mutation: { compare, puts: [waiting, ...puts] } };
 }

@@ -165,7 +165,7 @@ export async function imageOutlook(
   const said = images.said(after.image);
   const isAbout = said === undefined || !('digest' in said) || said.digest === after.imageDigest;
   const platforms = [...state.cells.values()].map(({ value: { os, arch } }) => ({ os, arch }));
-  return outlookOf({ after, held, found: isAbout ? said : undefined, running, platforms });
+  return outlookOf({ guid: before.guid, after, held, found: isAbout ? said : undefined, running, platforms });
 }
 
 /** The cells with instances of an LRP, and what they run. */
@@ -206,6 +206,8 @@ export class ImageDesk {
   readonly #slow = new Set<string>();
   /** The last answer about each image, for the plan that follows. */
   readonly #said = new Map<string, InRegistry>();
+  /** The `VOLUME`s that cells have named last for each image. */
+  readonly #volumes = new Map<string, readonly string[]>();
 
   constructor(asking: Asking) {
     this.#asking = asking;
@@ -216,6 +218,11 @@ export class ImageDesk {
     return this.#said.get(image);
   }
 
+  /** The `VOLUME`s of an image, by the last answers of cells. */
+  volumesOf(image: string): readonly string[] | undefined {
+    return this.#volumes.get(image);
+  }
+
   /** A new question begins, so the cells may answer this time. */
   forget(image: string): void {
     if ('isUnanswered' in (this.#said.get(image) ?? {})) this.#said.delete(image);
@@ -224,7 +231,7 @@ export class ImageDesk {
   /** Notes that no registry was asked, because none of so many cells has answered. */
   unanswered(image: string, cells: number): InRegistry {
     const answer = { reason: noCell, ...(cells > 0 && { isUnanswered: true as const }) };
-    this.#remember(image, answer);
+    remember(this.#said, image, answer);
     return answer;
   }
 
@@ -256,6 +263,7 @@ export class ImageDesk {
     await Promise.race([Promise.all(cells.map(ask)), enough.promise, untilAborted(signal)]).finally(() =>
       timer.cancel(),
     );
+    remember(this.#volumes, image, [...new Set([...held.values()].flatMap((one) => one?.volumes ?? []))]);
     return new Map(cells.filter((cellId) => held.has(cellId)).map((cellId) => [cellId, held.get(cellId)]));
   }
 
@@ -287,7 +295,7 @@ export class ImageDesk {
       signal.throwIfAborted();
       answer = { reason: messageOf(error) };
     }
-    this.#remember(image, answer);
+    remember(this.#said, image, answer);
     return answer;
   }
 
@@ -315,11 +323,11 @@ export class ImageDesk {
       stop.abort(new SkepError('Cancelled', 'another cell has answered'));
     }
   }
+}
 
-  #remember(image: string, answer: InRegistry): void {
-    this.#said.delete(image);
-    this.#said.set(image, answer);
-    const [oldest] = this.#said.keys();
-    if (this.#said.size > rememberedMax && oldest !== undefined) this.#said.delete(oldest);
-  }
+function remember<T>(answers: Map<string, T>, image: string, answer: T): void {
+  answers.delete(image);
+  answers.set(image, answer);
+  const [oldest] = answers.keys();
+  if (answers.size > rememberedMax && oldest !== undefined) answers.delete(oldest);
 }

@@ -50,6 +50,7 @@ import {
 } from './handlers/https.ts';
 import { listImages, removeImage } from './handlers/image-list.ts';
 import { listInstances, retireInstance } from './handlers/instances.ts';
+import { listKeptData, recoverKeptData, removeKeptData } from './handlers/kept-data.ts';
 import { setBackupPassphrase } from './handlers/keyring.ts';
 import { desireLrp, getLrp, listLrps, removeLrp, updateLrp } from './handlers/lrps.ts';
 import { plan, why } from './handlers/questions.ts';
@@ -142,6 +143,9 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   createVolume,
   removeVolume,
   renameVolume,
+  listKeptData,
+  recoverKeptData,
+  removeKeptData,
   moveVolume,
   cancelVolumeJob,
   setStandby,

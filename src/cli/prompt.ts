@@ -2,11 +2,13 @@
  * Asks the operator questions, and prints plans. Questions go to standard error, so that standard output stays clean.
  * The default answer is no.
  */
+
 import type { CallLimits } from '../api/client.ts';
 import type { Plan } from '../api/core/plan-shapes.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { instanceName } from '../model/instance-name.ts';
 import { type Cli, isData, printData } from './cli.ts';
+import { escapeText } from './core/escape.ts';
 import { planLines } from './core/plan-prose.ts';
 import { whileAnswering } from './feeds.ts';
 
@@ -27,6 +29,7 @@ export async function printPlan(cli: Cli, plan: Plan): Promise<void> {
   for (const line of planLines(plan, { paint, headers: flags.headers, wide: format === 'wide' })) {
     cli.print(line);
   }
+  for (const text of plan.warnings ?? []) cli.print(paint('yellow', `Warning: ${escapeText(text)}`));
 }
 
 /**

@@ -2,6 +2,7 @@
  * One instance of an LRP, and how its state may change. Each function takes the record that was read. It returns the
  * next record, or a refusal that is named as in Diego.
  */
+
 import { z } from 'zod';
 import { type CrashCause, crashCauseSchema, recordedCause } from './crash-cause.ts';
 import { crashHistorySchema, withCrash } from './crash-history.ts';
@@ -16,6 +17,7 @@ import {
   type ProcessGuid,
   processGuidSchema,
 } from './ids.ts';
+import { type ImageFolders, imageDataSchema } from './image-data.ts';
 import { type MoveCause, moveCauseSchema, moveText } from './move-cause.ts';
 import { refusalCauseSchema } from './refusal-cause.ts';
 import { crashBackoffMs, nextCrashCount } from './restart-policy.ts';
@@ -87,6 +89,8 @@ export const actualLrpSchema = z.object({
   cellId: cellIdSchema.optional(),
   /** The only cell that it may run on: where it ran last if its LRP is sticky, or its own cell with `everyCell`. */
   home: cellIdSchema.optional(),
+  /** The `VOLUME`s of its image at which its LRP mounts nothing, and the cell on which it last ran with them. */
+  imageData: imageDataSchema.optional(),
   /** When it entered this state, in ms since 1970. */
   since: z.number(),
   /** When this record was last written, in ms since 1970. */
@@ -168,6 +172,7 @@ export interface StartReport extends InstanceKey {
   readonly crashCount?: number | undefined;
   readonly crashReason?: string | undefined;
   readonly crashCause?: CrashCause | undefined;
+  readonly imageFolders?: ImageFolders | undefined;
 }
 
 /** What the brain knows when it claims an instance for a cell. */
@@ -266,7 +271,7 @@ export function start(lrp: ActualLrp, report: StartReport, now: Millis): ActualM
   const restarted = lrp.state !== 'RUNNING' || crashCount !== lrp.crashCount;
   const { crashReason, crashCause } = report;
   const told = crashReason === undefined ? lrp : withReason(lrp, crashReason, crashCause);
-  const { checkOutput: _old, ...rest } = told;
+  const { checkOutput: _old, imageData: _before, ...rest } = told;
   const next: ActualLrp = {
     ...rest,
     state: 'RUNNING',
@@ -275,6 +280,7 @@ export function start(lrp: ActualLrp, report: StartReport, now: Millis): ActualM
     routable: report.routable && lrp.turnedAwayAt === undefined,
     crashCount,
     ...(report.checkOutput === undefined ? {} : { checkOutput: clipReason(report.checkOutput) }),
+    ...(report.imageFolders && { imageData: { cellId: report.cellId, folders: report.imageFolders } }),
     since: restarted ? now : lrp.since,
   };
   return !restarted && sameRecord(lrp, next) ? { ok: true, changed: false, next: lrp } : moved(next, {}, now);
@@ -323,11 +329,12 @@ export function unclaim(lrp: ActualLrp, now: Millis): ActualMove {
 
 /** The next record of a sticky instance that was told to stop and has stopped: new, but with its home. */
 export function awaitingHome(lrp: ActualLrp, now: Millis): ActualLrp {
-  const { guid, index, domain, home, completed, epoch, definition = 1 } = lrp;
+  const { guid, index, domain, home, imageData, completed, epoch, definition = 1 } = lrp;
   const fresh = withDefinition(newActualLrp({ guid, index, domain }, now, epoch), definition);
   return {
     ...fresh,
     ...(home && { home }),
+    ...(imageData && { imageData }),
     ...(completed && { completed }),
     modificationIndex: lrp.modificationIndex + 1,
   };

@@ -95,6 +95,8 @@ export interface LrpWork {
   readonly home?: CellId | undefined;
   /** Its LRP runs one instance on every cell, and `home` is the cell of this one. */
   readonly isOnEveryCell?: boolean;
+  /** The cell that has its data in a `VOLUME` of the image. It goes elsewhere only when that cell cannot take it. */
+  readonly dataOn?: CellId | undefined;
   /** Cells where it crashed again and again. It goes there only when no other cell can take it. */
   readonly lastResort?: ReadonlySet<CellId> | undefined;
 }

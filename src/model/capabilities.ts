@@ -56,6 +56,13 @@ export const capabilities = {
     format: 1,
     fields: { presence: ['writtenIn'] },
   },
+  // A cell reports both fields again when an older server has dropped them.
+  imageData: {
+    cells: 'image-data',
+    what: 'the data in a VOLUME of an image',
+    format: 1,
+    fields: { actual: ['imageData'], presence: ['keptData'] },
+  },
 } as const satisfies Record<string, Capability>;
 
 export const allCapabilities: readonly Capability[] = Object.values(capabilities);

@@ -7,6 +7,7 @@ import { z } from 'zod';
 import { hostMountsSchema } from './host-mounts.ts';
 import { hostTroubleSchema } from './host-trouble.ts';
 import { type CellId, cellIdSchema } from './ids.ts';
+import { keptSummarySchema } from './image-data.ts';
 import { recipientSchema } from './keyring.ts';
 import { addressReportSchema, publicAddressesMax } from './public-address.ts';
 import { resourcesSchema } from './resources.ts';
@@ -57,6 +58,8 @@ export const cellPresenceSchema = z.object({
   hostMounts: hostMountsSchema.optional(),
   /** Absent: it keeps no volumes. */
   volumeDisk: volumeDiskSchema.optional(),
+  /** The data that containers have left there in a `VOLUME` of their image. Absent: none. */
+  keptData: keptSummarySchema.optional(),
   /** GPUs (`gpu`) and named devices. `problem`: why some that should be there do not count. Absent: none. */
   devices: z
     .array(z.object({ name: z.string(), count: z.number().int().min(0), problem: z.string().optional() }))

@@ -91,7 +91,7 @@ export function mountText(mount: Mount): string {
 export const mountFacts = ({ mounts = [] }: Pick<Mounting, 'mounts'>): (readonly [string, string])[] =>
   mounts.map((mount) => [`mount ${mount.path}`, mountText(mount)]);
 
-/** The folders of an image's `VOLUME`s whose data goes with the container. A mount at a folder above does not help. */
+/** The `VOLUME`s of an image at which nothing is mounted. A mount at a directory above does not count. */
 export function unmounted(
   folders: readonly string[],
   { mounts = [], tmpfs = [] }: Pick<Mounting, 'mounts'> & Pick<ContainerOptions, 'tmpfs'>,

@@ -1,13 +1,18 @@
 /** Volumes and host folders from the command to the container, with real etcd, Docker and XFS. */
+
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { docker, imageWithVolume } from '../kit/docker.ts';
 import { type E2eCluster, e2eCluster, eventually, testImage } from '../kit/e2e-cluster.ts';
 import { type SmallDisk, smallDisk } from '../kit/small-disk.ts';
 
 let cluster: E2eCluster;
 let disk: SmallDisk;
+let volumeImage: string;
+/** A volume of the engine that outlives the cluster. */
+let recovered: string | undefined;
 const on = (...parts: string[]) => join(disk.path, ...parts);
 
 beforeAll(async () => {
@@ -15,10 +20,14 @@ beforeAll(async () => {
   mkdirSync(on('shared'));
   const cell = { volumeDir: on('volumes'), allowFolders: [on('shared')], services: false };
   cluster = await e2eCluster({ cells: 1, servers: 1, settings: { cell } });
+  volumeImage = await imageWithVolume(imageData);
 }, 180_000);
 afterAll(async () => {
   await cluster?.stop();
   await disk?.close();
+  if (recovered) await docker('rm', '-f', `skep-keeps-${recovered}`);
+  if (recovered) await docker('volume', 'rm', recovered);
+  if (volumeImage) await docker('rmi', volumeImage);
 }, 120_000);
 
 async function skep(words: string, script = '', code = 0): Promise<string> {
@@ -108,6 +117,51 @@ test('a task gets an allowed host folder, but not what a link in it leads to', a
   expect(await skep(`task run escapes ${testImage} -v ${on('shared', 'link')}:/in`, 'true', 1)).toContain(
     `leads to ${on('private')}, and cell cell-1 does not allow`,
   );
+}, 600_000);
+
+/** The data of the image lies in a `VOLUME` of its own, below the directory that people mount. */
+const imageData = '/var/lib/db/data';
+const appends = `echo start >>${imageData}/log; exec sleep 3600`;
+const logOf = (guid: string) => skep(`exec ${guid}/0`, `cat ${imageData}/seed ${imageData}/log`);
+
+test('data in a VOLUME without a mount survives a crash and a restart, and is kept after an update', async () => {
+  expect(await skep(`run loose ${volumeImage} --stop-grace 0s`, appends)).toContain(
+    `loose has data in ${imageData}`,
+  );
+  expect(await skep('status')).toContain(`NOTE  loose has data in ${imageData}`);
+  await docker('kill', await docker('ps', '-q', '--filter', `ancestor=${volumeImage}`));
+  await soon('it runs again', async () => expect(await logOf('loose')).toBe('image\nstart\nstart\n'));
+  await skep('restart loose');
+  expect(await logOf('loose')).toBe('image\nstart\nstart\nstart\n');
+
+  await skep('update loose -e A=1 --delete-data -y --healthy-for 0s --watch-for 0s');
+  expect(await logOf('loose')).toBe('image\nstart\n');
+  const kept = async () => (await cluster.skep(['volume', 'kept', '-o', 'name'])).stdout.match(/\w+/g) ?? [];
+  await soon('the first is kept', async () => expect(await kept()).toHaveLength(1));
+  [recovered] = await kept();
+  await skep(`volume kept ${recovered} --to saved`);
+  expect(await skep(`task run looks ${testImage} -v saved:/in`, 'cat /in/log')).toContain(
+    'start\nstart\nstart\n',
+  );
+
+  expect(await skep('rm loose -y')).toContain(`loose leaves its data in ${imageData} behind`);
+  await soon('status says it', async () =>
+    expect(await skep('status')).toContain(`loose/0 in ${imageData} on cell-1`),
+  );
+  const [second = ''] = await kept();
+  await skep(`volume kept ${second} --rm -y`);
+  expect(await docker('volume', 'ls', '-q')).not.toContain(second);
+  expect(await kept()).toEqual([]);
+}, 600_000);
+
+test('a VOLUME below a volume lies in that volume, and stays with its instance when others share it', async () => {
+  await skep(`run below ${volumeImage} --stop-grace 0s --user app -v above:/var/lib/db`, appends);
+  await skep('update below -e A=1 -y --healthy-for 0s --watch-for 0s');
+  await skep('scale below 2');
+  await skep('restart below/0');
+  expect(readFileSync(await fileOf('above', 'data/log'), 'utf8')).toBe('start\nstart\nstart\n');
+  expect(await logOf('below')).toBe('image\nstart\nstart\nstart\n');
+  expect(await skep('exec below/1', `cat ${imageData}/log`)).toBe('start\n');
 }, 600_000);
 
 test('the agent ends when it is told to, also after it has filled a volume', async () => {

@@ -33,6 +33,17 @@ export async function docker(...args: readonly string[]): Promise<string> {
   return (await run('docker', [...args])).stdout.trim();
 }
 
+/** The test image with a `VOLUME`, which belongs to the user app and has the file `seed`. Remove it with `docker rmi`. */
+export async function imageWithVolume(folder: string): Promise<string> {
+  const image = `skep-test/volume:${uniqueClusterId()}`;
+  const fill = `mkdir -p ${folder} && echo image >${folder}/seed && chown -R app ${folder}`;
+  const id = await docker('create', '--network', 'none', testImage, 'sh', '-c', fill);
+  await docker('start', '--attach', id);
+  await docker('commit', '--change', `VOLUME ${folder}`, id, image);
+  await docker('rm', id);
+  return image;
+}
+
 export function uniqueClusterId(): string {
   return `test-${process.pid}-${randomBytes(4).toString('hex')}`;
 }

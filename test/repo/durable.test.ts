@@ -12,6 +12,7 @@ const exceptions: Readonly<Record<string, readonly [calls: string, reason: strin
   'src/agent/docker/image-archive.ts': ['open', 'a temporary file without a name'],
   'src/agent/host/host-probe.ts': ['open', 'measures the disk'],
   'src/agent/host/host-watch.ts': ['open', 'tries the disk'],
+  'src/agent/host/image-files.ts': ['open', 'only reads, and follows no link'],
   'src/agent/host/layer-spool.ts': ['open', 'a cache, compared with its digest before use'],
   'src/agent/host/pty-shell.ts': ['writeFile', '/proc'],
   'src/agent/host/rsync-copier.ts': ['writeFile', 'the input of one run of rsync'],

@@ -26,6 +26,8 @@ export interface ContainerIdentity {
   readonly isLimited?: boolean | undefined;
   /** The data of volumes that it mounts. Absent: none. */
   readonly volumes?: readonly MountedSet[] | undefined;
+  /** The `VOLUME`s of its image that lie in a volume above them. Absent: none. */
+  readonly joined?: readonly string[] | undefined;
 }
 
 export interface MountedSet {
@@ -138,5 +140,11 @@ export interface Container {
   readonly network?: string | undefined;
   /** The ids of its devices. Absent: none. */
   readonly deviceIds?: readonly string[] | undefined;
+  /** The volumes that the engine has made for the `VOLUME`s of its image, with their paths on the host. Absent: none. */
+  readonly imageVolumes?: readonly {
+    readonly name: string;
+    readonly source: string;
+    readonly target: string;
+  }[];
   readonly exposed?: readonly ExposedMapping[] | undefined;
 }

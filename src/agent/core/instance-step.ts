@@ -2,11 +2,13 @@
  * Decides the next step for one instance on this cell, and what to report to the servers. The worker of the instance
  * reads the container, asks for a step, carries it out, and asks again until there is none.
  */
+
 import type { AssignedLrp, CellRequestParams } from '../../api/core/cell-protocol.ts';
 import type { ActualLrp, NetInfo } from '../../model/actual-lrp.ts';
 import type { CrashCause } from '../../model/crash-cause.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import type { ImageFolders } from '../../model/image-data.ts';
 import { crashBackoffMs } from '../../model/restart-policy.ts';
 import type { Container } from './container.ts';
 import { exitReason } from './exit-reason.ts';
@@ -173,6 +175,7 @@ export function dueInstanceReport(
   seen: InstanceView,
   address: string,
   exposed: Exposed = [],
+  imageFolders?: ImageFolders,
 ): InstanceReport | undefined {
   const actual = seen.assigned?.actual;
   if (actual?.instanceGuid === undefined || seen.ended || seen.refused !== undefined) return undefined;
@@ -201,6 +204,7 @@ export function dueInstanceReport(
     crashCount: seen.localRestart?.count,
     crashReason: seen.localRestart?.reason,
     crashCause: seen.localRestart?.cause,
+    ...(imageFolders && { imageFolders }),
   };
   if (seen.reported === JSON.stringify(params) || saysSo(actual, params)) return undefined;
   return { method: 'started', params };
@@ -229,6 +233,7 @@ function saysSo(actual: ActualLrp, params: CellRequestParams<'started'>): boolea
     actual.routable === params.routable &&
     actual.checkOutput === params.checkOutput &&
     (params.crashCount === undefined || actual.crashCount === params.crashCount) &&
+    JSON.stringify(actual.imageData?.folders) === JSON.stringify(params.imageFolders) &&
     sameNetInfo(actual.netInfo, params.netInfo)
   );
 }

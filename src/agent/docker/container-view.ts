@@ -3,6 +3,7 @@
 import type Docker from 'dockerode';
 import type { MountedSet } from '../core/container.ts';
 import type { Container, ContainerIdentity, ContainerSpec, ContainerState } from '../runtime.ts';
+import { imageVolumesOf } from './image-volumes.ts';
 
 // A new agent finds and adopts its containers by these labels.
 
@@ -19,6 +20,8 @@ const names = {
   isLimited: 'skep.egress',
   /** `VOLUME:SET:EPOCH:rw`, with spaces between them. */
   volumes: 'skep.volumes',
+  /** One path in each line. */
+  joined: 'skep.joined',
 } as const;
 
 /** `30001:80/tcp 30002:53/udp`: ports of the host, and where in the container the rules of the kernel lead. */
@@ -37,6 +40,7 @@ export function labelsOf(identity: ContainerIdentity): Record<string, string> {
     ...(identity.application === undefined ? {} : { [names.application]: identity.application }),
     ...(identity.isLimited === true ? { [names.isLimited]: 'limited' } : {}),
     ...(identity.volumes === undefined ? {} : { [names.volumes]: identity.volumes.map(setText).join(' ') }),
+    ...(identity.joined === undefined ? {} : { [names.joined]: identity.joined.join('\n') }),
   };
 }
 
@@ -98,6 +102,7 @@ export function identityOf(
   const grace = labels[names.stopGraceMs] ?? '';
   const application = labels[names.application];
   const volumes = labels[names.volumes];
+  const joined = labels[names.joined];
   return {
     clusterId,
     cellId,
@@ -110,6 +115,7 @@ export function identityOf(
     ...(application ? { application } : {}),
     ...(labels[names.isLimited] ? { isLimited: true } : {}),
     ...(volumes ? { volumes: setsOf(volumes) } : {}),
+    ...(joined ? { joined: joined.split('\n') } : {}),
   };
 }
 
@@ -169,6 +175,7 @@ export function containerFrom(info: Docker.ContainerInspectInfo, identity: Conta
     ports: ports(info),
     ...ownNetwork(info),
     ...(deviceIds && { deviceIds }),
+    ...imageVolumesOf(info),
   };
 }
 

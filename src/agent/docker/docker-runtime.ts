@@ -21,6 +21,7 @@ import { type EngineInfo, readEngineInfo } from './engine-info.ts';
 import { execIn } from './exec.ts';
 import { endLeftExecs } from './exec-processes.ts';
 import { ExposedPorts, heldImage, imageHealthcheck, listImages, removeImage } from './image-store.ts';
+import { hasVolume, removeVolume } from './image-volumes.ts';
 import { ensureImage } from './images.ts';
 import { KnownContainers } from './known-containers.ts';
 import { MemoryKills } from './memory-kills.ts';
@@ -44,12 +45,8 @@ export interface DockerRuntimeOptions {
 }
 
 /** This does not connect yet. If the engine is down, each call reports it. Throws `InvalidConfig`. */
-export function dockerRuntime(options: DockerRuntimeOptions): Runtime {
-  const engine = connectEngine({
-    address: findEngine(options.dockerHost),
-    clock: options.clock,
-    log: options.log,
-  });
+export function dockerRuntime({ dockerHost, clock, log }: DockerRuntimeOptions): Runtime {
+  const engine = connectEngine({ address: findEngine(dockerHost), clock, log });
   const info = rememberedInfo(engine);
   const known = new KnownContainers();
   const kills = new MemoryKills();
@@ -100,7 +97,8 @@ export function dockerRuntime(options: DockerRuntimeOptions): Runtime {
         c.pause({ abortSignal }),
       ),
     unpause: (id, { signal }) => unpauseContainer(engine, id, signal),
-    remove: (id, { signal }) => removeContainer(engine, id, signal),
+    remove: (id, { signal, keepsVolumes = false }) => removeContainer(engine, id, !keepsVolumes, signal),
+    volumes: engineVolumes(engine, info),
     events: (owner, onEvent) => followEvents(engine, owner, onEvent),
     logs: (id, logOptions) => readLogs(engine, id, logOptions, info),
     exec: (id, execOptions) => execIn(engine, id, execOptions),
@@ -125,6 +123,25 @@ function createContainer(
     await prepareMounts(spec.mounts ?? [], preparing, engine.address.kind === 'socket');
     return (await createOf(docker, spec.image, name, settings, abortSignal)).id;
   });
+}
+
+function engineVolumes(engine: Engine, info: () => Promise<EngineInfo>): NonNullable<Runtime['volumes']> {
+  return {
+    has: (name, { signal }) => hasVolume(engine, name, signal),
+    remove: (name, { signal }) => removeVolume(engine, name, signal),
+    async fill(image, mount, { signal }) {
+      const { name: engineName } = await info();
+      const call = { what: `fill ${mount.target}`, signal, deadlineMs: createDeadlineMs };
+      await engine.call(call, (docker, within) => {
+        const create: CreateHelper = (...helper) => createOf(docker, image, ...helper);
+        return prepareMounts(
+          [mount],
+          { docker, engineName, create, signal: within },
+          engine.address.kind === 'socket',
+        );
+      });
+    },
+  };
 }
 
 /** An image that came from another cell has another name. */
@@ -198,11 +215,11 @@ function unpauseContainer(engine: Engine, id: string, signal: AbortSignal): Prom
 }
 
 /** If another call is removing the container, this waits for it, so that the name and the ports are free afterwards. */
-function removeContainer(engine: Engine, id: string, signal: AbortSignal): Promise<void> {
+function removeContainer(engine: Engine, id: string, v: boolean, signal: AbortSignal): Promise<void> {
   const call = { what: 'remove', id, signal, deadlineMs: createDeadlineMs, harmless: [404] };
   return onContainer(engine, call, async (container, abortSignal) => {
     try {
-      await container.remove({ force: true, v: true, abortSignal });
+      await container.remove({ force: true, v, abortSignal });
     } catch (error) {
       if (engineStatus(error) !== 409) throw error;
       await container.wait({ condition: 'removed', abortSignal });

@@ -23,6 +23,8 @@ export function volumeAsks(cell: CellContext, options: CellOptions): StreamServi
           return await copies.serve(socket, ask, signal);
         case 'foreign':
           return await sendData(socket, await cell.adopted.answer(ask.foreign, signal));
+        case 'kept':
+          return await sendData(socket, await cell.imageVolumes.answer(ask.kept, signal));
         case 'ready':
           return await serveReady(cell, socket, ask, signal);
       }

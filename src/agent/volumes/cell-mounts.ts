@@ -1,8 +1,10 @@
 /** Gives new containers their volumes and host folders. A container waits until it can have all of them. */
+
 import type { ToldVolume, ToldVolumes, VolumeOpener } from '../../api/core/volume-protocol.ts';
 import { pause } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { boundFolder, type HostPath, hostMountRefusal, isWithin } from '../../model/host-mounts.ts';
+import type { Mounted } from '../../model/image-data.ts';
 import type { Mount } from '../../model/mount.ts';
 import {
   isSameVolume,
@@ -16,6 +18,8 @@ import type { Assigned } from '../core/assignments.ts';
 import type { ContainerIdentity, ContainerMount, ContainerSpec, MountedSet } from '../core/container.ts';
 import { driverOf, inTheWay } from '../core/mounts.ts';
 import type { HostPaths, ResolvedPath } from './host-paths.ts';
+import type { ImageFiles } from './image-files.ts';
+import { addImageMounts } from './image-mounts.ts';
 import { MountWait, onDisk, openVolume } from './open.ts';
 
 const firstLookMs = 100;
@@ -25,7 +29,8 @@ export interface Starting {
   readonly user: VolumeOpener;
   /** Or the attempt of a task. */
   readonly instanceGuid: string;
-  readonly work: Mounting;
+  readonly work: Mounting & Mounted;
+  readonly image: string;
   /** The cell replaces a container that crashed, because no server does. */
   readonly isRestart?: boolean;
   /** After this time the last reason to wait is thrown. Absent: it waits for as long as it is wanted. */
@@ -37,6 +42,7 @@ export interface Starting {
 interface Prepared {
   readonly mounts: ContainerMount[];
   readonly sets: MountedSet[];
+  readonly joined: string[];
   /** Paths at which a container could have put a link. */
   readonly watched: ResolvedPath[];
 }
@@ -45,6 +51,7 @@ type Use = VolumeUse & { readonly record: ToldVolume };
 
 interface Options {
   readonly hostPaths?: HostPaths | undefined;
+  readonly imageFiles?: ImageFiles | undefined;
   cell(): CellContext;
   assigned(): Assigned;
 }
@@ -62,9 +69,8 @@ export class CellMounts {
 
   /** Calls `start` once the mounts are ready and the cell may create one more container. Nothing pauses or switches its volumes meanwhile. */
   async run(starting: Starting, start: () => Promise<void>): Promise<void> {
-    const { clock, creations, log } = this.#options.cell();
-    const { work, signal, patienceMs = Infinity } = starting;
-    if ((work.mounts ?? []).length === 0) return await creations.run(start, signal);
+    const { clock, log } = this.#options.cell();
+    const { signal, patienceMs = Infinity } = starting;
     const giveUpAt = clock.monotonic() + patienceMs;
     let said: string | undefined;
     for (let waitMs = firstLookMs; ; waitMs = Math.min(lastLookMs, 1.5 * waitMs)) {
@@ -83,9 +89,10 @@ export class CellMounts {
 
   addTo(spec: ContainerSpec): ContainerSpec {
     const prepared = this.#prepared.get(spec.identity.instanceGuid);
-    if (prepared === undefined) return spec;
-    const { mounts, sets } = prepared;
-    return { ...spec, mounts, identity: { ...spec.identity, ...(sets.length > 0 && { volumes: sets }) } };
+    if (prepared === undefined || prepared.mounts.length === 0) return spec;
+    const { mounts, sets, joined } = prepared;
+    const data = { ...(sets.length > 0 && { volumes: sets }), ...(joined.length > 0 && { joined }) };
+    return { ...spec, mounts, identity: { ...spec.identity, ...data } };
   }
 
   /** A container that runs was started with the consent of the servers, even if an earlier agent asked them. */
@@ -131,7 +138,7 @@ export class CellMounts {
   }
 
   async #prepare(starting: Starting, uses: readonly Use[]): Promise<Prepared> {
-    const prepared: Prepared = { mounts: [], sets: [], watched: [] };
+    const prepared: Prepared = { mounts: [], sets: [], joined: [], watched: [] };
     // What the cell refuses comes first, before any volume is touched.
     for (const mount of starting.work.mounts ?? [])
       if (mount.kind === 'host') await this.#addHostPath(prepared, mount, mount);
@@ -152,7 +159,23 @@ export class CellMounts {
       this.#agreed.set(record.volumeId, record.epoch);
     }
     for (const use of homed) await this.#addSet(prepared, use);
+    await this.#addImageFolders(prepared, starting, homed);
     return prepared;
+  }
+
+  async #addImageFolders(prepared: Prepared, starting: Starting, uses: readonly Use[]): Promise<void> {
+    const { imageFiles: files } = this.#options;
+    if (files === undefined) return;
+    const homed = uses.map((use) => ({ ...use, volumeId: use.record.volumeId, setId: use.record.data }));
+    const folderIn = async (root: string, below: string) => {
+      const source = await this.#resolve(prepared, `${root}/${below}`, true, (path) => {
+        if (isWithin(path, root)) return;
+        throw new SkepError('InvalidRequest', `${below}, a VOLUME of the image, leads out of its volume`);
+      });
+      return { source, isEmpty: await onDisk(() => this.#paths.isEmptyFolder(source)) };
+    };
+    const [cell, assigned] = [this.#options.cell(), this.#options.assigned()];
+    await addImageMounts({ cell, assigned, files, starting, prepared, homed, folderIn });
   }
 
   async #requireFree(

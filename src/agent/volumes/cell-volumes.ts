@@ -15,6 +15,8 @@ interface Options {
   readonly log: Log;
   readonly signal: AbortSignal;
   owner(): SpecOwner;
+  /** Brings in data that belongs to the volume but lies outside it. No container runs on it meanwhile. */
+  gather?(volumeId: string): Promise<void>;
 }
 
 export class CellVolumes {
@@ -63,8 +65,10 @@ export class CellVolumes {
   whileStopped<T>(volumeId: string, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
     return this.inTurn(volumeId, signal, async () => {
       const [one] = await this.mounting(volumeId, signal);
-      if (one === undefined) return await work();
-      throw new SkepError('ResourceConflict', `a container of ${one.identity.guid} still uses the volume`);
+      if (one !== undefined)
+        throw new SkepError('ResourceConflict', `a container of ${one.identity.guid} still uses the volume`);
+      await this.#options.gather?.(volumeId);
+      return await work();
     });
   }
 

@@ -137,7 +137,7 @@ async function withDataWarning(
   if (folders.length === 0) return step;
   return {
     ...step,
-    text: `its data in ${folders.join(', ')} is lost with each container: mount a volume or a tmpfs there`,
+    text: `its data in ${folders.join(', ')} is in no volume, and an update leaves it behind: mount a volume or a tmpfs there`,
   };
 }
 

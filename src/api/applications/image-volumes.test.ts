@@ -74,3 +74,26 @@ test('a volume without a name that leaves the file is no longer mounted', async 
   await world.up({ ...shopOf({ mounts: [own] }), volumes: [{ name: own.volume }] });
   expect((await world.plan(shopOf())).volumes).toMatchObject([{ name: own.volume, action: 'leave' }]);
 });
+
+const above = { kind: 'volume', volume: 'pg', path: '/var' } as const;
+const below = { ...own, volume: 'db-var-data', path: '/var/data' };
+const shopAbove = (lrp: Parameters<typeof buildService>[1] = {}) => ({
+  ...shopOf({ mounts: [above], ...lrp }),
+  volumes: [{ name: above.volume }],
+});
+
+test.each([
+  [1, [above]],
+  [2, [above, below]],
+])('below a volume that %i instances mount, the service gets %j', async (instances, mounts) => {
+  const world = await worldWith([below.path]);
+  await world.up(shopAbove({ instances }));
+  expect(world.lrp('db')?.mounts).toEqual(mounts);
+});
+
+test('one that has a volume keeps it when it could join the one above', async () => {
+  const world = await worldWith([below.path]);
+  await world.up(shopAbove({ instances: 2 }));
+  await world.up(shopAbove({ memoryMb: 64 }));
+  expect(world.lrp('db')?.mounts).toEqual([above, below]);
+});

@@ -1,15 +1,20 @@
 /**
  * Compose keeps the data in a `VOLUME` of the image, also when the file mounts nothing there. So each such folder gets
- * the volume that it would get if the file listed it without a name.
+ * the volume that it would get if the file listed it without a name, unless the cell stores it in the volume above.
  */
+
 import type { ApplicationService } from '../../model/application.ts';
 import { unnamedVolumeOf } from '../../model/application-names.ts';
 import type { Revision } from '../../model/application-record.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
+import { plainFolder, volumeAbove, writesAlone } from '../../model/image-data.ts';
 import { imageToRun } from '../../model/image-name.ts';
 import { mountsSchema } from '../../model/mount.ts';
 import { pathOf, usesOf } from '../../model/secret-use.ts';
 import { unmounted, volumeMounts } from '../../model/volume-use.ts';
+import { hasOlderHost } from '../../store/core/older-hosts.ts';
+import { volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext } from '../context.ts';
 import { askable, runningImages } from '../images.ts';
 import { type Comparing, compareServices, type ServiceChange } from './compare-services.ts';
@@ -36,8 +41,11 @@ export async function compareKeepingData(
   signal: AbortSignal,
 ): Promise<Compared> {
   const { target: wished } = comparing;
-  const declared = await Promise.all(wished.services.map((one) => askImage(context, wished, one, signal)));
-  const kept = wished.services.map((service, at) => keptMounts(comparing, service, declared[at]));
+  const asked = await Promise.all(wished.services.map((one) => askImage(context, wished, one, signal)));
+  const kept = wished.services.map((service, at) => keptMounts(comparing, service, asked[at]));
+  const declared = wished.services.map((service, at) =>
+    asked[at]?.filter((folder) => !staysBelow(comparing, service, plainFolder(folder), kept[at] ?? [])),
+  );
   const first = compareServices({ ...comparing, target: withMounts(wished, kept) });
   const isAnew = first.map(({ action, update }) => action === 'create' || update !== undefined);
   const taken = new Set(
@@ -86,6 +94,31 @@ async function askImage(
     silent = silent.filter((cellId) => !held.has(cellId));
   }
   return undefined;
+}
+
+/** Whether the cell stores the directory in the volume above it. One that has a volume of its own keeps that. */
+function staysBelow(
+  { state, current, target }: Comparing,
+  { name, lrp }: ApplicationService,
+  path: string,
+  kept: readonly VolumeMount[],
+): boolean {
+  const mount = volumeAbove(lrp, path);
+  const record = (volume: string) => volumeOf(state, { domain: target.name, name: volume });
+  const hasOwn = kept.some((one) => one.path === path) || record(`${unnamedVolumeOf(name, path)}.0`);
+  if (mount === undefined || mount.readOnly === true || hasOwn) return false;
+  if ((target.volumes.find((one) => one.name === mount.volume) ?? record(mount.volume))?.driver) return false;
+  const isAlone = (services: Revision['services']): boolean => {
+    const users = services.filter((one) =>
+      volumeMounts(one.lrp).some(({ volume }) => volume === mount.volume),
+    );
+    return users.length > 0 && users.every((one) => one.name === name && writesAlone(one.lrp, mount));
+  };
+  // It may have joined before others came to share the volume. A new volume would hide that data.
+  const first = state.actual.get(lrp.guid)?.get(0)?.ordinary?.value;
+  if (first?.imageData?.folders.some((one) => one.path === path && one.place !== 'container')) return true;
+  if (first === undefined && isAlone(current?.services ?? [])) return true;
+  return isAlone(target.services) && !hasOlderHost(state, capabilities.imageData);
 }
 
 /** The mounts that the service has for its image so far. They stay, even if no cell can be asked now. */
@@ -148,11 +181,11 @@ function warningsOf(
     const folders = unkept(declared[at] ?? [], lrp);
     return folders.length === 0
       ? []
-      : `${name} keeps data in ${folders.join(', ')} without a volume, and loses it when an instance is replaced. Save that data, then list the folder under \`volumes\``;
+      : `${name} keeps data in ${folders.join(', ')} without a volume, and starts without it after an update or on another cell. Save that data, then list the folder under \`volumes\``;
   });
   if (unknown.length === 0) return atStake;
   return [
-    `Skep cannot see the VOLUMEs of the image of ${unknown.join(', ')}: no cell that answered has it yet. Data in a VOLUME that the file does not list under \`volumes\` is lost when an instance is replaced`,
+    `Skep cannot see the VOLUMEs of the image of ${unknown.join(', ')}: no cell that answered has it yet. Data in a VOLUME that the file does not list under \`volumes\` may stay behind when an instance is replaced`,
     ...atStake,
   ];
 }

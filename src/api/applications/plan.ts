@@ -6,6 +6,7 @@ import type { ImageOutlook } from '../core/image-outlook.ts';
 import type { Plan } from '../core/plan-shapes.ts';
 import { planOf } from '../handlers/questions.ts';
 import { imageOutlook } from '../images.ts';
+import { foldersAtStake, leavingNotes } from '../volumes/image-data.ts';
 import { snapshotOutlook } from '../volumes/undo-plan.ts';
 import type { ServiceChange } from './compare-services.ts';
 import { unkept } from './image-volumes.ts';
@@ -52,6 +53,7 @@ export async function planAnswer(
         ...portWarnings(context, prepared),
         ...outlooks.flatMap((one) => one?.warnings ?? []),
         ...(played?.warnings ?? []),
+        ...leavingNotes(prepared.state, played?.stops ?? []),
       ]),
     ],
   };
@@ -81,7 +83,10 @@ async function outlookOf(
   const { warnings, deletes } = await imageOutlook(context, context.replica.state, next, next, signal);
   if (before === undefined) return { warnings, deletes: [] };
   const ofData = snapshotOutlook(context.replica.state, before, next).warnings;
-  return { warnings: [...warnings, ...ofData], deletes: unkept(deletes, before) };
+  return {
+    warnings: [...warnings, ...ofData],
+    deletes: unkept(foldersAtStake(context.replica.state, before, deletes), before),
+  };
 }
 
 function portWarnings({ replica }: ApiContext, { target }: Prepared): string[] {

@@ -12,6 +12,7 @@ import { crashCauseSchema } from '../../model/crash-cause.ts';
 import { defaults } from '../../model/defaults.ts';
 import { desiredLrpSchema } from '../../model/desired-lrp.ts';
 import { cellIdSchema, instanceGuidSchema, processGuidSchema, taskGuidSchema } from '../../model/ids.ts';
+import { imageFoldersSchema } from '../../model/image-data.ts';
 import { certificateRequest } from '../../model/route-certificate.ts';
 import { secretRequest } from '../../model/secret.ts';
 import { taskSchema } from '../../model/task.ts';
@@ -82,6 +83,7 @@ export const cellRequests = {
       crashCount: z.number().int().optional(),
       crashReason: z.string().optional(),
       crashCause,
+      imageFolders: imageFoldersSchema.optional(),
     }),
     result: z.object({}),
   },

@@ -77,15 +77,24 @@ test.each<[string, Partial<OutlookFacts>, string[]]>([
   [
     'nobody says what runs now',
     { after: pinned, running: [undefined] },
-    ['no cell said whether the image that runs declares a VOLUME; if so, its data goes'],
+    [
+      'the cells that run web did not answer. If its image has a VOLUME without a mount, the new instances start without that data. To check, repeat the command when they answer',
+    ],
   ],
 ])('warnings: %s', (_, facts, warnings) => {
-  const nothing = { after: kept, held: held({}), found: undefined, running: [], platforms: [x64] };
+  const nothing = {
+    guid: 'web',
+    after: kept,
+    held: held({}),
+    found: undefined,
+    running: [],
+    platforms: [x64],
+  };
   expect(outlookOf({ ...nothing, ...facts }).warnings).toEqual(warnings);
 });
 
 test('the folders of all images that run are named once', () => {
   const running = [has('1', { volumes: ['/data'] }), undefined, has('2', { volumes: ['/data', '/conf'] })];
-  const facts = { after: pinned, held: held({}), found: undefined, running, platforms: [x64] };
+  const facts = { guid: 'web', after: pinned, held: held({}), found: undefined, running, platforms: [x64] };
   expect(outlookOf(facts)).toEqual({ warnings: [], deletes: ['/conf', '/data'] });
 });

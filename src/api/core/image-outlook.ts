@@ -40,11 +40,12 @@ export function digestToPin(
 export interface ImageOutlook {
   /** One sentence each. */
   readonly warnings: readonly string[];
-  /** Folders whose data the update deletes, because the image that runs declares them as a `VOLUME`. */
+  /** The `VOLUME`s of the images that run. */
   readonly deletes: readonly string[];
 }
 
 export interface OutlookFacts {
+  readonly guid: string;
   /** What is to run. */
   readonly after: Named;
   /** Only asked when no digest is pinned. */
@@ -66,7 +67,7 @@ export function outlookOf(facts: OutlookFacts): ImageOutlook {
     after.imageDigest === undefined ? nowhere(facts) : undefined,
     unfit(facts),
     isUnknown
-      ? 'no cell said whether the image that runs declares a VOLUME; if so, its data goes'
+      ? `the cells that run ${facts.guid} did not answer. If its image has a VOLUME without a mount, the new instances start without that data. To check, repeat the command when they answer`
       : undefined,
   ];
   return {

@@ -39,7 +39,7 @@ export const differenceSchema = z.object({
 });
 export type Difference = Readonly<z.infer<typeof differenceSchema>>;
 
-/** Only plans of an update have these. */
+/** Only plans of an update have these, except for `warnings`. */
 const updatePlanShape = {
   /** The definition that should run now. Send it as `ifDefinition` when somebody agrees to this plan. */
   definition: definitionNumberSchema.optional(),
@@ -61,7 +61,7 @@ const updatePlanShape = {
     .optional(),
   /** What somebody should know before they agree. */
   warnings: z.array(z.string()).optional(),
-  /** Folders whose data the update deletes. The client then asks for the LRP's name. */
+  /** Directories without whose data the new instances start. The client then asks for the LRP's name. */
   deletes: z.array(z.string()).optional(),
   /** The volumes of which the update keeps a snapshot. */
   snapshots: z.array(z.string()).optional(),

@@ -5,10 +5,12 @@ import { drawnIdSchema } from '../../model/volume.ts';
 import { backupAskSchema } from './backup-asks.ts';
 import { receiveAskSchema, sendAskSchema } from './copy-asks.ts';
 import { foreignAskSchema } from './foreign-shapes.ts';
+import { keptAskSchema } from './kept-data.ts';
 
 export const volumeAskSchema = z.discriminatedUnion('action', [
   z.object({ action: z.literal('backup'), backup: backupAskSchema }),
   z.object({ action: z.literal('foreign'), foreign: foreignAskSchema }),
+  z.object({ action: z.literal('kept'), kept: keptAskSchema }),
   /** Answers one frame, `{}`, if the set is complete on the disk. `isIdle`: and no container uses the volume. */
   z.object({
     action: z.literal('ready'),

@@ -1,7 +1,9 @@
 /** Routes for volumes. */
+
 import { z } from 'zod';
 import { cellIdSchema, domainNameSchema } from '../../model/ids.ts';
 import { drawnIdSchema, volumeDriverSchema, volumeNameSchema, volumeSchema } from '../../model/volume.ts';
+import { keptDataSchema, keptParams } from './kept-data.ts';
 import { paths } from './paths.ts';
 
 /** Names one volume in a path. */
@@ -13,6 +15,8 @@ const problemSchema = z.object({
   hint: z.string(),
   /** `true`: a takeover of the standby copy would help. */
   canTakeOver: z.boolean().optional(),
+  /** `true`: some data below its mount is not in the volume. */
+  isPartial: z.boolean().optional(),
 });
 export type VolumeProblem = z.infer<typeof problemSchema>;
 
@@ -84,4 +88,21 @@ export const volumeRoutes = {
     body: z.strictObject(volumeParams.shape),
     response: z.object({ revision: z.number(), volume: volumeViewSchema }),
   },
+  /** The data that containers have left in a `VOLUME` of their image, the newest first. `silent`: cells that did not say. */
+  listKeptData: {
+    ...paths.listKeptData,
+    response: z.object({
+      rows: z.array(keptDataSchema),
+      silent: z.array(z.object({ cellId: cellIdSchema, why: z.string() })),
+    }),
+  },
+  /** Makes a new volume of kept data, on its cell. `ResourceExists` when the volume has data already. */
+  recoverKeptData: {
+    ...paths.recoverKeptData,
+    params: keptParams,
+    body: z.strictObject({ domain: domainNameSchema, name: volumeNameSchema }),
+    response: z.object({}),
+  },
+  /** Deletes kept data before its time. */
+  removeKeptData: { ...paths.removeKeptData, params: keptParams, response: z.object({}) },
 } as const;

@@ -37,6 +37,7 @@ import { pinSecrets } from '../secrets/pin.ts';
 import { refuseReached, uniquesOf } from '../service-refusals.ts';
 import { lrpView } from '../views.ts';
 import { admitMounts, storageUniques } from '../volumes/admit.ts';
+import { newImageNotes } from '../volumes/image-data.ts';
 import { admitNewVolumes } from '../volumes/known.ts';
 import { mountNotes } from '../volumes/notes.ts';
 import { journal, nounOf, put, write } from '../write.ts';
@@ -110,6 +111,7 @@ export async function createLrp(
     ...autoscaleNotes(state, undefined, written.result),
     ...mountNotes(state, undefined, written.result),
     ...pinNotes(context, body.image, imageDigest),
+    ...newImageNotes(state, written.result, context.images?.volumesOf(body.image)),
   ]);
   return { revision: written.revision, desired: written.result, ...told };
 }

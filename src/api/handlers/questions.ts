@@ -5,7 +5,6 @@ import { capabilities } from '../../model/capabilities.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import type { Rollout } from '../../model/rollout.ts';
-import { unmounted } from '../../model/volume-use.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -27,6 +26,7 @@ import { rolloutView } from '../running-changes.ts';
 import { mountsLeftOut, taskBefore, taskName, unfinishedTask } from '../update-task.ts';
 import { wishedOf } from '../update-wish.ts';
 import { withRestores } from '../volumes/backups/why.ts';
+import { foldersAtStake, leavingNotes } from '../volumes/image-data.ts';
 import { admitNewVolumes } from '../volumes/known.ts';
 import { mountNotes } from '../volumes/notes.ts';
 import { snapshotOutlook } from '../volumes/undo-plan.ts';
@@ -65,7 +65,11 @@ export const why: Handler<'why'> = async (context, { params, query }, call) => {
 
 export const plan: Handler<'plan'> = async (context, { body }, call) => {
   const state = await currentState(context, call.signal);
-  if (body.kind !== 'update') return planOf(context, state, body, call);
+  if (body.kind !== 'update') {
+    const planned = await planOf(context, state, body, call);
+    const warnings = leavingNotes(state, [...planned.stops, ...planned.moves]);
+    return warnings.length === 0 ? planned : { ...planned, warnings };
+  }
   if (seesValues(call.caller)) return planUpdate(context, state, body, call);
   if ((body.change?.env ?? body.change?.logging?.options) !== undefined) {
     const what = body.change?.env === undefined ? 'log options' : 'variables';
@@ -120,7 +124,7 @@ async function planUpdate(
     planOf(context, state, question, call),
     imageOutlook(context, state, desired, next, call.signal),
   ]);
-  const deletes = unmounted(declared, desired);
+  const deletes = foldersAtStake(state, desired, declared);
   const { snapshots, warnings: ofData } = snapshotOutlook(state, desired, next);
   const warnings = [
     ...notes,

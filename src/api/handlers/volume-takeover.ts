@@ -1,4 +1,5 @@
 /** Makes the standby copy of a volume count, because its home is lost. Only an operator decides that. */
+
 import { z } from 'zod';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type DataSet, switchData, type Volume } from '../../model/volume.ts';
@@ -10,6 +11,7 @@ import { standbyCopyOf } from '../core/standby.ts';
 import type { Takeover } from '../core/volume-copy-routes.ts';
 import { jobEnded } from '../core/volume-jobs.ts';
 import { changeVolumes } from '../volumes/change.ts';
+import { refuseOlderHome } from '../volumes/image-data.ts';
 import { existingVolume } from '../volumes/lookup.ts';
 import { hasSet, refuseFixed, togetherWith } from '../volumes/targets.ts';
 import { latestState } from '../write.ts';
@@ -106,6 +108,11 @@ export const takeOverVolume: Handler<'takeOverVolume'> = async (context, { param
   const { pairs, ...planned } = plan(context, params);
   const takeover = dated(planned.takeover, now);
   const { from, to, lostAt = now } = takeover;
+  refuseOlderHome(
+    context.replica.state,
+    pairs.map(({ volume }) => volume),
+    to,
+  );
   const changed = () =>
     new SkepError(
       'ResourceConflict',

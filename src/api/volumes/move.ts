@@ -18,6 +18,7 @@ import { jobEnded } from '../core/volume-jobs.ts';
 import { sizeText } from '../core/volume-text.ts';
 import { spanOf } from '../core/words.ts';
 import { latestState } from '../write.ts';
+import { refuseOlderHome } from './image-data.ts';
 import type { JobKind } from './jobs.ts';
 import type { RunningJob } from './running-job.ts';
 import { togetherWith, whyNoTarget } from './targets.ts';
@@ -53,6 +54,7 @@ export function refuseTarget(
   const why = whyNoTarget(replica.state, to);
   if (why !== undefined)
     throw new SkepError('InvalidStateTransition', `cell ${to} ${why}`, { hint: `see: skep why ${to}` });
+  refuseOlderHome(replica.state, volumes, to);
   const obstacle = explainer?.obstacleOn(replica.state, volumes, to);
   if (obstacle === undefined) return;
   throw new SkepError('InsufficientResources', obstacle, {

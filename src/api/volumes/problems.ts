@@ -12,6 +12,7 @@ import type { VolumeProblem } from '../core/volume-routes.ts';
 import { setName } from '../core/volume-text.ts';
 import { calmSpan, sizeOf } from '../core/words.ts';
 import { earlierData, type Found, foundSets, laterSet } from './found.ts';
+import { outsideProblems } from './image-data.ts';
 import { waysOn } from './known-text.ts';
 import { standbyProblems } from './standby.ts';
 import { changedByUpdate } from './undo-plan.ts';
@@ -83,6 +84,7 @@ export function volumeProblems(state: ClusterState, volume: Volume, now: Millis)
     ...homeProblems(state, volume, now),
     ...foundProblems(state, volume),
     ...returnProblems(state, volume),
+    ...outsideProblems(state, volume),
     ...standbyProblems(state, volume, now),
     ...backupProblems(volume, address),
   ];

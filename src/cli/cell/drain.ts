@@ -1,5 +1,7 @@
 /** `skep cell drain`: starts everything that runs on some cells elsewhere, then stops it there. */
+
 import { Command } from 'commander';
+import { leavesText } from '../../api/core/kept-data.ts';
 import type { CellView } from '../../api/core/routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { defaults } from '../../model/defaults.ts';
@@ -10,6 +12,7 @@ import { parseDurationMs, parseWhole } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { allPages } from '../lookup.ts';
+import { tellImageData } from '../volume/image-data.ts';
 import { offerMoves, type VolumeFlags } from './drain-volumes.ts';
 import { eachCell, reasonOption } from './specs.ts';
 import { watchDrain } from './watch-drain.ts';
@@ -76,6 +79,7 @@ async function drain(cli: Cli, names: readonly string[], flags: Flags): Promise<
   const cells = await cellsMeant(cli, names, flags);
   if (flags.monitor === true) return await watchDrain(cli, cells);
   if (flags.force !== true) await offerMoves(cli, cells, flags);
+  for (const cell of cells) await tellImageData(cli, { cell }, { container: leavesText });
   const refused = await begin(cli, cells, flags);
   if (cli.format === 'name') for (const cellId of cells) cli.print(cellId);
   if (flags.detach === true) {

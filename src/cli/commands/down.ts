@@ -1,6 +1,7 @@
 /** `skep down`: removes the services and routes of an application. */
 
 import { Command } from 'commander';
+import { leavesText } from '../../api/core/kept-data.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ApplyFlags } from '../app/apply.ts';
 import { findApplication } from '../app/find.ts';
@@ -13,6 +14,7 @@ import { withGlobals } from '../flags.ts';
 import { edgeInForce } from '../in-force.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
+import { tellImageData } from '../volume/image-data.ts';
 
 interface Flags extends Pick<ApplyFlags, 'detach' | 'timeout'> {
   readonly forget?: boolean;
@@ -45,6 +47,7 @@ async function down(
 ): Promise<number> {
   const { state, services, wanted, volumes, addresses } = await findApplication(cli, name);
   const runs = `${plural(services.length, 'service')} with ${plural(wanted, 'instance')}`;
+  await tellImageData(cli, { domain: name }, { container: leavesText });
   if (state !== 'down')
     await confirm(cli, `Take ${name} down (${runs})${forget ? ', and delete its history and secrets' : ''}?`);
   else if (forget) await confirm(cli, `Delete the history and the secrets of ${name}?`);

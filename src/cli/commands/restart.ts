@@ -1,4 +1,5 @@
 /** `skep restart`: asks the server to replace instances a few at a time, and watches it. */
+
 import { Command } from 'commander';
 import type { LrpView, RouteInput } from '../../api/core/routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -16,11 +17,13 @@ import { watchRows } from '../feeds.ts';
 import { withGlobals, withTimeoutFlag } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { findLrp, requireWholeName } from '../lookup.ts';
+import { tellImageData } from '../volume/image-data.ts';
 
 const manual = `
 The cluster replaces one instance after another, and this command shows how far it is. A
 new instance starts first. The old one stops when the new one is ready or, without a
-check, has run for two seconds. If there is no room for both, the old one stops first.
+check, has run for two seconds. If there is no room for both, or the new one needs the
+data of the old one, the old one stops first.
 
 If a new instance crashes, or is not ready within --timeout, the restart stops and the
 other instances stay as they are. Ctrl-C ends only this command: the restart goes on, and
@@ -61,11 +64,15 @@ export function restartCommand(host: Host): Command {
   return withGlobals(command);
 }
 
+const stopsFirstText = (guid: string, folders: readonly string[]): string =>
+  `An instance of ${guid} stops first, so that the new one gets its data in ${folders.join(', ')}. On a cordoned cell the data stays behind: skep volume kept`;
+
 type Wishes = RouteInput<'restart'>['body']['lrps'];
 
 async function restart(cli: Cli, names: readonly string[], flags: Flags): Promise<number> {
   const lrps = await wishesOf(cli, names);
   const body = { lrps, atOnce: flags.maxParallel, timeoutMs: flags.timeout };
+  for (const { guid } of lrps) await tellImageData(cli, { guid }, { container: stopsFirstText });
   const begun = await begin(cli, body);
   for (const [place, { guid, id }] of begun.entries()) {
     const rest = begun.slice(place).map((one) => one.guid);

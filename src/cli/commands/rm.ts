@@ -2,7 +2,9 @@
  * `skep rm`: removes LRPs with all their instances. After a restore it also ends containers that the restored state
  * does not know ("strays").
  */
+
 import { Command } from 'commander';
+import { leavesText } from '../../api/core/kept-data.ts';
 import type { LrpView } from '../../api/core/routes.ts';
 import { pause } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -16,6 +18,7 @@ import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { findLrp, placesOf, requireWholeName, type Stray, straysOf } from '../lookup.ts';
 import { confirm } from '../prompt.ts';
+import { tellImageData } from '../volume/image-data.ts';
 
 const lookEveryMs = 1_000;
 
@@ -80,6 +83,7 @@ async function remove(cli: Cli, names: readonly string[], flags: WaitFlags): Pro
   for (const name of new Set(names)) all.push(await find(cli, name));
   const instances = all.reduce((sum, one) => sum + one.instances, 0);
   const guids = all.map(({ guid }) => guid);
+  for (const guid of guids) await tellImageData(cli, { guid }, { container: leavesText });
   await confirm(cli, `Remove ${guids.join(', ')} with ${plural(instances, 'instance')}?`);
   const codes = await Promise.all(all.map((one) => removeOne(cli, one, flags)));
   const failed = codes.filter((code) => code !== exitCodes.done);

@@ -2,6 +2,7 @@
 
 import { Command } from 'commander';
 import { noRouteNote } from '../../api/core/autoscale-text.ts';
+import { joinedText, unkeptText } from '../../api/core/kept-data.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { maxInstances } from '../../model/instance-name.ts';
@@ -24,6 +25,7 @@ import {
   withRouteOption,
 } from '../route/of-lrp.ts';
 import { inFlags } from '../spec-flags.ts';
+import { tellImageData } from '../volume/image-data.ts';
 import { keepStandby, refuseStandby, standbyFlag } from '../volume/standby.ts';
 
 interface Flags extends AutoscaleFlags, LrpFlags, RouteOption, WaitFlags {
@@ -149,6 +151,8 @@ async function run(cli: Cli, input: Input): Promise<number> {
     port,
     follow(cli, desired, flags),
   );
+  if (flags.detach !== true && !signal.aborted)
+    await tellImageData(cli, { guid: name }, { container: unkeptText, volume: joinedText }, notes);
   if (code !== 0) return code;
   return await tellReached(cli, name, routes, desired.service !== undefined && flags.detach !== true);
 }

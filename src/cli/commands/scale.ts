@@ -1,5 +1,7 @@
 /** `skep scale`: changes how many instances of an LRP run. */
+
 import { Command } from 'commander';
+import { leavesText } from '../../api/core/kept-data.ts';
 import { maxInstances } from '../../model/instance-name.ts';
 import { awaitLrp } from '../await-lrp.ts';
 import { type Cli, runCli } from '../cli.ts';
@@ -8,6 +10,7 @@ import { parseWhole } from '../core/quantity.ts';
 import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { findLrp, requireWholeName } from '../lookup.ts';
+import { tellImageData } from '../volume/image-data.ts';
 
 const manual = `
 A smaller N stops the instances with the highest indexes. The command waits as 'skep run'
@@ -38,6 +41,7 @@ async function scale(cli: Cli, name: string, instances: number, flags: WaitFlags
   const { client, signal } = cli;
   const { guid, instances: before } = (await findLrp(cli, name)).desired;
   requireWholeName(name, guid);
+  if (instances < before) await tellImageData(cli, { guid }, { container: leavesText });
   const { desired, notes = [] } = await client.call(
     'updateLrp',
     { params: { guid }, body: { instances } },

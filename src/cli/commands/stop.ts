@@ -1,5 +1,7 @@
 /** `skep stop`: stops all instances of an LRP and keeps its definition, or replaces one instance. */
+
 import { Command } from 'commander';
+import { leavesText } from '../../api/core/kept-data.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { awaitLrp } from '../await-lrp.ts';
 import { type Cli, runCli } from '../cli.ts';
@@ -7,6 +9,7 @@ import { parseTarget } from '../core/target.ts';
 import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { findLrp, requireWholeName } from '../lookup.ts';
+import { tellImageData } from '../volume/image-data.ts';
 
 const manual = `
 NAME stops every instance and keeps the definition: 'skep scale NAME N' starts N again.
@@ -39,6 +42,7 @@ async function stop(cli: Cli, name: string, flags: WaitFlags): Promise<number> {
     cli.note(`${instanceName(guid, target.index)} is stopping; a new instance will replace it.`);
     return 0;
   }
+  await tellImageData(cli, { guid }, { container: leavesText });
   const { desired } = await client.call(
     'updateLrp',
     { params: { guid }, body: { instances: 0 } },

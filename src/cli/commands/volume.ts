@@ -6,6 +6,7 @@ import { volumeExportCommand, volumeImportCommand } from '../volume/archive.ts';
 import { volumeBackupCommand, volumeBackupsCommand } from '../volume/backup.ts';
 import { volumeCreateCommand } from '../volume/create.ts';
 import { volumeCancelCommand } from '../volume/follow-job.ts';
+import { volumeKeptCommand } from '../volume/kept.ts';
 import { volumeListCommand, volumeShowCommand } from '../volume/list.ts';
 import { volumeMoveCommand } from '../volume/move.ts';
 import { volumeRemoveCommand } from '../volume/remove.ts';
@@ -42,6 +43,7 @@ export function volumeCommand(host: Host): Command {
     .addCommand(volumeCreateCommand(host))
     .addCommand(volumeRemoveCommand(host))
     .addCommand(volumeRenameCommand(host))
+    .addCommand(volumeKeptCommand(host))
     .addCommand(volumeMoveCommand(host))
     .addCommand(volumeStandbyCommand(host))
     .addCommand(volumeTakeoverCommand(host))

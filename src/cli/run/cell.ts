@@ -12,6 +12,7 @@ import type { CreateEmulator } from '../../agent/emulator.ts';
 import { hostDevices } from '../../agent/host/host-devices.ts';
 import { hostFacts } from '../../agent/host/host-facts.ts';
 import { hostPaths } from '../../agent/host/host-paths.ts';
+import { imageFiles } from '../../agent/host/image-files.ts';
 import { imageMemory } from '../../agent/host/image-memory.ts';
 import { layerSpool } from '../../agent/host/layer-spool.ts';
 import { procMeter, procWitness } from '../../agent/host/proc-meter.ts';
@@ -141,6 +142,7 @@ function mountParts({ config, clock, log }: AgentContext) {
   return {
     volumeFolders: folders,
     foreign: foreignEngine({ dockerHost: config.dockerHost || undefined, clock, log }),
+    imageFiles: imageFiles(dataDir, clock, log),
     copier: rsyncCopier(clock),
     hostPaths: hostPaths({ ...cell, dockerHost, own }),
   };

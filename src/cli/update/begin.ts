@@ -84,6 +84,6 @@ async function ask(cli: Cli, guid: string, plan: Plan, flags: PolicyFlags): Prom
   const { deletes = [], unplaced } = plan;
   const question = unplaced.length === 0 ? `Update ${guid}?` : `This would fail. Update ${guid} anyway?`;
   if (deletes.length === 0 || flags.deleteData === true) return await confirm(cli, question);
-  cli.warn(`This deletes the data of ${guid} in ${deletes.join(', ')}: it goes with each old container.`);
+  cli.warn(`This deletes the data of ${guid} in ${deletes.join(', ')}: the new instances start without it.`);
   await confirmName(cli, guid, { flag: '--delete-data' });
 }

@@ -108,6 +108,8 @@ async function backup(cli: Cli, text: string, flags: BackupFlags): Promise<numbe
   const volume = await findVolume(cli, text);
   if (flags.off) return await turnOff(cli, volume);
   const set = isSetting ? await setUp(cli, volume, flags) : undefined;
+  for (const one of (set ? await findVolume(cli, text) : volume).problems)
+    if (one.isPartial === true) cli.warn(escapeText(`Warning: ${one.text}; ${one.hint}`));
   if (set !== undefined && !flags.verify && (to === undefined || volume.isNew === true)) return undefined;
   const { jobId } = await client.call(
     'startVolumeBackup',

@@ -220,8 +220,13 @@ function bestOf(run: Auction, layout: Layout, work: Work, live: readonly Filter[
   return bestKept(run, layout, work, allows);
 }
 
-/** The best allowed cell. Cells on which the LRP keeps crashing count only when there is no other. */
+/** The best allowed cell. The one with its data comes first. Cells on which the LRP keeps crashing count only when there is no other. */
 function bestKept(run: Auction, layout: Layout, work: Work, allows: Allows): number {
+  const withData = work.kind === 'lrp' && work.dataOn ? run.positions.get(work.dataOn) : undefined;
+  if (withData !== undefined) {
+    const position = bestAllowed(run, layout, work, (one) => one === withData && (allows?.(one) ?? true));
+    if (position >= 0) return position;
+  }
   const lastResort = work.kind === 'lrp' ? work.lastResort : undefined;
   if (lastResort !== undefined) {
     const isOther = (position: number): boolean =>

@@ -2,9 +2,11 @@
  * Cells that are used only when no other cell can take the work: those on which the LRP crashed again and again, and
  * those that the leader does not hear. Crashes come from the records, so a new leader knows them too.
  */
+
 import type { LrpWork } from '../../model/auction.ts';
 import { type CrashHistory, faultyCells } from '../../model/crash-history.ts';
 import type { CellId, Millis, ProcessGuid } from '../../model/ids.ts';
+import { cellWithData } from '../../model/image-data.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 
 /** The cells on which one LRP keeps crashing, and how often it did. */
@@ -36,12 +38,14 @@ export function unheardAt(
   return found.length === 0 || found.length === positions.size ? undefined : new Set(found);
 }
 
-/** Adds to work the cells on which its LRP keeps crashing. Each LRP is looked at once. */
+/** Adds to work the cells on which its LRP keeps crashing, and the one with its data. Each LRP is looked at once. */
 export function lastResorts(state: ClusterState, now: Millis): (work: LrpWork) => LrpWork {
   const known = new Map<ProcessGuid, ReadonlySet<CellId> | undefined>();
-  return (work) => {
-    const indexes = state.actual.get(work.guid);
-    const record = indexes?.get(work.index)?.ordinary;
+  return (plain) => {
+    const indexes = state.actual.get(plain.guid);
+    const record = indexes?.get(plain.index)?.ordinary;
+    const dataOn = record && cellWithData(record.value);
+    const work = dataOn === undefined ? plain : { ...plain, dataOn };
     // Most LRPs have one instance that never crashed. To look is cheaper than to remember.
     if (indexes?.size === 1 && record !== undefined && record.value.crashes === undefined) return work;
     if (!known.has(work.guid)) {

@@ -181,8 +181,8 @@ export function withReplace(mutation: Mutation, replace: DecisionOf<'replace'>, 
  */
 export function replacement(lost: ActualLrp, now: Millis, epoch: string): ActualLrp {
   const key = { guid: lost.guid, index: lost.index, domain: lost.domain };
-  const { home, completed } = lost;
-  const kept = { ...(home && { home }), ...(completed && { completed }) };
+  const { home, imageData, completed } = lost;
+  const kept = { ...(home && { home }), ...(imageData && { imageData }), ...(completed && { completed }) };
   const fresh = withDefinition({ ...newActualLrp(key, now, epoch), ...kept }, lost.definition ?? 1);
   const ranLong = lost.state === 'RUNNING' && now - lost.since > defaults.crashResetAfterMs;
   if (ranLong || lost.crashCount === 0) return fresh;

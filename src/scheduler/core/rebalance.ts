@@ -5,9 +5,11 @@
  * The unevenness is the standard deviation of the cells' used memory, divided by its mean, plus a part for instances of
  * one LRP that share a cell or a zone without need. 0 is perfectly even.
  */
+
 import { allAtOnce } from '../../base/core/steps.ts';
 import type { AuctionCell, LrpWork } from '../../model/auction.ts';
 import type { CellId, Millis, ProcessGuid } from '../../model/ids.ts';
+import { cellWithData } from '../../model/image-data.ts';
 import type { ActualRef, ClusterState } from '../../store/core/state.ts';
 import { type AuctionOptions, auction } from './auction.ts';
 import { lastResorts } from './last-resort.ts';
@@ -108,7 +110,7 @@ function movableWork(state: ClusterState, ref: ActualRef): LrpWork | undefined {
   const work = wantedWork(state, ref);
   const slots = state.actual.get(ref.guid)?.get(ref.index);
   if (work === undefined || work.rules.sticky || work.storage !== undefined) return undefined;
-  if (slots?.ordinary?.value.state !== 'RUNNING') return undefined;
+  if (slots?.ordinary?.value.state !== 'RUNNING' || cellWithData(slots.ordinary.value)) return undefined;
   return slots.suspect === undefined && slots.evacuating === undefined ? work : undefined;
 }
 

@@ -1,6 +1,8 @@
 /** When the old instance stops before its replacement starts, because both cannot or must not run at once. */
+
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { type DesiredLrp, wantedInstances } from '../../model/desired-lrp.ts';
+import { cellWithData } from '../../model/image-data.ts';
 import type { Rollout } from '../../model/rollout.ts';
 import { isOpen } from '../../store/core/claims.ts';
 import { lrpOf, runsOnce } from '../../store/core/definitions.ts';
@@ -18,7 +20,9 @@ interface Work {
 export function mustStopFirst({ state, rollout, desired }: Work, old: ActualLrp): boolean {
   if (isSticky(state, desired, old) || runsOnce(state, old) || rollout.change?.noOverlap === true)
     return true;
-  return rollout.change === undefined && rollout.stopsFirst === true && isOpen(state, old.cellId);
+  // After a restart the new container gets what the old one has in a VOLUME of the image.
+  const takesItsPlace = rollout.stopsFirst === true || cellWithData(old) !== undefined;
+  return rollout.change === undefined && takesItsPlace && isOpen(state, old.cellId);
 }
 
 export const writesData = (lrp: DesiredLrp | undefined): boolean =>

@@ -24,6 +24,9 @@ function record(rng: Rng): readonly [key: string, value: string] {
     ...(claimed ? { cellId: pick(rng, ['a', 'b']) } : {}),
     ...(rng.next() < 0.5 ? { placementError } : {}),
     ...(rng.next() < 0.3 ? { retire: { reason: 'stop', since: 1, overdueAt: 2 } } : {}),
+    ...(index === 1
+      ? { imageData: { cellId: 'a' as CellId, folders: [{ path: '/data', place: 'container' as const }] } }
+      : {}),
   });
   const desired = buildDesired({ guid, instances: index, ...(rng.next() < 0.3 ? { removedAt: 5 } : {}) });
   const task = buildTask({
@@ -62,6 +65,7 @@ function counted(state: ClusterState): ClusterCounts {
       ordinary.filter(({ value }) => value.state === 'UNCLAIMED' && value.placementError !== undefined),
     ),
     stuck: keysOf(stoppable.filter(({ value }) => value.retire?.overdueAt !== undefined)),
+    withImageData: keysOf(ordinary.filter(({ value }) => value.imageData !== undefined)),
     suspectsByCell: byCell,
     tasksPending: pending.length,
     tasksRunning: running,

@@ -21,6 +21,8 @@ export interface ClusterCounts {
   readonly unplaced: ReadonlySet<string>;
   /** Keys of instances that did not stop in time. */
   readonly stuck: ReadonlySet<string>;
+  /** Keys of instances that have data in a `VOLUME` of their image which no volume holds. */
+  readonly withImageData: ReadonlySet<string>;
   /** How many suspect instances each cell has. */
   readonly suspectsByCell: ReadonlyMap<CellId, number>;
   readonly tasksPending: number;
@@ -42,6 +44,7 @@ export class Counts implements ClusterCounts {
   suspect = 0;
   readonly unplaced = new Set<string>();
   readonly stuck = new Set<string>();
+  readonly withImageData = new Set<string>();
   readonly suspectsByCell = new Map<CellId, number>();
   tasksPending = 0;
   tasksRunning = 0;
@@ -74,6 +77,8 @@ export class Counts implements ClusterCounts {
     }
     if (lrp.retire?.overdueAt !== undefined) this.#mark(this.stuck, key, sign);
     if (slot === 'evacuating') return;
+    if (lrp.imageData?.folders.some(({ place }) => place !== 'volume'))
+      this.#mark(this.withImageData, key, sign);
     if (lrp.state === 'RUNNING') this.instancesRunning += sign;
     if (lrp.state === 'COMPLETED') this.completed += sign;
     if (lrp.state === 'CRASHED') this.crashed += sign;

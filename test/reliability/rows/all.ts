@@ -1,10 +1,12 @@
 /** The rows that can be played, in the order in which all of them are. */
+
 import type { RowDefinition } from '../row.ts';
 import { composeApplication } from './application.ts';
 import { busyHosts } from './busy.ts';
 import { asymmetric, blips, cellLost, lostTwice, massLoss, zombie } from './cells.ts';
 import { mariadbCopies, sqliteCopies } from './copies.ts';
 import { diskFull, diskSlow } from './disks.ts';
+import { imageData } from './image-data.ts';
 import { postgresLedger } from './postgres.ts';
 import { oldReads } from './reads.ts';
 import { restored, restoredWithout } from './restore.ts';
@@ -52,4 +54,5 @@ export const rows: readonly RowDefinition[] = [
   sqliteCopies,
   composeApplication,
   busyHosts,
+  imageData,
 ];

@@ -1,0 +1,127 @@
+/** The files behind the `VOLUME`s of images on this host. The notes are `image-volumes.json` in the agent's directory. */
+import { constants, existsSync, readFileSync } from 'node:fs';
+import { mkdir, open, readdir, realpath, rm, rmdir } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { z } from 'zod';
+import type { Clock } from '../../base/clock.ts';
+import { errnoOf } from '../../base/core/errno.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { renameDurably, syncFileSystem, writeDurably } from '../../base/durable.ts';
+import type { Log } from '../../base/log.ts';
+import { inLines, runProgram } from '../../base/run-program.ts';
+import { isWithin } from '../../model/host-mounts.ts';
+import { notedVolumeSchema } from '../core/image-volumes.ts';
+import type { ImageFiles } from '../volumes/image-files.ts';
+
+const notesSchema = z.object({ v: z.literal(1), volumes: z.array(notedVolumeSchema) });
+const marksSchema = z.record(z.string(), z.object({ owner: z.string(), from: z.string().optional() }));
+const marksName = '.skep-joined';
+const marksMaxBytes = 65_536;
+
+export function imageFiles(dataDir: string, clock: Clock, log: Log): ImageFiles {
+  const notes = join(dataDir, 'image-volumes.json');
+  return {
+    readNotes() {
+      try {
+        return existsSync(notes) ? notesSchema.parse(JSON.parse(readFileSync(notes, 'utf8'))).volumes : [];
+      } catch (error) {
+        // The cell deletes only what it has a note on, so this loses no data.
+        log.warn('image_data.notes_unread', { file: notes, reason: messageOf(error) });
+        return [];
+      }
+    },
+    writeNotes: (volumes) => writeDurably(notes, `${JSON.stringify({ v: 1, volumes })}\n`),
+    markOf: async (root, below) => new Map(Object.entries(await readMarks(root))).get(below),
+    async mark(root, below, mark) {
+      const text = `${JSON.stringify({ ...(await readMarks(root)), [below]: mark })}\n`;
+      // A container may have put a link under either name. A new file and a rename follow none.
+      const draft = join(root, `${marksName}.new`);
+      await rm(draft, { force: true });
+      await writeDurably(draft, text, { isNew: true, mode: 0o644 });
+      await renameDurably(draft, join(root, marksName));
+    },
+    copyIn: (source, root, below, signal) => copyIn(source, root, below, { clock, signal }),
+  };
+}
+
+/** Containers can write to the file, so it may be anything. */
+async function readMarks(root: string): Promise<z.infer<typeof marksSchema>> {
+  const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
+  const file = await open(join(root, marksName), flags).catch((error: unknown) => {
+    if (!['ENOENT', 'ENOTDIR', 'ELOOP'].includes(errnoOf(error) ?? '')) throw error;
+  });
+  if (!file) return {};
+  try {
+    const facts = await file.stat();
+    const text = facts.isFile() && facts.size <= marksMaxBytes ? await file.readFile('utf8') : '';
+    try {
+      return marksSchema.parse(JSON.parse(text));
+    } catch {
+      return {};
+    }
+  } finally {
+    await file.close();
+  }
+}
+
+interface Call {
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+}
+
+/** The copy gets its name only when it is whole, so no program ever starts on half of it. */
+async function copyIn(source: string, root: string, below: string, call: Call): Promise<string | undefined> {
+  const target = join(await parentIn(root, below), basename(below));
+  if ((await readdir(source)).length === 0 && existsSync(target)) return undefined;
+  const draft = join(root, '.skep-joining');
+  const removeDraft = () => run(['rm', '-rf', '--one-file-system', '--', draft], call);
+  await removeDraft();
+  try {
+    await run(['cp', '-a', '--reflink=auto', '-T', `${source}/`, draft], call);
+    const [sent, arrived] = [await contentOf(source, call), await contentOf(draft, call)];
+    if (sent !== arrived) throw new SkepError('Unavailable', `the copy has ${arrived} instead of ${sent}`);
+    await syncFileSystem(draft, call.signal);
+  } catch (error) {
+    await removeDraft().catch(() => undefined);
+    throw error;
+  }
+  // The container never saw what lay below its VOLUME. To mix the two would break a database.
+  const aside = await rmdir(target).then(
+    () => undefined,
+    (error: unknown) => (errnoOf(error) === 'ENOENT' ? undefined : `${target}.hidden-${call.clock.now()}`),
+  );
+  if (aside !== undefined) await renameDurably(target, aside);
+  await renameDurably(draft, target);
+  return aside;
+}
+
+/** Makes the directories on the way, and follows no link out of the volume. */
+async function parentIn(root: string, below: string): Promise<string> {
+  let parent = root;
+  for (const part of dirname(below).split('/')) {
+    const next = join(parent, part);
+    if (!existsSync(next)) await mkdir(next, { mode: 0o755 });
+    parent = await realpath(next);
+    if (!isWithin(parent, root)) throw new SkepError('InvalidRequest', `${below} leads out of the volume`);
+  }
+  return parent;
+}
+
+async function contentOf(folder: string, call: Call): Promise<string> {
+  let [entries, bytes] = [0, 0];
+  const count = inLines((line) => {
+    entries += 1;
+    if (line.startsWith('f')) bytes += Number(line.slice(1));
+  });
+  await run(['find', `${folder}/`, '-printf', '%y%s\\n'], { ...call, onOutput: count });
+  return `${entries} entries with ${bytes} bytes`;
+}
+
+async function run([program = '', ...args]: string[], options: Parameters<typeof runProgram>[2]) {
+  const { status, said } = await runProgram(program, args, options);
+  if (status === 0) return;
+  throw new SkepError(
+    'Unavailable',
+    (said.split('\n')[0] || `${program} ended with ${status}`).slice(0, 500),
+  );
+}

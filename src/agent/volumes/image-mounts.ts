@@ -1,0 +1,93 @@
+/** Decides what a new container gets at the `VOLUME`s of its image. Where it gets nothing, the engine makes a volume. */
+import { definitionOf } from '../../model/desired-lrp.ts';
+import { plainFolder, volumeAbove } from '../../model/image-data.ts';
+import { unmounted, type VolumeUse } from '../../model/volume-use.ts';
+import type { CellContext } from '../cell-context.ts';
+import type { Assigned } from '../core/assignments.ts';
+import type { ContainerMount, MountedSet } from '../core/container.ts';
+import { inheritance, isSoleUser, type NotedVolume, userText } from '../core/image-volumes.ts';
+import type { Starting } from './cell-mounts.ts';
+import type { ImageFiles } from './image-files.ts';
+import { onDisk } from './open.ts';
+
+export interface ImageMounting {
+  readonly cell: CellContext;
+  readonly assigned: Assigned;
+  readonly files: ImageFiles;
+  readonly starting: Starting;
+  /** The mounts so far. It gets the new ones. */
+  readonly prepared: { readonly mounts: ContainerMount[]; readonly joined: string[] };
+  /** The volumes on the disk of this cell. The caller holds their turns. */
+  readonly homed: readonly (VolumeUse & Pick<MountedSet, 'volumeId' | 'setId'>)[];
+  /** Makes a directory below a mount, and gives its path without links. */
+  folderIn(root: string, below: string): Promise<{ readonly source: string; readonly isEmpty: boolean }>;
+}
+
+export async function addImageMounts(mounting: ImageMounting): Promise<void> {
+  const { cell, starting, prepared, homed } = mounting;
+  const { work, image, signal } = starting;
+  const left = await leftFor(mounting);
+  const held = homed.length > 0 ? await cell.runtime.heldImage(image, { signal }) : undefined;
+  const folders = new Set([...(held?.volumes ?? []).map(plainFolder), ...left.keys()]);
+  for (const target of unmounted([...folders].sort(), work)) {
+    if (await joinVolume(mounting, target, left.get(target))) continue;
+    const name = left.get(target)?.name;
+    const local = { kind: 'driver', driver: 'local', options: {}, isFilled: true } as const;
+    if (name !== undefined) prepared.mounts.push({ ...local, name, target, isReadOnly: false });
+  }
+}
+
+/** By the directory in the container. */
+async function leftFor({
+  cell,
+  assigned,
+  starting,
+  homed,
+}: ImageMounting): Promise<Map<string, NotedVolume>> {
+  const { user, instanceGuid, signal } = starting;
+  const { desired, actual } = assigned.lrps.get(instanceGuid) ?? {};
+  if (user.kind !== 'lrp' || desired === undefined) return new Map();
+  if (![...cell.imageVolumes.notes].some((note) => userText(note) === userText(user))) return new Map();
+  await cell.imageVolumes.look(signal);
+  const left = inheritance(cell.imageVolumes.notes, {
+    ...user,
+    definition: definitionOf(desired),
+    sets: homed.map(({ setId }) => setId),
+    hasRunElsewhere: (actual?.imageData?.cellId ?? cell.config.cellId) !== cell.config.cellId,
+  });
+  return new Map(left.map((note) => [note.target, note]));
+}
+
+/** Mounts the directory from the volume above it. False: it stays out of that volume. */
+async function joinVolume(mounting: ImageMounting, target: string, left: NotedVolume | undefined) {
+  const { cell, assigned, files, starting, prepared, homed } = mounting;
+  const user = { index: 0, ...starting.user };
+  const use = homed.find(({ mount }) => mount === volumeAbove(starting.work, target));
+  const above = prepared.mounts.find((one) => one.target === use?.mount.path);
+  if (use === undefined || above?.kind !== 'folder') return false;
+  const below = target.slice(above.target.length + 1);
+  const mark = await onDisk(() => files.markOf(above.source, below));
+  const isSole = isSoleUser(assigned, user, use, cell.config.cellId);
+  // What has joined stays with its instance when others come to share the volume. A task sees it too.
+  const isMarked = mark !== undefined && (mark.owner === userText(user) || user.kind === 'task');
+  if (!isSole && !isMarked && left?.joins === undefined) return false;
+  if (left?.sets.includes(use.setId) === true && (!isMarked || left.joins !== undefined)) {
+    starting.onWait(`its data in ${target} is being copied into the volume above it`);
+    const joins = { volumeId: use.volumeId, setId: use.setId, subpath: use.mount.subpath, below };
+    if (!(await cell.imageVolumes.tryJoin(left.name, joins))) return false;
+  } else {
+    await fillFirst(mounting, above);
+    if (!isMarked) await onDisk(() => files.mark(above.source, below, { ...mark, owner: userText(user) }));
+  }
+  const { source, isEmpty } = await mounting.folderIn(above.source, below);
+  prepared.mounts.push({ kind: 'folder', source, target, isReadOnly: above.isReadOnly, isFilled: isEmpty });
+  prepared.joined.push(target);
+  return true;
+}
+
+/** The engine fills only an empty directory, so a new volume gets the files of the image before anything else. */
+async function fillFirst({ cell, starting, prepared }: ImageMounting, above: ContainerMount): Promise<void> {
+  if (above.isFilled !== true) return;
+  await cell.runtime.volumes?.fill(starting.image, above, { signal: starting.signal });
+  prepared.mounts[prepared.mounts.indexOf(above)] = { ...above, isFilled: false };
+}

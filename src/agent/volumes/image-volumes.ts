@@ -1,0 +1,303 @@
+/**
+ * Keeps the data in the `VOLUME`s of images. The cell removes every container through this class, so none takes its data
+ * along: the next container of the instance gets it, or it joins a volume, or it stays for a stated time.
+ */
+import type { KeptAsk, KeptOnCell } from '../../api/core/kept-data.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { type Loop, startLoop } from '../../base/loop.ts';
+import type { CellPresence } from '../../model/cell.ts';
+import { defaults } from '../../model/defaults.ts';
+import { isWithin } from '../../model/host-mounts.ts';
+import { type ImageFolders, imageFoldersMax, volumeAbove } from '../../model/image-data.ts';
+import { isSameVolume, unmounted, volumesOf } from '../../model/volume-use.ts';
+import type { CellContext, CellOptions } from '../cell-context.ts';
+import type { Assigned } from '../core/assignments.ts';
+import type { Container } from '../core/container.ts';
+import {
+  dueForDeletion,
+  isSoleUser,
+  type Join,
+  keptOf,
+  type NotedVolume,
+  notesOf,
+  replacedBy,
+  userText,
+} from '../core/image-volumes.ts';
+import type { Instance } from '../instance.ts';
+
+interface Options extends Pick<CellOptions, 'imageFiles' | 'hostPaths' | 'clock' | 'rng' | 'log' | 'signal'> {
+  cell(): CellContext;
+  assigned(): Assigned;
+  /** The presence has changed. */
+  onChange(): void;
+}
+
+export class ImageVolumes {
+  readonly #options: Options;
+  readonly #notes: Map<string, NotedVolume>;
+  /** Volumes of the engine that are the data of a volume of Skep. */
+  readonly #adopted = new Set<string>();
+  readonly #loop: Loop | undefined;
+  #isSaved = true;
+
+  constructor(options: Options) {
+    this.#options = options;
+    this.#notes = new Map(options.imageFiles?.readNotes().map((note) => [note.name, note]));
+    const pace = { everyMs: defaults.cellSweepMs, debounceMs: 20, maxDelayMs: 200 };
+    this.#loop =
+      options.imageFiles && startLoop({ ...options, ...pace, name: 'image-data', pass: () => this.#pass() });
+  }
+
+  get done(): Promise<void> | undefined {
+    return this.#loop?.done;
+  }
+
+  get notes(): Iterable<NotedVolume> {
+    return this.#notes.values();
+  }
+
+  get said(): Pick<CellPresence, 'keptData'> {
+    const kept = keptOf(this.notes);
+    if (kept[0] === undefined) return {};
+    return { keptData: { count: kept.length, newest: `${kept[0].of} in ${kept[0].path}`.slice(0, 512) } };
+  }
+
+  /** Takes in what the engine has said about a container. */
+  saw(container: Container | undefined): void {
+    if (container?.imageVolumes === undefined) return;
+    for (const note of notesOf(container, this.#notes, this.#options.clock.now())) {
+      if (this.#adopted.has(note.name)) continue;
+      this.#put({ ...note, joins: note.joins ?? this.#joinOf(note) });
+      for (const older of replacedBy(note, this.notes)) this.#put({ ...older, fate: 'replaced' });
+    }
+  }
+
+  /** Lists all containers of the cell, and brings the notes up to date. Somebody may have removed one. */
+  async look(signal: AbortSignal): Promise<readonly Container[]> {
+    const cell = this.#options.cell();
+    const before = new Map(this.#notes);
+    const all = await cell.runtime.list({ ...cell.owner(), signal });
+    // The list is too old for a volume whose container has started or ended meanwhile.
+    const userOf = (note: NotedVolume | undefined) => note && `${note.instanceGuid} ${note.leftAt}`;
+    const isSteady = (name: string) => userOf(this.#notes.get(name)) === userOf(before.get(name));
+    for (const container of all.filter((one) => namesOf(one).every(isSteady))) this.saw(container);
+    const used = new Set(all.flatMap((one) => (one.state === 'exited' ? [] : namesOf(one))));
+    for (const note of this.notes)
+      if (note.leftAt === undefined && !used.has(note.name) && isSteady(note.name))
+        this.#put({ ...note, leftAt: cell.clock.now() });
+    return all;
+  }
+
+  /** The assignments have changed. They say what may join a volume. */
+  heard(): void {
+    for (const note of this.notes)
+      if (note.joins === undefined) this.#put({ ...note, joins: this.#joinOf(note) });
+    if ([...this.notes].some(({ fate }) => fate === 'taken')) this.#loop?.wake();
+  }
+
+  /** For the record of an instance. Undefined: its image has no `VOLUME` without a mount. */
+  foldersOf({ container, desired }: Pick<Instance, 'container' | 'desired'>) {
+    const own = (container?.imageVolumes ?? []).filter(
+      ({ target }) => unmounted([target], desired ?? {}).length > 0,
+    );
+    const folders: ImageFolders = [
+      ...own.map(({ name, target: path }) => ({
+        path,
+        place: this.#notes.get(name)?.joins ? ('joining' as const) : ('container' as const),
+      })),
+      ...(container?.identity.joined ?? []).map((path) => ({ path, place: 'volume' as const })),
+    ];
+    return folders.length === 0 ? undefined : folders.slice(0, imageFoldersMax);
+  }
+
+  /**
+   * Removes a container. What joins a volume is there before the servers hear that the instance has stopped.
+   *
+   * @param mayJoin false while the caller holds the turn of its volumes
+   */
+  async removeContainer(id: string, mayJoin = true): Promise<void> {
+    const { runtime, volumes, signal, clock } = this.#options.cell();
+    const container = this.#options.imageFiles && (await runtime.inspect(id, { signal }));
+    if (container?.imageVolumes === undefined) return await runtime.remove(id, { signal });
+    this.saw(container);
+    await this.#save();
+    await runtime.remove(id, { signal, keepsVolumes: true });
+    for (const name of namesOf(container)) {
+      const note = this.#notes.get(name);
+      const isOwn = note?.instanceGuid === container.identity.instanceGuid;
+      if (note === undefined || (note.leftAt === undefined && !isOwn)) continue;
+      this.#put({ ...note, leftAt: clock.now(), bytes: undefined });
+      if (note.joins === undefined || !mayJoin) continue;
+      await volumes.inTurn(note.joins.volumeId, signal, () => this.tryJoin(name, note.joins));
+    }
+  }
+
+  /** Brings in all that waits to join the volume. The caller holds its turn. */
+  async joinAll(volumeId: string): Promise<void> {
+    for (const { name, joins, target, ...user } of this.notes) {
+      if (joins?.volumeId !== volumeId) continue;
+      await this.#join(name, joins).catch((cause: unknown) => {
+        const message = `the data of ${userText(user)} in ${target} cannot join the volume: ${messageOf(cause)}`;
+        throw new SkepError('Unavailable', message, { cause });
+      });
+    }
+  }
+
+  /** False: the data stays where it is, and a later end of its container tries again. The caller holds the turn. */
+  async tryJoin(name: string, joins: Join | undefined): Promise<boolean> {
+    try {
+      return joins !== undefined && (await this.#join(name, joins));
+    } catch (error) {
+      this.#options.log.warn('image_data.not_joined', { volume: name, reason: messageOf(error) });
+      return false;
+    }
+  }
+
+  async answer(ask: KeptAsk, signal: AbortSignal): Promise<KeptOnCell[]> {
+    const { runtime, config, clock } = this.#options.cell();
+    const all = await this.look(signal);
+    for (const { id } of keptOf(this.notes))
+      if ((ask.action === 'list' || ask.id === id) && !(await runtime.volumes?.has(id, { signal })))
+        this.#forget(id);
+    await this.#forgetAdopted();
+    if (ask.action === 'list') return keptOf(this.notes);
+    const note = this.#notes.get(ask.id);
+    const kept = keptOf(note ? [note] : []);
+    if (note === undefined || kept.length === 0)
+      throw new SkepError(
+        'ResourceNotFound',
+        `cell ${config.cellId} keeps no such data, or it is in use again`,
+      );
+    this.#put({ ...note, fate: 'taken', joins: undefined, leftAt: clock.now() });
+    if (ask.action === 'take') return await this.#save().then(() => kept);
+    // A container that has crashed stays for its log, and holds the volume.
+    for (const one of all)
+      if (one.state === 'exited' && namesOf(one).includes(note.name)) await this.removeContainer(one.id);
+    if (await this.#delete(note)) return kept;
+    throw new SkepError('ResourceConflict', `a container on ${config.cellId} still mounts it`);
+  }
+
+  #joinOf(note: NotedVolume): Join | undefined {
+    const assigned = this.#options.assigned();
+    const { cellId } = this.#options.cell().config;
+    const work = assigned.lrps.get(note.instanceGuid)?.desired;
+    const mount = work && note.fate === undefined ? volumeAbove(work, note.target) : undefined;
+    const use = work && volumesOf(work, { ...note, cellId }).find((one) => one.mount === mount);
+    const record = use && assigned.volumes.records.find((one) => isSameVolume(one, use));
+    if (use === undefined || record === undefined || record.driver !== undefined) return undefined;
+    if (!note.sets.includes(record.data) || !isSoleUser(assigned, note, use, cellId)) return undefined;
+    const below = note.target.slice(use.mount.path.length + 1);
+    return { volumeId: record.volumeId, setId: record.data, subpath: use.mount.subpath, below };
+  }
+
+  async #join(name: string, { volumeId, setId, subpath = '', below }: Join): Promise<boolean> {
+    const { imageFiles, hostPaths, log } = this.#options;
+    const { volumes, runtime, signal } = this.#options.cell();
+    const note = this.#notes.get(name);
+    if (note === undefined || note.fate !== undefined || !imageFiles || !hostPaths)
+      return note?.fate === 'joined';
+    if ((await volumes.mounting(volumeId, signal)).length > 0) return false;
+    await volumes.folders.disk();
+    if (
+      (await volumes.folders.read(setId)) === undefined ||
+      !(await runtime.volumes?.has(name, { signal }))
+    ) {
+      this.#put({ ...note, joins: undefined });
+      return false;
+    }
+    const { path: whole } = await hostPaths.resolve(volumes.folders.pathOf(setId));
+    const { path: root } = await hostPaths.resolve(`${whole}/${subpath}`);
+    if (!isWithin(root, whole)) throw new SkepError('InvalidRequest', `${subpath} leads out of the volume`);
+    // An agent that died before it changed its note must not copy again: the volume may have newer data by now.
+    if ((await imageFiles.markOf(root, below))?.from !== name) {
+      const aside = await volumes.using(setId, () => imageFiles.copyIn(note.source, root, below, signal));
+      await imageFiles.mark(root, below, { owner: userText(note), from: name });
+      log.info('image_data.joined', { of: userText(note), path: note.target, aside });
+    }
+    this.#put({
+      ...note,
+      joins: undefined,
+      fate: 'joined',
+      leftAt: note.leftAt ?? this.#options.clock.now(),
+    });
+    return true;
+  }
+
+  async #pass(): Promise<void> {
+    await this.#save();
+    const left = () => [...this.notes].filter(({ leftAt }) => leftAt !== undefined);
+    if (left().length === 0) return;
+    const { engine, runtime, volumes, signal, clock } = this.#options.cell();
+    if (!engine.status.ok) return;
+    await this.#forgetAdopted();
+    for (const note of left().filter(({ bytes, fate }) => bytes === undefined && fate !== 'joined')) {
+      if (!(await runtime.volumes?.has(note.name, { signal }))) this.#forget(note.name);
+      const isEmpty = await this.#options.hostPaths?.isEmptyFolder(note.source).catch(() => false);
+      const bytes = isEmpty
+        ? 0
+        : await volumes.folders.sizeAt(note.source, { signal }).then(
+            (size) => size || 1,
+            () => undefined,
+          );
+      if (this.#notes.get(note.name) === note) this.#put({ ...note, bytes });
+    }
+    for (const note of dueForDeletion(this.notes, clock.now()))
+      if (this.#notes.get(note.name) === note) await this.#delete(note);
+  }
+
+  /** Throws while the disk of the volumes is away, because nobody knows then what is adopted. */
+  async #forgetAdopted(): Promise<void> {
+    const { folders } = this.#options.cell().volumes;
+    await folders.disk();
+    for (const { docker } of await folders.list()) if (docker) this.#adopted.add(docker.name);
+    for (const name of this.#adopted) this.#forget(name);
+  }
+
+  /** False: a container still mounts it. */
+  async #delete(note: NotedVolume): Promise<boolean> {
+    const { runtime, signal, log } = this.#options.cell();
+    if (!(await runtime.volumes?.remove(note.name, { signal }))) return false;
+    this.#forget(note.name);
+    log.info('image_data.deleted', {
+      of: userText(note),
+      path: note.target,
+      bytes: note.bytes,
+      fate: note.fate,
+    });
+    return true;
+  }
+
+  #put(note: NotedVolume): void {
+    const text = (one: NotedVolume | undefined) =>
+      JSON.stringify(
+        Object.entries(one ?? {})
+          .filter(([, value]) => value !== undefined)
+          .sort(([a], [b]) => (a < b ? -1 : 1)),
+      );
+    if (text(this.#notes.get(note.name)) === text(note)) return;
+    this.#notes.set(note.name, note);
+    this.#changed();
+  }
+
+  #forget(name: string): void {
+    if (this.#notes.delete(name)) this.#changed();
+  }
+
+  #changed(): void {
+    this.#isSaved = false;
+    this.#loop?.wake();
+    this.#options.onChange();
+  }
+
+  /** A full disk must not keep a container from going. The next pass tries again. */
+  async #save(): Promise<void> {
+    if (this.#isSaved) return;
+    this.#isSaved = true;
+    await this.#options.imageFiles?.writeNotes([...this.notes]).catch((error: unknown) => {
+      this.#isSaved = false;
+      this.#options.log.warn('image_data.not_noted', { reason: messageOf(error) });
+    });
+  }
+}
+
+const namesOf = ({ imageVolumes = [] }: Container): string[] => imageVolumes.map(({ name }) => name);

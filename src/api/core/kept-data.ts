@@ -1,0 +1,48 @@
+/** Data that containers have left in a `VOLUME` of their image: its shape, the asks to cells, and the sentences. */
+import { z } from 'zod';
+import { cellIdSchema } from '../../model/ids.ts';
+import { keptDays } from '../../model/image-data.ts';
+
+/** The container engine names the volumes that it makes itself like this. */
+const idSchema = z.string().regex(/^[0-9a-f]{64}$/, 'must be the whole id of kept data');
+
+export const keptParams = z.object({ cell: cellIdSchema, id: idSchema });
+
+export const keptOnCellSchema = z.object({
+  /** The name of its volume in the container engine. */
+  id: idSchema,
+  /** Whose it was, such as `db/0` or `task import`. */
+  of: z.string(),
+  /** Where the container had it. */
+  path: z.string(),
+  /** Where the host has it. */
+  folder: z.string(),
+  /** Absent: the cell has not measured it. */
+  bytes: z.number().optional(),
+  /** When its container ended, in ms since 1970. */
+  leftAt: z.number(),
+  /** When the cell deletes it, in ms since 1970. */
+  until: z.number(),
+});
+export type KeptOnCell = z.infer<typeof keptOnCellSchema>;
+
+export const keptDataSchema = keptOnCellSchema.extend({ cellId: cellIdSchema });
+export type KeptData = z.infer<typeof keptDataSchema>;
+
+/** Each is answered with the kept data that it concerns. `take`: no instance gets it again, because it becomes a volume. */
+export const keptAskSchema = z.discriminatedUnion('action', [
+  z.object({ action: z.literal('list') }),
+  z.object({ action: z.enum(['take', 'remove']), id: idSchema }),
+]);
+export type KeptAsk = z.infer<typeof keptAskSchema>;
+
+const keptText = `The cell keeps that data for ${keptDays} days: skep volume kept`;
+
+export const leavesText = (name: string, folders: readonly string[]): string =>
+  `${name} leaves its data in ${folders.join(', ')} behind. ${keptText}`;
+
+export const unkeptText = (name: string, folders: readonly string[]): string =>
+  `${name} has data in ${folders.join(', ')}, a VOLUME of its image that is in no volume. After an update or on another cell it starts without that data. Mount a volume there, or a tmpfs if the data does not matter`;
+
+export const joinedText = (name: string, folders: readonly string[]): string =>
+  `${name} has data in ${folders.join(', ')}, a VOLUME of its image. Skep stores it in the volume that is mounted above it`;

@@ -1,0 +1,96 @@
+/** What commands say about data in a `VOLUME` of the image, against the API. No brain and no cell runs here. */
+import { beforeEach, expect, test } from 'vitest';
+import { buildActual, buildDesired } from '../../../test/kit/builders.ts';
+import { cliScene } from '../../../test/kit/cli-scene.ts';
+import { buildVolume, mountOf, volumeCell, volumeTexts } from '../../../test/kit/volume-play.ts';
+import type { CellId } from '../../model/ids.ts';
+import type { ImageFolders } from '../../model/image-data.ts';
+
+const scene = cliScene();
+const skep = (line: string) => scene.skep(line.split(' '));
+const said = async (line: string) => await skep(line).then(({ out, err }) => out + err);
+const path = '/data/pg';
+const platform = { os: 'linux', arch: 'x64' };
+const image = { id: 'a', isFromRegistry: false, entrypoint: [], platform, volumes: [path] };
+
+function seedDb(place: ImageFolders[number]['place']) {
+  const imageData = { cellId: 'a' as CellId, folders: [{ path, place }] };
+  return scene.seed({
+    desired: [buildDesired({ guid: 'db', ...(place !== 'container' && { mounts: [mountOf('data')] }) })],
+    actual: [buildActual({ guid: 'db', cellId: 'a', state: 'RUNNING', routable: true, imageData })],
+  });
+}
+
+const volumeDisk = { folder: '/v', freeMb: 9_000, canSnapshot: false };
+beforeEach(() => scene.seed({ cells: ['a', 'b'].map((id) => volumeCell(id, { volumeDisk })) }));
+
+test.each([
+  ['', true],
+  [' -v data:/data', false],
+  [' -v data:/data:ro', true],
+  [' -v data:/data -n 2', true],
+  [' --volume-each data:/data -n 2', false],
+  [` -v data:${path}`, false],
+  [` --tmpfs ${path}`, false],
+])('run%s names the directory before anything starts: %s', async (flags, isNamed) => {
+  scene.api.heldImage = image;
+  const { code, err } = await skep(`run db img:1 -d${flags}`);
+  expect([code, err.includes(`db has data in ${path}`)]).toEqual([0, isNamed]);
+});
+
+test('status notes it, and calls it no problem', async () => {
+  await seedDb('container');
+  const { notes, problems } = JSON.parse((await skep('status -o json')).out);
+  expect(notes.join()).toContain(`db has data in ${path}`);
+  expect(problems.join()).not.toContain(path);
+});
+
+test.each([
+  'plan drain a',
+  'plan lose a',
+  'plan scale db 0',
+  'scale db 0 -d',
+  'stop db -d',
+  'rm db -dy',
+  'cell drain a -d',
+])('%s names it', async (line) => {
+  await seedDb('container');
+  expect(await said(line)).toContain(
+    `db leaves its data in ${path} behind. The cell keeps that data for 7 days`,
+  );
+});
+
+test('an update asks for it also when no cell answers', async () => {
+  await seedDb('container');
+  const { code, err } = await skep('update db -m 64 -dy');
+  expect(err).toContain(`This deletes the data of db in ${path}`);
+  expect(code).not.toBe(0);
+});
+
+test.each(['joining', 'volume'] as const)(
+  'an update does not ask for what is in the place %s',
+  async (place) => {
+    scene.api.heldImage = image;
+    await seedDb(place);
+    expect((await skep('update db -m 64 -dy')).code).toBe(0);
+  },
+);
+
+test('a volume says that its copies lack what has not joined it', async () => {
+  await scene.seed({ raw: volumeTexts(buildVolume('data', 'a')) });
+  await skep('volume standby data');
+  await seedDb('joining');
+  expect(await said('volume show data')).toMatch(
+    /lack the data of db\/0 in \/data\/pg[^]*skep restart db\/0/,
+  );
+  await seedDb('volume');
+  expect(await said('volume show data')).not.toContain('lack');
+});
+
+test('a volume does not move to an older cell, which would hide what has joined it', async () => {
+  await scene.seed({ raw: volumeTexts(buildVolume('data', 'a')) });
+  await seedDb('volume');
+  expect(await said('volume move data b -dy')).toContain(
+    `older release, so db/0 would not find its data in ${path}`,
+  );
+});
