@@ -49,6 +49,13 @@ test('two holders fail the command and show in the status, until the address is 
   expect((await skep('address ls')).out).toMatch(/10.0.0.99 +c-1,c-2 +eth0/);
   expect((await skep('status')).out).toContain(`2 hosts hold the address ${address}`);
   expect((await skep(`address rm ${address}`)).err).toContain('--yes');
-  await skep(`address rm ${address} --yes`);
+  const removing = skep(`address rm ${address} --yes`);
+  await vi.waitUntil(() => scene.api.replica.state.edge.addresses === undefined, 20_000);
   expect((await skep('status')).out).not.toContain(address);
+  const { removed } = await scene.api.client.call('listAddresses', {}, scene.api);
+  expect(removed?.map(({ host }) => host)).toEqual(['c-1', 'c-2']);
+  await scene.seed({
+    cells: ['c-1', 'c-2'].map((host) => buildCell(host, { knows: [newFields, serviceAddresses] })),
+  });
+  expect((await removing).code).toBe(0);
 });

@@ -1,5 +1,6 @@
 /** Commands that change the network end with 0 only when the hosts, which the test plays, have put the change in force. */
-import { afterEach, beforeEach, expect, test } from 'vitest';
+
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { type ApiServer, startApiServer } from '../../test/kit/api-server.ts';
 import { buildCell, buildDesired, type ClusterRecords, clusterRecords } from '../../test/kit/builders.ts';
 import { runCli } from '../../test/kit/cli-run.ts';
@@ -7,11 +8,13 @@ import { runningPut } from '../../test/kit/cli-scene.ts';
 import type { Dispatcher } from '../api/context.ts';
 import { edgeLacks } from '../api/core/in-force.ts';
 import type { EdgeReport } from '../api/edge/feed.ts';
+import { put } from '../api/write.ts';
 import type { Clock } from '../base/clock.ts';
 import { systemClock } from '../base/node/system-clock.ts';
-import { type CellPresence, newFields, serviceAddresses } from '../model/cell.ts';
+import { wordsOf } from '../model/capabilities.ts';
+import type { CellPresence } from '../model/cell.ts';
 import type { CellId, ProcessGuid } from '../model/ids.ts';
-import { edgeSettingsKey, serviceKey } from '../store/core/keys.ts';
+import { applicationKey, edgeSettingsKey, serviceKey } from '../store/core/keys.ts';
 
 const [first, second] = ['c-1', 'c-2'] as [CellId, CellId];
 const well: EdgeReport = { rows: [], isCurrent: true, gaps: [] };
@@ -49,15 +52,17 @@ function hurriedClock(): Clock {
   };
 }
 
-async function skep(line: string): Promise<string> {
+async function skep(line: string, input = ''): Promise<string> {
   const run = runCli(line.split(' '), { server: api.socketPath, clock: hurriedClock() });
+  run.stdin.type(input);
+  run.stdin.type(undefined);
   return `${await run.code}: ${run.out.text}${run.err.text}`;
 }
 
 const seed = (records: ClusterRecords) =>
   api.seed({ puts: clusterRecords(records).map(([key, value]) => ({ key, value })) });
 const cell = (id: CellId, more: Partial<CellPresence> = {}) =>
-  buildCell(id, { knows: [newFields, serviceAddresses], address: `10.0.0.${id.at(-1)}`, ...more });
+  buildCell(id, { knows: wordsOf('cells'), address: `10.0.0.${id.at(-1)}`, ...more });
 const edge = (...hosts: string[]) => ({ key: edgeSettingsKey, value: JSON.stringify({ v: 1, hosts }) });
 
 beforeEach(async () => {
@@ -104,6 +109,18 @@ test('a closed route fails its own command, and no other', async () => {
   expect(await skep('routes')).toMatch(
     /:51266: port 51266 is taken on c-2.*other.test: HAProxy on c-2 refuses/s,
   );
+});
+
+test('skep up fails when a route of the application is closed', async () => {
+  const file = 'services: { web: { image: "web:1", expose: [80], x-skep: { routes: [":5432"] } } }';
+  const up = skep('up -f - shop --yes', file);
+  const stored = await vi.waitUntil(() => api.replica.state.applications.get('shop')?.value, 60_000);
+  // The test plays the leader, which makes the route and ends the apply.
+  await skep('route add :5432 web');
+  report = () => ({ ...well, gaps: [{ port: 5_432, reason: 'port 5432 belongs to postgres' }] });
+  const apply = { ...stored.apply, steps: [], endedAt: stored.apply.at };
+  await api.seed({ puts: [put(applicationKey('shop'), { ...stored, apply })] });
+  expect(await up).toMatch(/^9: .*not in force:.*c-2: port 5432 belongs to postgres/s);
 });
 
 test('a command waits for a slow edge host, but not for ever', async () => {

@@ -33,7 +33,7 @@ interface AddFlags {
 }
 
 const checked =
-  (schema: typeof publicIpSchema | typeof interfaceSchema) =>
+  (schema: typeof publicIpSchema) =>
   (text: string): string => {
     const [issue] = schema.safeParse(text).error?.issues ?? [];
     if (issue === undefined) return text;
