@@ -2,6 +2,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { recordingLog } from '../../../test/kit/recording-log.ts';
 import { silentLog } from '../../base/log.ts';
 import { loginFor, registryOf } from './registry-login.ts';
 
@@ -66,4 +67,19 @@ test('a program that keeps the secrets is asked; one that is not there is passed
     password: 'for a.example.org',
   });
   expect(await loginFor('b.example.org/app', silentLog, folder)).toMatchObject({ password: 'b' });
+});
+
+test.each([
+  ['credentials not found in native keychain', []],
+  ['cannot write /root/.cache', [expect.stringContaining('cannot write /root/.cache')]],
+])('a program that fails with "%s" is logged only when it is broken', async (words, reasons) => {
+  const folder = folderWith({ credsStore: 'skep-test' });
+  writeFileSync(join(folder, 'docker-credential-skep-test'), `#!/bin/sh\necho ${words}; exit 1`, {
+    mode: 0o755,
+  });
+  vi.stubEnv('PATH', folder);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const { log, lines } = recordingLog();
+  expect(await loginFor('a.example.org/app', log, folder)).toBeUndefined();
+  expect(lines.map(({ fields }) => fields['reason'])).toEqual(reasons);
 });

@@ -84,8 +84,8 @@ async function askHelper(name: string, registry: string, log: Log): Promise<Regi
   const { promise, resolve, reject } = Promise.withResolvers<string>();
   const child = execFile(program, ['get'], { timeout: helperDeadlineMs }, (error, output) => {
     // Without a login the program says so in its output and ends with status 1.
-    if (error === null || error.code === 1) resolve(error === null ? output : '{}');
-    else reject(error);
+    if (error === null || /credentials not found/i.test(output)) resolve(error === null ? output : '{}');
+    else reject(new Error(`${error.message} ${output}`.trim().slice(0, 500)));
   });
   child.stdin?.on('error', () => undefined).end(registry);
   try {
