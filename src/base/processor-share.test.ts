@@ -32,7 +32,12 @@ test.skipIf(because(noAutogroup))('a process in the session of another changes n
 });
 
 test.each([
-  ['a child of the service gets a scope of its own', '0::/system.slice/skep.service', false, true],
+  [
+    'a child of the service gets a scope of its own, with its children',
+    '0::/system.slice/skep.service',
+    false,
+    true,
+  ],
   ['one that ends at once does not', '0::/system.slice/skep.service', true, false],
   ['nor does a child of a command', '0::/user.slice/session-1.scope', false, false],
 ])('%s', async (_name, groups, hasEnded, isMoved) => {
@@ -46,8 +51,13 @@ test.each([
     rmSync(folder, { recursive: true });
   });
   const ended = hasEnded ? AbortSignal.abort() : new AbortController().signal;
-  await yieldToContainers(77, { sleep: async () => undefined }, ended, groups);
-  expect(readFileSync(`${folder}/calls`, 'utf8').includes('skep-work-77.scope fail 2 PIDs au 1 77')).toBe(
-    isMoved,
-  );
+  const child = spawn('/bin/sh', ['-c', '/bin/sleep 60 & echo $!; wait'], { detached: true });
+  onTestFinished(() => void process.kill(-(child.pid as number), 'SIGKILL'));
+  const grandchild = String(await once(child.stdout, 'data')).trim();
+  await yieldToContainers(child.pid, { sleep: async () => undefined }, ended, groups);
+  expect(
+    readFileSync(`${folder}/calls`, 'utf8').includes(
+      `skep-work-${child.pid}.scope fail 2 PIDs au 2 ${child.pid} ${grandchild}`,
+    ),
+  ).toBe(isMoved);
 });

@@ -29,7 +29,7 @@ const ownGroups = (): string =>
   existsSync('/proc/self/cgroup') ? readFileSync('/proc/self/cgroup', 'utf8') : '';
 
 /**
- * Moves a child that has worked for a second out of skep.service, into a scope of the usual weight. With the weight of the
+ * Moves a child that has worked for a second, with its own children, out of skep.service, into a scope of the usual weight. With the weight of the
  * agent, a backup would take the processor from every container. If systemd refuses, the child stays.
  *
  * @param ended aborts when the child has ended
@@ -47,8 +47,28 @@ export async function yieldToContainers(
     'org.freedesktop.systemd1.Manager',
   ];
   const unit = ['StartTransientUnit', 'ssa(sv)a(sa(sv))', `skep-work-${pid}.scope`, 'fail'];
-  const settings = ['2', 'PIDs', 'au', '1', String(pid), 'CollectMode', 's', 'inactive-or-failed', '0'];
+  const pids = familyOf(String(pid));
+  const settings = [
+    '2',
+    'PIDs',
+    'au',
+    String(pids.length),
+    ...pids,
+    'CollectMode',
+    's',
+    'inactive-or-failed',
+    '0',
+  ];
   await promisify(execFile)('busctl', ['call', ...manager, ...unit, ...settings], { timeout: 30_000 }).catch(
     () => undefined,
   );
+}
+
+function familyOf(pid: string): string[] {
+  try {
+    const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').filter(Boolean);
+    return [pid, ...children.flatMap(familyOf)];
+  } catch {
+    return [pid];
+  }
 }

@@ -10,6 +10,7 @@ import type { Duplex, Readable, Writable } from 'node:stream';
 import type { Clock } from '../../base/clock.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { yieldToContainers } from '../../base/processor-share.ts';
 import { type CopyRun, coarseTickMs, entryFormat, Surveyor } from '../core/copy-survey.ts';
 import type { Copier, Line } from '../volumes/copier.ts';
 import { folderProver, mappedBy, onlyVanished } from './folder-prover.ts';
@@ -55,17 +56,17 @@ export function rsyncCopier(clock: Clock, searchPath = process.env['PATH']): Cop
   const env = { PATH: searchPath, LC_ALL: 'C' };
   return {
     async check(signal) {
-      requireSuccess(await start('rsync', ['--version'], { env }, signal).ended);
+      requireSuccess(await start('rsync', ['--version'], { env, clock }, signal).ended);
     },
     async flush(path, signal) {
       const at = clock.now() - coarseTickMs;
-      requireSuccess(await start('sync', ['--file-system', path], { env }, signal).ended);
+      requireSuccess(await start('sync', ['--file-system', path], { env, clock }, signal).ended);
       return at;
     },
     async survey(path, { pids = [], ...options }, signal) {
       const surveyor = new Surveyor({ ...options, mapped: await mappedBy(pids) });
       const args = [`${path}/`, '-printf', entryFormat];
-      const { child, ended } = start('find', args, { env, stdio: ['ignore', 'pipe', 'pipe'] }, signal);
+      const { child, ended } = start('find', args, { env, clock, stdio: ['ignore', 'pipe', 'pipe'] }, signal);
       let rest = '';
       child.stdout?.setEncoding('latin1').on('data', (text: string) => {
         const entries = (rest + text).split('\0');
@@ -84,7 +85,7 @@ export function rsyncCopier(clock: Clock, searchPath = process.env['PATH']): Cop
         const { child, ended } = start(
           'rsync',
           args,
-          { env, stdio: ['ignore', 'ignore', 'pipe', 'pipe'] },
+          { env, clock, stdio: ['ignore', 'ignore', 'pipe', 'pipe'] },
           signal,
         );
         const pipe = child.stdio[3] as Duplex;
@@ -95,7 +96,7 @@ export function rsyncCopier(clock: Clock, searchPath = process.env['PATH']): Cop
       inScratch(async (scratch) => {
         const [config, log] = [join(scratch, 'rsyncd.conf'), join(scratch, 'log')];
         await fs.writeFile(config, daemonConfig);
-        const options = { env: { ...env, SKEP_SET: path, SKEP_LOG: log }, stdio: 'pipe' } as const;
+        const options = { env: { ...env, SKEP_SET: path, SKEP_LOG: log }, clock, stdio: 'pipe' } as const;
         const { child, ended } = start(
           'rsync',
           ['--server', '--daemon', `--config=${config}`, '.'],
@@ -118,10 +119,16 @@ export function rsyncCopier(clock: Clock, searchPath = process.env['PATH']): Cop
 }
 
 /** One run between two folders of this host. */
-export function copyOnHost(from: string, to: string, run: CopyRun, signal: AbortSignal): Promise<void> {
+export function copyOnHost(
+  from: string,
+  to: string,
+  run: CopyRun,
+  clock: Clock,
+  signal: AbortSignal,
+): Promise<void> {
   return withFlags(run, async (flags) => {
     const env = { PATH: process.env['PATH'], LC_ALL: 'C' };
-    const end = await start('rsync', [...flags, `${from}/`, `${to}/`], { env }, signal).ended;
+    const end = await start('rsync', [...flags, `${from}/`, `${to}/`], { env, clock }, signal).ended;
     if (!(run.isLive && hasRaced(end))) requireSuccess(end);
   });
 }
@@ -162,11 +169,14 @@ interface Started {
 function start(
   program: string,
   args: readonly string[],
-  options: SpawnOptions,
+  { clock, ...options }: SpawnOptions & { readonly clock: Clock },
   signal: AbortSignal,
 ): Started {
   signal.throwIfAborted();
   const child = spawn(program, args, { stdio: ['ignore', 'ignore', 'pipe'], ...options, detached: true });
+  const over = new AbortController();
+  child.on('exit', () => over.abort());
+  void yieldToContainers(child.pid, clock, over.signal);
   let complaint = '';
   child.stderr?.setEncoding('utf8').on('data', (text: string) => {
     if (complaint.length < complaintMaxChars) complaint += text;

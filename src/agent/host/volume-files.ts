@@ -70,7 +70,8 @@ function mirror(clock: Clock, from: string, to: string): ReturnType<VolumeFiles[
     const since = isLive ? await copier.flush(from, signal) : last.since;
     const survey = await copier.survey(from, { ...last, isLive }, signal);
     hasLinks ||= survey.hasLinks;
-    for (const run of runsFor(survey)) await copyOnHost(from, to, { ...run, hasLinks, isLive }, signal);
+    for (const run of runsFor(survey))
+      await copyOnHost(from, to, { ...run, hasLinks, isLive }, clock, signal);
     last = { since, known: survey.folders };
   };
 }
