@@ -326,7 +326,7 @@ describe('a terminal', () => {
 });
 
 describe('attach', () => {
-  notPodman4('goes on with the output when its input ends', async () => {
+  dockerTest('goes on with the output when its input ends', async () => {
     const id = await containers.run(sh('while read word; do sleep 0.2; echo "got $word"; done'));
     const stop = new AbortController();
     const process = await runtime.attach(id, { stdin: true, signal: stop.signal });

@@ -39,7 +39,9 @@ export async function imageWithVolume(folder: string): Promise<string> {
   const fill = `mkdir -p ${folder} && echo image >${folder}/seed && chown -R app ${folder}`;
   const id = await docker('create', '--network', 'none', testImage, 'sh', '-c', fill);
   await docker('start', '--attach', id);
-  await docker('commit', '--change', `VOLUME ${folder}`, id, image);
+  // Podman 4 refuses the `commit` of a newer docker command.
+  const script = `docker export "$0" | docker import -c "VOLUME $1" -c 'CMD ["/bin/sh"]' -c 'ENV PATH=/bin' - "$2"`;
+  await run('sh', ['-c', script, id, folder, image]);
   await docker('rm', id);
   return image;
 }
