@@ -124,7 +124,6 @@ describe('logs', () => {
       expect(before).toBe(319_999);
       expect(gaps).toBeGreaterThan(0);
     },
-    60_000,
   );
 
   test('following a silent container ends quietly when the signal aborts', async () => {
