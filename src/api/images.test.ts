@@ -152,7 +152,7 @@ test('when no cell answers, the user hears that the tag is not pinned', async ()
   const cells: Record<string, FakeCell> = { a: { held: 'silence' } };
   const { pin, context, clock, state } = desk(cells);
   expect(await pin()).toEqual({ pinned: undefined, ms: 4_000 });
-  const told = [expect.stringMatching(/too busy .* not pinned.* skep update NAME --image hub/)];
+  const told = [expect.stringMatching(/no cell answered .* not pinned.* skep update NAME --image hub/)];
   expect(pinNotes(context, image, undefined)).toEqual(told);
   const lrp = buildDesired({ image });
   const outlook = imageOutlook(context, state(), lrp, lrp, never);

@@ -2,7 +2,6 @@
  * The one way to write a file that must survive a power cut. A cut leaves the old file or the new one, and after the call
  * the new one. test/repo/durable.test.ts finds every other way.
  */
-import { execFile } from 'node:child_process';
 import {
   closeSync,
   constants,
@@ -172,6 +171,8 @@ export async function syncFileSystem(path: string, signal: AbortSignal): Promise
   );
   // An agent that is not root cannot open the directory of the engine.
   if (!mayRead && path !== dirname(path)) return await syncFileSystem(dirname(path), signal);
+  // Every command loads this file, and few start a program.
+  const { execFile } = await import('node:child_process');
   await promisify(execFile)('sync', ['-f', path], { signal }).catch((error: Error & { stderr?: string }) => {
     signal.throwIfAborted();
     throw new Error(error.stderr?.trim() || error.message);

@@ -179,6 +179,7 @@ export const clusterVerbs: readonly Verb[] = [
       'create',
       'rm',
       'rename',
+      'kept',
       'move',
       'standby',
       'takeover',

@@ -17,12 +17,17 @@ const partsOf = (option: string): string[] => [
   }),
 ];
 
+/** Viewers see the paths of hosts, and a refusal must name them. The address of a share begins with two slashes. */
+const isHostPath = (name: string, value: string): boolean => name === 'device' && /^\/(?!\/)/.test(value);
+
 /** @param volumes those that the work mounts */
 export function optionHider({ env, logging }: WithOptions, volumes: readonly Pick<Volume, 'driver'>[]): Hide {
   const options = [
     ...Object.entries(logging?.options ?? {}),
     ...volumes.flatMap(({ driver }) =>
-      Object.entries(driver?.options ?? {}).filter(([name]) => name !== 'type'),
+      Object.entries(driver?.options ?? {}).filter(
+        ([name, value]) => name !== 'type' && !isHostPath(name, value),
+      ),
     ),
   ];
   const hide = hiderOf([

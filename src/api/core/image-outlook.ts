@@ -108,7 +108,7 @@ function nowhere({ after, held, found }: OutlookFacts): string | undefined {
 }
 
 export const notPinned = (image: string): string =>
-  `the cells were too busy to answer a question about image ${image}, so its tag is not pinned. Each cell runs what it has under that name, or pulls it. To pin it later: skep update NAME --image ${image}`;
+  `no cell answered a question about image ${image}, so its tag is not pinned. Each cell runs what it has under that name, or pulls it. To pin it later: skep update NAME --image ${image}`;
 
 function unfit({ after, held, found, platforms }: OutlookFacts): string | undefined {
   const known = found !== undefined && 'digest' in found ? found.platforms : [];

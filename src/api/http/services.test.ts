@@ -22,8 +22,10 @@ afterEach(() => server.close());
 
 const seed = async (records: ClusterRecords): Promise<void> =>
   server.seed({ puts: clusterRecords(records).map(([key, value]) => ({ key, value })) });
+/** No cell is asked about an exact image. */
+const image = `busybox@sha256:${'a'.repeat(64)}`;
 const run = (fields: Partial<DesiredLrpInput>) =>
-  server.client.call('desireLrp', { body: { guid: 'new', image: 'busybox', ...fields } }, limits);
+  server.client.call('desireLrp', { body: { guid: 'new', image, ...fields } }, limits);
 const changed = (guid: string, service: DesiredLrp['service'] | null) =>
   server.client.call('updateLrp', { params: { guid: guid as ProcessGuid }, body: { service } }, limits);
 const tcp = (hostPort: number) => ({ hostPort, containerPort: 80, protocol: 'tcp' as const });

@@ -149,7 +149,8 @@ test('an update that changes nothing restarts nothing', async () => {
     summary: 'nothing would change: web runs this already',
     differences: [],
   });
-  expect(await begin(same)).toEqual({ revision: expect.any(Number), definition: 1, fields: [] });
+  const notes = [expect.stringContaining('not pinned')];
+  expect(await begin(same)).toEqual({ revision: expect.any(Number), definition: 1, fields: [], notes });
   expect(await begin({ to: 1 })).not.toHaveProperty('id');
   expect([rollout(), messages()]).toEqual([undefined, []]);
 });

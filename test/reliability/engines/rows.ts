@@ -7,6 +7,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Played } from '../session.ts';
 
+const withEngine = fileURLToPath(new URL('with-engine.sh', import.meta.url));
+
 interface EngineRow {
   readonly id: number;
   readonly fault: string;
@@ -51,7 +53,7 @@ export async function playEngine({ id, fault, engine }: EngineRow): Promise<Play
       'test/contract/runtime-docker',
     ];
     const flags = ['--reporter=default', '--reporter=json', `--outputFile.json=${file}`];
-    const child = spawn('test/reliability/engines/with-engine.sh', [engine, ...vitest, ...flags], {
+    const child = spawn(withEngine, [engine, ...vitest, ...flags], {
       cwd: project,
       stdio: ['ignore', process.stderr, process.stderr],
       timeout: deadlineMs,

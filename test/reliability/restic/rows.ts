@@ -33,7 +33,7 @@ export function playRestic(): Played {
 function testWith(suite: string, directory: string): Played['figures'][number] {
   const env = { ...process.env, PATH: `${directory}/usr/bin:${process.env['PATH']}` };
   const options = { cwd: project, env, timeout: deadlineMs };
-  execFileSync('test/reliability/restic/fetch.sh', [suite, directory], options);
+  execFileSync(fileURLToPath(new URL('fetch.sh', import.meta.url)), [suite, directory], options);
   const [, version] = execFileSync('restic', ['version'], options).toString().split(' ');
   const report = join(directory, 'report.json');
   const vitest = ['node_modules/vitest/vitest.mjs', 'run', 'test/contract/volume-backups.test.ts'];
