@@ -71,6 +71,12 @@ describe('run and scale', () => {
     });
   });
 
+  test('say that logs do not hide a password that is only a variable', async () => {
+    const { code, err } = await skep('run web busybox -d -e DB_PASSWORD=hunter2 -e LEVEL=info'.split(' '));
+    expect([code, err.includes('hunter2')]).toEqual([0, false]);
+    expect(err).toMatch(/prints the value of DB_PASSWORD, viewers .* --secret NAME,env=DB_PASSWORD/);
+  });
+
   test('say once which values of env files keep their quotes', async () => {
     const files = { 'a.env': `A="x"\nB='y'\n`, 'b.env': 'C="z"\nD="w"\nE=1\n' };
     const { code, err } = await skep(

@@ -3,6 +3,7 @@
 import type { Command } from 'commander';
 import { messageOf, SkepError, violationsText } from '../base/core/errors.ts';
 import type { Mount } from '../model/mount.ts';
+import { isPassword } from '../model/passwords.ts';
 import type { EnvVar, PullPolicy } from '../model/workload.ts';
 import type { Cli } from './cli.ts';
 import {
@@ -218,8 +219,13 @@ function environmentOf({ io, note }: Pick<Cli, 'io' | 'note'>, flags: SpecFlags)
   for (const { what, names } of odditiesOf(fromFiles)) note(oddityNote(what, names));
   const fromFlags = (flags.env ?? []).map((text) => parseEnvVar(text, io.env));
   const all = [...fromFiles, ...fromFlags];
+  const password = all.find(({ name, value }) => isPassword(name, value) && !value.includes('${'));
+  if (password !== undefined) note(passwordNote(escapeText(password.name)));
   return [...new Map(all.map((variable) => [variable.name, variable])).values()];
 }
+
+const passwordNote = (name: string): string =>
+  `If the program prints the value of ${name}, viewers can read it. Logs hide only secrets: skep secret set NAME, then --secret NAME,env=${name}`;
 
 const namedMax = 3;
 

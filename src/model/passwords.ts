@@ -32,3 +32,14 @@ export const passwordsOfCommand = (line: string): string[] => [
   ...(line.match(innerPassword) ?? []),
   ...[...line.matchAll(commandPassword)].map(([, single, double, bare]) => single ?? double ?? bare ?? ''),
 ];
+
+/** What comes before a password: a long flag, the short flags of mysql and redis-cli, and the user of a DSN of Go. */
+const passwordPlace = [
+  /--(?:[\w-]{0,32}password|requirepass|masterauth)[= ](?!-)/,
+  /\b(?:mysql|mariadb)[^;&|]{0,256} -p/,
+  /\b(?:redis|valkey|keydb)-cli[^;&|]{0,256} (?:-a|--pass) /,
+  /\w:(?=[^\s@]{1,256}@(?:tcp|unix)\()/,
+].map(({ source }) => new RegExp(`${source}["']?[^\\s"'$\`]`));
+
+/** Whether a line spells out a password in a place that `innerPassword` does not cover. */
+export const spellsPassword = (line: string): boolean => passwordPlace.some((place) => place.test(line));

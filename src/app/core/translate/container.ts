@@ -1,4 +1,5 @@
 /** What runs in the container of a service, and with which options and limits. */
+import { spellsPassword } from '../../../model/passwords.ts';
 import { type TextPart, withReferences } from '../../../model/references.ts';
 import { withoutTemplates } from '../../../model/templates.ts';
 import type { Path } from '../read/finding.ts';
@@ -8,7 +9,11 @@ import type { Passwords } from './passwords.ts';
 import { cut, distinct, type Spot, some } from './spot.ts';
 
 /** The texts that may hold secrets, and the secrets that they name. */
-export function textFields({ project }: Job, passwords: Passwords, { service, spot }: Member): Fields {
+export function textFields(
+  { project, extension }: Job,
+  passwords: Passwords,
+  { service, spot }: Member,
+): Fields {
   const words = (list: readonly string[] | undefined, ...path: Path): TextPart[][] | undefined =>
     list?.map((_word, at) => passwords.ofWord(spot.at(...path, at)));
   const { healthcheck: check = {}, environment = {} } = service;
@@ -27,6 +32,13 @@ export function textFields({ project }: Job, passwords: Passwords, { service, sp
       .at('command')
       .warn('Skep cannot clear the command alone, so that of the image runs. Set entrypoint too.');
   const variables = env.map(({ name, parts }) => ({ name, value: text(parts) }));
+  const line = (...lists: (TextPart[][] | undefined)[]): string =>
+    lists.flatMap((list) => list?.map(text) ?? []).join(' ');
+  const start = spellsPassword(line(entrypoint)) ? 'entrypoint' : 'command';
+  notePassword(spot.at(start), line(entrypoint, args));
+  notePassword(spot.at('healthcheck', 'test'), line(test));
+  for (const { name, value } of variables)
+    if (!extension.plain.includes(name)) notePassword(spot.at('environment', name), value);
   return {
     env: variables,
     templates: variables.some(({ value }) => withoutTemplates(value) !== value) || undefined,
@@ -49,6 +61,14 @@ export function textFields({ project }: Job, passwords: Passwords, { service, sp
       : undefined,
     secrets: [...refs].sort().map((ref) => ({ name: `${project.name}_${ref}`, ref })),
   };
+}
+
+/** It stays in the definition, because a new secret would restart the service of an unchanged file. */
+function notePassword(spot: Spot, text: string): void {
+  if (spellsPassword(text))
+    spot.note(
+      `This seems to hold a password, and viewers can read it${spot.path.includes('environment') ? ' if the program prints it' : ''}. To make it a secret, move it to .env and write \${NAME} here.`,
+    );
 }
 
 /** 0 means Docker's default. */

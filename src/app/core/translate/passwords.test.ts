@@ -147,3 +147,27 @@ test('a password for a build is not on the command line of docker', () => {
   expect(build?.args).toEqual(expect.arrayContaining(['--build-arg=NPM_TOKEN', '--build-arg=LEVEL=2']));
   expect(build?.env).toEqual({ NPM_TOKEN: 'tok-123' });
 });
+
+const notesOf = (line: string) => translated(`services: {a: {image: a, ${line}}}`).findings.map(lineOf);
+
+test.each([
+  ['command', 'command: [redis-server, --requirepass, one-pw]'],
+  ['command', 'entrypoint: [serve, --password], command: [one-pw]'],
+  ['entrypoint', 'entrypoint: serve --db-password one-pw'],
+  ['healthcheck.test', 'healthcheck: {test: mysqladmin ping -uroot -pone-pw}'],
+  ['healthcheck.test', 'healthcheck: {test: [CMD, redis-cli, -a, one-pw, ping]}'],
+  ['environment.DSN', 'environment: {DSN: "me:one-pw@tcp(db:3306)/x"}'],
+  ['environment.ARGS', 'environment: {ARGS: "--requirepass one-pw"}'],
+])('a note names the password that stays in %s: %s', (key, line) => {
+  expect(notesOf(line)).toEqual([
+    expect.stringContaining(`note services.a.${key}: This seems to hold a password`),
+  ]);
+  expect(notesOf(line).join()).not.toContain('one-pw');
+});
+
+test.each([
+  'command: httpd -p 80 -a all -production --password-file /run/x --password --verbose',
+  'command: serve --password=one-pw',
+  'healthcheck: {test: \'mysqladmin ping -p$$PW -p"$$(cat /x)" && ls -pl; redis-cli -p 6379 -a "$$PW"\'}',
+  'environment: {DB_PASSWORD: one-pw, DSN: "me:one-pw@tcp(db)/x"}, command: redis-server --requirepass one-pw',
+])('no note for %s', (line) => expect(notesOf(line)).toEqual([]));
