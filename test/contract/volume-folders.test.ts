@@ -92,6 +92,17 @@ describe.each([
       expect((await refusal(change())).code).toBe('InvalidStateTransition');
   });
 
+  test('a new name does not make a set younger', async () => {
+    const { folders } = open();
+    await folders.begin(names('a'));
+    const at = (await folders.read('a'))?.at ?? 0;
+    await expect.poll(() => systemClock.now()).toBeGreaterThan(at);
+    await folders.stamp('a', { domain: 'blog', name: 'pg' });
+    expect(await folders.read('a')).toMatchObject({ name: 'pg', at });
+    await folders.stamp('a', { hasCounted: true });
+    expect((await folders.read('a'))?.at).toBeGreaterThan(at);
+  });
+
   test('nothing is made where the disk is not mounted', async () => {
     const { folders, unmount } = open();
     await folders.begin(names('a'));

@@ -1,6 +1,7 @@
 /** The folders of a cell's volumes in memory. They outlive any agent that uses them, as a disk does. */
 
 import type { SetLabel } from '../../src/agent/core/set-label.ts';
+import { isOnlyName } from '../../src/agent/core/set-state.ts';
 import type { VolumeFolders } from '../../src/agent/volumes/folders.ts';
 import type { HostPaths } from '../../src/agent/volumes/host-paths.ts';
 import type { Clock } from '../../src/base/clock.ts';
@@ -28,7 +29,11 @@ export function fakeVolumeFolders(clock: Pick<Clock, 'now'>): FakeVolumeFolders 
   const existing = (id: string): FakeSet => find(id) ?? fail('ResourceNotFound', `set ${id} is missing`);
   const requireMounted = () => state.isMounted || fail('Unavailable', `${root} is not mounted`);
   const change = async (id: string, fields: Partial<SetLabel>) => {
-    existing(id).label = { ...existing(id).label, ...fields, at: clock.now() };
+    existing(id).label = {
+      ...existing(id).label,
+      ...fields,
+      ...(!isOnlyName(fields) && { at: clock.now() }),
+    };
   };
   return {
     sets,

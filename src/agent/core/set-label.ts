@@ -18,7 +18,7 @@ export const setLabelSchema = z.object({
   replacedIn: z.number().int().optional(),
   /** Its files are those of this Docker volume. `isApart`: on another file system than the other sets. */
   docker: z.object({ name: z.string(), path: z.string(), isApart: z.boolean().optional() }).optional(),
-  /** When this file was written, in ms since 1970. */
+  /** When this file was written, in ms since 1970. A new name of the volume does not change it. */
   at: z.number(),
 });
 export type SetLabel = Readonly<z.infer<typeof setLabelSchema>>;

@@ -10,6 +10,10 @@ const settleMs = 60_000;
 
 export type Stamp = Partial<Pick<SetLabel, 'epoch' | 'hasCounted' | 'replacedIn' | 'domain' | 'name'>>;
 
+/** People choose data by the time in its label, so a mere new name must not change that. */
+export const isOnlyName = (stamp: Stamp): boolean =>
+  Object.keys(stamp).every((key) => key === 'domain' || key === 'name');
+
 /** The set has seen a later state than the record says. The store was restored, or the server's copy is old. */
 function isAhead(label: SetLabel, record: ToldVolume): boolean {
   const isReplaced = label.id === record.data && label.replacedIn === record.epoch;

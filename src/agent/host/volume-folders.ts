@@ -13,6 +13,7 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { renameDurably, syncFolder, writeDurably } from '../../base/durable.ts';
 import { drawnIdSchema } from '../../model/volume.ts';
 import { type SetLabel, type SetNames, setLabelSchema } from '../core/set-label.ts';
+import { isOnlyName } from '../core/set-state.ts';
 import type { VolumeDisk, VolumeFolders } from '../volumes/folders.ts';
 
 const labelName = 'set.json';
@@ -115,7 +116,8 @@ class DiskFolders implements VolumeFolders {
 
   async stamp(id: string, change: Parameters<VolumeFolders['stamp']>[1]): Promise<void> {
     const label = await this.#existing(id);
-    await onDisk(`write the label of set ${id}`, () => this.#write({ ...label, ...change }));
+    const at = isOnlyName(change) ? label.at : undefined;
+    await onDisk(`write the label of set ${id}`, () => this.#write({ ...label, ...change }, at));
   }
 
   async copy(from: string, to: string, call: Call & { readonly isSnapshot: boolean }): Promise<void> {
@@ -202,8 +204,8 @@ class DiskFolders implements VolumeFolders {
     throw new SkepError('ResourceNotFound', `${this.pathOf(id)} or its ${labelName} is missing`);
   }
 
-  async #write({ id, ...label }: Omit<SetLabel, 'at'>): Promise<void> {
-    const text = `${JSON.stringify({ ...label, at: this.#options.clock.now() })}\n`;
+  async #write({ id, ...label }: Omit<SetLabel, 'at'>, at = this.#options.clock.now()): Promise<void> {
+    const text = `${JSON.stringify({ ...label, at })}\n`;
     await writeDurably(join(this.#folderOf(id), labelName), text);
     await syncFolder(this.root);
   }
