@@ -62,11 +62,6 @@ export async function findAdoptions(
       },
     );
   }
-  const unknown = choices.empty?.find((name) => !target.volumes.some((one) => one.name === name));
-  if (unknown !== undefined)
-    throw new SkepError('InvalidRequest', `--empty: ${target.name} has no volume ${unknown}`, {
-      field: 'empty',
-    });
   return adoptions;
 }
 

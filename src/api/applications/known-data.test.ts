@@ -104,6 +104,22 @@ test('a forgotten application still stops a file that asks for the name, and no 
   expect(await refusalOf(world.plan(shared))).toBe('');
 });
 
+test('a rename says whether the last file of the application names the volume', async () => {
+  const world = await withBlog(fileOf('blog', 'pg', 'pg'));
+  await takeDown(world);
+  const rename = (from: string, to: string) =>
+    world.call('renameVolume', { params: volumeIdOf(from), body: volumeIdOf(to) });
+  expect(await rename('blog/pg', 'blog/old')).toMatchObject({ isInFile: true });
+  expect(await rename('blog/old', 'blog/pg')).toMatchObject({ isInFile: false });
+});
+
+test('an unknown name for --empty is refused, also when data is known', async () => {
+  const world = await withBlog(fileOf('blog', 'pg', 'pg'));
+  expect(await refusalOf(world.plan({ spec: fileOf('shop', 'pg', 'pg'), empty: ['nope'] }))).toBe(
+    '--empty: shop has no volume nope\nits volumes: pg',
+  );
+});
+
 test('a task without a file stops for the fixed name of an application', async () => {
   const world = await withBlog(fileOf('blog', 'pg', 'pg'));
   const body = {

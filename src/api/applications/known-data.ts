@@ -1,5 +1,6 @@
 /** Stops a plan in which a volume would start empty while its data is known. */
 
+import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import type { Revision } from '../../model/application-record.ts';
 import { capabilities } from '../../model/capabilities.ts';
@@ -23,6 +24,13 @@ export async function adoptionsFor(
   choices: Choices,
   signal: AbortSignal,
 ): Promise<Adoption[]> {
+  const names = asked.volumes.map(({ name }) => name);
+  const unknown = choices.empty?.find((name) => !names.includes(name));
+  if (unknown !== undefined)
+    throw new SkepError('InvalidRequest', `--empty: ${asked.name} has no volume ${unknown}`, {
+      field: 'empty',
+      hint: `its volumes: ${names.join(', ') || 'none'}`,
+    });
   try {
     return await findAdoptions(context, asked, choices, signal);
   } catch (error) {

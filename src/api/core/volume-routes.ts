@@ -42,11 +42,18 @@ export const volumeViewSchema = volumeSchema.extend({
 export type VolumeView = z.infer<typeof volumeViewSchema>;
 
 export const volumeRoutes = {
-  /** Volumes by application and name, with their users. `cell`: only those whose home it is. */
+  /**
+   * Volumes by application and name, with their users. `cell`: only those whose home it is. `found`: volumes without a
+   * record of which cells have data.
+   */
   listVolumes: {
     ...paths.listVolumes,
     query: z.strictObject({ domain: z.string().optional(), cell: z.string().optional() }),
-    response: z.object({ revision: z.number(), rows: z.array(volumeViewSchema) }),
+    response: z.object({
+      revision: z.number(),
+      rows: z.array(volumeViewSchema),
+      found: z.array(volumeParams).optional(),
+    }),
   },
   /** One volume, with its users. */
   getVolume: { ...paths.getVolume, params: volumeParams, response: volumeViewSchema },
@@ -80,13 +87,14 @@ export const volumeRoutes = {
   },
   /**
    * Gives a volume the `domain` and `name` of the body. It keeps its data, its backups and its copies. `ResourceConflict`
-   * while it is used or has a job, and `ResourceExists` when a volume of that name holds data.
+   * while it is used or has a job, and `ResourceExists` when a volume of that name holds data. `isInFile`: the
+   * last Compose file of its application has the old name.
    */
   renameVolume: {
     ...paths.renameVolume,
     params: volumeParams,
     body: z.strictObject(volumeParams.shape),
-    response: z.object({ revision: z.number(), volume: volumeViewSchema }),
+    response: z.object({ revision: z.number(), volume: volumeViewSchema, isInFile: z.boolean().optional() }),
   },
   /** The data that containers have left in a `VOLUME` of their image, the newest first. `silent`: cells that did not say. */
   listKeptData: {

@@ -4,9 +4,11 @@ import { capabilities } from '../../model/capabilities.ts';
 import { isSameVolume, volumeText } from '../../model/volume-use.ts';
 import { backupKeysKey, discardKey, volumeKey } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
+import { readRevision } from '../applications/records.ts';
 import type { Handler } from '../context.ts';
 import { sealedPut } from '../https/sealed.ts';
 import { storedRepository } from '../volumes/backups/repository.ts';
+import { entryOf } from '../volumes/docker-names.ts';
 import { existingVolume, noSuchVolume } from '../volumes/lookup.ts';
 import { refuseSource, refuseTarget, renamed } from '../volumes/rename.ts';
 import { volumeView } from '../volumes/view.ts';
@@ -20,6 +22,10 @@ export const renameVolume: Handler<'renameVolume'> = async (context, { params: f
   if (isSameVolume(from, to))
     throw new SkepError('InvalidRequest', `volume ${oldText} has that name already`, { field: 'name' });
   refuseOlderHosts(state, capabilities.knownData, 'renamed volumes');
+  const application = state.applications.get(from.domain)?.value;
+  const file =
+    application && (await readRevision(context, application, application.history[0].number, signal));
+  const isInFile = entryOf(file?.volumes ?? [], from.name) !== undefined;
   // The vault binds a value to its key, so the password is encrypted again.
   const repository = seen.backup && (await storedRepository(context, 'backup', from, signal));
   const sealed =
@@ -49,5 +55,5 @@ export const renameVolume: Handler<'renameVolume'> = async (context, { params: f
     const deletes = [volumeKey(from), backupKeysKey('backup', from), backupKeysKey('restore', from)];
     return { puts, deletes, result: next };
   });
-  return { revision, volume: volumeView(state, result, context.clock.now()) };
+  return { revision, volume: volumeView(state, result, context.clock.now()), isInFile };
 };

@@ -13,6 +13,7 @@ import { currentState, type Handler } from '../context.ts';
 import { refusePastLimit } from '../core/cluster-limits.ts';
 import { noSuchCell } from '../lookup.ts';
 import { ensureVolume, startingEmpty } from '../volumes/admit.ts';
+import { foundSets } from '../volumes/found.ts';
 import { existingVolume, noSuchVolume } from '../volumes/lookup.ts';
 import { setRemoval, volumeRemoval } from '../volumes/remove.ts';
 import { volumeView } from '../volumes/view.ts';
@@ -24,7 +25,13 @@ export const listVolumes: Handler<'listVolumes'> = async (context, { query: { do
     .filter(({ value }) => (domain ?? value.domain) === value.domain && (cell ?? value.home) === value.home)
     .sort((a, b) => (a.key < b.key ? -1 : 1))
     .map(({ value }) => volumeView(state, value, context.clock.now()));
-  return { revision: state.revision, rows };
+  const found = new Map(
+    foundSets(state)
+      .filter((set) => (domain ?? set.domain) === set.domain && (cell ?? set.cellId) === set.cellId)
+      .filter((set) => !state.volumes.all.has(volumeKey(set)))
+      .map((set) => [volumeKey(set), { domain: set.domain, name: set.name }] as const),
+  );
+  return { revision: state.revision, rows, ...(found.size > 0 && { found: [...found.values()] }) };
 };
 
 export const getVolume: Handler<'getVolume'> = async (context, { params }, call) => {

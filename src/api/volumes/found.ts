@@ -32,6 +32,9 @@ export function foundSets(state: ClusterState, id?: VolumeId): Found[] {
   });
 }
 
+export const foundNoun = ({ hasCounted, replacedIn }: Found): string =>
+  hasCounted !== true ? 'a copy' : replacedIn === undefined ? 'data' : 'older data';
+
 /** A set which shows that the record is not the latest state of this volume. */
 export function laterSet(found: readonly Found[], volume: Volume): Found | undefined {
   const isLater = (set: Found): boolean =>

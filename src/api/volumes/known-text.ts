@@ -5,7 +5,7 @@ import { isSameVolume, type VolumeId, volumeText } from '../../model/volume-use.
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf } from '../../store/core/volumes.ts';
 import { sizeText } from '../core/volume-text.ts';
-import type { Found } from './found.ts';
+import { type Found, foundNoun } from './found.ts';
 
 /** A volume that would start empty, and the data that is probably meant. */
 export interface Known {
@@ -27,8 +27,7 @@ export function knownText({ wanted, data, dockerName }: Known): string {
     const amount = data.bytes === undefined ? 'data' : `${sizeText(data.bytes)} of data`;
     return `${start} volume ${volumeText(data)} ${alike} and holds ${amount} on ${data.home}`;
   }
-  const what = data.hasCounted !== true ? 'a copy' : data.replacedIn === undefined ? 'data' : 'older data';
-  const place = `has ${what} of it from an earlier cluster, in ${data.folder}`;
+  const place = `has ${foundNoun(data)} of it from an earlier cluster, in ${data.folder}`;
   return dockerName === undefined
     ? `${start} ${data.cellId} ${place}`
     : `${start} volume ${volumeText(data)} ${alike} and ${data.cellId} ${place}`;

@@ -11,7 +11,7 @@ import { standbyCopyOf } from '../core/standby.ts';
 import type { VolumeProblem } from '../core/volume-routes.ts';
 import { setName } from '../core/volume-text.ts';
 import { calmSpan, sizeOf } from '../core/words.ts';
-import { earlierData, type Found, foundSets, laterSet } from './found.ts';
+import { earlierData, type Found, foundNoun, foundSets, laterSet } from './found.ts';
 import { outsideProblems } from './image-data.ts';
 import { waysOn } from './known-text.ts';
 import { standbyProblems } from './standby.ts';
@@ -90,11 +90,12 @@ export function volumeProblems(state: ClusterState, volume: Volume, now: Millis)
   ];
 }
 
-export function foundProblem({ cellId, folder, epoch, id, ...volume }: Found): VolumeProblem {
-  const name = volumeText(volume);
+export function foundProblem(set: Found): VolumeProblem {
+  const { cellId, folder, epoch, id } = set;
+  const name = volumeText(set);
   return {
     severity: 'warning',
-    text: `${cellId} has data of epoch ${epoch} that the records do not name, in ${folder}`,
+    text: `${cellId} has ${foundNoun(set)} of epoch ${epoch} that the records do not name, in ${folder}`,
     hint: `to run on it: skep volume use ${name} ${id}. To delete it: skep volume rm ${name}@${id}`,
   };
 }

@@ -31,7 +31,8 @@ export async function bringUp(cli: Cli, loaded: Loaded, flags: UpFlags): Promise
   const refill = [...(flags.refill ?? [])];
   refuseUnknownRefill(filling, refill);
   const spec = await buildImages(cli, loaded, { isPlan: flags.plan === true });
-  const wish = { spec, pull: flags.pull, refill, adopt: choicesOf(flags.adopt), empty: flags.empty?.slice() };
+  const empty = flags.empty?.map((typed) => volumeNamed(typed, reading, spec));
+  const wish = { spec, pull: flags.pull, refill, adopt: choicesOf(flags.adopt), empty };
   const backups = await dueBackups(cli, spec.name, loaded.backups);
   const besides: Besides = {
     amend: (plan) => withBackups(plan, backups),
@@ -45,6 +46,13 @@ export async function bringUp(cli: Cli, loaded: Loaded, flags: UpFlags): Promise
     throw withNetworkLine(error, reading, spec);
   });
   return code === exitCodes.done ? await setBackups(cli, spec.name, backups) : code;
+}
+
+/** A volume with a `name:` has that name in the cluster, but people also type its key. */
+function volumeNamed(typed: string, { project }: Reading, { volumes }: ApplicationSpec): string {
+  const dockerName = project.volumes?.[typed]?.name;
+  if (dockerName === undefined || volumes.some(({ name }) => name === typed)) return typed;
+  return volumes.find(({ adopt }) => adopt === dockerName)?.name ?? typed;
 }
 
 function choicesOf(texts: readonly string[] | undefined): Record<string, CellId> | undefined {

@@ -120,3 +120,9 @@ test('a network that nobody has is refused with its line, and the hint is a way 
   expect((await scene.skep(way.split(' '))).code).toBe(0);
   expect((await up('--plan', stack)).code).toBe(11);
 });
+
+test('--empty takes the key of the file', async () => {
+  const text = 'services: {db: {image: "db:1"}}\nvolumes: {x: {name: pg}}';
+  for (const name of ['x', 'pg']) expect((await up(`--plan --empty ${name}`, text)).code).toBe(11);
+  expect((await up('--plan --empty nope', text)).err).toContain('shop has no volume nope');
+});

@@ -93,6 +93,21 @@ describe('data of an earlier cluster', () => {
     await done(start);
   });
 
+  test('the lists name it, and tell the data from its copies', async () => {
+    expect((await skep('volumes')).err).toContain(
+      'data: only cells know this volume. See: skep volume use data',
+    );
+    const { out } = await skep('status');
+    for (const [what, id] of [
+      ['data', 'old'],
+      ['a copy', 'copy'],
+      ['older data', 'before'],
+    ])
+      expect(out).toMatch(
+        new RegExp(`b has ${what} of epoch \\d that the records do not name, in /v/${id}/`),
+      );
+  });
+
   test('a volume that was only created is no choice, and another application is not meant', async () => {
     await done('volume create data --cell a');
     await refused('run db img:1 -d -v data:/d', 'would start empty');

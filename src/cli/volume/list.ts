@@ -3,6 +3,7 @@
 import { Command } from 'commander';
 import type { VolumeView } from '../../api/core/volume-routes.ts';
 import { setName, setText, volumeFacts } from '../../api/core/volume-text.ts';
+import { volumeText } from '../../model/volume-use.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { formatAge, type Paint } from '../core/format.ts';
@@ -26,7 +27,11 @@ export function volumeListCommand(host: Host, name = 'volumes'): Command {
 }
 
 async function list(cli: Cli, { app: domain, cell }: ListFlags): Promise<undefined> {
-  const { rows } = await cli.client.call('listVolumes', { query: { domain, cell } }, { signal: cli.signal });
+  const { rows, found = [] } = await cli.client.call(
+    'listVolumes',
+    { query: { domain, cell } },
+    { signal: cli.signal },
+  );
   const now = cli.io.clock.now();
   await printListing<VolumeView>(cli, {
     columns: [
@@ -47,6 +52,8 @@ async function list(cli: Cli, { app: domain, cell }: ListFlags): Promise<undefin
   } of rows) {
     if (worst !== undefined) cli.note(escapeText(`${text}: ${worst.text}. See: skep volume show ${text}`));
   }
+  for (const text of found.map(volumeText))
+    cli.note(`${text}: only cells know this volume. See: skep volume use ${text}`);
 }
 
 export function volumeShowCommand(host: Host): Command {

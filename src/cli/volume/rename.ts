@@ -28,8 +28,13 @@ export function volumeRenameCommand(host: Host): Command {
 
 async function rename(cli: Cli, from: string, to: string): Promise<undefined> {
   const request = { params: parseVolume(from), body: parseVolume(to) };
-  const { volume } = await cli.client.call('renameVolume', request, { signal: cli.signal });
+  const { volume, isInFile } = await cli.client.call('renameVolume', request, { signal: cli.signal });
   if (isData(cli)) await printData(cli, volume);
   else if (cli.format === 'name') cli.print(volume.text);
   cli.note(`Volume ${volumeText(request.params)} is now ${volume.text}.`);
+  const { domain, name } = request.params;
+  if (isInFile === true)
+    cli.note(
+      `The last Compose file of ${domain} names ${name}. If you bring ${domain} up with that file, it gets a new, empty volume.`,
+    );
 }
