@@ -61,7 +61,9 @@ function copyCell(cellId: string, runsHere: () => boolean, signal: AbortSignal) 
     owner,
   });
   const images = { ensure: async (image: string) => void engine.images.push(image) };
-  const copies = new CellCopies({ volumes, images, clock, rng: seededRng(7) }, copier);
+  const quirks = { hasJoined: false, isLeaderOlder: false };
+  const imageFiles = { hasMarks: async () => quirks.hasJoined };
+  const copies = new CellCopies({ volumes, images, clock, rng: seededRng(7) }, copier, imageFiles);
   const sockets = new Set<Socket>();
   const openStream = (request: Parameters<Dispatcher['openStream']>[1]): Socket => {
     const { left, right } = socketPair();
@@ -69,6 +71,7 @@ function copyCell(cellId: string, runsHere: () => boolean, signal: AbortSignal) 
     sockets.add(right);
     void right.closed.then(() => ended.abort(new Error('the stream has ended')));
     const ask = request.kind === 'volume' ? request.ask : undefined;
+    if (ask?.action === 'send' && quirks.isLeaderOlder) delete ask.isHomeChecked;
     const serve = async (): Promise<void> => {
       if (ask?.action === 'send' || ask?.action === 'receive') await copies.serve(right, ask, ended.signal);
       else if (ask?.action === 'ready' && (await folders.read(ask.setId))?.isComplete)
@@ -77,7 +80,7 @@ function copyCell(cellId: string, runsHere: () => boolean, signal: AbortSignal) 
     void serve().finally(() => right.close());
     return left;
   };
-  return { folders, copier, engine, sockets, openStream };
+  return { folders, copier, engine, quirks, sockets, openStream };
 }
 
 export async function copyWorld(lrp: Partial<Omit<DesiredLrp, 'guid'>> = {}) {

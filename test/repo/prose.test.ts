@@ -19,6 +19,7 @@ const readers: Readonly<Record<string, string>> = {
   'src/store/etcd/': 'what etcd says',
   'src/store/core/etcd-': 'what etcd says',
   'src/cli/usage.ts': 'what commander says of an option',
+  'src/api/client/request.ts': 'a server of an older release has only a sentence for a route that it lacks',
   'src/api/views/hub.ts': 'what re2 says of an expression',
   'src/api/core/event-text.ts':
     'it shortens what older servers say; a sentence that it does not know stays long',

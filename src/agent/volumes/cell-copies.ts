@@ -7,18 +7,20 @@ import type { Copier } from './copier.ts';
 import { receiveVolumes } from './copy-receiver.ts';
 import { type Copying, inAll, sendVolumes } from './copy-sender.ts';
 
-type Cell = Omit<Copying, 'copier' | 'wire' | 'signal'>;
+type Cell = Omit<Copying, 'copier' | 'imageFiles' | 'wire' | 'signal'>;
 
 export class CellCopies {
   readonly #cell: Cell;
   readonly #copier: Copier | undefined;
+  readonly #imageFiles: Copying['imageFiles'];
   /** The copy that arrives for each volume. */
   readonly #arriving = new Map<
     string,
     { readonly stop: AbortController; readonly ended: Promise<unknown> }
   >();
 
-  constructor(cell: Cell, copier: Copier | undefined) {
+  constructor(cell: Cell, copier: Copier | undefined, imageFiles?: Copying['imageFiles']) {
+    this.#imageFiles = imageFiles;
     this.#cell = cell;
     this.#copier = copier;
   }
@@ -28,7 +30,7 @@ export class CellCopies {
     const [copier, wire] = [this.#copier, new CopyWire(socket, clock)];
     await wire.use(async () => {
       if (copier === undefined) throw new SkepError('InvalidConfig', 'it cannot copy volumes');
-      const copying = { volumes, images, clock, rng, copier, wire, signal };
+      const copying = { volumes, images, clock, rng, copier, imageFiles: this.#imageFiles, wire, signal };
       await (ask.action === 'send' ? sendVolumes(copying, ask) : this.#receive(copying, ask));
     });
   }

@@ -7,10 +7,12 @@ import type { CellContext } from '../cell-context.ts';
 import { isWorthAnotherPass, runsFor, type Survey } from '../core/copy-survey.ts';
 import type { Container } from '../runtime.ts';
 import type { Copier, Prover } from './copier.ts';
+import type { ImageFiles } from './image-files.ts';
 
 export interface Copying extends Pick<CellContext, 'volumes' | 'clock' | 'rng'> {
   readonly images: Pick<CellContext['images'], 'ensure'>;
   readonly copier: Copier;
+  readonly imageFiles?: Pick<ImageFiles, 'hasMarks'> | undefined;
   readonly wire: CopyWire;
   readonly signal: AbortSignal;
 }
@@ -68,6 +70,7 @@ export function sendVolumes(copying: Copying, ask: SendAsk): Promise<void> {
 class Sender {
   readonly #copying: Copying;
   readonly #sources: Source[] = [];
+  #isHomeChecked = false;
 
   constructor(copying: Copying) {
     this.#copying = copying;
@@ -75,6 +78,7 @@ class Sender {
 
   async serve(ask: SendAsk): Promise<void> {
     const { volumes, copier, wire, signal } = this.#copying;
+    this.#isHomeChecked = ask.isHomeChecked === true;
     await copier.check(signal);
     const sizes: Survey[] = [];
     for (const volume of ask.volumes)
@@ -153,8 +157,21 @@ class Sender {
 
   #whileStopped(): Promise<Last> {
     const { volumes, clock, signal } = this.#copying;
-    const work = async () => ({ at: clock.now(), pausedMs: 0, result: await this.#rest([], signal) });
+    const work = async () => {
+      if (!this.#isHomeChecked) await this.#refuseJoined();
+      return { at: clock.now(), pausedMs: 0, result: await this.#rest([], signal) };
+    };
     return inAll(this.#volumeIds, (id, inner) => volumes.whileStopped(id, signal, inner), work);
+  }
+
+  /** An older cell would start empty on such a directory. It may join only as its container stops, so this comes late. */
+  async #refuseJoined(): Promise<void> {
+    const marked = await this.#each(async ({ path }) => await this.#copying.imageFiles?.hasMarks(path));
+    if (!marked.includes(true)) return;
+    throw new SkepError(
+      'InvalidStateTransition',
+      'the volume holds a VOLUME of its image, and the leader runs an older release, which may move that to a cell that hides it; finish `skep upgrade` first',
+    );
   }
 
   /** One pause for all volumes, because a program may need them as they were at one moment. */

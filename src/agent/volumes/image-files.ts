@@ -14,6 +14,7 @@ export interface ImageFiles {
   writeNotes(notes: readonly NotedVolume[]): Promise<void>;
   /** @param root what a container mounts of a volume || @param below the path from there */
   markOf(root: string, below: string): Promise<JoinMark | undefined>;
+  hasMarks(root: string): Promise<boolean>;
   mark(root: string, below: string, mark: JoinMark): Promise<void>;
   /**
    * Copies a directory to `below`, compares it and syncs it. Nothing may run on either. Resolves with the new name of

@@ -41,7 +41,8 @@ export async function requestJson(
   const trust = Number(headers[trustHeader] ?? 0) || 0;
   const body = parse(text);
   if (status >= 200 && status < 300 && body !== undefined) return { body, stale, trust };
-  if (typeof body === 'object' && body !== null && 'error' in body) throw errorFromBody(body);
+  if (typeof body === 'object' && body !== null && 'error' in body)
+    throw explained(errorFromBody(body), endpoint);
   throw new SkepError(
     'Unavailable',
     `${endpoint.address} answered with status ${status}, but not as a Skep agent does`,
@@ -49,6 +50,14 @@ export async function requestJson(
       hint: 'check the address: another program may listen there',
     },
   );
+}
+
+/** This client asks only for routes that its own release has. */
+function explained(error: SkepError, { address }: Endpoint): SkepError {
+  if (error.code !== 'ResourceNotFound' || !error.message.startsWith('there is nothing at ')) return error;
+  return new SkepError(error.code, error.message, {
+    hint: `${address} probably runs an older release than this command. Upgrade the cluster first: skep upgrade`,
+  });
 }
 
 function parse(text: string): unknown {

@@ -1,6 +1,8 @@
 /** Backups and restores in words, for the command line, the terminal UI and `why`. */
 import { SkepError } from '../../base/core/errors.ts';
 import { parseTarget } from '../../model/backup-target.ts';
+import { capabilities } from '../../model/capabilities.ts';
+import type { CellPresence } from '../../model/cell.ts';
 import type { Volume } from '../../model/volume.ts';
 import type { Backup, Retention, Writer } from '../../model/volume-backup.ts';
 import { volumeText } from '../../model/volume-use.ts';
@@ -156,4 +158,21 @@ export function proposalFor(image: string, path: string): { before: string; afte
   if (command === undefined || !/^[\w./-]+$/.test(path)) return undefined;
   const file = `${path}/skep-dump.${ending}`;
   return { before: `${command} > ${file}`, after: `rm -f ${file}` };
+}
+
+/** An older cell restores the backup of an adopted Docker volume as an empty one. Other backups may be of such a volume. */
+export function refuseOlderCell(
+  { cellId: to, knows }: Pick<CellPresence, 'cellId' | 'knows'>,
+  volume: Volume | undefined,
+  backup: { readonly at: number },
+  isForeign: boolean,
+): void {
+  const isOwn = volume !== undefined && !isForeign && backup.at >= volume.createdAt;
+  if (knows?.includes(capabilities.provedCopies.cells) === true || (isOwn && volume.adopted === undefined))
+    return;
+  const message = `cell ${to} runs an older release, which may restore this backup as an empty volume`;
+  throw new SkepError('InvalidStateTransition', message, {
+    field: 'cell',
+    hint: 'upgrade it first with `skep upgrade`, or name another cell with --cell CELL',
+  });
 }

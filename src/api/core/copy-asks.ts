@@ -9,6 +9,8 @@ export const sendAskSchema = z.object({
   volumes: z.array(z.object({ id: drawnIdSchema, data: drawnIdSchema, epoch: z.number() })).min(1),
   /** `true`: the cell may take a snapshot in the pause, and send that. */
   maySnapshot: z.boolean(),
+  /** `true`: the leader moves no joined directory to an older cell. An older leader does not check that. */
+  isHomeChecked: z.boolean().optional(),
 });
 export type SendAsk = z.infer<typeof sendAskSchema>;
 

@@ -19,7 +19,7 @@ import { usersOf } from '../../store/core/volumes.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
 import { authorize } from '../core/access.ts';
 import { type Listing, listingSchema } from '../core/backup-asks.ts';
-import { chosenBackup, proposalFor, targetWarning } from '../core/backup-text.ts';
+import { chosenBackup, proposalFor, refuseOlderCell, targetWarning } from '../core/backup-text.ts';
 import { withJob, withoutJob } from '../core/volume-jobs.ts';
 import { sealedPut } from '../https/sealed.ts';
 import { commandsLrp } from '../volumes/backups/backup-job.ts';
@@ -35,7 +35,6 @@ import {
   receivingCell,
   refuseApart,
   refuseLimits,
-  refuseOlderCell,
   volumeOrNew,
 } from '../volumes/backups/restore-job.ts';
 import { nextRun } from '../volumes/backups/schedule.ts';
@@ -262,7 +261,8 @@ export const restoreVolume: Handler<'restoreVolume'> = async (context, input, ca
   refuseApart(context.replica.state, volume, cell);
   refuseLimits(context.replica.state, volume);
   const backup = chosenBackup(backups, volumeText(volume), id);
-  refuseOlderCell(context.replica.state, volume, cell, backup, from !== undefined);
+  const presence = context.replica.state.cells.get(cell)?.value ?? { cellId: cell };
+  refuseOlderCell(presence, volume, backup, from !== undefined);
   const job = {
     kind: 'restore',
     id: randomName(context.rng),

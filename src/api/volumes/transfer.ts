@@ -21,7 +21,7 @@ export class CellFault extends SkepError {
   }
 }
 
-export const cellProves = ({ cells }: ClusterState, cellId: CellId): boolean =>
+const cellProves = ({ cells }: ClusterState, cellId: CellId): boolean =>
   cells.get(cellId)?.value.knows?.includes(capabilities.provedCopies.cells) === true;
 
 export interface Route {
@@ -85,7 +85,7 @@ export class Transfer {
   async open(): Promise<void> {
     const { from, to, maySnapshot, images } = this.#route;
     const volumes = this.#sets.map(({ volume: { id, data, epoch } }) => ({ id, data, epoch }));
-    await this.#ask(from, { action: 'send', volumes, maySnapshot });
+    await this.#ask(from, { action: 'send', volumes, maySnapshot, isHomeChecked: true });
     const { bytes } = await this.#with(from, (wire) => wire.receive('offer'));
     await this.#changeSpares((spares, id) => [...spares, { id, cellId: to }]);
     this.#job.progress(`preparing ${to}`);

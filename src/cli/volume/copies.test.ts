@@ -74,6 +74,11 @@ describe('a move', () => {
       'cell b: it has 2K free, but the copy needs',
     ],
     [
+      'a joined directory under an older leader',
+      ({ cells }) => Object.assign(cells.a.quirks, { hasJoined: true, isLeaderOlder: true }),
+      'the leader runs an older release',
+    ],
+    [
       'a drained target',
       ({ put }) => put(cellSpecKey('b' as CellId), buildDrained('b')),
       'cell b is drained',
@@ -100,6 +105,12 @@ describe('a move', () => {
     expect(text).toContain(said);
     expect(code).not.toBe(0);
     await expectUnmoved(world);
+  });
+
+  test.each(['hasJoined', 'isLeaderOlder'] as const)('works with only %s', async (quirk) => {
+    const world = await copyWorld();
+    world.cells.a.quirks[quirk] = true;
+    expect(await world.skep('volume move data b')).toMatchObject({ code: 0 });
   });
 
   test('is refused when the target could not run the LRP', async () => {

@@ -1,6 +1,6 @@
 /** `skep volume restore`. */
 import { Command } from 'commander';
-import { asideText, chosenBackup, imageWarnings } from '../../api/core/backup-text.ts';
+import { asideText, chosenBackup, imageWarnings, refuseOlderCell } from '../../api/core/backup-text.ts';
 import { withoutJob } from '../../api/core/volume-jobs.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { type Cli, runCli } from '../cli.ts';
@@ -66,6 +66,9 @@ async function restore(
   const volume = await volumeIfAny(cli, params);
   // It throws while the volume is busy, which the operator should learn before the question.
   if (volume !== undefined) withoutJob(volume);
+  // An older server does not check this.
+  const { presence } = await cli.client.call('getCell', { params: { id: cell } }, { signal: cli.signal });
+  refuseOlderCell(presence, volume, backup, source.from !== undefined);
   const age = formatAge(backup.at, cli.io.clock.now());
   cli.warn(
     escapeText(

@@ -12,13 +12,14 @@ import {
   chosenBackup,
   imageWarnings,
   proposalFor,
+  refuseOlderCell,
   restoreBehindCrash,
   targetWarning,
 } from '../../core/backup-text.ts';
 import { withoutValues } from '../../core/hidden-values.ts';
 import { setVolumeBackup } from '../../handlers/volume-backups.ts';
 import { prepareExport } from './archives.ts';
-import { receivingCell, refuseApart, refuseOlderCell } from './restore-job.ts';
+import { receivingCell, refuseApart } from './restore-job.ts';
 import { backupDueAt, nextRun } from './schedule.ts';
 
 const at = (time: string): number => Date.parse(`2026-${time}Z`);
@@ -189,17 +190,17 @@ test('new data goes to the volumes of its application, and never away from one t
 });
 
 test('an older cell restores no backup that may be of an adopted Docker volume', () => {
-  const state = buildState({ cells: [volumeCell(a), volumeCell(b, { knows: wordsOf('cells') })] });
+  const [older, newer] = [volumeCell(a), volumeCell(b, { knows: wordsOf('cells') })];
   const plain = buildVolume('data', a);
   const adopted = { ...plain, adopted: { name: 'shop_data', cellId: a, set: plain.data } };
   const [own, earlier] = [{ at: plain.createdAt + 1 }, { at: plain.createdAt - 1 }];
-  expect(() => refuseOlderCell(state, plain, a, own, false)).not.toThrow();
+  expect(() => refuseOlderCell(older, plain, own, false)).not.toThrow();
   for (const [volume, backup, isForeign] of [
     [adopted, own, false],
     [plain, own, true],
     [plain, earlier, false],
   ] as const) {
-    expect(() => refuseOlderCell(state, volume, a, backup, isForeign)).toThrow('as an empty volume');
-    expect(() => refuseOlderCell(state, volume, b, backup, isForeign)).not.toThrow();
+    expect(() => refuseOlderCell(older, volume, backup, isForeign)).toThrow('as an empty volume');
+    expect(() => refuseOlderCell(newer, volume, backup, isForeign)).not.toThrow();
   }
 });

@@ -23,7 +23,6 @@ import { noSuchCell } from '../../lookup.ts';
 import { journal, nounOf, put, write } from '../../write.ts';
 import type { JobKind } from '../jobs.ts';
 import type { RunningJob } from '../running-job.ts';
-import { cellProves } from '../transfer.ts';
 import { askAboutBackups, refuseDriver, storedRepository } from './repository.ts';
 
 type Kind = 'restore' | 'import';
@@ -95,23 +94,6 @@ export function refuseApart(state: ClusterState, volume: Volume, to: CellId): vo
 export function refuseLimits(state: ClusterState, volume: Volume): void {
   refusePastLimit('volume', state.volumes.all.size, volumeOf(state, volume) === undefined ? 1 : 0);
   refuseMoreAside(volume);
-}
-
-/** An older cell restores the backup of an adopted Docker volume as an empty one. Other backups may be of such a volume. */
-export function refuseOlderCell(
-  state: ClusterState,
-  volume: Volume,
-  to: CellId,
-  backup: { readonly at: number },
-  isForeign: boolean,
-): void {
-  const isOwn = !isForeign && backup.at >= volume.createdAt;
-  if (cellProves(state, to) || (isOwn && volume.adopted === undefined)) return;
-  const message = `cell ${to} runs an older release, which may restore this backup as an empty volume`;
-  throw new SkepError('InvalidStateTransition', message, {
-    field: 'cell',
-    hint: 'upgrade it first with `skep upgrade`, or name another cell with --cell CELL',
-  });
 }
 
 export function refuseUnlessNew(volume: Volume): void {

@@ -1,0 +1,44 @@
+/** The commands against a server of 0.1.0, which has none of the newer guards and routes. */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
+import { runCli } from '../../../test/kit/cli-run.ts';
+import { buildVolume, volumeCell } from '../../../test/kit/volume-play.ts';
+import { wordsOf } from '../../model/capabilities.ts';
+
+async function skep(line: string, answers: Readonly<Record<string, object>> = {}) {
+  const all: Record<string, object> = {
+    '/v1/version': { version: '0.1.0', api: 1, server: 'a' },
+    ...answers,
+  };
+  const server = createServer(({ method, url = '' }, response) => {
+    const error = { code: 'ResourceNotFound', message: `there is nothing at ${method} ${url}` };
+    response.writeHead(url in all ? 200 : 404).end(JSON.stringify(all[url] ?? { error }));
+  });
+  onTestFinished(() => server.close().closeAllConnections());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address() as AddressInfo;
+  const run = runCli(line.split(' '), { server: `http://127.0.0.1:${port}` });
+  return { code: await run.code, err: run.err.text };
+}
+
+test('a command that the server does not know asks for an upgrade', async () => {
+  expect((await skep('volume rename one two')).err).toMatch(/runs an older release.*skep upgrade/s);
+});
+
+test.each([
+  [[], 'may restore this backup as an empty volume'],
+  [wordsOf('cells'), 'The restore has begun'],
+])('the backup of an adopted volume goes only to a cell that restores it whole: %#', async (knows, said) => {
+  const volume = buildVolume('data', 'a');
+  const backup = { id: 'abcd1234', at: volume.createdAt + 1, volume: 'data', bytes: 1, writers: [] };
+  const path = '/v1/volumes/default/data';
+  const { err } = await skep('volume restore data -d --yes', {
+    [path]: { ...volume, users: [], adopted: { name: 'data', cellId: 'a', set: volume.data } },
+    [`${path}/backups/list`]: { cell: 'a', rows: [backup], writers: [] },
+    [`${path}/restore`]: { jobId: 'j' },
+    '/v1/cells/a': { presence: volumeCell('a', { knows }) },
+  });
+  expect(err).toContain(said);
+});
