@@ -177,6 +177,9 @@ step_answer() {
   ended=
   if ! within 90 answered_or_ended || [ -n "$ended" ]; then
     agent_log_tail
+    if [ -z "$ended" ] && [ -n "$(etcd_down hint)" ]; then
+      fail "etcd does not run after 90 s: $(etcd_down reason)" "$(etcd_down hint)"
+    fi
     reason='the agent ended'
     if [ -z "$ended" ]; then reason="the cluster does not answer after 90 s: $(head -n 1 "$WORK/status")"; fi
     fail "$reason" "fix what the agent's log says (settings: $CONFIG), then run this again" "$WORK/agent.log"
@@ -185,6 +188,12 @@ step_answer() {
   if ! same_file "$WORK/started" "$STATE/started"; then write_file "$WORK/started" "$STATE/started" 644; fi
   if [ "$BEFORE" != "$RELEASE" ]; then warm_up; fi
   step_ok "agent pid $(agent_pid)"
+}
+
+# etcd_down FIELD: from the line etcd.down, if the agent's log ends with one. The agent repeats it at each try.
+etcd_down() {
+  tail -n 3 "$WORK/agent.log" | grep -F '"msg":"etcd.down"' | tail -n 1 |
+    sed -nE 's/.*"'"$1"'":"(([^"\\]|\\.)*)".*/\1/p' | sed 's/\\"/"/g'
 }
 
 answered_or_ended() {

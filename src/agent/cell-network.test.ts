@@ -270,3 +270,23 @@ test('a cell without service addresses starts no container that must be kept apa
   expect(runtime.containers.size).toBe(0);
   await stopAgent();
 });
+
+test('the presence names the services that started before the host had service addresses', async () => {
+  const { router, servers, run, until, stopAgent } = await routedWorld();
+  router.isOn = false;
+  for (const guid of ['web', 'db']) servers.desire({ guid, image: 'app', service: { name: guid } });
+  servers.desire({ guid: 'plain', image: 'app' });
+  servers.desire({ guid: 'alone', image: 'app', service: { name: 'alone' }, networkMode: 'none' });
+  await run('web', 0);
+  await run('plain', 0);
+  await run('alone', 0);
+  expect(servers.presence?.troubles).toBeUndefined();
+  router.isOn = true;
+  router.changed();
+  await run('db', 0);
+  await until(() => servers.presence?.knows?.includes('services') === true);
+  expect(servers.presence?.troubles).toEqual([{ code: 'network.restart', reason: 'web' }]);
+  servers.retire('web');
+  await until(() => servers.presence?.troubles === undefined);
+  await stopAgent();
+});

@@ -8,6 +8,7 @@ import { messageOf, SkepError } from '../base/core/errors.ts';
 import { intBetween, type Rng } from '../base/core/rng.ts';
 import type { Log } from '../base/log.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
+import type { HostTrouble } from '../model/host-trouble.ts';
 import { imageToRun } from '../model/image-name.ts';
 import { type ExposedPort, innerGroup, networkZone } from '../model/service.ts';
 import type { Task } from '../model/task.ts';
@@ -41,6 +42,8 @@ export interface CellNetworkOptions {
 /** A container that was just created is in the next list. After this time it does not exist. */
 const unseenMs = 300_000;
 const defaultNetwork = 'bridge';
+/** A presence has room for 32 troubles of all kinds. */
+const outsidersMax = 12;
 
 interface Coming {
   readonly local: LocalContainer;
@@ -59,6 +62,9 @@ export class CellNetwork {
   /** Ports that were exposed after the container was made, because its LRP has changed. */
   readonly #added = new Map<string, readonly LocalPort[]>();
   #told: readonly LocalContainer[] | undefined;
+  /** The LRPs with a service name whose containers were made without a place. */
+  #outsiders: readonly string[] = [];
+  #changed: (() => void) | undefined;
   /** A port that was free for a long time is the next one: other hosts may still send to those that were just freed. */
   #nextPort: number;
 
@@ -72,9 +78,17 @@ export class CellNetwork {
     const { router } = this.#options;
     if (router === undefined) return;
     const tell = (): void => links.tellRouting(router.routing);
+    this.#changed = changed;
     router.onTroubles(changed);
     router.onRouting(tell);
     tell();
+  }
+
+  /** Those of the router, and the services that only a restart brings into its network. */
+  get troubles(): readonly HostTrouble[] {
+    const { router } = this.#options;
+    const outsiders = router?.isOn === true ? this.#outsiders : [];
+    return [...(router?.troubles ?? []), ...outsiders.map((reason) => ({ code: 'network.restart', reason }))];
   }
 
   engineFound(): void {
@@ -118,6 +132,7 @@ export class CellNetwork {
     const { router, held, clock } = this.#options;
     const all = router && held();
     if (all === undefined) return;
+    this.#noteOutsiders(all);
     const inTurn = this.#told === undefined ? all.toSorted(byStart) : all;
     const here = new Set(all.map(({ container }) => container.identity.instanceGuid));
     for (const names of [this.#known, this.#added])
@@ -130,6 +145,18 @@ export class CellNetwork {
     if (isSame) return;
     this.#told = next;
     router?.holds(next);
+  }
+
+  #noteOutsiders(all: readonly HeldContainer[]): void {
+    const guids = all.flatMap(({ container, work }) => {
+      const isNamed = work !== undefined && isLrp(work) && work.service?.name !== undefined;
+      const hasNoPlace = isThere(container) && container.identity.application === undefined;
+      return isNamed && hasNoPlace && work.networkMode !== 'none' ? [work.guid] : [];
+    });
+    const next = [...new Set(guids)].sort().slice(0, outsidersMax);
+    if (next.join() === this.#outsiders.join()) return;
+    this.#outsiders = next;
+    this.#changed?.();
   }
 
   /** The ports of this host through which other hosts reach the container. */

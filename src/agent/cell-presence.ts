@@ -20,7 +20,7 @@ export function presenceOf(
   const serving = options.serverRole?.capability();
   const { ok, name, reason, volumeDrivers = [], runtimes = [], swarm } = cell.engine.status;
   const whole = capacityOf(facts, { ...capacity, reserveMemoryMb });
-  const troubles = [...(lacks?.troubles ?? []), ...(router?.troubles ?? [])];
+  const troubles = [...(lacks?.troubles ?? []), ...cell.network.troubles];
   return {
     v: 1,
     ...presenceBySettings(config),

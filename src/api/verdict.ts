@@ -12,7 +12,7 @@ import { addressViews } from './edge/addresses.ts';
 import { certificateVerdict } from './https/views.ts';
 import { volumeProblems } from './volumes/problems.ts';
 
-type Known = Pick<VerdictFacts, 'storms' | 'hasLeader' | 'survives' | 'rollouts'> & {
+type Known = Pick<VerdictFacts, 'storms' | 'hasLeader' | 'survives' | 'rollouts' | 'isUnreachable'> & {
   readonly lost: VerdictFacts['cells']['lost'];
   readonly draining: readonly { readonly cellId: string }[];
   readonly engineDown: readonly CellId[];
@@ -47,6 +47,7 @@ export function verdict(context: ApiContext, state: ClusterState, now: Millis, k
     },
     hosts: context.troubledHosts?.() ?? [],
     addresses: addressViews(state),
+    isUnreachable: known.isUnreachable,
     storms,
     hasLeader,
     hasQuorum: hasQuorum(servers),

@@ -121,6 +121,7 @@ test('skep up fails when a route of the application is closed', async () => {
   const apply = { ...stored.apply, steps: [], endedAt: stored.apply.at };
   await api.seed({ puts: [put(applicationKey('shop'), { ...stored, apply })] });
   expect(await up).toMatch(/^9: .*not in force:.*c-2: port 5432 belongs to postgres/s);
+  expect(await up).not.toContain('is up');
 });
 
 test('a command waits for a slow edge host, but not for ever', async () => {
@@ -186,4 +187,26 @@ test('why names a host that does not answer', async () => {
   );
   unreached.set(first, undefined);
   expect(await skep('why http://ok.test')).toContain('web/0 gets no new connections from other hosts');
+});
+
+test('a service that started before its host had service addresses is not in force', async () => {
+  await seed({ cells: [cell(second, { troubles: [{ code: 'network.restart', reason: 'other' }] })] });
+  expect(await skep('update web -p 8080:80 -y')).toMatch(/^0: /);
+  await seed({ cells: [cell(second, { troubles: [{ code: 'network.restart', reason: 'web' }] })] });
+  expect(await skep('update web -p 8081:80 -y')).toMatch(
+    /^9: .*c-2: web started before .*\n {2}hint: skep restart web\n$/s,
+  );
+});
+
+test('status says that routes do not answer on 127.0.0.1, and names the cure', async () => {
+  expect(await skep('status')).not.toContain('127.0.0.1');
+  const knows = wordsOf('cells').filter((word) => word !== 'services');
+  await seed({ cells: [first, second].map((id) => buildCell(id, { knows })) });
+  expect(await skep('status')).toMatch(
+    /✗ routes and ports do not answer.*PROBLEM .*c-1 has the address 127.0.0.1.*install.sh --advertise-addr/s,
+  );
+  for (const name of ['ok.test', 'other.test']) await skep(`route rm ${name} -y`);
+  expect(await skep('status')).not.toContain('do not answer');
+  await skep('update web -p 8080:80 -y');
+  expect(await skep('status')).toContain('c-1 has the address 127.0.0.1');
 });

@@ -34,7 +34,9 @@ export function tellLacks(cli: Cli, lacks: readonly Lack[], hint: string): numbe
   const isUnderWay = lacks.every((lack) => lack.isUnderWay);
   cli.warn(`skep: the change is stored, but it is not in force${isUnderWay ? ' yet' : ''}:`);
   for (const text of new Set(lacks.map((lack) => lack.text))) cli.warn(escapeText(`  ${text}`));
-  cli.warn(escapeText(`  hint: Skep keeps trying. To see how far it is: ${hint}`));
+  const goesOn = `Skep keeps trying. To see how far it is: ${hint}`;
+  for (const text of new Set(lacks.map(({ remedy = goesOn }) => remedy)))
+    cli.warn(escapeText(`  hint: ${text}`));
   return isUnderWay ? exitCodes.timedOut : exitCodes.partial;
 }
 
@@ -57,14 +59,18 @@ export const settleEdge = (
 export const edgeInForce = async (cli: Cli, change: EdgeChange): Promise<number> =>
   tellLacks(cli, (await settleEdge(cli, () => change)).lacks, 'skep routes');
 
-/** For the published ports and the rights of one LRP, or of all in an application. Returns the exit status. */
-export async function servicesInForce(
+/** For the published ports and the rights of one LRP, or of all in an application. */
+export async function settleServices(
   cli: Cli,
   which: { readonly guid: string } | { readonly domain: string },
-): Promise<number> {
+): Promise<readonly Lack[]> {
   const { lacks } = await settle(cli, async () => {
     const query = { ...which, lacks: 'true', limit: 1 };
     return { lacks: (await cli.client.call('listServices', { query }, { signal: cli.signal })).lacks ?? [] };
   });
-  return tellLacks(cli, lacks, 'skep status');
+  return lacks;
 }
+
+/** Returns the exit status. */
+export const servicesInForce = async (cli: Cli, which: { readonly guid: string }): Promise<number> =>
+  tellLacks(cli, await settleServices(cli, which), 'skep status');

@@ -30,6 +30,8 @@ export const hostTroubleCodes = [
   'network.route-port',
   /** HAProxy does not serve all routes as they are. `reason`: why. */
   'network.proxy',
+  /** An instance started before this host had service addresses. `reason`: its LRP. */
+  'network.restart',
 ] as const;
 export type HostTroubleCode = (typeof hostTroubleCodes)[number];
 

@@ -190,6 +190,15 @@ test('an address that makes no sense is as a server that does not answer', async
   expect(told.at(-1)).toMatchObject({ state: 'connected', server: 'host-01' });
 });
 
+test('a host that has not finished its join is not asked', async () => {
+  const servers = clusterStatus.servers.map((each) => ({ ...each, apiAddress: '' }));
+  const { clock, say, asked } = world((well) => ({ ...well, servers }));
+  await clock.settle();
+  say(0, refused);
+  await clock.advance(60_000);
+  expect(asked).toEqual([]);
+});
+
 test('nothing is left when it ends', async () => {
   const { clock, stop } = world();
   await clock.advance(10_000);

@@ -180,5 +180,6 @@ function ringOf({ server: own, servers }: Status): readonly string[] {
     ...servers.filter(({ server }) => server !== own),
     ...servers.filter(({ server }) => server === own),
   ];
-  return ordered.map(({ apiAddress }) => apiAddress);
+  // A host that has not finished its join has no address.
+  return ordered.flatMap(({ apiAddress }) => (apiAddress === '' ? [] : apiAddress));
 }

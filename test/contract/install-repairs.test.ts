@@ -120,6 +120,17 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
     expect(await install(at('opt/skep/current/install.sh'), 0)).not.toContain('interrupted');
   });
 
+  it('says why etcd does not start, when the agent has logged that', async () => {
+    joins();
+    beSlow('var/lib/skep/pki/host.json');
+    const down = { level: 50, reason: 'no server answers at "a"', hint: 'open port 7402', msg: 'etcd.down' };
+    const agent = `for _ in 1 2 3; do echo '${JSON.stringify(down)}'; done; ${writes('pki/host.json')}`;
+    const said = await install(releases.make('0.1.1', agent), 9);
+    expect(said).toContain('failed: etcd does not run after 90 s: no server answers at "a"\n');
+    expect(said).toContain('What to do: open port 7402');
+    expect(said).not.toContain('etcd.down');
+  });
+
   it('keeps only the keys of a join that got no answer, with which its token works again', async () => {
     joins();
     beSlow('var/lib/skep/pki/joining.json');

@@ -28,6 +28,15 @@ export function clusterChecks(facts: ClusterFacts): Check[] {
   return [quorum(facts), ...offsets(facts), versions(facts), engines(facts), records(facts)];
 }
 
+/** About a member of etcd whose agent has never served. */
+export const unjoinedCheck = (server: string): Check =>
+  check(
+    'join',
+    'warn',
+    'this host has begun to join as a server, and has not finished',
+    `let it and the other servers reach each other's etcd peer port, 7402 unless set otherwise. To give up: skep server remove ${server}`,
+  );
+
 function quorum({ servers, hasLeader, stale }: ClusterFacts): Check {
   const voters = servers.filter(({ health }) => health !== 'learner');
   const lost = voters.filter(({ health }) => health === 'unknown');
@@ -77,7 +86,8 @@ function offsets({ offsetsMs }: ClusterFacts): Check[] {
 }
 
 function versions({ servers, cells }: ClusterFacts): Check {
-  const all = [...servers.map(({ version }) => version), ...cells.map(({ version }) => version)];
+  // A host that has not finished its join has told no version.
+  const all = [...servers, ...cells].flatMap(({ version }) => (version === '' ? [] : version));
   const counts = new Map<string, number>();
   for (const version of all) counts.set(version, (counts.get(version) ?? 0) + 1);
   const value = [...counts].map(([version, count]) => `${version} on ${count}`).join(', ') || 'unknown';

@@ -49,6 +49,11 @@ test.each<[string, Partial<ClusterFacts>, Record<string, string>]>([
   ],
   ['one alone', { servers: [server('a', 'leader')] }, {}],
   ['a learner has no vote', { servers: [server('a', 'leader'), server('b', 'learner')] }, {}],
+  [
+    'a host that joins has no version yet',
+    { servers: [server('a', 'leader'), server('b', 'learner', '')] },
+    {},
+  ],
   ['half upgraded', { cells: [{ cellId: 'x', version: '1.1.0', engineProblem: '' }] }, { versions: 'warn' }],
   [
     'a clock that is off',

@@ -9,6 +9,8 @@ export const lackSchema = z.object({
   text: z.string(),
   /** `true`: nothing has failed, and the host is only slow. */
   isUnderWay: z.boolean(),
+  /** What the operator must do, when Skep does not mend it by trying again. */
+  remedy: z.string().optional(),
 });
 export type Lack = Readonly<z.infer<typeof lackSchema>>;
 

@@ -21,7 +21,7 @@ export interface Situation {
     readonly agentProblem?: string | undefined;
   }[];
   readonly cellsPresent: number;
-  /** Sentences about public addresses. */
+  /** Sentences about the addresses at which visitors arrive. */
   readonly addresses?: readonly string[];
   readonly engineDown: readonly { readonly cellId: string; readonly reason: string }[];
   /** Why it is not known which servers answer. '' when it is known. */

@@ -115,3 +115,16 @@ test.each(['db', 'db:', 'db:0', 'db:70000', 'db:80/sctp', 'a b:80', ':80'])(
     expect(parseDialled(text)).toBeUndefined();
   },
 );
+
+test('an instance that is older than the service addresses of its host needs a restart', () => {
+  const needs = (reason: string) => new Map([['host-0' as CellId, [{ code: 'network.restart', reason }]]]);
+  const portless = { ...db, instances: [at(0, { ports: [] })] };
+  expect(trace('db:5432', { services: [portless], troubles: needs('shop-db') }).slice(2)).toEqual([
+    expect.stringMatching(/^no host-0: shop-db started before .* \| skep restart shop-db$/),
+  ]);
+  const web = { ...db, guid: 'shop-web' as ProcessGuid, names: ['web'] };
+  expect(trace('db:5432', { services: [db, web], troubles: needs('shop-web') }).at(-1)).toMatch(
+    /^no .*skep restart shop-web$/,
+  );
+  expect(trace('db:5432', { troubles: needs('blog-web') })).toEqual(trace('db:5432'));
+});

@@ -170,7 +170,8 @@ export function instanceSteps(
     withoutAddresses,
     listening,
     unreached,
-  }: Pick<TraceFacts, 'withoutAddresses' | 'listening' | 'unreached'>,
+    troubles,
+  }: Pick<TraceFacts, 'withoutAddresses' | 'listening' | 'unreached'> & Partial<Pick<TraceFacts, 'troubles'>>,
 ): TraceStep[] {
   const asked = instances.filter((one) => index === undefined || one.index === index);
   const serves = (one: ListedInstance): boolean =>
@@ -186,6 +187,9 @@ export function instanceSteps(
     return [{ ok: false, text, hint: 'see what the host lacks, and run there: skep doctor' }];
   }
   if (serving.length === 0) {
+    // Such an instance lacks the ports of its image, and `hostSteps` says why.
+    if (asked.some((one) => troubles?.get(one.cell)?.some((trouble) => needsRestart(trouble, guid))))
+      return [];
     const ports = new Set(
       asked.flatMap((one) => one.ports.map((open) => `${open.containerPort}/${open.protocol}`)),
     );
@@ -241,8 +245,12 @@ function listenStep(
   return { ok: false, text: `${who} does not listen on port ${port}`, hint };
 }
 
+const needsRestart = ({ code, reason }: HostTrouble, guid: string): boolean =>
+  code === 'network.restart' && reason === guid;
+
 /** What goes wrong on some hosts only. */
-function hostSteps(service: ServiceView, { lateCells, troubles }: TraceFacts): TraceStep[] {
+function hostSteps(service: ServiceView, { lateCells, troubles, services, from }: TraceFacts): TraceStep[] {
+  const ends = [service, ...services.filter(({ application }) => application === from)];
   const steps: TraceStep[] = [];
   if (lateCells.length > 0) {
     const text = `connections from ${lateCells.join(', ')} may go to old instances: the rules there are not up to date`;
@@ -252,6 +260,7 @@ function hostSteps(service: ServiceView, { lateCells, troubles }: TraceFacts): T
     for (const trouble of list) {
       const concerns =
         trouble.code === 'network.off' ||
+        ends.some(({ guid }) => needsRestart(trouble, guid)) ||
         (trouble.code === 'network.port' &&
           service.publish?.some((port) => port.hostPort === trouble.figure) === true);
       if (!concerns) continue;

@@ -131,6 +131,10 @@ const says: Readonly<Record<HostTroubleCode, Say>> = {
     what: `not all routes work here: ${reason}`,
     remedy: 'see more on that host: journalctl -u skep -u skep-proxy',
   }),
+  'network.restart': ({ reason }) => ({
+    what: `${reason} started before this host had service addresses, so it finds no service by name and may not be reached`,
+    remedy: `skep restart ${reason}`,
+  }),
   'network.port': ({ reason, figure }) => ({
     what: `the published port ${figure} does not answer here, because ${reason ? `it belongs to ${reason}` : 'Skep cannot listen on it'}`,
     remedy:
@@ -146,6 +150,13 @@ export function troubleText({ code, path = '', reason = '', figure = 0 }: HostTr
   if (say !== undefined) return say({ path, reason, figure });
   return { what: [code, path, reason].filter(Boolean).join(' '), remedy: 'see what its agent logs' };
 }
+
+/** The same for a host that has a loopback address, as after `install.sh --demo`. */
+export const loopbackText = (host: string, address: string): ReturnType<Say> => ({
+  what: `${host} has the address ${address}, so names of services, published ports and routes do not work`,
+  remedy:
+    'give it an IPv4 address of its network, there: /opt/skep/current/install.sh --advertise-addr ADDRESS',
+});
 
 export interface TroubledHost {
   readonly host: string;

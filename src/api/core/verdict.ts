@@ -43,6 +43,8 @@ export interface VerdictFacts {
   };
   readonly hosts: readonly TroubledHost[];
   readonly addresses?: readonly AddressView[];
+  /** There are routes or published ports, and no host has an address for them. */
+  readonly isUnreachable?: boolean | undefined;
   readonly storms: readonly Storm[];
   /** How many LRPs sleep until a request comes. */
   readonly asleep?: number;
@@ -81,6 +83,7 @@ export function verdictOf(facts: VerdictFacts): Verdict {
     ...serverItems(facts),
     ...engines,
     ...stormItems(facts),
+    ...(facts.isUnreachable === true ? [bad('routes and ports do not answer')] : []),
     ...(facts.addresses ?? []).flatMap(addressItems),
     ...tasks.filter(isBad),
     ...told(broken, 'has a problem', 'volumes have problems').map((text) => bad(text, 'volumes')),

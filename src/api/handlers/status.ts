@@ -16,6 +16,7 @@ import { addressViews } from '../edge/addresses.ts';
 import { certificateProblems } from '../https/views.ts';
 import { rolloutNeeds } from '../rollout-needs.ts';
 import { runningChanges } from '../running-changes.ts';
+import { loopbackProblems } from '../service-lacks.ts';
 import { verdict } from '../verdict.ts';
 import { volumeTroubles } from '../volumes/problems.ts';
 import { isLeaderless, serverHealth } from './server-health.ts';
@@ -40,6 +41,7 @@ export const status: Handler<'status'> = async (context, _input, call) => {
   const draining = drainingOf(state);
   const told = asked.statuses === undefined ? [] : servers;
   const { sentences, rollouts } = rolloutNeeds(state);
+  const onLoopback = loopbackProblems(state);
   const problems = problemsOf({
     stale,
     hosts: context.troubledHosts?.() ?? [],
@@ -47,7 +49,7 @@ export const status: Handler<'status'> = async (context, _input, call) => {
     servers: told,
     untold: asked.reason,
     cellsPresent: state.cells.size,
-    addresses: addressViews(state).flatMap((view) => view.problems),
+    addresses: [...onLoopback, ...addressViews(state).flatMap((view) => view.problems)],
     engineDown,
     ...missing,
     draining,
@@ -83,6 +85,7 @@ export const status: Handler<'status'> = async (context, _input, call) => {
       engineDown: engineDown.map(({ cellId }) => cellId),
       servers: told,
       hasLeader: leader !== undefined,
+      isUnreachable: onLoopback.length > 0,
       storms: missing.storms,
       rollouts,
       survives,

@@ -69,11 +69,13 @@ export async function planAndApply(
   }
   for (const line of lines) cli.note(line);
   // A take-over hands the ports over later.
-  const thenInForce = async (code: number): Promise<number> =>
-    code !== exitCodes.done || waiting.detach || flags.takeOver === true
-      ? code
-      : await applicationInForce(cli, plan);
-  if (!plan.hasChanges) return await thenInForce(await untilHealthy(cli, name, waiting));
+  const inForce = async (): Promise<number> =>
+    waiting.detach || flags.takeOver === true ? exitCodes.done : await applicationInForce(cli, plan);
+  const unchanged = async (): Promise<number> => {
+    const code = await untilHealthy(cli, name, waiting);
+    return code === exitCodes.done ? await inForce() : code;
+  };
+  if (!plan.hasChanges) return await unchanged();
   await ask(cli, plan, flags);
   await besides?.agreed(plan);
   const applied = besides?.applied?.(plan) ?? wish;
@@ -82,9 +84,7 @@ export async function planAndApply(
   const { id } = await whileAnswering(cli, `Storing ${name}`, ({ signal }) =>
     cli.client.call('applyApplication', { params, body }, { signal, deadlineMs: applyDeadlineMs }),
   );
-  return await thenInForce(
-    await (id === undefined ? untilHealthy(cli, name, waiting) : followApply(cli, name, id, waiting)),
-  );
+  return await (id === undefined ? unchanged() : followApply(cli, name, id, { ...waiting, inForce }));
 }
 
 async function refuseOlderServer({ client, signal }: Cli, error: unknown): Promise<never> {

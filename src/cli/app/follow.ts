@@ -68,13 +68,15 @@ function progressPrinter(cli: Cli): { show(view: ApplicationView): void; clear()
 const removedMeanwhile = (name: string): SkepError =>
   new SkepError('ResourceNotFound', `somebody has just removed ${name}`);
 
-/** Returns the exit status. Only `skep down` expects that the application may be gone at the end. */
-export async function followApply(
-  cli: Cli,
-  name: string,
-  id: string,
-  flags: WaitFlags & { readonly isDown?: boolean },
-): Promise<number> {
+interface FollowFlags extends WaitFlags {
+  /** Only `skep down` expects that the application may be gone at the end. */
+  readonly isDown?: boolean;
+  /** The last check before the application counts as up. Returns the exit status. */
+  readonly inForce?: () => Promise<number>;
+}
+
+/** Returns the exit status. */
+export async function followApply(cli: Cli, name: string, id: string, flags: FollowFlags): Promise<number> {
   if (flags.detach === true) {
     if (isData(cli)) await printData(cli, { name, id });
     cli.note(`The cluster goes on with ${name}. To see how far it is: skep apps ${name}`);
@@ -92,7 +94,7 @@ export async function followApply(
       continue;
     }
     progress.clear();
-    if (view !== undefined) return await tellEnd(cli, view);
+    if (view !== undefined) return await tellEnd(cli, view, flags);
     if (flags.isDown !== true) throw removedMeanwhile(name);
     cli.note(`${name} is down and forgotten.`);
     return exitCodes.done;
@@ -101,13 +103,15 @@ export async function followApply(
   return exitCodes.cancelled;
 }
 
-async function tellEnd(cli: Cli, view: ApplicationView): Promise<number> {
+async function tellEnd(cli: Cli, view: ApplicationView, { inForce }: FollowFlags): Promise<number> {
   const { name, apply, revision, addresses, services, history } = view;
   if (isData(cli)) await printData(cli, view);
   else if (cli.format === 'name') cli.print(name);
   else for (const line of stepLines(apply.steps)) cli.print(line);
   const failed = apply.steps.find(({ state }) => state === 'failed');
   if (failed === undefined) {
+    const code = (await inForce?.()) ?? exitCodes.done;
+    if (code !== exitCodes.done) return code;
     const where = addresses.length === 0 ? '' : `, at ${escapeText(addresses.join(', '))}`;
     cli.note(apply.kind === 'down' ? `${name} is down.` : `${name} is up: revision ${revision}${where}.`);
     return exitCodes.done;

@@ -1,8 +1,8 @@
 /** An application is up only when its routes and published ports answer. */
 import type { ApplicationPlan } from '../../api/core/application-shapes.ts';
+import type { Lack } from '../../api/core/in-force.ts';
 import type { Cli } from '../cli.ts';
-import { exitCodes } from '../core/exit-codes.ts';
-import { servicesInForce, settleEdge, tellLacks } from '../in-force.ts';
+import { settleEdge, settleServices, tellLacks } from '../in-force.ts';
 import { applicationIfAny } from './find.ts';
 
 /** Returns the exit status. */
@@ -11,15 +11,16 @@ export async function applicationInForce(
   { name, routes: changes }: Pick<ApplicationPlan, 'name' | 'routes'>,
 ): Promise<number> {
   const addresses = (await applicationIfAny(cli, name))?.addresses ?? [];
-  const code = addresses.length + changes.length === 0 ? exitCodes.done : await routesInForce();
-  return code === exitCodes.done ? await servicesInForce(cli, { domain: name }) : code;
+  const ofRoutes = addresses.length + changes.length === 0 ? [] : await settleRoutes();
+  const ofServices = await settleServices(cli, { domain: name });
+  return tellLacks(cli, [...ofRoutes, ...ofServices], ofRoutes.length > 0 ? 'skep routes' : 'skep status');
 
-  async function routesInForce(): Promise<number> {
+  async function settleRoutes(): Promise<readonly Lack[]> {
     const revokes = changes.some(({ action }) => action !== 'create');
     const { lacks } = await settleEdge(cli, (rows) => ({
       routes: rows.filter((route) => addresses.includes(route.name)),
       revokes,
     }));
-    return tellLacks(cli, lacks, 'skep routes');
+    return lacks;
   }
 }

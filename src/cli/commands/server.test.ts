@@ -14,8 +14,7 @@ test('defrag takes the servers in turn, the leader last', async () => {
   );
 });
 
-async function removing(name: string) {
-  const members = fakeMembers('host-a', 'host-b', 'host-c');
+async function removing(name: string, members = fakeMembers('host-a', 'host-b', 'host-c')) {
   const api = await startApiServer({ members, memberStatuses: () => members.statuses() });
   onTestFinished(() => api.close());
   const run = runCli(['server', 'remove', name], { server: api.socketPath });
@@ -32,4 +31,32 @@ test('a name that is no server is refused before anybody is asked, with those th
 test('about a server the operator is asked', async () => {
   const { code, err } = await removing('host-b');
   expect({ code, err }).toMatchObject({ code: 2, err: expect.stringMatching(/Remove server host-b\?/) });
+});
+
+/** The etcd of the second host has never started, so its member has no name. */
+function afterFailedJoin() {
+  const members = fakeMembers('h1');
+  const joining = { id: '2', server: '', learner: true, peerUrls: ['https://10.0.0.2:7402'], clientUrls: [] };
+  return {
+    ...members,
+    list: async () => [...(await members.list({ signal: new AbortController().signal })), joining],
+  };
+}
+
+test('after a failed join, the hint names the member that joined, and not a healthy server', async () => {
+  const { code, err } = await removing('h2', afterFailedJoin());
+  expect(code).toBe(3);
+  expect(err).toContain('skep server remove https://10.0.0.2:7402');
+  expect(err).not.toContain('did you mean');
+});
+
+test('after a failed join, the doctor names the port that the host needs', async () => {
+  const members = afterFailedJoin();
+  const api = await startApiServer({ members, memberStatuses: () => members.statuses() });
+  onTestFinished(() => api.close());
+  const run = runCli(['doctor', '--config', '/nowhere/agent.yaml'], { server: api.socketPath });
+  await run.code;
+  expect(run.out.text).toMatch(
+    /server https:..10.0.0.2:7402\n +warn +join .*\n.*peer port.*skep server remove/,
+  );
 });

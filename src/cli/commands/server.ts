@@ -161,10 +161,7 @@ function removeCommand(host: Host): Command {
 async function remove(cli: Cli, name: string, force: boolean): Promise<number> {
   const { client, signal } = cli;
   const { rows } = await client.call('listServers', {}, { signal });
-  requireServer(
-    name,
-    rows.map(({ server }) => server),
-  );
+  requireServer(name, rows);
   await confirm(cli, `Remove server ${escapeText(name)}?`);
   const { change } = await client.call(
     'removeServer',
@@ -175,9 +172,16 @@ async function remove(cli: Cli, name: string, force: boolean): Promise<number> {
 }
 
 /** Refuses a wrong name before it asks the operator anything. Throws `ResourceNotFound` with the right names. */
-function requireServer(name: string, servers: readonly string[]): void {
+function requireServer(name: string, rows: readonly ServerRow[]): void {
+  const servers = rows.map(({ server }) => server);
   if (servers.includes(name)) return;
-  const hint = [didYouMean(name, servers), `the servers are ${servers.join(', ')}`];
+  const nameless = rows.find(({ server }) => server.includes('://'));
+  const hint =
+    nameless === undefined
+      ? [didYouMean(name, servers), `the servers are ${servers.join(', ')}`]
+      : [
+          `a host that has not finished its join is known by its address: skep server remove ${nameless.server}`,
+        ];
   throw new SkepError('ResourceNotFound', `there is no server ${JSON.stringify(name)}`, {
     hint: hint.filter((part) => part !== undefined).join(' '),
   });

@@ -58,6 +58,13 @@ test('status begins with the line that the terminal UI begins with', () => {
   expect(lines.slice(0, 2)).toEqual(['✗ 3 LRPs down   ✗ host-e lost 2m   ! host-b disk 88%', '']);
 });
 
+test('what a loss would stop has no tick', () => {
+  const items = ['all 2 LRPs run', 'losing a would stop db'].map((text) => ({ level: 'ok' as const, text }));
+  const lists = { lrps: 'ok', cells: 'ok', tasks: 'ok' } as const;
+  const [line] = statusLines(status({ verdict: { level: 'ok', items, lists } }), now, plain);
+  expect(line).toBe('✓ all 2 LRPs run   losing a would stop db');
+});
+
 test('status tells how far each restart is, and why one has stopped', () => {
   const web = { kind: 'restart', name: 'web', done: 2, of: 5, by: 'ann', at: now - 180_000 };
   const problem = 'the replacement of db/0 crashed';

@@ -86,7 +86,9 @@ const signs = { ok: ['green', '✓'], warn: ['yellow', '!'], bad: ['red', '✗']
 
 /** The same as the first line of the terminal UI: `✗ 3 LRPs down   ✗ host-e lost 2m`. */
 function verdictLine({ items }: Verdict, now: number, paint: Paint): string {
-  const texts = items.map(({ level, text, since }) => {
+  const texts = items.map(({ level, text, since }, at) => {
+    // What follows good news says what a loss would do. A tick would praise that.
+    if (level === 'ok' && at > 0) return escapeText(text);
     const [colour, sign] = signs[level];
     return `${paint(colour, sign)} ${escapeText(text)}${since === undefined ? '' : ` ${roughSpan(now - since)}`}`;
   });

@@ -8,7 +8,7 @@ import { hostChecks } from '../../agent/core/host-doctor.ts';
 import { askCellDoctors } from '../../api/client/cell-doctors.ts';
 import { type Client, createClient } from '../../api/client.ts';
 import { contextChecks } from '../../api/core/doctor-certificate.ts';
-import { type ClusterFacts, clusterChecks } from '../../api/core/doctor-cluster.ts';
+import { type ClusterFacts, clusterChecks, unjoinedCheck } from '../../api/core/doctor-cluster.ts';
 import { type Check, check } from '../../api/core/doctor-shapes.ts';
 import { reachChecks } from '../../api/core/doctor-store.ts';
 import type { CellView } from '../../api/core/routes.ts';
@@ -148,6 +148,7 @@ async function serverGroup(
 ): Promise<ServerGroup> {
   const { io, signal } = cli;
   const name = `server ${server}`;
+  if (apiAddress === '') return { name, checks: [unjoinedCheck(server)], offset: undefined };
   try {
     const { dial, clock, prove } = io;
     const client: Client = createClient({ ...wayTo(cli, config, apiAddress), dial, clock, prove });

@@ -3,7 +3,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { troubleChecks } from '../../agent/core/host-doctor.ts';
-import type { Check } from '../../api/core/doctor-shapes.ts';
+import { type Check, check } from '../../api/core/doctor-shapes.ts';
+import { loopbackText } from '../../api/core/status-text.ts';
 import { systemClock } from '../../base/node/system-clock.ts';
 import { isLoopback } from '../../model/address.ts';
 import { isIpv4 } from '../../model/ip.ts';
@@ -97,7 +98,11 @@ export async function networkDoctor(
 ): Promise<readonly Check[]> {
   const path = join(dataDir, 'network', 'range');
   const isUsed = existsSync(path);
-  if (!cell.services || isLoopback(address) || (router === undefined && !isUsed)) return [];
+  if (cell.services && isLoopback(address)) {
+    const { what, remedy } = loopbackText('this host', address);
+    return [check('network.address', 'warn', what, remedy)];
+  }
+  if (!cell.services || (router === undefined && !isUsed)) return [];
   const [range = defaultServiceRange] = isUsed ? readFileSync(path, 'utf8').split(' ') : [];
   const answers = async (server: string): Promise<boolean> => (await ask(server, serviceZone)) !== undefined;
   const probe = await probeNetwork({ range, answers, clock: systemClock, signal });

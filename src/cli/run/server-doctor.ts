@@ -123,7 +123,7 @@ export function cellDoctor(
   return onceAtATime(async () => {
     const [host, network] = await Promise.all([
       probeThisHost(config, process.pid, signal),
-      router === undefined ? [] : networkDoctor(config, router, signal),
+      networkDoctor(config, router, signal),
     ]);
     return [...ownCertificates(config), ...hostChecks(host, lacks.troubles), ...network];
   });

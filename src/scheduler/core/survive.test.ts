@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired, buildState, builtAt } from '../../../test/kit/builders.ts';
 import { crowd } from '../../../test/kit/plan-world.ts';
+import { buildVolume, mountOf, volumeCell, volumePlay } from '../../../test/kit/volume-play.ts';
 import type { CellId } from '../../model/ids.ts';
 import { placementSchema } from '../../model/placement.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -79,4 +80,16 @@ describe('says what the plan of each loss says', () => {
     expect(unplaced(worstCells)).toEqual(expected(cellIds, cellLoss));
     expect(unplaced(worstZones)).toEqual(expected(['z0', 'z1', 'z2'], zoneLoss));
   });
+});
+
+test('the home of a volume is not called away while it is only thought away', async () => {
+  const { state } = await volumePlay(
+    {
+      desired: [buildDesired({ mounts: [mountOf('data')] })],
+      actual: [buildActual({ cellId: 'a', state: 'RUNNING' })],
+      cells: [volumeCell('a'), volumeCell('b')],
+    },
+    buildVolume('data', 'a'),
+  );
+  expect(survival(state).worstCells).toMatchObject([{ name: 'a', reason: 'volume data is on cell a' }]);
 });

@@ -78,7 +78,7 @@ const known: readonly Known[] = [
     pattern: /could not retrieve cluster information|cannot fetch cluster info/,
     code: 'Unavailable',
     says: 'no other server of the cluster answers, and a new member needs one to join',
-    hint: 'check that the other servers run and that their etcd peer ports can be reached from here',
+    hint: 'check that the other servers run and that no firewall blocks the etcd peer port between them and this host, 7402 unless set otherwise',
   },
   {
     pattern:

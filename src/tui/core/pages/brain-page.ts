@@ -144,7 +144,8 @@ function pageOf(brain: Brain): Page {
 
 function rowsOf(status: Status | undefined): readonly ViewRow[] {
   return (status?.servers ?? []).map((row) => {
-    const { server, health, isBehind, apiAddress, memberId, version, startedAt } = row;
+    const { server, health, isBehind, apiAddress, memberId, version } = row;
+    const startedAt = version === '' ? null : row.startedAt;
     const role = isBehind === true ? 'cut off' : health;
     return {
       key: server,
