@@ -12,6 +12,7 @@ import {
   beginCell,
   cell,
   files,
+  folders,
   inNext,
   nextRelease,
   serve,
@@ -176,4 +177,21 @@ test.each<[string, () => tar.Headers[]]>([
 ])('an entry does not leave the set by %s', async (_, entries) => {
   await expect(importing(await archiveOf(...entries()))).rejects.toThrow('the archive');
   expect([fs.readFileSync(join(cell.data, 'ledger'), 'utf8'), await sets()]).toEqual(['first', ['now']]);
+});
+
+test('new data names the joined directories that it lacks', async () => {
+  const [old, next] = [
+    { ...set, id: 'old', volumeId: 'idle' },
+    { ...set, volumeId: 'idle' },
+  ];
+  for (const one of [old, next]) await folders().begin(one);
+  await folders().stamp(old.id, { hasCounted: true });
+  const marks = (...names: string[]) =>
+    JSON.stringify(Object.fromEntries(names.map((name) => [name, { owner: 'db/0' }])));
+  fs.writeFileSync(join(folders().pathOf(old.id), '.skep-joined'), marks('empty', 'gone', 'full', 'marked'));
+  fs.writeFileSync(inNext('.skep-joined'), marks('marked'));
+  shell('mkdir empty full; touch full/rows', inNext(''));
+  expect(JSON.parse(String(await serve({ action: 'completeSet', set: next })))).toEqual({
+    lacks: ['empty', 'gone'],
+  });
 });

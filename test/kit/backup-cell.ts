@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
 import { BackupService } from '../../src/agent/backups/service.ts';
+import { imageFiles } from '../../src/agent/host/image-files.ts';
 import { type ResticOptions, resticRepositories } from '../../src/agent/host/restic.ts';
 import { secretFolder } from '../../src/agent/host/secret-folder.ts';
 import { volumeFiles } from '../../src/agent/host/volume-files.ts';
@@ -114,6 +115,7 @@ export async function serve(
   const service = new BackupService(
     { volumes, runtime, secrets, clock, rng, log, signal },
     { repositories, files },
+    imageFiles(cell.root, clock, log),
   );
   const { left, right } = socketPair();
   for (const frame of input) void left.send(frame).catch(() => undefined);

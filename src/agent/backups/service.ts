@@ -11,6 +11,7 @@ import { backupsAmong } from '../core/restic-text.ts';
 import { type Limit, limit } from '../limit.ts';
 import { drain, sendControl, sendData } from '../links/send.ts';
 import type { StreamService } from '../links/streams.ts';
+import type { ImageFiles } from '../volumes/image-files.ts';
 import { exportVolume, importVolume, requireRoom } from './archives.ts';
 import { backUp, snapshotsIfAny } from './back-up.ts';
 import type { BackupTools, OpenRepository } from './ports.ts';
@@ -19,13 +20,15 @@ import { type BackupCell, fillSet, type Work } from './work.ts';
 export class BackupService implements StreamService<BackupAsk> {
   readonly #cell: BackupCell;
   readonly #tools: BackupTools | undefined;
+  readonly #imageFiles: ImageFiles | undefined;
   readonly #turns = new Map<string, Limit>();
   /** A listing takes no lock and needs no turn. But each restic takes a second and 60 MB to check the password. */
   readonly #listings = limit(2);
 
-  constructor(cell: BackupCell, tools: BackupTools | undefined) {
+  constructor(cell: BackupCell, tools: BackupTools | undefined, imageFiles: ImageFiles | undefined) {
     this.#cell = cell;
     this.#tools = tools;
+    this.#imageFiles = imageFiles;
   }
 
   async serve(socket: Socket, ask: BackupAsk, signal: AbortSignal): Promise<void> {
@@ -68,12 +71,24 @@ export class BackupService implements StreamService<BackupAsk> {
       case 'import':
         return importVolume(work, socket, ask);
       case 'completeSet':
-        return cell.volumes.whileStopped(ask.set.volumeId, signal, () =>
-          cell.volumes.folders.complete(ask.set.id, { signal }),
-        );
+        return cell.volumes.whileStopped(ask.set.volumeId, signal, async () => {
+          await cell.volumes.folders.complete(ask.set.id, { signal });
+          // It is only for a warning, so damaged old data must not stop the restore.
+          return { lacks: await this.#lackedBy(ask.set).catch(() => []) };
+        });
       case 'export':
         return exportVolume(work, socket, ask);
     }
+  }
+
+  /** Data from before a `VOLUME` of the image joined the volume lacks that directory. */
+  async #lackedBy({ id, volumeId }: AskOf<'completeSet'>['set']): Promise<string[]> {
+    const { folders } = this.#cell.volumes;
+    const current = (await folders.list()).find(
+      (one) => one.volumeId === volumeId && one.hasCounted === true && one.replacedIn === undefined,
+    );
+    if (current === undefined || this.#imageFiles === undefined) return [];
+    return await this.#imageFiles.lackedBy(folders.pathOf(id), folders.pathOf(current.id));
   }
 
   #inTurn<T>(

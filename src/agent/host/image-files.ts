@@ -33,6 +33,15 @@ export function imageFiles(dataDir: string, clock: Clock, log: Log): ImageFiles 
     writeNotes: (volumes) => writeDurably(notes, `${JSON.stringify({ v: 1, volumes })}\n`),
     markOf: async (root, below) => new Map(Object.entries(await readMarks(root))).get(below),
     hasMarks: async (root) => Object.keys(await readMarks(root)).length > 0,
+    async lackedBy(other, root) {
+      const marks = await readMarks(other);
+      const lacked: string[] = [];
+      for (const below of Object.keys(await readMarks(root))) {
+        if (Object.hasOwn(marks, below) || !isWithin(join(other, below), other)) continue;
+        if ((await readdir(join(other, below)).catch(() => [])).length === 0) lacked.push(below);
+      }
+      return lacked;
+    },
     async mark(root, below, mark) {
       const text = `${JSON.stringify({ ...(await readMarks(root)), [below]: mark })}\n`;
       // A container may have put a link under either name. A new file and a rename follow none.

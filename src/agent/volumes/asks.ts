@@ -11,7 +11,7 @@ import { CellCopies } from './cell-copies.ts';
 
 /** @param options has the ports of the host that an ask may need */
 export function volumeAsks(cell: CellContext, options: CellOptions): StreamService<VolumeAsk> {
-  const backups = new BackupService(cell, options.backupTools);
+  const backups = new BackupService(cell, options.backupTools, options.imageFiles);
   const copies = new CellCopies(cell, options.copier, options.imageFiles);
   return {
     async serve(socket, ask, signal) {

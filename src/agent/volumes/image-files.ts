@@ -15,6 +15,8 @@ export interface ImageFiles {
   /** @param root what a container mounts of a volume || @param below the path from there */
   markOf(root: string, below: string): Promise<JoinMark | undefined>;
   hasMarks(root: string): Promise<boolean>;
+  /** The directories that have joined `root`, and of which `other` has neither a mark nor a file. */
+  lackedBy(other: string, root: string): Promise<string[]>;
   mark(root: string, below: string, mark: JoinMark): Promise<void>;
   /**
    * Copies a directory to `below`, compares it and syncs it. Nothing may run on either. Resolves with the new name of

@@ -36,6 +36,8 @@ export const volumeViewSchema = volumeSchema.extend({
   ),
   /** The instances and tasks that mount it now, such as `db/0`. */
   mountedBy: z.array(z.string()),
+  /** `true`: a `VOLUME` of an image lies below its mount, and is not in the volume. */
+  isPartial: z.boolean().optional(),
   /** What is wrong with it, and what to do. The worst comes first. */
   problems: z.array(problemSchema),
 });

@@ -144,15 +144,20 @@ function foldersBelow(state: ClusterState, volume: Volume) {
   );
 }
 
+export const folderOutside = (state: ClusterState, volume: Volume) =>
+  foldersBelow(state, volume).find(({ place }) => place !== 'volume');
+
 /** Whoever has set up backups or a standby copy believes that they hold all below the mount. */
 export function outsideProblems(state: ClusterState, volume: Volume): VolumeProblem[] {
   if ((volume.backup ?? volume.standby) === undefined) return [];
-  const outside = foldersBelow(state, volume).find(({ place }) => place !== 'volume');
+  const outside = folderOutside(state, volume);
   if (outside === undefined) return [];
   const { of, path, place } = outside;
   const text = `its backups and copies lack the data of ${of} in ${path}, a VOLUME of the image`;
   const hint =
-    place === 'joining' ? `to bring it in: skep restart ${of}` : 'mount a volume at that directory';
+    place === 'joining'
+      ? `to bring it in: skep restart ${of}, then make a backup, because the earlier ones stay without it`
+      : 'mount a volume at that directory';
   return [{ severity: 'warning', text, hint, isPartial: true }];
 }
 

@@ -7,6 +7,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { mountersOf, usersOf } from '../../store/core/volumes.ts';
 import type { VolumeView } from '../core/volume-routes.ts';
 import { foundSets } from './found.ts';
+import { folderOutside } from './image-data.ts';
 import { foundProblem, volumeProblems } from './problems.ts';
 
 function homeState({ cells, cellSpecs }: ClusterState, { home }: Volume): Pick<VolumeView, 'homeState'> {
@@ -28,6 +29,7 @@ export function volumeView(state: ClusterState, volume: Volume, now: Millis): Vo
     ...(disk?.freeMb !== undefined && { freeBytes: disk.freeMb * 2 ** 20 }),
     users: usersOf(state, volume),
     mountedBy: [...new Set(mounters)],
+    ...(folderOutside(state, volume) && { isPartial: true }),
     problems: [...volumeProblems(state, volume, now), ...foundSets(state, volume).map(foundProblem)],
   };
 }

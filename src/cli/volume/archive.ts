@@ -89,6 +89,10 @@ async function exportTo(cli: Cli, query: ExportQuery, file: string): Promise<und
     });
   if (file !== '-' && cli.io.exists(file))
     throw new SkepError('ResourceExists', `${file} exists already`, { hint: 'name a new file' });
+  if ((await volumeIfAny(cli, query))?.isPartial === true)
+    cli.warn(
+      `Warning: the export lacks a VOLUME of the image that lies below the mount of ${volumeText(query)}. See: skep status`,
+    );
   let bytes = 0;
   async function* archive(): AsyncGenerator<Uint8Array> {
     const { data, count, close } = follow(cli, await cli.client.openExport(query, { signal: cli.signal }));

@@ -81,10 +81,19 @@ test('a volume says that its copies lack what has not joined it', async () => {
   await skep('volume standby data');
   await seedDb('joining');
   expect(await said('volume show data')).toMatch(
-    /lack the data of db\/0 in \/data\/pg[^]*skep restart db\/0/,
+    /lack the data of db\/0 in \/data\/pg[^]*skep restart db\/0, then make a backup/,
   );
   await seedDb('volume');
   expect(await said('volume show data')).not.toContain('lack');
+});
+
+test.each([
+  ['joining', true],
+  ['volume', false],
+] as const)('an export says whether it lacks the directory: %s', async (place, isLacking) => {
+  await scene.seed({ raw: volumeTexts(buildVolume('data', 'a')) });
+  await seedDb(place);
+  expect((await said('volume export data')).includes('the export lacks')).toBe(isLacking);
 });
 
 test('a volume does not move to an older cell, which would hide what has joined it', async () => {

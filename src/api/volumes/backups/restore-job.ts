@@ -30,6 +30,8 @@ type Running = RunningJob<'restore'> | RunningJob<'import'>;
 
 const stopDeadlineMs = 15 * 60_000;
 const pollMs = 200;
+/** `lacks`: directories that have joined the old data. An older cell does not say. */
+const completedSchema = z.object({ lacks: z.array(z.string()).optional() });
 
 /** The record of the volume, or the one that it gets when the job begins. */
 export function volumeOrNew({ replica, clock, rng }: ApiContext, id: VolumeId): Volume {
@@ -189,7 +191,8 @@ async function makeItCount(running: Running, set: string): Promise<void> {
   await running.save((one) => ({ ...one, hold: one.hold ?? { text: holdText(job), since } }));
   const [volume] = running.volumes;
   await untilStopped(running);
-  await askAboutBackups(running, job.to, { action: 'completeSet', set: setOf(volume, set) }, z.unknown());
+  const ask = { action: 'completeSet', set: setOf(volume, set) } as const;
+  const { lacks = [] } = await askAboutBackups(running, job.to, ask, completedSchema);
   const at = context.clock.now();
   const backup = job.kind === 'restore' ? job.backup : undefined;
   const change = (one: Volume): Volume => {
@@ -200,7 +203,15 @@ async function makeItCount(running: Running, set: string): Promise<void> {
   const after = switchData(volume, { id: set, cellId: job.to }, at);
   const old = after.sets.find(({ id }) => id === volume.data);
   const kept = old ? `; the data from before is kept on ${old.cellId} as ${setName(after, old)}` : '';
-  await running.finish(change, `${sourceText(job)} counts now on ${job.to}${kept}`, 'volume.restored');
+  const warning =
+    lacks.length === 0
+      ? ''
+      : `. Warning: it has nothing in ${clipReason(lacks.join(', '))}, a VOLUME of the image, so the program starts empty there. To go back: skep volume use ${volumeText(volume)}`;
+  await running.finish(
+    change,
+    `${sourceText(job)} counts now on ${job.to}${kept}${warning}`,
+    'volume.restored',
+  );
 }
 
 /** A cell that is away stops its containers when it learns of the new epoch. */

@@ -1,0 +1,36 @@
+/** The end of a restore, from the answer of the cell to the words that the operator reads. */
+import { expect, test, vi } from 'vitest';
+import { copyWorld } from '../../../test/kit/copy-world.ts';
+import { socketPair } from '../../../test/kit/socket-pair.ts';
+import { sendControl, sendData } from '../../agent/links/send.ts';
+import type { CellId } from '../../model/ids.ts';
+import { volumeKey } from '../../store/core/keys.ts';
+
+test.each([
+  [{ lacks: ['pg'] }, /as data@1\. Warning: it has nothing in pg, a VOLUME of the image/],
+  [{}, /as data@1$/],
+])(
+  'the cell answers %j',
+  async (answer, text) => {
+    const { cells, put, volume } = await copyWorld();
+    cells.a.openStream = () => {
+      const { left, right } = socketPair();
+      void sendData(right, answer).then(() => sendControl(right, { kind: 'exit' }));
+      return left;
+    };
+    const backup = { id: 'abcd1234', at: 1, volume: 'data', bytes: 1, writers: [] };
+    const job = {
+      kind: 'restore',
+      id: 'j',
+      since: 0,
+      to: 'a' as CellId,
+      backup,
+      isForeign: false,
+      set: 'next',
+    } as const;
+    await put(volumeKey(volume()), { ...volume(), job });
+    await vi.waitFor(() => expect(volume().ended?.['restore']).toBeDefined(), { timeout: 60_000 });
+    expect(volume().ended?.['restore']?.text).toMatch(text);
+  },
+  120_000,
+);
