@@ -29,6 +29,7 @@ const wanted = [
   'MemberAddRequest',
   'MemberPromoteRequest',
   'MemberRemoveRequest',
+  'MemberUpdateRequest',
   'StatusResponse',
   'MoveLeaderRequest',
   'AlarmRequest',

@@ -2,6 +2,7 @@
  * Gets this host's certificates when its agent starts, and renews them. A host that founds a cluster makes them
  * itself. A host that joins gets them from a server.
  */
+import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { validityFrom } from '../base/certificates.ts';
@@ -9,6 +10,7 @@ import { isShortage } from '../base/core/errno.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import { x509Maker } from '../base/node/x509-maker.ts';
 import { lifeMs } from '../model/auth.ts';
+import { isIp } from '../model/ip.ts';
 import type { Bbs } from '../store/bbs.ts';
 import { etcdDataFolder } from '../store/core/etcd-args.ts';
 import { authoritiesKey } from '../store/core/keys.ts';
@@ -63,12 +65,17 @@ async function found(context: BaseContext, folder: PkiFolder): Promise<HostCerti
 
 /**
  * After a long time off, the certificates may have expired. A server then signs those of its store itself, because
- * nothing starts without them.
+ * nothing starts without them. It does the same when it has a new address, which other members compare with them.
  */
 async function resume(context: BaseContext, certificates: HostCertificates): Promise<HostCertificates> {
   const now = context.clock.now();
-  const { storeAuthority } = certificates.host;
-  if (storeAuthority !== undefined && certificates.isDue(now)) {
+  const { storeAuthority, store } = certificates.host;
+  const { address } = context.config;
+  const hasMoved =
+    store !== undefined &&
+    isIp(address) &&
+    new X509Certificate(store.certificate).checkIP(address) === undefined;
+  if (storeAuthority !== undefined && (hasMoved || certificates.isDue(now))) {
     try {
       await renewStore(context, certificates);
     } catch (error) {

@@ -108,6 +108,8 @@ async function ownMember(context: AgentContext, signal: AbortSignal): Promise<Ow
     async ready(waiting) {
       await untilRunning(etcd, context, waiting);
       await untilVoter(context, () => status.read(waiting), waiting);
+      if (await persist(context, waiting, () => members.moveOnlyVoter(peerUrl, { signal: waiting })))
+        log.info('server.address_changed', { peerUrl });
       await statuses.learn(waiting);
     },
     memberId: (waiting) => persist(context, waiting, async () => (await status.read(waiting)).memberId),

@@ -134,6 +134,10 @@ export const etcd = {
   MemberRemoveRequest: {
     ID: 8,
   },
+  MemberUpdateRequest: {
+    ID: 8,
+    peerURLs: 18,
+  },
   MoveLeaderRequest: {
     targetID: 8,
   },

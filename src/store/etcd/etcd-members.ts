@@ -25,11 +25,20 @@ interface LastList {
   readonly members: readonly Member[];
 }
 
-export function etcdMembers(options: EtcdMembersOptions): Members & { close(): void } {
+export interface OwnMembers extends Members {
+  /**
+   * Gives the only voter this peer URL, and says whether it had another. etcd keeps the one of its first start, and
+   * sends every new member there.
+   */
+  moveOnlyVoter(peerUrl: string, options: { readonly signal: AbortSignal }): Promise<boolean>;
+  close(): void;
+}
+
+export function etcdMembers(options: EtcdMembersOptions): OwnMembers {
   return new EtcdMembers(options);
 }
 
-class EtcdMembers implements Members {
+class EtcdMembers implements OwnMembers {
   readonly #client: MemberClient;
   readonly #clock: Clock;
   readonly #credentials: StoreCredentials | undefined;
@@ -83,6 +92,14 @@ class EtcdMembers implements Members {
       if (!/Peer URLs already exists/i.test(String(error))) throw error;
     }
     return clusterOf(await this.list(options), server, peerUrl);
+  }
+
+  async moveOnlyVoter(peerUrl: string, { signal }: { readonly signal: AbortSignal }): Promise<boolean> {
+    const [only, other] = (await this.list({ signal })).filter(({ learner }) => !learner);
+    if (only === undefined || other !== undefined || only.peerUrls.includes(peerUrl)) return false;
+    const moved = { id: only.id, peerUrls: [peerUrl] };
+    await this.#change(`give server ${only.server} its new address`, signal, cluster.update, moved);
+    return true;
   }
 
   async promote(server: string, options: { readonly signal: AbortSignal }): Promise<void> {

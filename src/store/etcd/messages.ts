@@ -70,6 +70,14 @@ export const cluster = {
     }),
     nothing,
   ),
+  update: call(
+    'Cluster/MemberUpdate',
+    message({
+      id: [etcd.MemberUpdateRequest.ID, hex],
+      peerUrls: [etcd.MemberUpdateRequest.peerURLs, texts],
+    }),
+    nothing,
+  ),
   promote: call('Cluster/MemberPromote', message({ id: [etcd.MemberPromoteRequest.ID, hex] }), nothing),
   remove: call('Cluster/MemberRemove', message({ id: [etcd.MemberRemoveRequest.ID, hex] }), nothing),
 } as const;
