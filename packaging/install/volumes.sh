@@ -48,6 +48,9 @@ announce_volumes() {
     echo 'These volumes, copies and snapshots stay on the disk. The cluster cannot use them while this host is away:'
   fi
   list_volumes
+  if [ -z "${NO_DRAIN:-}" ]; then
+    echo 'If the cluster has other cells, the drain first moves volumes and their instances there.'
+  fi
 }
 
 ask_about_volumes() {

@@ -12,7 +12,10 @@ import { addressViews } from './edge/addresses.ts';
 import { certificateVerdict } from './https/views.ts';
 import { volumeProblems } from './volumes/problems.ts';
 
-type Known = Pick<VerdictFacts, 'storms' | 'hasLeader' | 'survives' | 'rollouts' | 'isUnreachable'> & {
+type Known = Pick<
+  VerdictFacts,
+  'storms' | 'hasLeader' | 'survives' | 'rollouts' | 'isUnreachable' | 'followed'
+> & {
   readonly lost: VerdictFacts['cells']['lost'];
   readonly draining: readonly { readonly cellId: string }[];
   readonly engineDown: readonly CellId[];
@@ -51,6 +54,7 @@ export function verdict(context: ApiContext, state: ClusterState, now: Millis, k
     storms,
     hasLeader,
     hasQuorum: hasQuorum(servers),
+    followed: known.followed,
     tasks: {
       known: state.tasks.size,
       failed,

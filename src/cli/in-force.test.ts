@@ -210,3 +210,12 @@ test('status says that routes do not answer on 127.0.0.1, and names the cure', a
   await skep('update web -p 8080:80 -y');
   expect(await skep('status')).toContain('c-1 has the address 127.0.0.1');
 });
+
+test('a range that holds every address is not shown as a limit', async () => {
+  expect(await skep('route set ok.test --allow-from 10.9.9.9/0')).toContain('from everybody (10.9.9.9/0)');
+});
+
+test('port 80 is said to be taken by a web route, also beside a TCP route', async () => {
+  await skep('route add :40000 web');
+  expect(await skep('run q q:1 -d -p 80:80')).toMatch(/the route \w+\.test needs it/);
+});

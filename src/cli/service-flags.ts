@@ -69,13 +69,14 @@ export function serviceFieldsOf(flags: ServiceFlags) {
 function publishedOf({ port = [], allowFrom }: ServiceFlags): PublishedPort[] | undefined {
   const publish = port.filter((text) => text.includes(':')).map(parsePublished);
   if (allowFrom !== undefined && !publish.some(({ hostOnly }) => hostOnly !== true)) {
-    throw new SkepError('InvalidRequest', '--allow-from limits published ports, and there is none', {
+    throw new SkepError('InvalidRequest', '--allow-from needs the port that it limits in the same command', {
       field: '--allow-from',
       hint: 'name the port, too: -p 8080:80. Ports such as -p 80 and --host-port are open to everybody',
     });
   }
   if (publish.length === 0) return undefined;
+  const ranges = (allowFrom ?? []).flatMap((text) => text.split(',')).map((range) => range.trim());
   return publish.map((one) =>
-    allowFrom === undefined || one.hostOnly === true ? one : { ...one, allowFrom: [...allowFrom] },
+    allowFrom === undefined || one.hostOnly === true ? one : { ...one, allowFrom: ranges },
   );
 }

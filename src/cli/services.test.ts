@@ -52,12 +52,17 @@ test('--app makes the application, and leaves one alone that another system keep
 });
 
 test.each([
-  [['--allow-from', '10.0.0.0/8', '-p', '80'], '--allow-from limits published ports, and there is none'],
+  [['--allow-from', '10.0.0.0/8', '-p', '80'], '--allow-from needs the port that it limits'],
   [['-p', '8080:80', '--allow-from', 'lan'], '--allow-from: must be an IPv4 address or range such as'],
   [['--service', 'My DB'], '--service: may only hold small letters'],
   [['--egress', 'icmp:10.0.0.0/8:80'], '--egress: only tcp and udp have ports'],
 ])('refuses %j', async (flags, message) => {
   expect(await run(...flags)).toMatchObject({ code: 2, err: expect.stringContaining(message) });
+});
+
+test('--allow-from takes a list with commas, as for routes', async () => {
+  expect(await run('-p', '8080:80', '--allow-from', '10.0.0.1, 10.1.0.0/16')).toMatchObject({ code: 0 });
+  expect(desired()).toMatchObject({ service: { publish: [{ allowFrom: ['10.0.0.1', '10.1.0.0/16'] }] } });
 });
 
 test('an update changes names and published ports, and replaces no instance', async () => {

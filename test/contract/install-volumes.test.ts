@@ -47,6 +47,7 @@ test.each([
   };
   const said = execFileSync('sh', ['-euc', script], { env, input, stdio: 'pipe' }).toString();
   expect(said).toContain(`shop/db  ${folders.pathOf('s1')}`);
+  expect(said).toContain('the drain first moves');
   expect([existsSync(folders.pathOf('s1')), existsSync(at('data/pki'))]).toEqual([isKept, false]);
   expect(existsSync(at('disk/other'))).toBe(place === 'disk');
 });

@@ -20,6 +20,8 @@ export interface Situation {
     readonly isBehind?: boolean | undefined;
     readonly agentProblem?: string | undefined;
   }[];
+  /** The server that a majority names as the leader of the store. */
+  readonly followed?: string | undefined;
   readonly cellsPresent: number;
   /** Sentences about the addresses at which visitors arrive. */
   readonly addresses?: readonly string[];
@@ -62,7 +64,7 @@ export function problemsOf(situation: Situation): string[] {
     );
   }
   if (untold !== '') problems.push(`it is not known which servers answer: ${untold}`);
-  problems.push(...quorumProblems(situation.servers), ...agentProblems(situation.servers));
+  problems.push(...quorumProblems(situation), ...agentProblems(situation.servers));
   problems.push(...(situation.addresses ?? []));
   if (cellsPresent === 0) problems.push('no cell is present: nothing can run');
   if (engineDown.length > 0) {
@@ -125,13 +127,17 @@ function awayProblems({ awaited, away, now }: Situation): string[] {
 }
 
 /** Learners have no vote. Servers with 'unknown' health did not answer, or are cut off from the others. */
-function quorumProblems(servers: Situation['servers']): string[] {
+function quorumProblems({ servers, followed }: Situation): string[] {
   const voters = servers.filter(({ health }) => health !== 'learner');
   const lost = voters.filter(({ health }) => health === 'unknown');
   const [first] = lost;
   if (first === undefined || voters.length < 2) return [];
   const spare = voters.length - majorityOf(voters.length) - lost.length;
   const what = lostVoters(lost, voters.length);
+  if (spare < 0 && followed !== undefined)
+    return [
+      `most servers follow ${followed}, but it answers them late or not at all, so changes are slow or fail: look at the load and the network of ${followed}`,
+    ];
   if (spare < 0)
     return [
       `no quorum: ${what}, so nothing can be changed. If a majority is gone for good: skep server recover`,

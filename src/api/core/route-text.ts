@@ -50,7 +50,7 @@ export function settingsOf(route: Omit<RouteSpec, 'users'> & Pick<RouteView, 'us
     route.maxBodyBytes !== undefined && `bodies up to ${route.maxBodyBytes} bytes`,
     route.rateLimit && `${route.rateLimit} requests a second from one address`,
     route.users && `password for ${route.users.join(', ')}`,
-    route.allowFrom && `only from ${route.allowFrom.join(', ')}`,
+    route.allowFrom && allowedText(route.allowFrom),
     ...headers('request', route.requestHeaders),
     ...headers('response', route.responseHeaders),
     route.proxyProtocol && `PROXY protocol ${route.proxyProtocol}`,
@@ -135,4 +135,9 @@ export function routeTrouble({ problem, certificate }: RouteView): string | unde
   return certificate?.state === 'failed'
     ? `no certificate: ${certificate.reason ?? 'its key is lost'}`
     : undefined;
+}
+
+function allowedText(ranges: readonly string[]): string {
+  const all = ranges.find((range) => range.endsWith('/0'));
+  return all === undefined ? `only from ${ranges.join(', ')}` : `from everybody (${all})`;
 }

@@ -50,6 +50,8 @@ export interface VerdictFacts {
   readonly asleep?: number;
   readonly hasLeader: boolean;
   readonly hasQuorum: boolean;
+  /** The server that a majority names as the leader of the store. */
+  readonly followed?: string | undefined;
   readonly tasks: {
     readonly known: number;
     /** Nobody has opened them yet. */
@@ -200,11 +202,14 @@ function addressItems({ address, holders, away, problems }: AddressView): Item[]
 const stormItems = ({ storms }: VerdictFacts): Item[] =>
   storms.map(({ zone }) => bad(`Skep waits for zone ${zone} and replaces nothing`, 'cells'));
 
-function serverItems({ hasLeader, hasQuorum, cells }: VerdictFacts): Item[] {
+function serverItems({ hasLeader, hasQuorum, followed, cells }: VerdictFacts): Item[] {
   const items: Item[] = [];
   if (cells.present === 0) items.push(bad('no cell is present', 'cells'));
   // Without a majority nobody can lead.
-  if (!hasQuorum) items.push(bad('no quorum: nothing can be changed'));
+  if (!hasQuorum)
+    items.push(
+      bad(followed === undefined ? 'no quorum: nothing can be changed' : `the leader ${followed} is slow`),
+    );
   else if (!hasLeader) items.push(bad('no server leads'));
   return items;
 }

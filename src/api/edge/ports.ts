@@ -16,10 +16,12 @@ export const hostPortsOf = ({ listen = 443 }: RoutePlace): number[] => [80, list
 
 const isTcp = ({ protocol }: DesiredLrp['fixedPorts'][number]): boolean => protocol === undefined;
 
-/** Each with a route that needs it. */
+/** Each with a route that needs it. Web routes come last, so that one of them is named for port 80. */
 export const routedPorts = ({ edge }: ClusterState): Map<number, string> =>
   new Map(
-    [...edge.routes].flatMap(([name, { value }]) => hostPortsOf(value).map((port) => [port, name] as const)),
+    [...edge.routes]
+      .toSorted(([, a], [, b]) => (b.value.listen ?? 0) - (a.value.listen ?? 0))
+      .flatMap(([name, { value }]) => hostPortsOf(value).map((port) => [port, name] as const)),
   );
 
 export const instancesOf = (state: ClusterState, guid: ProcessGuid) =>

@@ -110,6 +110,17 @@ export function isLeaderless(statuses: Asked['statuses']): boolean {
   return [...statuses.values()].every(({ leaderId }) => leaderId === '0');
 }
 
+/**
+ * The server whose etcd a majority names as its leader. A member forgets a leader that it has not heard for seconds. So
+ * these have a quorum, even when their reads take too long to prove it.
+ */
+export function followedLeader(statuses: Asked['statuses'], servers: Status['servers']): string | undefined {
+  const voters = servers.filter(({ health }) => health !== 'learner');
+  const named = voters.map(({ memberId }) => statuses?.get(memberId)?.leaderId);
+  return voters.find(({ memberId }) => named.filter((id) => id === memberId).length * 2 > voters.length)
+    ?.server;
+}
+
 type Health = Pick<Status['servers'][number], 'health' | 'isBehind'>;
 
 function healthOf(

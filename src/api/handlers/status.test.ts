@@ -127,6 +127,15 @@ test('a server whose store answers but is cut off from the others has no vote, t
   expect(problems[0]).toContain('a is cut off from the others (1 of 3 servers): if one more is lost');
 });
 
+test('a majority that follows a slow leader is not told to recover', async () => {
+  const all = await says({ b: 'a', c: 'a' })();
+  const { problems } = await answerOf(
+    async () => new Map([...all].map(([id, one]) => [id, { ...one, keepsUp: false }])),
+  );
+  expect(problems[0]).toMatch(/^most servers follow a, but it answers them late/);
+  expect(problems.join()).not.toMatch(/no quorum|recover/);
+});
+
 test('when no member can be asked, that is said, and nothing of a quorum', async () => {
   const { problems } = await answerOf(() => new Promise<never>(() => undefined));
   expect(problems.join()).toContain('it is not known which servers answer');

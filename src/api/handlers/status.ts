@@ -19,7 +19,7 @@ import { runningChanges } from '../running-changes.ts';
 import { loopbackProblems } from '../service-lacks.ts';
 import { verdict } from '../verdict.ts';
 import { volumeTroubles } from '../volumes/problems.ts';
-import { isLeaderless, serverHealth } from './server-health.ts';
+import { followedLeader, isLeaderless, serverHealth } from './server-health.ts';
 import { quorumView } from './servers.ts';
 
 const corruptMax = 100;
@@ -39,14 +39,14 @@ export const status: Handler<'status'> = async (context, _input, call) => {
   const now = context.clock.now();
   const missing = absences(state, away, now);
   const draining = drainingOf(state);
-  const told = asked.statuses === undefined ? [] : servers;
+  const told = { servers: asked.statuses ? servers : [], followed: followedLeader(asked.statuses, servers) };
   const { sentences, rollouts } = rolloutNeeds(state);
   const onLoopback = loopbackProblems(state);
   const problems = problemsOf({
     stale,
     hosts: context.troubledHosts?.() ?? [],
     hasLeader: leader !== undefined,
-    servers: told,
+    ...told,
     untold: asked.reason,
     cellsPresent: state.cells.size,
     addresses: [...onLoopback, ...addressViews(state).flatMap((view) => view.problems)],
@@ -83,7 +83,7 @@ export const status: Handler<'status'> = async (context, _input, call) => {
       lost,
       draining,
       engineDown: engineDown.map(({ cellId }) => cellId),
-      servers: told,
+      ...told,
       hasLeader: leader !== undefined,
       isUnreachable: onLoopback.length > 0,
       storms: missing.storms,

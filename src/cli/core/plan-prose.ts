@@ -57,11 +57,20 @@ export function planLines(plan: Plan, options: PlanTextOptions): string[] {
   const colour = plan.unplaced.length === 0 ? 'green' : 'red';
   return [
     options.paint(colour, escapeLines(plan.summary)),
+    ...volumeRemedy(plan),
     ...section(refusedColumns, plan.unplaced, options),
     ...section(volumeColumns, plan.volumes ?? [], options),
     ...section(stopColumns, plan.stops, options),
     ...section(moveColumns, plan.moves, options),
   ];
+}
+
+/** The plan is that of a drain that leaves the volumes where they are. */
+function volumeRemedy({ unplaced, volumes = [] }: Plan): string[] {
+  const helped = new Set(volumes.flatMap(({ to, instances }) => (to === undefined ? [] : instances)));
+  const count = unplaced.filter(({ guid, index }) => helped.has(instanceName(guid, index))).length;
+  const what = count === 1 ? '1 of these with its volume' : `${count} of these with their volumes`;
+  return count === 0 ? [] : [`But a drain with --move-volumes moves ${what}.`];
 }
 
 function section<T>(

@@ -273,6 +273,7 @@ test('a drain lists the volumes, and is refused while their instances would stay
   await seedVolumes(buildVolume('data', 'a', { bytes: 2 ** 30 }));
   await seedDb();
   expect((await skep('plan drain a')).out).toMatch(/^data +1G +a +b +db\/0$/m);
+  expect((await skep('plan drain a')).out).toMatch(/\n.*--move-volumes moves 1 of these with its volume/);
   await refused('cell drain a -d', 'VOLUME TO MOVE', '--move-volumes moves their volumes first');
   expect(state().cellSpecs.size).toBe(0);
 });

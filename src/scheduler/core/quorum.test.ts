@@ -176,6 +176,14 @@ describe('replacement', () => {
     expect(plan({ members: four, record }).change).toMatchObject({ kind: 'remove', server: 'h4' });
   });
 
+  it('does not call a learner lost while its etcd may still be starting', () => {
+    const members = [buildMember('h1'), buildMember('h4', { isLearner: true, isReachable: false })];
+    const after = (ms: number) =>
+      plan({ members, record: { ...emptyQuorum, silentSince: { h4: now - ms } } });
+    expect(after(5_000).next).toEqual({ text: 'h4 is joining' });
+    expect(after(minute).next).toMatchObject({ at: now + 9 * minute });
+  });
+
   it('removes a learner that never came', () => {
     const learner = buildMember('h4', { isLearner: true, isReachable: false });
     const record = { ...emptyQuorum, silentSince: { h4: now - 10 * minute } };

@@ -99,20 +99,23 @@ function nextStep(input: QuorumInput): Step | Wait | undefined {
   // Without a majority nothing can be written. Whoever gets here anyway has an old list.
   if (reachable < majorityOf(voters.length)) return undefined;
   const learner = input.members.find(({ isLearner }) => isLearner);
-  if (learner !== undefined) return aboutLearner(learner, silentSince, input.settings);
+  if (learner !== undefined) return aboutLearner(learner, input);
   const lost = longestSilent(voters, silentSince);
   if (lost !== undefined) return aboutLost(lost, voters, input);
   return aboutGrowth(voters, input);
 }
 
+/** A new member is silent until its etcd has started. */
+const learnerStartMs = 30_000;
+
 /** Servers join one at a time. The leader waits for one that is joining, and gives up when it is silent. */
 function aboutLearner(
   { server }: MemberView,
-  silentSince: Quorum['silentSince'],
-  { serverReplaceAfterMs }: QuorumSettings,
+  { record, now, settings: { serverReplaceAfterMs } }: QuorumInput,
 ): Step | Wait {
-  const since = silentSince[server];
-  if (since === undefined) return { text: `${server} is joining` };
+  const since = record.silentSince[server];
+  if (since === undefined || now - since < Math.min(learnerStartMs, serverReplaceAfterMs))
+    return { text: `${server} is joining` };
   return {
     at: since + serverReplaceAfterMs,
     text: `${server} stopped answering while it joined, and will be removed`,
