@@ -40,7 +40,7 @@ describe('an update', () => {
       'update',
       'web',
       '-e',
-      'KEY=secret',
+      'MODE=secret',
       '-y',
       '--max-parallel',
       '2',
@@ -48,7 +48,7 @@ describe('an update', () => {
       '3s',
     ]);
     const asked = await begun();
-    expect(run.err.text).toMatch(/^web changes:\n {2}env KEY added\n\n2 instances of web would be replaced/);
+    expect(run.err.text).toMatch(/^web changes:\n {2}env MODE added\n\n2 instances of web would be replaced/);
     expect(run.err.text).not.toContain('secret');
     expect(asked).toMatchObject({ kind: 'update', atOnce: 2, change: { from: 1, to: 2, steadyMs: 3_000 } });
     await put({ ...asked, turns: [{ index: 0, since: 1 }] });

@@ -107,6 +107,15 @@ test('it is in the volume when the container has gone, and only then does the en
   expect(await kept()).toEqual([]);
 });
 
+test('the cell tells a server whose directory has joined', async () => {
+  const { images, end } = await scene();
+  const owner = (subpath?: string) => images.ownerOf({ setId: 'set1', subpath, below: 'data' });
+  expect(await owner()).toBeUndefined();
+  await end();
+  expect([await owner(), await owner('not/there')]).toEqual(['db/0', undefined]);
+  await expect(owner('..')).rejects.toThrow('leads out of the volume');
+});
+
 test('it overwrites nothing that lay hidden in the volume', async () => {
   const { at, end } = await scene();
   fs.mkdirSync(at('data'));

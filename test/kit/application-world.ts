@@ -80,6 +80,8 @@ export class ApplicationWorld {
   missedImageQuestions = 0;
   /** What cell `a` says about Docker's own volumes. */
   readonly dockerVolumes: DockerVolume[] = [];
+  /** The owner of each directory that has joined a volume, by its path from the mount. */
+  readonly joined = new Map<string, string>();
   readonly #seen = new Set<string>();
   readonly #context: ApiContext;
   #term = new AbortController();
@@ -97,7 +99,9 @@ export class ApplicationWorld {
         const answer =
           request.kind === 'image'
             ? { held: this.#held(request.image) }
-            : { taken: [], hostname: cellId, volumes: cellId === 'a' ? this.dockerVolumes : [] };
+            : request.kind === 'volume' && request.ask.action === 'joined'
+              ? { owner: this.joined.get(request.ask.below) }
+              : { taken: [], hostname: cellId, volumes: cellId === 'a' ? this.dockerVolumes : [] };
         await right.send(packFrame('stdout', Buffer.from(JSON.stringify(answer))));
         return left;
       },

@@ -25,6 +25,8 @@ export function volumeAsks(cell: CellContext, options: CellOptions): StreamServi
           return await sendData(socket, await cell.adopted.answer(ask.foreign, signal));
         case 'kept':
           return await sendData(socket, await cell.imageVolumes.answer(ask.kept, signal));
+        case 'joined':
+          return await sendData(socket, { owner: await cell.imageVolumes.ownerOf(ask) });
         case 'ready':
           return await serveReady(cell, socket, ask, signal);
       }

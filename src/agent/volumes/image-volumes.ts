@@ -24,6 +24,7 @@ import {
   userText,
 } from '../core/image-volumes.ts';
 import type { Instance } from '../instance.ts';
+import type { HostPaths } from './host-paths.ts';
 
 interface Options extends Pick<CellOptions, 'imageFiles' | 'hostPaths' | 'clock' | 'rng' | 'log' | 'signal'> {
   cell(): CellContext;
@@ -153,6 +154,16 @@ export class ImageVolumes {
     }
   }
 
+  /** The instance or task whose directory has joined a set. */
+  async ownerOf({ setId, subpath, below }: Omit<Join, 'volumeId'>): Promise<string | undefined> {
+    const { imageFiles, hostPaths } = this.#options;
+    if (!imageFiles || !hostPaths) return undefined;
+    const { folders } = this.#options.cell().volumes;
+    // It throws when the disk is not mounted, where no mark would be found.
+    await folders.disk();
+    return (await imageFiles.markOf(await rootOf(hostPaths, folders.pathOf(setId), subpath), below))?.owner;
+  }
+
   async answer(ask: KeptAsk, signal: AbortSignal): Promise<KeptOnCell[]> {
     const { runtime, config, clock } = this.#options.cell();
     const all = await this.look(signal);
@@ -190,7 +201,7 @@ export class ImageVolumes {
     return { volumeId: record.volumeId, setId: record.data, subpath: use.mount.subpath, below };
   }
 
-  async #join(name: string, { volumeId, setId, subpath = '', below }: Join): Promise<boolean> {
+  async #join(name: string, { volumeId, setId, subpath, below }: Join): Promise<boolean> {
     const { imageFiles, hostPaths, log } = this.#options;
     const { volumes, runtime, signal } = this.#options.cell();
     const note = this.#notes.get(name);
@@ -205,9 +216,7 @@ export class ImageVolumes {
       this.#put({ ...note, joins: undefined });
       return false;
     }
-    const { path: whole } = await hostPaths.resolve(volumes.folders.pathOf(setId));
-    const { path: root } = await hostPaths.resolve(`${whole}/${subpath}`);
-    if (!isWithin(root, whole)) throw new SkepError('InvalidRequest', `${subpath} leads out of the volume`);
+    const root = await rootOf(hostPaths, volumes.folders.pathOf(setId), subpath);
     // An agent that died before it changed its note must not copy again: the volume may have newer data by now.
     if ((await imageFiles.markOf(root, below))?.from !== name) {
       const aside = await volumes.using(setId, () => imageFiles.copyIn(note.source, root, below, signal));
@@ -301,3 +310,11 @@ export class ImageVolumes {
 }
 
 const namesOf = ({ imageVolumes = [] }: Container): string[] => imageVolumes.map(({ name }) => name);
+
+/** What a container mounts of a set. */
+async function rootOf(hostPaths: HostPaths, set: string, subpath = ''): Promise<string> {
+  const { path: whole } = await hostPaths.resolve(set);
+  const { path: root } = await hostPaths.resolve(`${whole}/${subpath}`);
+  if (!isWithin(root, whole)) throw new SkepError('InvalidRequest', `${subpath} leads out of the volume`);
+  return root;
+}

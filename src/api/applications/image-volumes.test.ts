@@ -1,6 +1,9 @@
 /** An image declares a `VOLUME` that the file does not mount. */
 import { expect, test } from 'vitest';
 import { ApplicationWorld, buildService, buildShop } from '../../../test/kit/application-world.ts';
+import { buildVolume } from '../../../test/kit/volume-play.ts';
+import { encode } from '../../store/core/codec.ts';
+import { volumeKey } from '../../store/core/keys.ts';
 import { planEntries } from '../core/application-text.ts';
 
 const own = { kind: 'volume', volume: 'db-data', each: true, path: '/data' } as const;
@@ -96,4 +99,33 @@ test('one that has a volume keeps it when it could join the one above', async ()
   await world.up(shopAbove({ instances: 2 }));
   await world.up(shopAbove({ memoryMb: 64 }));
   expect(world.lrp('db')?.mounts).toEqual([above, below]);
+});
+
+async function withSidecar(owner: string | undefined) {
+  const world = await worldWith([below.path]);
+  const volume = buildVolume('shop/pg', 'a');
+  await world.server.put(volumeKey(volume), encode('volume', volume));
+  if (owner !== undefined) world.joined.set('data', owner);
+  const side = buildService('side', { mounts: [{ ...above, readOnly: true }] });
+  const shop = buildShop([buildService('db', { mounts: [above] }), side], {
+    volumes: [{ name: above.volume }],
+  });
+  return { world, shop };
+}
+
+test.each([
+  ['shop_db/0', [above]],
+  ['shop_side/0', [above, below]],
+  [undefined, [above, below]],
+])('below a shared volume where the directory is of %s, a new service gets %j', async (owner, mounts) => {
+  const { world, shop } = await withSidecar(owner);
+  await world.up(shop);
+  expect(world.lrp('db')?.mounts).toEqual(mounts);
+});
+
+test('no new volume covers the directory of a service that had another name', async () => {
+  const { world, shop } = await withSidecar('blog_db/0');
+  await expect(world.plan(shop)).rejects.toThrow('volume shop/pg holds the data of blog_db/0 there');
+  await world.up(shopAbove());
+  expect(world.lrp('db')?.mounts).toEqual([above]);
 });

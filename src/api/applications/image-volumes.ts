@@ -18,6 +18,7 @@ import { volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext } from '../context.ts';
 import { askable, runningImages } from '../images.ts';
 import { type Comparing, compareServices, type ServiceChange } from './compare-services.ts';
+import { hasJoined } from './joined.ts';
 import { ownLrp } from './records.ts';
 
 type VolumeMount = ReturnType<typeof volumeMounts>[number];
@@ -43,11 +44,21 @@ export async function compareKeepingData(
   const { target: wished } = comparing;
   const asked = await Promise.all(wished.services.map((one) => askImage(context, wished, one, signal)));
   const kept = wished.services.map((service, at) => keptMounts(comparing, service, asked[at]));
-  const declared = wished.services.map((service, at) =>
-    asked[at]?.filter((folder) => !staysBelow(comparing, service, plainFolder(folder), kept[at] ?? [])),
-  );
   const first = compareServices({ ...comparing, target: withMounts(wished, kept) });
   const isAnew = first.map(({ action, update }) => action === 'create' || update !== undefined);
+  const declared = await Promise.all(
+    wished.services.map(async (service, at): Promise<Declared> => {
+      const had = kept[at] ?? [];
+      const apart = asked[at]?.filter((folder) => !staysBelow(comparing, service, plainFolder(folder), had));
+      if (apart === undefined || !isAnew[at]) return apart;
+      const joined: string[] = [];
+      for (const path of unkept(apart, service.lrp).map(plainFolder)) {
+        if (hasOwn(comparing, service, path, had)) continue;
+        if (await hasJoined(context, wished, service, path, signal)) joined.push(path);
+      }
+      return apart.filter((folder) => !joined.includes(plainFolder(folder)));
+    }),
+  );
   const taken = new Set(
     [...wished.services.flatMap(({ lrp }) => volumeMounts(lrp)), ...kept.flat()].map(({ volume }) => volume),
   );
@@ -96,17 +107,27 @@ async function askImage(
   return undefined;
 }
 
+const hasOwn = (
+  { state, target }: Comparing,
+  { name }: ApplicationService,
+  path: string,
+  kept: readonly VolumeMount[],
+): boolean =>
+  kept.some((one) => one.path === path) ||
+  volumeOf(state, { domain: target.name, name: `${unnamedVolumeOf(name, path)}.0` }) !== undefined;
+
 /** Whether the cell stores the directory in the volume above it. One that has a volume of its own keeps that. */
 function staysBelow(
-  { state, current, target }: Comparing,
-  { name, lrp }: ApplicationService,
+  comparing: Comparing,
+  service: ApplicationService,
   path: string,
   kept: readonly VolumeMount[],
 ): boolean {
+  const { state, current, target } = comparing;
+  const { name, lrp } = service;
   const mount = volumeAbove(lrp, path);
   const record = (volume: string) => volumeOf(state, { domain: target.name, name: volume });
-  const hasOwn = kept.some((one) => one.path === path) || record(`${unnamedVolumeOf(name, path)}.0`);
-  if (mount === undefined || mount.readOnly === true || hasOwn) return false;
+  if (mount === undefined || mount.readOnly === true || hasOwn(comparing, service, path, kept)) return false;
   if ((target.volumes.find((one) => one.name === mount.volume) ?? record(mount.volume))?.driver) return false;
   const isAlone = (services: Revision['services']): boolean => {
     const users = services.filter((one) =>

@@ -41,6 +41,9 @@ const keptText = `The cell keeps that data for ${keptDays} days: skep volume kep
 export const leavesText = (name: string, folders: readonly string[]): string =>
   `${name} leaves its data in ${folders.join(', ')} behind. ${keptText}`;
 
+export const savingText = (name: string): string =>
+  `The cell keeps it for ${keptDays} days. To bring it into a volume instead: skep stop ${name}, then skep volume kept ID --to VOLUME, and mount that volume.`;
+
 export const unkeptText = (name: string, folders: readonly string[]): string =>
   `${name} has data in ${folders.join(', ')}, a VOLUME of its image that is in no volume. After an update or on another cell it starts without that data. Mount a volume there, or a tmpfs if the data does not matter`;
 

@@ -11,6 +11,13 @@ export const volumeAskSchema = z.discriminatedUnion('action', [
   z.object({ action: z.literal('backup'), backup: backupAskSchema }),
   z.object({ action: z.literal('foreign'), foreign: foreignAskSchema }),
   z.object({ action: z.literal('kept'), kept: keptAskSchema }),
+  /** Answers `{ owner }`: whose directory has joined the set at this place, if any. */
+  z.object({
+    action: z.literal('joined'),
+    setId: drawnIdSchema,
+    subpath: z.string().optional(),
+    below: z.string(),
+  }),
   /** Answers one frame, `{}`, if the set is complete on the disk. `isIdle`: and no container uses the volume. */
   z.object({
     action: z.literal('ready'),

@@ -1,4 +1,5 @@
 /** Shows the plan of an update, asks, and begins it. `skep update` and `skep rollback` end here. */
+import { savingText } from '../../api/core/kept-data.ts';
 import type { Plan } from '../../api/core/plan-shapes.ts';
 import type { RouteInput } from '../../api/core/routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -85,5 +86,6 @@ async function ask(cli: Cli, guid: string, plan: Plan, flags: PolicyFlags): Prom
   const question = unplaced.length === 0 ? `Update ${guid}?` : `This would fail. Update ${guid} anyway?`;
   if (deletes.length === 0 || flags.deleteData === true) return await confirm(cli, question);
   cli.warn(`This deletes the data of ${guid} in ${deletes.join(', ')}: the new instances start without it.`);
+  cli.warn(savingText(guid));
   await confirmName(cli, guid, { flag: '--delete-data' });
 }

@@ -89,7 +89,9 @@ async function exportTo(cli: Cli, query: ExportQuery, file: string): Promise<und
     });
   if (file !== '-' && cli.io.exists(file))
     throw new SkepError('ResourceExists', `${file} exists already`, { hint: 'name a new file' });
-  if ((await volumeIfAny(cli, query))?.isPartial === true)
+  // The role console may export a volume, but not read its record.
+  const volume = await volumeIfAny(cli, query).catch(() => undefined);
+  if (volume?.isPartial === true)
     cli.warn(
       `Warning: the export lacks a VOLUME of the image that lies below the mount of ${volumeText(query)}. See: skep status`,
     );

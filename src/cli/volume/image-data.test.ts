@@ -64,6 +64,7 @@ test('an update asks for it also when no cell answers', async () => {
   await seedDb('container');
   const { code, err } = await skep('update db -m 64 -dy');
   expect(err).toContain(`This deletes the data of db in ${path}`);
+  expect(err).toMatch(/keeps it for 7 days.*skep stop db.*skep volume kept ID --to VOLUME/);
   expect(code).not.toBe(0);
 });
 

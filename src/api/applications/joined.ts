@@ -1,0 +1,56 @@
+/** A `VOLUME` may have joined a volume that several services mount now. Only the mark in the volume remembers that. */
+import { z } from 'zod';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import type { ApplicationService } from '../../model/application.ts';
+import type { Revision } from '../../model/application-record.ts';
+import { plainFolder, volumeAbove } from '../../model/image-data.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import { askCell } from '../ask-cell.ts';
+import type { ApiContext } from '../context.ts';
+import { keepsImageData } from '../volumes/image-data.ts';
+import { recordsOf } from './volumes.ts';
+
+const deadlineMs = 10_000;
+const answerSchema = z.object({ owner: z.string().optional() });
+
+/** Whether the service has its data at `path` in the volume above. Throws when a new volume may hide unclaimed data. */
+export async function hasJoined(
+  context: ApiContext,
+  target: Revision,
+  { name, lrp }: ApplicationService,
+  path: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { state } = context.replica;
+  const mount = volumeAbove(lrp, path);
+  if (mount === undefined || mount.readOnly === true) return false;
+  const volume = recordsOf(state, target, mount.volume).find(({ isNew }) => isNew !== true);
+  const home = volume?.home;
+  if (volume === undefined || home === undefined) return false;
+  const presence = state.cells.get(home)?.value;
+  if (presence !== undefined && !keepsImageData(presence)) return false;
+  const text = volumeText(volume);
+  const below = path.slice(plainFolder(mount.path).length + 1);
+  const ask = { action: 'joined', setId: volume.data, subpath: mount.subpath, below } as const;
+  const { owner } = await askCell(
+    context,
+    home,
+    { kind: 'volume', ask },
+    answerSchema,
+    signal,
+    deadlineMs,
+  ).catch((cause: unknown) => {
+    const message = `cell ${home} does not say whether volume ${text} holds the data of ${name} in ${path}: ${messageOf(cause)}`;
+    throw new SkepError('Unavailable', message, { hint: 'try again when it answers', cause });
+  });
+  if (owner === undefined) return false;
+  const service = target.services.find((one) => owner.startsWith(`${one.lrp.guid}/`));
+  if (service !== undefined) return service.name === name;
+  throw new SkepError(
+    'InvalidStateTransition',
+    `${name} would start empty in ${path}, but volume ${text} holds the data of ${owner} there`,
+    {
+      hint: `to give that data to ${name}: bring ${target.name} up once while only one instance of ${name} mounts the volume. To start empty: list ${path} under \`volumes\``,
+    },
+  );
+}
