@@ -171,11 +171,16 @@ export class ServiceCatalogue {
     for (const [cell, { address }] of this.#hosts) {
       if (!state.cells.has(cell)) listed.push({ cell, address, lost: true });
     }
+    const before = this.#cells;
+    // Hosts take connections only from listed ones, and a host without its agent still passes on its visitors.
+    const idle = [...before.values()].filter(
+      ({ cell }) => !state.cells.has(cell) && !this.#hosts.has(cell) && isExpectedBack(state, cell),
+    );
     const silent = silentCells(
-      listed.map(({ cell }) => cell),
+      [...listed, ...idle].map(({ cell }) => cell),
       said,
     );
-    const before = this.#cells;
+    for (const { cell, address } of idle) if (!silent.has(cell)) listed.push({ cell, address, lost: true });
     const marked = listed.map((one) => (silent.has(one.cell) ? { ...one, silent: true } : one));
     const after = new Map(marked.map((one) => [one.cell, one]));
     this.#cells = after;
@@ -186,6 +191,12 @@ export class ServiceCatalogue {
     };
   }
 }
+
+/** Nobody has forgotten the cell, drained it, or revoked its certificate. */
+const isExpectedBack = ({ roster, cellSpecs, revoked }: ClusterState, cell: CellId): boolean =>
+  Object.hasOwn(roster?.value.cells ?? {}, cell) &&
+  cellSpecs.get(cell)?.value.drain === undefined &&
+  ![...revoked.values()].some(({ value }) => value.name === cell);
 
 const sameIn = (some: readonly ListedInstance[], one: ListedInstance): ListedInstance | undefined =>
   some.find(({ instanceGuid }) => instanceGuid === one.instanceGuid);

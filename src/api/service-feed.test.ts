@@ -1,13 +1,21 @@
 import fc from 'fast-check';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { buildActual, buildCell, buildDesired } from '../../test/kit/builders.ts';
+import { buildActual, buildCell, buildDesired, buildDrained } from '../../test/kit/builders.ts';
 import { type StateReplica, stateReplica } from '../../test/kit/state-replica.ts';
 import { type VirtualClock, virtualClock } from '../../test/kit/virtual-clock.ts';
 import { silentLog } from '../base/log.ts';
 import type { CellId, ProcessGuid } from '../model/ids.ts';
 import { ServiceLists } from '../router/core/list.ts';
 import type { Noun } from '../store/core/codec.ts';
-import { actualKey, desiredKey, presenceKey, serviceKey } from '../store/core/keys.ts';
+import {
+  actualKey,
+  cellSpecKey,
+  desiredKey,
+  presenceKey,
+  revokedKey,
+  rosterKey,
+  serviceKey,
+} from '../store/core/keys.ts';
 import type { ServicesMessage } from './core/service-list.ts';
 import { ServiceFeed } from './service-feed.ts';
 
@@ -185,6 +193,35 @@ test('a lost cell stays listed while its instances may run; what cannot be read 
   replica.write({ [actualKey(guidOf('db'), 0)]: undefined });
   await clock.advance(100);
   expect([lists.current?.services.size, cells()]).toEqual([0, []]);
+});
+
+const [stays, stalls] = ['cell-1', 'cell-2'] as [CellId, CellId];
+const roster = (...ids: CellId[]): Record<string, Noun> => ({
+  [rosterKey]: { v: 1, cells: Object.fromEntries(ids.map((id) => [id, { zone: 'default' }])) },
+});
+
+test.each<[string, (replica: StateReplica, feed: ServiceFeed) => unknown]>([
+  ['forgotten', (replica) => replica.write(roster(stays))],
+  ['drained', (replica) => replica.write({ [cellSpecKey(stalls)]: buildDrained(stalls) })],
+  ['silent', (_replica, feed) => feed.accuse(stays, [stalls])],
+  [
+    'revoked',
+    (replica) => replica.write({ [revokedKey('1')]: { v: 1, serial: '1', name: stalls, at: 1, by: 'ann' } }),
+  ],
+])('a host without agent and instances may pass on its visitors until it is %s', async (_how, end) => {
+  const replica = stateReplica({ cells: [stays, buildCell(stalls, { address: '10.0.0.2' })] });
+  replica.write(roster(stays, stalls));
+  const feed = startFeed(replica);
+  const { lists } = follow(feed);
+  await clock.advance(100);
+  replica.write({ [presenceKey(stalls)]: undefined });
+  await clock.advance(100);
+  replica.write({ ...lrp('db'), ...address('db'), ...instance('db', 0) });
+  await clock.advance(100);
+  expect(lists.current?.cells.get(stalls)).toEqual({ cell: stalls, address: '10.0.0.2', lost: true });
+  end(replica, feed);
+  await clock.advance(100);
+  expect([...(lists.current?.cells.keys() ?? [])]).toEqual([stays]);
 });
 
 test('when a difference cannot be made, cells get the whole list, and nothing is lost', async () => {

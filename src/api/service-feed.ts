@@ -91,9 +91,9 @@ export class ServiceFeed {
   }
 
   /** The store has changed. Most LRPs have no ports, and cost two look-ups. */
-  hear({ all, lrps, cells, settings }: Touched, state: ClusterState): void {
+  hear({ all, lrps, cells, settings, revoked }: Touched, state: ClusterState): void {
     if (!this.#isOn) return;
-    let isNews = all || settings || cells.size > 0;
+    let isNews = all || settings || revoked || cells.size > 0;
     if (all) this.#touchAll(state);
     for (const [guid, indexes] of lrps) {
       if (!state.services.has(guid) && !this.#catalogue.has(guid)) continue;
