@@ -48,7 +48,7 @@ sum_of_sources() {
 step_program() {
   step 'The program, with its own Node' 7
   name_release
-  if release_works "$RELEASE_PATH"; then
+  if release_works "$RELEASE_PATH" && is_as_unpacked "$RELEASE_PATH"; then
     step_ok "$RELEASE is installed already"
     return 0
   fi
@@ -83,8 +83,14 @@ unpack_release() {
     fail "the content of $FILE does not match its checksums" "see whether the disk is full: df -h $RELEASES" "$WORK/step.log"
 }
 
+# An empty file runs too, and ends well.
 release_works() {
-  [ -x "$1/node" ] && [ -f "$1/skep.mjs" ] && quietly "$1/node" "$1/skep.mjs" --version
+  [ -x "$1/node" ] && [ -s "$1/node" ] && [ -s "$1/skep.mjs" ] && quietly "$1/node" "$1/skep.mjs" --version
+}
+
+# is_as_unpacked DIRECTORY: it looks only when a release file is at hand to repair it.
+is_as_unpacked() {
+  [ -z "$FILE" ] || [ ! -e "$1/SHA256SUMS" ] || (cd "$1" && sha256sum -c SHA256SUMS >/dev/null 2>&1)
 }
 
 # Node keeps what the first command compiled: every later one starts a third faster.

@@ -16,7 +16,8 @@ uninstall_skep() {
     return 0
   fi
   find_engine || true
-  HOST_NAME=$(setting name host)
+  HOST_NAME=
+  if [ -f "$CONFIG" ]; then HOST_NAME=$(setting name host); fi
   find_volumes
   announce_removal
   confirm 'Remove it?'
@@ -223,8 +224,9 @@ dockerd_farewell() {
 
 # Other servers keep the name of a host that is gone. A lone host took its cluster along.
 name_farewell() {
-  if [ "$ROLE" = cli ] || { [ "$cells" = 1 ] && [ -z "$JOIN" ]; }; then return 0; fi
+  if [ -z "$HOST_NAME" ] || [ "$ROLE" = cli ] || { [ "$cells" = 1 ] && [ -z "$JOIN" ]; }; then return 0; fi
   echo "If the cluster still runs on other hosts, free the name $HOST_NAME before a host joins with it again. On a server:"
+  echo "  skep server remove $HOST_NAME   # if skep server ls lists it"
   echo "  skep cert revoke $HOST_NAME"
 }
 

@@ -85,6 +85,28 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
     expect(readdirSync(at('var/lib/skep/releases'))).toHaveLength(2);
   });
 
+  it.each(['node', 'packaging/network.sh'])(
+    'unpacks the release again when its %s is empty',
+    async (name) => {
+      const file = releases.make('0.1.1');
+      await install(file, 0);
+      process.kill(here.agentPid(), 'SIGKILL');
+      const path = `opt/skep/current/${name}`;
+      rmSync(at(path));
+      put(at(path), '');
+      await install(file, 0);
+      expect(text(path)).not.toBe('');
+    },
+  );
+
+  it('names no certificate to revoke when it no longer knows the name of the host', async () => {
+    const file = releases.make('0.1.1');
+    put(at('var/lib/skep/volumes/s1/set.json'), '{}');
+    const { code, stdout } = await here.install(['--uninstall', '--purge', '--yes'], file);
+    expect([code, stdout]).toEqual([0, expect.stringContaining('except for the volumes')]);
+    expect(stdout).not.toContain('cert revoke');
+  });
+
   it('does not follow half a line of its journal', async () => {
     put(at('var/lib/skep/volumes/s1/set.json'), '{}');
     const half = `remove\t${at('var/lib/skep')}`;

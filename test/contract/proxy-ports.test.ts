@@ -54,6 +54,19 @@ it('starts without a server when another program has taken the port of one route
   await soon(async () => expect(await names('shop.test:82')).toEqual(['b']));
 });
 
+it('starts no HAProxy from a configuration that a power cut has emptied', async () => {
+  await take([route('shop.test', 'a')]);
+  await ask('endAll');
+  await sh(': >proxy/haproxy.cfg');
+  await ask('agent', 30_000);
+  await take([route('shop.test', 'b')]);
+  expect(await names('shop.test')).toEqual(['b']);
+  // One master and its worker.
+  expect(
+    await sh(`grep -lsF "$PWD/proxy/"master.sock /proc/[0-9]*/cmdline | xargs -r grep -l '^haproxy' | wc -l`),
+  ).toBe('2');
+});
+
 describe('in front of an old proxy', () => {
   let visitor: Namespace;
   const visit = (words: string) =>

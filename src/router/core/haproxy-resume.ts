@@ -11,6 +11,8 @@ const closedSign = '-closed';
 export const portsIn = (text: string): number[] =>
   [...text.matchAll(frontend)].map(([, port]) => Number(port));
 
+export const hasMark = (text: string): boolean => description.test(text);
+
 export const hasClosedPorts = (mark: string): boolean => mark.includes(closedSign);
 
 /** The same routes, of which exactly these ports are closed. */

@@ -11,7 +11,7 @@ import type { HostTrouble } from '../../model/host-trouble.ts';
 import { edgePortsOf, frontPorts, isWebPort, routeName } from '../../model/route.ts';
 import { blamedRoute, type ProxyConfig, type ProxyFacts, proxyConfig } from '../core/haproxy.ts';
 import { frontendName } from '../core/haproxy-frontends.ts';
-import { hasClosedPorts, portsIn, withClosedPorts } from '../core/haproxy-resume.ts';
+import { hasClosedPorts, hasMark, portsIn, withClosedPorts } from '../core/haproxy-resume.ts';
 import type { Stats } from '../core/haproxy-stats.ts';
 import { hasSlots, routeId, serverCommands, type Target, targetsOf } from '../core/haproxy-targets.ts';
 import type { KnownServices, ListChange } from '../core/list.ts';
@@ -233,6 +233,8 @@ export class HostProxy implements Edge, ProxyState {
   async #resume(worker: Worker | undefined): Promise<void> {
     if (!this.#folder.hasConfig || (worker !== undefined && !hasClosedPorts(worker.mark))) return;
     const last = await this.#folder.lastConfig();
+    // HAProxy would start from an empty file too, and then listen to nobody.
+    if (!hasMark(last)) return;
     const taken = await this.#taken(portsIn(last), worker && (await this.#haproxy.stats()));
     if (await this.#hasOtherWorker(worker)) return;
     this.#takenPorts = taken;
