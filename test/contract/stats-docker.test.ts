@@ -66,7 +66,8 @@ test('a container that wakes up shows its new memory at the next look', async ()
   const sleeper = await run(
     'sh',
     '-c',
-    'sleep 3; big=$(head -c 40000000 /dev/zero | tr "\\0" x); sleep 3600',
+    // The shell would replace itself with its last command, and free the memory.
+    'sleep 3; big=$(head -c 40000000 /dev/zero | tr "\\0" x); sleep 3600; exit',
   );
   const memoryBytes = async (): Promise<number> =>
     (await meter.usage([sleeper])).get(sleeper.id)?.memoryBytes ?? 0;
