@@ -129,3 +129,36 @@ test('no new volume covers the directory of a service that had another name', as
   await world.up(shopAbove());
   expect(world.lrp('db')?.mounts).toEqual([above]);
 });
+
+test('a plan that adopts a volume says that the VOLUME below it does not come along', async () => {
+  const world = await worldWith([below.path]);
+  const shop = { ...shopAbove(), volumes: [{ name: above.volume, adopt: 'shop_pg' }] };
+  expect((await world.plan(shop)).warnings).toEqual([]);
+  world.dockerVolumes.push({ name: 'shop_pg', isPlain: true, users: [], isAwaited: false });
+  expect((await world.plan(shop)).warnings.join()).toMatch(/^db starts empty in \/var\/data.*not in shop_pg/);
+});
+
+test.each([
+  [above.path, below.path],
+  [below.path, above.path],
+])('a plan warns when a mount goes from %s to %s', async (from, to) => {
+  const world = await worldWith([below.path]);
+  await world.up(shopAbove({ mounts: [{ ...above, path: from }] }));
+  const { warnings } = await world.plan(shopAbove({ mounts: [{ ...above, path: to }] }));
+  expect(warnings.join()).toContain('db will not find its data in /var/data');
+});
+
+test('the commands that bring a volume over include the one that is mounted inside it', async () => {
+  const { world, shop } = await withSidecar(undefined);
+  await world.server.put(
+    volumeKey({ domain: 'shop', name: 'pg' }),
+    encode('volume', buildVolume('shop/pg', 'a', { isNew: true })),
+  );
+  for (const volume of ['blog/pg', 'blog/db-var-data.0'].map((text) => buildVolume(text, 'a')))
+    await world.server.put(volumeKey(volume), encode('volume', volume));
+  await expect(world.plan({ ...shop, volumes: [{ name: 'pg', adopt: 'pg' }] })).rejects.toMatchObject({
+    hint: expect.stringContaining(
+      'rename blog/pg shop/pg && skep volume rename blog/db-var-data.0 shop/db-var-data.0\n',
+    ),
+  });
+});

@@ -16,9 +16,10 @@ import { unmounted, volumeMounts } from '../../model/volume-use.ts';
 import { hasOlderHost } from '../../store/core/older-hosts.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext } from '../context.ts';
+import type { Adoption } from '../core/adoption.ts';
 import { askable, runningImages } from '../images.ts';
 import { type Comparing, compareServices, type ServiceChange } from './compare-services.ts';
-import { hasJoined } from './joined.ts';
+import { hasJoined, missedDataWarnings } from './joined.ts';
 import { ownLrp } from './records.ts';
 
 type VolumeMount = ReturnType<typeof volumeMounts>[number];
@@ -39,6 +40,7 @@ interface Compared {
 export async function compareKeepingData(
   context: ApiContext,
   comparing: Comparing,
+  adoptions: readonly Adoption[],
   signal: AbortSignal,
 ): Promise<Compared> {
   const { target: wished } = comparing;
@@ -76,7 +78,13 @@ export async function compareKeepingData(
     }));
     return { ...change, differences: [...change.differences, ...told] };
   });
-  return { target, services, dataWarnings: warningsOf(target, declared, isAnew) };
+  const missed = wished.services.flatMap((service, at) => {
+    const before =
+      ownLrp(comparing.state, wished.name, service.lrp.guid) ??
+      comparing.current?.services.find(({ name }) => name === service.name)?.lrp;
+    return missedDataWarnings(service, (asked[at] ?? []).map(plainFolder), before, adoptions);
+  });
+  return { target, services, dataWarnings: [...new Set(missed), ...warningsOf(target, declared, isAnew)] };
 }
 
 /** Those of the folders whose data goes with the container. */

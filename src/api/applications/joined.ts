@@ -1,19 +1,24 @@
-/** A `VOLUME` may have joined a volume that several services mount now. Only the mark in the volume remembers that. */
+/** The data of a `VOLUME` below a mount: whether it has joined that volume, and when a plan would leave it behind. */
 import { z } from 'zod';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { ApplicationService } from '../../model/application.ts';
 import type { Revision } from '../../model/application-record.ts';
+import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import { plainFolder, volumeAbove } from '../../model/image-data.ts';
-import { volumeText } from '../../model/volume-use.ts';
+import { unmounted, volumeMounts, volumeText } from '../../model/volume-use.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext } from '../context.ts';
+import type { Adoption } from '../core/adoption.ts';
 import { keepsImageData } from '../volumes/image-data.ts';
 import { recordsOf } from './volumes.ts';
 
 const deadlineMs = 10_000;
 const answerSchema = z.object({ owner: z.string().optional() });
 
-/** Whether the service has its data at `path` in the volume above. Throws when a new volume may hide unclaimed data. */
+/**
+ * Whether the service has its data at `path` in the volume above. After `skep down` only the mark in the volume remembers
+ * that. Throws when a new volume may hide data that no service claims.
+ */
 export async function hasJoined(
   context: ApiContext,
   target: Revision,
@@ -53,4 +58,25 @@ export async function hasJoined(
       hint: `to give that data to ${name}: bring ${target.name} up once while only one instance of ${name} mounts the volume. To start empty: list ${path} under \`volumes\``,
     },
   );
+}
+
+/** @param folders the `VOLUME`s of its image || @param before the LRP that runs now */
+export function missedDataWarnings(
+  { name, lrp }: ApplicationService,
+  folders: readonly string[],
+  before: Pick<DesiredLrpSpec, 'mounts'> | undefined,
+  adoptions: readonly Adoption[],
+): string[] {
+  const mounts = volumeMounts(lrp);
+  return folders.flatMap((path) => {
+    const above = volumeAbove(lrp, path);
+    const adopted = adoptions.find(({ entry }) => entry === above?.volume);
+    if (adopted !== undefined && unmounted([path], lrp).length > 0)
+      return `${name} starts empty in ${path}. Docker has that data in a volume without a name, and not in ${adopted.volume.name}. To bring it along, find that volume with \`docker inspect\`, declare it by its \`name:\`, and mount it at ${path}`;
+    const now = above ?? mounts.find((one) => one.path === path);
+    const was = before && (volumeAbove(before, path) ?? before.mounts?.find((one) => one.path === path));
+    if (now === undefined || was?.kind !== 'volume' || was.volume !== now.volume) return [];
+    if (was.path === now.path || was.subpath !== now.subpath) return [];
+    return `${name} will not find its data in ${path}: volume ${now.volume} was mounted at ${was.path}, and its files keep their places when it is mounted at ${now.path}. Keep the mount, or move the files inside the volume`;
+  });
 }

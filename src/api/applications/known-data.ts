@@ -4,10 +4,13 @@ import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import type { Revision } from '../../model/application-record.ts';
 import { capabilities } from '../../model/capabilities.ts';
+import { isWithin } from '../../model/host-mounts.ts';
 import { newVolume } from '../../model/volume.ts';
-import { isSameVolume, type VolumeId, volumeText } from '../../model/volume-use.ts';
+import { isSameVolume, type VolumeId, volumeMounts, volumeText } from '../../model/volume-use.ts';
 import { volumeKey } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../context.ts';
 import type { Adoption, Choices } from '../core/adoption.ts';
 import { startingEmpty } from '../volumes/admit.ts';
@@ -59,10 +62,38 @@ export async function admitVolumesOf(
   const isEmpty = ({ wanted }: Known): boolean => empty.includes(entryOf(volumes, wanted.name)?.name ?? '');
   const known = (await knownData(context, ids, signal, volumes)).filter((one) => !isAdopted(one));
   const open = known.filter((one) => !isEmpty(one));
-  if (open.length > 0) throw knownRefusal(state, open);
+  if (open.length > 0)
+    throw knownRefusal(state, [
+      ...open,
+      ...open.flatMap((one) => mountedInside(state, one, lrps, ids, volumes)),
+    ]);
   const emptied = known.flatMap(({ wanted, data }) => (isSameVolume(wanted, data) ? wanted : []));
   if (emptied.length > 0) refuseOlderHosts(state, capabilities.knownData);
   return emptied;
+}
+
+/** A volume without a name below a mount has no name in Docker to compare. It often holds the database itself. */
+function mountedInside(
+  state: ClusterState,
+  { wanted, data: { domain } }: Known,
+  lrps: readonly Revision['services'][number]['lrp'][],
+  ids: readonly VolumeId[],
+  entries: Revision['volumes'],
+): Known[] {
+  const inner = lrps.flatMap((lrp) => {
+    const mounts = volumeMounts(lrp);
+    const outer = mounts.filter(({ volume }) => volume === wanted.name);
+    return mounts.filter(
+      ({ volume, path }) =>
+        entryOf(entries, volume)?.adopt === undefined &&
+        outer.some((one) => one.path !== path && isWithin(path, one.path)),
+    );
+  });
+  return ids.flatMap((id) => {
+    const data = volumeOf(state, { domain, name: id.name });
+    const isInner = inner.some(({ volume }) => id.name.startsWith(`${volume}.`));
+    return isInner && data !== undefined && data.isNew !== true ? { wanted: id, data } : [];
+  });
 }
 
 /** The servers and the home ask again before the first start, so the record must hold the choice. */

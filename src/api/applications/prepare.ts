@@ -95,7 +95,7 @@ export async function prepare(
   const after = stateAfter(withVolumes, application, asked, secrets);
   const now = context.clock.now();
   const comparing = { state, after, application, current, target: asked, now };
-  const { target, services, dataWarnings } = await compareKeepingData(context, comparing, signal);
+  const { target, services, dataWarnings } = await compareKeepingData(context, comparing, adoptions, signal);
   const emptied = await admitVolumesOf(context, target, wish, adoptions, signal);
   const routes = compareRoutes(state, application, target);
   const volumes = compareVolumes(state, application, target, {

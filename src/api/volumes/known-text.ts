@@ -12,7 +12,7 @@ export interface Known {
   readonly wanted: VolumeId;
   /** A volume of another application, or a set that only a cell knows. */
   readonly data: Volume | Found;
-  /** The name that both have in Docker. Absent: they have one name in Skep. */
+  /** The name that both have in Docker. Absent: they have one name in Skep, or lie below such a volume. */
   readonly dockerName?: string | undefined;
 }
 
@@ -25,7 +25,8 @@ export function knownText({ wanted, data, dockerName }: Known): string {
   const alike = `has the same name in Docker, ${dockerName},`;
   if (!isFound(data)) {
     const amount = data.bytes === undefined ? 'data' : `${sizeText(data.bytes)} of data`;
-    return `${start} volume ${volumeText(data)} ${alike} and holds ${amount} on ${data.home}`;
+    const why = dockerName === undefined ? 'belongs to the same mount' : alike;
+    return `${start} volume ${volumeText(data)} ${why} and holds ${amount} on ${data.home}`;
   }
   const place = `has ${foundNoun(data)} of it from an earlier cluster, in ${data.folder}`;
   return dockerName === undefined

@@ -1,10 +1,12 @@
 /** `skep volume backup` and `skep volume backups`. */
+
 import { Command } from 'commander';
 import type { RouteOutput } from '../../api/core/routes.ts';
 import type { VolumeView } from '../../api/core/volume-routes.ts';
 import { sizeText } from '../../api/core/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { targetKey } from '../../model/backup-target.ts';
+import { isWithin } from '../../model/host-mounts.ts';
 import type { Backup, Retention } from '../../model/volume-backup.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
@@ -110,6 +112,7 @@ async function backup(cli: Cli, text: string, flags: BackupFlags): Promise<numbe
   const set = isSetting ? await setUp(cli, volume, flags) : undefined;
   for (const one of (set ? await findVolume(cli, text) : volume).problems)
     if (one.isPartial === true) cli.warn(escapeText(`Warning: ${one.text}; ${one.hint}`));
+  await warnOfInner(cli, volume);
   if (set !== undefined && !flags.verify && (to === undefined || volume.isNew === true)) return undefined;
   const { jobId } = await client.call(
     'startVolumeBackup',
@@ -224,4 +227,20 @@ async function list(cli: Cli, text: string, flags: SourceFlags): Promise<undefin
     nameOf: (row) => row.id,
     none: 'The repository holds no backup.',
   });
+}
+
+/** People take a backup for all below the mount, but a `VOLUME` of the image may have got a volume of its own. */
+async function warnOfInner(cli: Cli, { domain, text, users }: VolumeView): Promise<void> {
+  const { rows } = await cli.client.call('listVolumes', { query: { domain } }, { signal: cli.signal });
+  for (const other of rows.filter(({ backup, driver }) => (backup ?? driver) === undefined)) {
+    const inner = other.users.find(({ guid, path }) =>
+      users.some((outer) => outer.guid === guid && outer.path !== path && isWithin(path, outer.path)),
+    );
+    if (inner !== undefined)
+      cli.warn(
+        escapeText(
+          `Warning: The backups of ${text} lack ${inner.path} of ${inner.guid}: that is volume ${other.text}, which has no backups.`,
+        ),
+      );
+  }
 }

@@ -97,6 +97,18 @@ test.each([
   expect((await said('volume export data')).includes('the export lacks')).toBe(isLacking);
 });
 
+test('a backup names a volume that is mounted inside, and has no backups', async () => {
+  const mounts = [mountOf('data'), { ...mountOf('inner'), path }];
+  await scene.seed({
+    desired: [buildDesired({ guid: 'db', mounts })],
+    raw: volumeTexts(buildVolume('data', 'a'), buildVolume('inner', 'a')),
+  });
+  expect(await said('volume backup data')).toContain(
+    `The backups of data lack ${path} of db: that is volume inner`,
+  );
+  expect(await said('volume backup inner')).not.toContain('lack');
+});
+
 test('a volume does not move to an older cell, which would hide what has joined it', async () => {
   await scene.seed({ raw: volumeTexts(buildVolume('data', 'a')) });
   await seedDb('volume');
