@@ -92,7 +92,8 @@ test.each([
   ['joining', true],
   ['volume', false],
 ] as const)('an export says whether it lacks the directory: %s', async (place, isLacking) => {
-  await scene.seed({ raw: volumeTexts(buildVolume('data', 'a')) });
+  // No cell would answer, and the server refuses a new volume at once.
+  await scene.seed({ raw: volumeTexts(buildVolume('data', 'a', { isNew: true })) });
   await seedDb(place);
   expect((await said('volume export data')).includes('the export lacks')).toBe(isLacking);
 });
