@@ -228,6 +228,7 @@ name_farewell() {
   echo "If the cluster still runs on other hosts, free the name $HOST_NAME before a host joins with it again. On a server:"
   echo "  skep server remove $HOST_NAME   # if skep server ls lists it"
   echo "  skep cert revoke $HOST_NAME"
+  if [ "$ROLE" != server ]; then echo "  skep cell forget $HOST_NAME   # otherwise a drained host comes back drained"; fi
 }
 
 farewell() {

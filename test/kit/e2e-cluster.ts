@@ -154,7 +154,8 @@ async function untilReady(cluster: LocalCluster, cells: number, outside: boolean
       throw new Error(`${status.cells.present} of ${cells} cells are present`);
     const servers = cluster.agents.filter((agent) => agent.isServer).length;
     const voters = status.servers.filter(
-      (server) => server.health === 'leader' || server.health === 'follower',
+      // A member votes a moment before its agent serves.
+      ({ health, apiAddress }) => apiAddress !== '' && (health === 'leader' || health === 'follower'),
     );
     const known = outside ? status.servers : voters;
     if (known.length < servers) throw new Error(`${known.length} of ${servers} servers are there`);

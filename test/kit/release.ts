@@ -81,7 +81,7 @@ export function releaseFactory(): ReleaseFactory {
       mkdirSync(copy);
       copyInstaller(checkout, copy);
       writeFileSync(join(copy, 'package.json'), `{\n  "name": "skep",\n  "version": "${version}"\n}\n`);
-      writeFileSync(join(copy, 'skep.mjs'), '');
+      writeFileSync(join(copy, 'skep.mjs'), '// Its node answers by itself.\n');
       writeFileSync(join(copy, 'node'), `#!/bin/sh\necho ${version}\n`, { mode: 0o755 });
       const sums = writeSums(copy);
       const payload = archive(copy, join(folder, 'small.tgz'), 1);

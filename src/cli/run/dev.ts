@@ -93,7 +93,8 @@ async function untilReady(cluster: LocalCluster, signal: AbortSignal): Promise<s
  */
 function missingOf(cluster: LocalCluster, { leader, cells, servers, problems }: Status): string | undefined {
   const wanted = cluster.agents.filter((agent) => agent.isServer).length;
-  const votes = servers.filter(({ health }) => health === 'leader' || health === 'follower').length;
+  const serving = servers.filter(({ apiAddress }) => apiAddress !== '');
+  const votes = serving.filter(({ health }) => health === 'leader' || health === 'follower').length;
   if (votes < wanted)
     return `${votes} of ${wanted} servers vote; they join one by one, and each takes some seconds`;
   if (leader === undefined) return problems[0] ?? 'no server leads yet';
