@@ -37,6 +37,7 @@ const refusedMax = 20;
 export function planLines(plan: Plan): readonly Line[] {
   return [
     ...refusedLines(plan),
+    ...(plan.warnings ?? []).map((text): Line => ({ text, role: 'warn' })),
     ...groupLines('stops on', plan.stops, (stop) => stop.from ?? 'no cell'),
     ...groupLines('starts on', plan.moves, (move) => move.to),
     ...(plan.tasks === 0 ? [] : [{ text: `tasks on these cells: ${plan.tasks}`, role: 'warn' as const }]),

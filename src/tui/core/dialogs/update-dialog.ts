@@ -93,7 +93,7 @@ function replacedLines(plan: Plan): readonly Line[] {
     }),
     ...warnings.map((text): Line => ({ text, role: 'warn' })),
     ...say(placesText(plan)),
-    ...planLines({ ...plan, moves: [] }),
+    ...planLines({ ...plan, moves: [], warnings: [] }),
   ];
 }
 
