@@ -243,9 +243,8 @@ test('the presence says whether there are service addresses, and what keeps them
   router.troubles = [{ code: 'network.off', reason: 'nft is not installed' }];
   router.changed();
   await until(() => servers.presence?.troubles !== undefined);
-  expect(servers.presence).toMatchObject({ troubles: router.troubles });
-  expect(servers.presence?.knows).toContain('definitions');
-  expect(servers.presence?.knows).not.toContain('services');
+  expect(servers.presence).toMatchObject({ knows: ['definitions'], troubles: router.troubles });
+  expect(servers.presence?.alsoKnows).toContain('known-data');
   await stopAgent();
 });
 

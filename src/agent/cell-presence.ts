@@ -1,6 +1,6 @@
 /** What a cell says about itself. */
 
-import { wordsOf } from '../model/capabilities.ts';
+import { cellWords, wordsOf } from '../model/capabilities.ts';
 import { type CellPresence, serviceAddresses } from '../model/cell.ts';
 import { volumeRecords } from '../model/volume.ts';
 import type { CellContext, CellOptions } from './cell-context.ts';
@@ -33,9 +33,11 @@ export function presenceOf(
     os: facts.os,
     arch: facts.arch,
     engine: { ok, name, ...(reason === undefined ? {} : { reason }) },
-    knows: wordsOf('cells').filter(
-      (word) =>
-        (word !== serviceAddresses || router?.isOn) && (word !== volumeRecords || options.volumeFolders),
+    ...cellWords(
+      wordsOf('cells').filter(
+        (word) =>
+          (word !== serviceAddresses || router?.isOn) && (word !== volumeRecords || options.volumeFolders),
+      ),
     ),
     ...ofMounts,
     ...cell.imageVolumes.said,

@@ -1,5 +1,5 @@
 /**
- * What later releases know and earlier ones do not. Hosts say their words in `knows`.
+ * What later releases know and earlier ones do not. Hosts say their words in `knows` and `alsoKnows`.
  *
  * A new field or enum value of a stored record needs a row here; test/repo/stored-fields.test.ts fails without one.
  * 1. Add a row with a new word, and list the field.
@@ -7,7 +7,7 @@
  *    that does no harm when it is lost, such as one of a presence or an event, keeps `format: 1`.
  * 3. Call `refuseOlderHosts(state, capabilities.NAME)` before the first write, or ask `hasOlderHost`.
  */
-import { newFields, serviceAddresses } from './cell.ts';
+import { type CellPresence, newFields, serviceAddresses } from './cell.ts';
 import { rolloutRecords } from './rollout.ts';
 import { keptFailures } from './task.ts';
 import { volumeRecords } from './volume.ts';
@@ -54,7 +54,7 @@ export const capabilities = {
     servers: 'format-3',
     what: 'all that cells report',
     format: 1,
-    fields: { presence: ['writtenIn'] },
+    fields: { presence: ['writtenIn', 'alsoKnows'] },
   },
   // A cell reports both fields again when an older server has dropped them.
   imageData: {
@@ -71,3 +71,18 @@ export const allCapabilities: readonly Capability[] = Object.values(capabilities
 export const wordsOf = (hosts: 'servers' | 'cells'): string[] => [
   ...new Set(allCapabilities.flatMap((capability) => capability[hosts] ?? [])),
 ];
+
+/** Programs compare the `knows` of a cell, so it keeps the words of release 0.1.0. */
+const firstWords: readonly string[] = [newFields, serviceAddresses, volumeRecords];
+
+export type CellWords = Pick<CellPresence, 'knows' | 'alsoKnows'>;
+
+/** The fields of a presence that say these words. */
+export const cellWords = (words: readonly string[]): CellWords => ({
+  knows: words.filter((word) => firstWords.includes(word)),
+  alsoKnows: words.filter((word) => !firstWords.includes(word)),
+});
+
+/** False for a cell that is away, and while an older server has dropped its later words. */
+export const cellKnows = (cell: CellWords | undefined, { cells: word }: Capability): boolean =>
+  word === undefined || cell?.knows?.includes(word) === true || cell?.alsoKnows?.includes(word) === true;

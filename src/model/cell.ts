@@ -88,6 +88,8 @@ export const cellPresenceSchema = z.object({
     .optional(),
   /** What its release knows and the first one did not. Absent: its release is older. */
   knows: z.array(z.string()).optional(),
+  /** What its release knows and 0.1.0 did not. */
+  alsoKnows: z.array(z.string()).optional(),
   registeredAt: z.number(),
   /** The newest format that the server knew which wrote this record. An older server has dropped fields. */
   writtenIn: z.number().int().optional(),

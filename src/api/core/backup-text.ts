@@ -1,7 +1,7 @@
 /** Backups and restores in words, for the command line, the terminal UI and `why`. */
 import { SkepError } from '../../base/core/errors.ts';
 import { parseTarget } from '../../model/backup-target.ts';
-import { capabilities } from '../../model/capabilities.ts';
+import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import type { Volume } from '../../model/volume.ts';
 import type { Backup, Retention, Writer } from '../../model/volume-backup.ts';
@@ -162,14 +162,13 @@ export function proposalFor(image: string, path: string): { before: string; afte
 
 /** An older cell restores the backup of an adopted Docker volume as an empty one. Other backups may be of such a volume. */
 export function refuseOlderCell(
-  { cellId: to, knows }: Pick<CellPresence, 'cellId' | 'knows'>,
+  { cellId: to, ...words }: Pick<CellPresence, 'cellId' | 'knows' | 'alsoKnows'>,
   volume: Volume | undefined,
   backup: { readonly at: number },
   isForeign: boolean,
 ): void {
   const isOwn = volume !== undefined && !isForeign && backup.at >= volume.createdAt;
-  if (knows?.includes(capabilities.provedCopies.cells) === true || (isOwn && volume.adopted === undefined))
-    return;
+  if (cellKnows(words, capabilities.provedCopies) || (isOwn && volume.adopted === undefined)) return;
   const message = `cell ${to} runs an older release, which may restore this backup as an empty volume`;
   throw new SkepError('InvalidStateTransition', message, {
     field: 'cell',

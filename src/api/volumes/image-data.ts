@@ -1,7 +1,7 @@
 /** Where the containers of an LRP have data outside its volumes, and what an operator must hear about that. */
 import { SkepError } from '../../base/core/errors.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
-import { capabilities } from '../../model/capabilities.ts';
+import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { type CellId, instanceName, type ProcessGuid } from '../../model/ids.ts';
@@ -20,7 +20,7 @@ import { ImageDesk, runningImages } from '../images.ts';
 const shownMax = 5;
 
 export const keepsImageData = (presence: CellPresence | undefined): boolean =>
-  presence?.knows?.includes(capabilities.imageData.cells) === true;
+  cellKnows(presence, capabilities.imageData);
 
 const instancesOf = ({ actual }: ClusterState, guid: ProcessGuid): ActualLrp[] =>
   [...(actual.get(guid)?.values() ?? [])].flatMap(({ ordinary }) => ordinary?.value ?? []);

@@ -2,7 +2,7 @@
 import { type CopyMessage, type CopyMessageOf, CopyWire, oneOf } from '../../base/copy-wire.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
-import { capabilities } from '../../model/capabilities.ts';
+import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { DataSet, Volume } from '../../model/volume.ts';
 import type { Spare } from '../../model/volume-standby.ts';
@@ -22,7 +22,7 @@ export class CellFault extends SkepError {
 }
 
 const cellProves = ({ cells }: ClusterState, cellId: CellId): boolean =>
-  cells.get(cellId)?.value.knows?.includes(capabilities.provedCopies.cells) === true;
+  cellKnows(cells.get(cellId)?.value, capabilities.provedCopies);
 
 export interface Route {
   readonly from: CellId;

@@ -1,6 +1,6 @@
 /** Hosts of older releases. They would drop what they do not know, so some changes must wait until they are upgraded. */
 import { SkepError } from '../../base/core/errors.ts';
-import { allCapabilities, type Capability, newestFormat } from '../../model/capabilities.ts';
+import { allCapabilities, type Capability, cellKnows, newestFormat } from '../../model/capabilities.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import type { ClusterState, Versioned } from './state.ts';
 
@@ -14,9 +14,8 @@ export function olderServer({ servers }: ClusterState, { servers: word }: Capabi
 function olderHost(state: ClusterState, capability: Capability): string | undefined {
   const server = olderServer(state, capability);
   if (server !== undefined) return `server ${server}`;
-  if (capability.cells === undefined) return undefined;
   for (const { value } of state.cells.values()) {
-    if (value.knows?.includes(capability.cells) !== true) return `cell ${value.cellId}`;
+    if (!cellKnows(value, capability)) return `cell ${value.cellId}`;
   }
   return undefined;
 }
