@@ -51,7 +51,7 @@ const startedOnce = (agent: LocalAgent): Promise<string[]> =>
 const voters = async (agent: LocalAgent) => {
   const { servers } = await cluster.client(agent).call('status', {}, call());
   return servers
-    .filter(({ health }) => health === 'leader' || health === 'follower')
+    .filter(({ health, apiAddress }) => apiAddress !== '' && (health === 'leader' || health === 'follower'))
     .map(({ server }) => server);
 };
 

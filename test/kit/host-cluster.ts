@@ -111,6 +111,7 @@ export async function foundCluster(options: HostClusterOptions): Promise<HostClu
       const { servers } = await statusOf(cluster.api());
       const found = servers.find(({ server }) => server === host);
       if (found?.health !== 'follower') throw new Error(found?.health ?? 'it is not there');
+      if (found.apiAddress === '') throw new Error('its agent does not serve yet');
     });
   }
   await Promise.all(

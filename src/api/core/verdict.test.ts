@@ -137,6 +137,11 @@ test.each<readonly [what: string, change: Partial<VerdictFacts>, expected: reado
     ['x no server leads', 'x Skep waits for zone b and replaces nothing', '! 1 record cannot be read', '+++'],
   ],
   ['no majority', { hasLeader: false, hasQuorum: false }, ['x no quorum: nothing can be changed', '+++']],
+  [
+    'no majority, which a narrow line must not hide',
+    { hasQuorum: false, lrps: { ...lrps, down: two } },
+    ['x no quorum: nothing can be changed', 'x 2 LRPs down', 'x++'],
+  ],
   ['a broken disk', { hosts: [full] }, ['x host-b disk read-only', '+x+']],
   [
     'a disk that fills up',

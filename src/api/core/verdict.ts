@@ -78,11 +78,13 @@ export function verdictOf(facts: VerdictFacts): Verdict {
   const tasks = taskItems(facts);
   const { lost = none, broken = none } = facts.volumes ?? {};
   const troubles = [
-    // It comes first, because nothing gets better until somebody decides.
+    // Without a majority no command helps, so a narrow line must show that.
+    ...(facts.hasQuorum ? [] : serverItems(facts)),
+    // This comes early, because nothing gets better until somebody decides.
     ...told(lost, 'can be taken over', 'volumes can be taken over').map((text) => bad(text, 'volumes')),
     ...lrps.filter(isBad),
     ...cells.filter(isBad),
-    ...serverItems(facts),
+    ...(facts.hasQuorum ? serverItems(facts) : []),
     ...engines,
     ...stormItems(facts),
     ...(facts.isUnreachable === true ? [bad('routes and ports do not answer')] : []),

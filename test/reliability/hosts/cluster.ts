@@ -130,7 +130,9 @@ async function whole(status: Cluster['status'], withinMs: number): Promise<void>
     for (const server of servers) {
       const { cells, leader, stale, servers: known } = await status(server);
       if (leader === undefined || stale !== '') throw new Error(`${server}: ${stale || 'nobody leads'}`);
-      const voters = known.filter(({ health }) => health === 'leader' || health === 'follower');
+      const voters = known.filter(
+        ({ health, apiAddress }) => apiAddress !== '' && (health === 'leader' || health === 'follower'),
+      );
       if (voters.length < servers.length) throw new Error(`${server} sees ${voters.length} voters`);
       if (cells.present < hosts.length) throw new Error(`${server} sees ${cells.present} cells`);
       if (cells.engineDown > 0) throw new Error(`${server} sees ${cells.engineDown} engines down`);
