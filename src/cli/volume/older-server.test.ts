@@ -5,7 +5,6 @@ import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { runCli } from '../../../test/kit/cli-run.ts';
 import { buildVolume, volumeCell } from '../../../test/kit/volume-play.ts';
-import { wordsOf } from '../../model/capabilities.ts';
 
 async function skep(line: string, answers: Readonly<Record<string, object>> = {}) {
   const all: Record<string, object> = {
@@ -28,17 +27,20 @@ test('a command that the server does not know asks for an upgrade', async () => 
 });
 
 test.each([
-  [[], 'may restore this backup as an empty volume'],
-  [wordsOf('cells'), 'The restore has begun'],
-])('the backup of an adopted volume goes only to a cell that restores it whole: %#', async (knows, said) => {
-  const volume = buildVolume('data', 'a');
-  const backup = { id: 'abcd1234', at: volume.createdAt + 1, volume: 'data', bytes: 1, writers: [] };
-  const path = '/v1/volumes/default/data';
-  const { err } = await skep('volume restore data -d --yes', {
-    [path]: { ...volume, users: [], adopted: { name: 'data', cellId: 'a', set: volume.data } },
-    [`${path}/backups/list`]: { cell: 'a', rows: [backup], writers: [] },
-    [`${path}/restore`]: { jobId: 'j' },
-    '/v1/cells/a': { presence: volumeCell('a', { knows }) },
-  });
-  expect(err).toContain(said);
-});
+  ['0.1.0', 'may restore this backup as an empty volume'],
+  ['0.2.0', 'The restore has begun'],
+])(
+  'the backup of an adopted volume goes only to a cell that restores it whole: %#',
+  async (version, said) => {
+    const volume = buildVolume('data', 'a');
+    const backup = { id: 'abcd1234', at: volume.createdAt + 1, volume: 'data', bytes: 1, writers: [] };
+    const path = '/v1/volumes/default/data';
+    const { err } = await skep('volume restore data -d --yes', {
+      [path]: { ...volume, users: [], adopted: { name: 'data', cellId: 'a', set: volume.data } },
+      [`${path}/backups/list`]: { cell: 'a', rows: [backup], writers: [] },
+      [`${path}/restore`]: { jobId: 'j' },
+      '/v1/cells/a': { presence: volumeCell('a', { version }) },
+    });
+    expect(err).toContain(said);
+  },
+);

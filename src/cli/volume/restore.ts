@@ -66,9 +66,10 @@ async function restore(
   const volume = await volumeIfAny(cli, params);
   // It throws while the volume is busy, which the operator should learn before the question.
   if (volume !== undefined) withoutJob(volume);
-  // An older server does not check this.
+  // An older server does not check this. It also drops the newer words of a cell, so the version decides.
   const { presence } = await cli.client.call('getCell', { params: { id: cell } }, { signal: cli.signal });
-  refuseOlderCell(presence, volume, backup, source.from !== undefined);
+  if (presence.version.startsWith('0.1.'))
+    refuseOlderCell(presence, volume, backup, source.from !== undefined);
   const age = formatAge(backup.at, cli.io.clock.now());
   cli.warn(
     escapeText(
