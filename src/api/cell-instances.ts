@@ -179,8 +179,7 @@ export function reportCrashed(context: CellContext, params: CellRequestParams<'c
     const evacuating = claimOf(context, params, slots.evacuating);
     if (evacuating !== undefined) {
       const { retire } = evacuating.value;
-      const told =
-        retire === undefined ? crashLine(params, 'ended while its cell was being drained') : undefined;
+      const told = retire === undefined ? crashLine(params, 'ended while it was being replaced') : undefined;
       return removal(context, name, evacuating, told);
     }
     const ordinary = slots.ordinary;

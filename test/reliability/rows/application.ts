@@ -44,8 +44,12 @@ export class Shop {
   }
 
   /** Customers order at the published port of a host, from before the work until after it. */
-  async serves(host: string, work = async (): Promise<unknown> => undefined): Promise<LoadReport> {
-    const load = await spots.load('client', `http://${addressOf(host)}:8080/`, { everyMs: 200 });
+  async serves(
+    host: string,
+    work = async (): Promise<unknown> => undefined,
+    everyMs = 200,
+  ): Promise<LoadReport> {
+    const load = await spots.load('client', `http://${addressOf(host)}:8080/`, { everyMs });
     try {
       await this.row.wait(3_000);
       await work();

@@ -9,6 +9,8 @@ import type { Row, RowDefinition } from '../row.ts';
 import { firstUp, Shop, shopServices } from './application.ts';
 
 const loops = 30;
+/** Each order starts several processes. Five a second pile up on such hosts, to a load of over 100. */
+const orderEveryMs = 3_000;
 const busyMs = 5 * 60_000;
 
 /** The LRPs that had no ready instance at some revision after a time, by the history of the store. */
@@ -65,7 +67,7 @@ export const busyHosts: RowDefinition = {
     const loop = `for _ in $(seq ${loops / hosts.length}); do while :; do :; done & done; wait`;
     for (const host of hosts) await rig('spawn', host, 'busy', 'timeout', '20m', 'sh', '-c', loop);
     try {
-      const { asked, failed } = await shop.serves('h1', () => operate(shop, site));
+      const { asked, failed } = await shop.serves('h1', () => operate(shop, site), orderEveryMs);
       row.say(`of ${asked} requests, ${failed.length} failed`);
     } finally {
       for (const host of hosts) await must(host, 'kill $(cat /run/busy.pid)');
