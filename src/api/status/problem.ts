@@ -4,8 +4,16 @@ import { andMore } from '../../base/core/text.ts';
 import { type ProblemCode, problemKinds, type Severity } from './problem-codes.ts';
 import type { Problem } from './status-shapes.ts';
 
+/** What a problem concerns, where its subject does not say so. Alerts take their application and log from it. */
+export interface Concerns {
+  readonly application?: string | undefined;
+  readonly lrp?: string | undefined;
+  readonly task?: string | undefined;
+}
+
 /** A problem as its topic returns it. */
 export interface FoundProblem extends Problem {
+  readonly concerns?: Concerns;
   readonly code: ProblemCode;
   /** Its PROBLEM lines in `skep status`. Problems may share a line. None: the first line says enough. */
   readonly lines: readonly string[];
@@ -24,6 +32,7 @@ export interface Draft extends Sentence {
   readonly severity?: Severity;
   readonly since?: number | undefined;
   readonly short: string;
+  readonly concerns?: Concerns;
 }
 
 export const lineOf = ({ text, hint, tail = `; ${hint}` }: Sentence): string => text + tail;
@@ -32,9 +41,10 @@ export const lineOf = ({ text, hint, tail = `; ${hint}` }: Sentence): string => 
 export const withCommand = (text: string, hint: string): Sentence => ({ text, hint, tail: `: ${hint}` });
 
 export function problem(code: ProblemCode, draft: Draft, lines = [lineOf(draft)]): FoundProblem {
-  const { subject = '', since, short, text, hint } = draft;
+  const { subject = '', since, short, text, hint, concerns } = draft;
   const severity = draft.severity ?? (problemKinds[code].error === undefined ? 'warning' : 'error');
-  return { code, subject, severity, ...(since !== undefined && { since }), short, text, hint, lines };
+  const known = { ...(since !== undefined && { since }), ...(concerns && { concerns }) };
+  return { code, subject, severity, ...known, short, text, hint, lines };
 }
 
 /** One problem for each item, and one PROBLEM line for all. `say` words it for one item, and for all of them. */
@@ -93,7 +103,7 @@ export function problemList(found: readonly FoundProblem[]): Problem[] {
         ? group
         : [...group.slice(0, listedMax), ...unlisted(next.code, next.severity, countOf(rest))];
     })
-    .map(({ lines: _lines, ...one }) => one);
+    .map(({ lines: _lines, concerns: _concerns, ...one }) => one);
 }
 
 export const countOf = (problems: readonly Problem[]): number =>

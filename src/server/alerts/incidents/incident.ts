@@ -1,0 +1,32 @@
+/** One cause that is worth a message. */
+import type { ProblemCode, Severity } from '../../../api/status/problem-codes.ts';
+import type { Millis } from '../../../model/ids.ts';
+
+export interface Incident {
+  /** The same for as long as it lasts, also when its severity changes. */
+  readonly key: string;
+  readonly code: ProblemCode;
+  readonly subject?: string;
+  readonly severity: Severity;
+  /** Empty: it concerns the cluster. */
+  readonly applications: string[];
+  /** One line. */
+  readonly title: string;
+  /** The reason. */
+  readonly text: string;
+  /** The next command. */
+  readonly hint?: string;
+  /** What the cause has taken down. */
+  readonly affected: string[];
+  /** The keys that its effects would have alone. */
+  readonly covers: string[];
+  readonly since?: Millis;
+  /** How long it must last before it is sent. */
+  readonly afterMs: number;
+  /** It has no end that is worth a message, such as a rollback. */
+  readonly isEvent: boolean;
+  /** Whose log `lastLinesOf` reads. */
+  readonly logOf?: { readonly lrp: string } | { readonly task: string };
+}
+
+export const incidentKey = (code: string, subject: string): string => `${code} ${subject}`.trim();
