@@ -1,0 +1,172 @@
+/** What the URL of an alert channel means. A URL may hold a token or a password, so no refusal repeats it. */
+import { SkepError } from '../../base/core/errors.ts';
+
+export const channelKinds = ['webhook', 'ntfy', 'slack', 'mail', 'heartbeat'] as const;
+export type ChannelKind = (typeof channelKinds)[number];
+
+interface Url {
+  readonly protocol: string;
+  readonly username: string;
+  readonly password: string;
+  readonly host: string;
+  readonly hostname: string;
+  readonly port: string;
+  readonly pathname: string;
+  readonly search: string;
+  readonly hash: string;
+  readonly searchParams: { get(name: string): string | null };
+}
+declare const URL: { parse(text: string): Url | null };
+
+/** What the user says beside the URL. */
+export interface ChannelOptions {
+  readonly kind?: ChannelKind | undefined;
+  readonly to?: readonly string[] | undefined;
+  readonly from?: string | undefined;
+}
+
+export interface ChannelAddress {
+  readonly kind: ChannelKind;
+  /** The scheme, the host and the port. Tokens are in the login, the path or the query, so it has none of these. */
+  readonly shown: string;
+}
+
+const urlMaxChars = 2_048;
+const recipientsMax = 20;
+
+const refusal = (message: string, hint: string, field = 'url'): SkepError =>
+  new SkepError('InvalidRequest', message, { field, hint });
+
+/** Throws `InvalidRequest` for a channel that could never get a message. */
+export function parseChannelUrl(text: string, options: ChannelOptions = {}): ChannelAddress {
+  const url = readUrl(text);
+  const isSmtp = url.protocol.startsWith('smtp');
+  const kind = options.kind ?? (isSmtp ? 'mail' : kindOf(url));
+  if (isSmtp !== (kind === 'mail')) {
+    const schemes = isSmtp ? 'https:// or http://' : 'smtp:// or smtps://';
+    throw refusal(`the URL of a ${kind} channel must begin with ${schemes}`, 'correct the URL or the type');
+  }
+  if (kind === 'mail') mailOf(url, options);
+  else if (options.from !== undefined || (options.to?.length ?? 0) > 0) {
+    throw refusal('only mail has a sender and recipients', 'leave out --to and --from', 'to');
+  }
+  if (kind === 'ntfy') ntfyOf(url);
+  const hasMore = url.pathname.length > 1 || url.search !== '';
+  return { kind, shown: `${url.protocol}//${url.host}${hasMore ? '/...' : ''}` };
+}
+
+function readUrl(text: string): Url {
+  const encode = 'in a password, write # as %23, / as %2F, ? as %3F, % as %25 and a space as %20';
+  if (text.length > urlMaxChars) {
+    throw refusal(`the URL has more than ${urlMaxChars} characters`, 'give only the URL');
+  }
+  if (!/^(https?|smtps?):\/\//i.test(text)) {
+    throw refusal(
+      'the URL must begin with https://, http://, smtp:// or smtps://',
+      'for examples, type: skep alert add --help',
+    );
+  }
+  const url = /[\s\p{Cc}\\]/u.test(text) ? null : URL.parse(text);
+  // `smtp://me:12#x@host` parses with `me:12` as its host, which would show a part of the password.
+  const hasCutLogin = /^[^/]+\/\/[^/?#@]*:\d*(?:[?#][^=]*|\/[^/?]*)@/.test(text);
+  if (url === null || url.hostname === '' || url.hash !== '' || hasCutLogin) {
+    throw refusal('the URL is not valid', `check the host and the port; ${encode}`);
+  }
+  try {
+    loginOf(url);
+  } catch {
+    throw refusal('the login in the URL is not valid', encode);
+  }
+  return url;
+}
+
+export interface Login {
+  readonly user: string;
+  readonly password: string;
+}
+
+export function loginOf({ username, password }: Url): Login | undefined {
+  if (username === '' && password === '') return undefined;
+  return { user: decodeURIComponent(username), password: decodeURIComponent(password) };
+}
+
+function kindOf(url: Url): ChannelKind {
+  if (chatOf(url) !== undefined) return 'slack';
+  return url.hostname.startsWith('ntfy.') || ntfyToken(loginOf(url)) !== undefined ? 'ntfy' : 'webhook';
+}
+
+export type Chat = 'slack' | 'mattermost' | 'discord';
+
+/** Which program is behind a Slack-compatible URL. Each has its own markup. */
+export function chatOf({ hostname, pathname }: Url): Chat | undefined {
+  if (/^\/api(\/v\d+)?\/webhooks\/\d+\/[\w-]+(\/slack)?\/?$/.test(pathname)) return 'discord';
+  if (/^hooks\.slack(-gov)?\.com$/.test(hostname) || /^\/services\/T\w+\/B\w+\/\w+$/.test(pathname)) {
+    return 'slack';
+  }
+  return /\/hooks\/[a-z0-9]{26}$/.test(pathname) ? 'mattermost' : undefined;
+}
+
+/** An access token of ntfy, as the user or as the password of a login without the other. */
+export const ntfyToken = (login: Login | undefined): string | undefined =>
+  /^(?::(tk_\w+)|(tk_\w+):)$/.exec(`${login?.user}:${login?.password}`)?.slice(1).join('');
+
+export interface NtfySettings {
+  /** The path of the server, which is not `/` behind some proxies. */
+  readonly base: string;
+  readonly topic: string;
+  readonly priority: number | undefined;
+  readonly tags: readonly string[];
+}
+
+const ntfyPriorities = new Map(Object.entries({ min: 1, low: 2, default: 3, high: 4, max: 5, urgent: 5 }));
+
+export function ntfyOf({ pathname, searchParams }: Url): NtfySettings {
+  const [, base, topic] = /^(.*\/)([\w-]{1,64})\/?$/.exec(pathname) ?? [];
+  if (base === undefined || topic === undefined) {
+    throw refusal(
+      'the URL of ntfy must end with a topic of at most 64 letters, digits, - and _',
+      'write it as https://HOST/TOPIC',
+    );
+  }
+  const word = searchParams.get('priority');
+  const priority = word === null ? undefined : (ntfyPriorities.get(word) ?? Number(word));
+  if (priority !== undefined && ![1, 2, 3, 4, 5].includes(priority)) {
+    throw refusal('ntfy has no such priority', 'use 1 to 5, or min, low, default, high or urgent');
+  }
+  const tags = (searchParams.get('tags') ?? '').split(',').filter((tag) => tag !== '');
+  return { base, topic, priority, tags };
+}
+
+export interface MailAddresses {
+  readonly to: readonly string[];
+  readonly from: string;
+}
+
+const isMailAddress = (text: string): boolean =>
+  text.length <= 254 && /^[\w.!#$%&'*+/=?^`{|}~-]+@[\p{L}\p{N}.-]+$/u.test(text);
+
+/** A login that is a mail address is the sender and the recipient, unless the user names others. */
+export function mailOf(url: Url, options: ChannelOptions): MailAddresses {
+  if (url.pathname.length > 1 || url.search !== '') {
+    throw refusal(
+      'the URL of a mail server ends after its host and port',
+      'name recipients with --to, and the sender with --from',
+    );
+  }
+  const login = loginOf(url);
+  if (login !== undefined && (login.user === '' || login.password === '')) {
+    throw refusal('the login needs a user and a password', 'write it as smtp://USER:PASSWORD@HOST');
+  }
+  const own = login !== undefined && isMailAddress(login.user) ? [login.user] : [];
+  const to = options.to?.length ? options.to : own;
+  const [first] = to;
+  if (first === undefined) throw refusal('mail needs a recipient', 'add --to ADDRESS', 'to');
+  if (to.length > recipientsMax) {
+    throw refusal(`a channel has at most ${recipientsMax} recipients`, 'send to a mailing list', 'to');
+  }
+  const from = options.from ?? own[0] ?? `skep${first.slice(first.indexOf('@'))}`;
+  const hint = 'write it as name@example.com';
+  if (!to.every(isMailAddress)) throw refusal('a recipient is not a mail address', hint, 'to');
+  if (!isMailAddress(from)) throw refusal('the sender is not a mail address', hint, 'from');
+  return { to, from };
+}

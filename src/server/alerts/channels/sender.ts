@@ -1,0 +1,37 @@
+/** The port through which alerts leave the cluster. */
+import type { AlertMessage } from '../../../api/alerts/alert-message.ts';
+import type { ChannelKind } from '../../../api/alerts/channel-url.ts';
+
+/** Where a message goes. `parseChannelUrl` has accepted it. All but `kind` may be secret. */
+export interface AlertTarget {
+  readonly kind: ChannelKind;
+  readonly url: string;
+  /** Of a webhook: `whsec_` and 24 to 64 random bytes in base64. */
+  readonly signingKey?: string | undefined;
+  readonly to?: readonly string[] | undefined;
+  readonly from?: string | undefined;
+  /** A private CA in PEM. It counts beside the public ones. */
+  readonly ca?: string | undefined;
+}
+
+export interface AlertSender {
+  /**
+   * Tries once, for at most `sendDeadlineMs`. A heartbeat only calls its URL, and ignores the message.
+   * Rejects with a `SendError`, or with the signal's reason.
+   */
+  send(target: AlertTarget, message: AlertMessage, signal: AbortSignal): Promise<void>;
+}
+
+export const sendDeadlineMs = 15_000;
+
+/** Its message is one short line without a token or a password, so it may be stored and shown. */
+export class SendError extends Error {
+  /** How long the receiver wants to be left alone. */
+  readonly retryAfterMs: number | undefined;
+
+  constructor(message: string, retryAfterMs?: number) {
+    super(message);
+    this.name = 'SendError';
+    this.retryAfterMs = retryAfterMs;
+  }
+}

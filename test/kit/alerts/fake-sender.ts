@@ -1,0 +1,54 @@
+/** An `AlertSender` whose receivers are in memory. test/contract/alerts compares it with the real one. */
+import type { AlertMessage } from '../../../src/api/alerts/alert-message.ts';
+import type { Clock } from '../../../src/base/clock.ts';
+import {
+  type AlertSender,
+  type AlertTarget,
+  SendError,
+  sendDeadlineMs,
+} from '../../../src/server/alerts/channels/sender.ts';
+
+/** What a receiver does with a message. */
+export type Behaviour =
+  | { readonly does: 'accept'; readonly afterMs?: number }
+  | { readonly does: 'refuse'; readonly retryAfterMs?: number }
+  /** `takes`: it has the message, and only its answer never comes. */
+  | { readonly does: 'hang'; readonly takes?: boolean }
+  | { readonly does: 'redirect' };
+
+export interface Delivery {
+  readonly target: AlertTarget;
+  readonly message: AlertMessage;
+  readonly at: number;
+}
+
+export class FakeSender implements AlertSender {
+  /** Every call. */
+  readonly attempts: Delivery[] = [];
+  /** What receivers have taken. */
+  readonly delivered: Delivery[] = [];
+  readonly #behaviours = new Map<string, Behaviour>();
+  readonly #clock: Pick<Clock, 'now' | 'sleep'>;
+
+  constructor(clock: Pick<Clock, 'now' | 'sleep'>) {
+    this.#clock = clock;
+  }
+
+  /** Until this is called, a URL accepts everything at once. */
+  behave(url: string, behaviour: Behaviour): void {
+    this.#behaviours.set(url, behaviour);
+  }
+
+  async send(target: AlertTarget, message: AlertMessage, signal: AbortSignal): Promise<void> {
+    signal.throwIfAborted();
+    const delivery = { target, message, at: this.#clock.now() };
+    this.attempts.push(delivery);
+    const behaviour = this.#behaviours.get(target.url) ?? { does: 'accept' };
+    if (behaviour.does === 'refuse') throw new SendError('the receiver refuses', behaviour.retryAfterMs);
+    if (behaviour.does === 'redirect') throw new SendError('the receiver answers with a redirect');
+    if (behaviour.does === 'accept' || behaviour.takes) this.delivered.push(delivery);
+    const waitMs = behaviour.does === 'hang' ? sendDeadlineMs : (behaviour.afterMs ?? 0);
+    if (waitMs > 0) await this.#clock.sleep(Math.min(waitMs, sendDeadlineMs), signal);
+    if (waitMs >= sendDeadlineMs) throw new SendError(`no answer within ${sendDeadlineMs / 1_000} s`);
+  }
+}
