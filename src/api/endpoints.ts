@@ -12,6 +12,7 @@ import { journalEventSchema } from '../model/event.ts';
 import { cellIdSchema, domainNameSchema, processGuidSchema, taskGuidSchema } from '../model/ids.ts';
 import { passphraseLockSchema } from '../model/keyring.ts';
 import { taskSchema, taskSpecSchema } from '../model/task.ts';
+import { alertRoutes } from './alerts/alert-routes.ts';
 import { applicationRoutes } from './applications/application-routes.ts';
 import { authRoutes } from './auth/auth-routes.ts';
 import { serverRoutes } from './auth/server-routes.ts';
@@ -304,6 +305,7 @@ export const routes = {
   removeBackup: { ...paths.removeBackup, params: z.object({ name: z.string() }), response: z.object({}) },
   ...imageListRoutes,
   ...httpsRoutes,
+  ...alertRoutes,
   ...registryRoutes,
   ...addressRoutes,
   ...rolloutRoutes,

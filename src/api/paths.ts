@@ -108,6 +108,13 @@ export const paths = {
   removeRouteCertificate: { method: 'DELETE', path: '/v1/https/certificates/:name', right: 'change' },
   getHttpsSettings: { method: 'GET', path: '/v1/https/settings', right: 'read' },
   setHttpsSettings: { method: 'PATCH', path: '/v1/https/settings', right: 'admin' },
+  listAlerts: { method: 'GET', path: '/v1/alerts', right: 'read' },
+  // A channel makes a server call an address.
+  addAlertChannel: { method: 'POST', path: '/v1/alerts/channels', right: 'admin' },
+  testAlertChannel: { method: 'POST', path: '/v1/alerts/channels/:name/test', right: 'admin' },
+  removeAlertChannel: { method: 'DELETE', path: '/v1/alerts/channels/:name', right: 'admin' },
+  muteAlerts: { method: 'POST', path: '/v1/alerts/mutes', right: 'change' },
+  unmuteAlerts: { method: 'DELETE', path: '/v1/alerts/mutes', right: 'change' },
   listRegistries: { method: 'GET', path: '/v1/registries', right: 'read' },
   setRegistry: { method: 'PATCH', path: '/v1/registries/:host', right: 'change' },
   logoutRegistry: { method: 'DELETE', path: '/v1/registries/:host/login', right: 'change' },

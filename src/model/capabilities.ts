@@ -96,6 +96,13 @@ export const capabilities = {
     format: newestFormat,
     fields: { settings: ['requestWaitSeconds'] },
   },
+  // As the leader, an older server would send nothing.
+  alerts: {
+    servers: 'alerts',
+    what: 'alerts',
+    format: newestFormat,
+    fields: { event: ['type=alert.changed', 'type=alert.sent'] },
+  },
   provedCopies: { cells: 'proved-copies', what: 'copies that are compared by content', format: 1 },
   wholePresence: {
     servers: 'format-3',

@@ -29,6 +29,8 @@ export const eventTypes = [
   'certificate.failed',
   'certificate.expiring',
   'certificate.changed',
+  'alert.changed',
+  'alert.sent',
   'secret.set',
   'secret.imported',
   'secret.removed',

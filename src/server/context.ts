@@ -25,6 +25,7 @@ import type { Bbs, Comparison, Fence } from '../store/bbs.ts';
 import type { ClusterState } from '../store/core/state.ts';
 import type { AskingStatuses, EtcdFigures, MemberStatus, Members } from '../store/members.ts';
 import type { Replica } from '../store/replica.ts';
+import type { AlertSender } from './alerts/channels/sender.ts';
 import type { Figures } from './figures.ts';
 import type { ImageDesk } from './images/desk.ts';
 import type { EdgeReports } from './routes/feed.ts';
@@ -167,6 +168,8 @@ export interface ApiContext {
   readonly addressesOf?: ((host: string) => Promise<string[]>) | undefined;
   /** Throws why the lego of this server cannot use the provider. */
   readonly checkProvider?: ((provider: DnsProvider, signal: AbortSignal) => Promise<void>) | undefined;
+  /** Absent: this server sends no alerts. */
+  readonly alertSender?: AlertSender | undefined;
   /** The backups of this server. Absent: the routes answer `Unavailable`. */
   readonly backups?: Backups | undefined;
   readonly backupLock?: BackupLock | undefined;

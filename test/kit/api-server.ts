@@ -68,7 +68,14 @@ export async function startApiServer({
   Partial<
     Pick<
       ApiContext,
-      'backups' | 'doctor' | 'members' | 'memberStatuses' | 'dispatcher' | 'addressesOf' | 'checkProvider'
+      | 'alertSender'
+      | 'backups'
+      | 'doctor'
+      | 'members'
+      | 'memberStatuses'
+      | 'dispatcher'
+      | 'addressesOf'
+      | 'checkProvider'
     >
   > = {}): Promise<ApiServer> {
   const folder = mkdtempSync(join(tmpdir(), 'skep-api-'));

@@ -1,6 +1,7 @@
 /** The handlers of all topics. A route without a handler does not compile. */
 
 import type { RouteName } from '../../api/endpoints.ts';
+import { alertHandlers } from '../alerts/handlers.ts';
 import { foreignHandlers } from '../applications/foreign.ts';
 import { applicationHandlers } from '../applications/handlers.ts';
 import { enterHandlers } from '../auth/enter.ts';
@@ -47,6 +48,7 @@ import { takeoverHandlers } from '../volumes/takeover.ts';
 import { undoHandlers } from '../volumes/undo-handlers.ts';
 
 export const operations: { readonly [N in RouteName]: Handler<N> } = {
+  ...alertHandlers,
   ...foreignHandlers,
   ...applicationHandlers,
   ...enterHandlers,

@@ -1,6 +1,7 @@
 /** One row for each kind of record. Its key, its codec and its place in the state follow from the row. */
 import type { z } from 'zod';
 import { type ActualLrp, actualLrpSchema } from '../../model/actual-lrp.ts';
+import { alertChannelSchema, alertMutesSchema, alertStateSchema } from '../../model/alert.ts';
 import { applicationSchema, revisionSchema } from '../../model/application-record.ts';
 import { revocationSchema, trustSchema } from '../../model/auth.ts';
 import { cellPresenceSchema, domainSchema, leaderSchema, serverSchema } from '../../model/cell.ts';
@@ -117,6 +118,15 @@ export const recordKinds = {
     state: 'applications',
     touches: 'applications',
   },
+  alertChannel: {
+    path: 'alert/channel/:name',
+    schema: alertChannelSchema,
+    state: 'alertChannels',
+    touches: 'alerts',
+  },
+  alertMutes: { path: 'alert/mutes', schema: alertMutesSchema, state: 'alertMutes', touches: 'alerts' },
+  /** What fires, and which channel has got which message. */
+  alertState: { path: 'alert/state', schema: alertStateSchema, state: 'alertState' },
   leader: { path: 'brain/leader', schema: leaderSchema, state: 'leader', touches: 'leader' },
   server: { path: 'server/:server', schema: serverSchema, state: 'servers', touches: 'servers' },
   /** A certificate that was revoked. */

@@ -88,6 +88,7 @@ export class Planter {
 
   /** So that nothing goes on failing. */
   async remove(): Promise<void> {
+    for (const name of ['hook', 'mail']) await this.#call('removeAlertChannel', { params: { name } });
     await this.#call('removeApplication', { params: { name: 'shop' } });
     for (const guid of this.lrps.filter((one) => !one.startsWith('shop_')))
       await this.#call('removeLrp', { params: { guid } });
@@ -140,6 +141,14 @@ export class Planter {
         },
       },
     });
+    const mail = { to: [`${mark('to')}@mail.test`], from: `${mark('from')}@mail.test` };
+    for (const [name, body] of Object.entries({
+      hook: { url: `http://ann:${mark('hook')}@${this.#places.rude}/${mark('path')}` },
+      mail: { url: `smtp://ann:${mark('smtp')}@${this.#places.rude}`, ...mail },
+    })) {
+      await this.#call('addAlertChannel', { body: { name, ...body } });
+      await this.#call('testAlertChannel', { params: { name } });
+    }
     // These two are refused, and a refusal can reach the events.
     const { request } = await x509Maker.request('z');
     const join = { tokenId: 'abcdefgh', secret: mark('join'), role: 'cell' as const, name: 'z', request };

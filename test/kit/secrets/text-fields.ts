@@ -23,6 +23,7 @@ export const hiddenFields = words({
   setRegistry: 'login.password',
   addRouteCertificate: 'key',
   setHttpsSettings: 'dns.variables.value',
+  addAlertChannel: 'url to from',
   join: 'secret',
 });
 
@@ -48,6 +49,9 @@ export const shownFields = words({
   setHttpsSettings: 'directory ca email acmeFor internalFor natAddresses dns.name dns.variables.name',
   setRegistry: 'login.username ca mirrors',
   addAddress: 'interface',
+  addAlertChannel: 'ca',
+  muteAlerts: 'target reason',
+  unmuteAlerts: 'target',
   route: `name users.name removeUsers allowFrom requestHeaders.name responseHeaders.name
     responseHeaders.value host path redirect.to trustedProxies rewrite.from rewrite.to forwardAuth.path
     forwardAuth.headers`,

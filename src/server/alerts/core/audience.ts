@@ -1,0 +1,36 @@
+/** Which channels want an alert, and which mutes hold it back. */
+import { type ProblemKind, problemKinds } from '../../../api/status/problem-codes.ts';
+import type { AlertChannel, AlertFacts, Mute } from '../../../model/alert.ts';
+import type { Millis } from '../../../model/ids.ts';
+
+type About = Pick<AlertFacts, 'code' | 'subject' | 'severity' | 'applications'>;
+
+export function wants(channel: AlertChannel, { code, subject, severity, applications }: About): boolean {
+  if (channel.kind === 'heartbeat' || (code === 'alert.channel' && subject === channel.name)) return false;
+  if (channel.severity === 'error' && severity !== 'error') return false;
+  return channel.applications.length === 0 || channel.applications.some((one) => applications.includes(one));
+}
+
+/** The clocks of servers may differ by this much. */
+const skewMs = 600_000;
+
+/** A mute from the future was set by a wrong clock. It could last for years, so it does not count. */
+export const mutesInForce = (mutes: readonly Mute[], now: Millis): Mute[] =>
+  mutes.filter(({ at, until }) => at - skewMs <= now && now < until);
+
+const kinds: Readonly<Record<string, ProblemKind | undefined>> = problemKinds;
+
+/** The mute of an application hides nothing that also concerns another one, or a host. */
+export function isMuted(
+  mutes: readonly Pick<Mute, 'target'>[],
+  { code, subject = '', applications }: About,
+): boolean {
+  const isOfHost = /^(host|server|zone)/.test(kinds[code]?.subject ?? '');
+  const isNamed = (name: string): boolean => mutes.some(({ target }) => target === name);
+  return (
+    mutes.some(
+      ({ target }) => target === undefined || target === code || `${subject}:`.startsWith(`${target}:`),
+    ) ||
+    (!isOfHost && applications.length > 0 && applications.every(isNamed))
+  );
+}

@@ -1,0 +1,89 @@
+/** Mutes alerts for a time, and ends that early. */
+import { problemKinds } from '../../api/status/problem-codes.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { type Mute, mutesMax } from '../../model/alert.ts';
+import { capabilities } from '../../model/capabilities.ts';
+import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import type { Put, StoredRecord } from '../../store/bbs.ts';
+import { hasOlderHost, refuseOlderHosts } from '../../store/core/older-hosts.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
+import { journal, nounOf, put, write } from '../write.ts';
+import { isMuted, mutesInForce } from './core/audience.ts';
+import { alertStateOf, mutesKey } from './records.ts';
+
+/** None while an older server runs, because it would report the event as a record that cannot be read. */
+export const auditEvents = (
+  context: ApiContext,
+  call: Call,
+  subject: string,
+  message: string,
+  type: 'alert.changed' | 'alert.sent' = 'alert.changed',
+): Put[] =>
+  hasOlderHost(context.replica.state, capabilities.alerts)
+    ? []
+    : [journal(context, call, { type, subject, message })];
+
+export const isApplication = (state: ClusterState, name: string): boolean =>
+  state.applications.has(name) || [...state.desired.values()].some(({ value }) => value.domain === name);
+
+function isKnown(state: ClusterState, target: string): boolean {
+  return (
+    Object.hasOwn(problemKinds, target) ||
+    state.desired.has(target as ProcessGuid) ||
+    state.tasks.has(target as TaskGuid) ||
+    state.cells.has(target as CellId) ||
+    state.servers.has(target) ||
+    state.edge.routes.has(target) ||
+    [...state.volumes.all.values()].some(({ value }) => volumeText(value) === target) ||
+    alertStateOf(state).alerts.some((alert) => isMuted([{ target }], alert)) ||
+    isApplication(state, target)
+  );
+}
+
+const mutesIn = ({ clock }: ApiContext, record: StoredRecord | undefined): Mute[] =>
+  mutesInForce(nounOf('alertMutes', record)?.mutes ?? [], clock.now());
+
+const muteAlerts: Handler<'muteAlerts'> = async (context, { body: { forMs, ...given } }, call) => {
+  const state = await currentState(context, call.signal);
+  refuseOlderHosts(state, capabilities.alerts);
+  const { target, reason } = given;
+  const at = context.clock.now();
+  const mute: Mute = { ...given, at, until: at + forMs, by: call.actor };
+  const { revision } = await write(context, call, [mutesKey], ([record]) => {
+    const others = mutesIn(context, record).filter((one) => one.target !== target);
+    if (others.length >= mutesMax) {
+      const hint = 'mute a whole application or the code of a problem instead';
+      throw new SkepError('InvalidRequest', `a cluster has at most ${mutesMax} mutes`, { hint });
+    }
+    const message = `muted alerts until ${new Date(mute.until).toISOString()}${reason ? `: ${reason}` : ''}`;
+    const events = auditEvents(context, call, target ?? 'alerts', message);
+    return { puts: [put(mutesKey, { v: 1, mutes: [...others, mute] }), ...events], result: undefined };
+  });
+  const isTypo = target !== undefined && !isKnown(state, target);
+  return {
+    revision,
+    mute,
+    notes: isTypo ? [`no application, LRP, host, volume or problem is called ${target} now`] : [],
+  };
+};
+
+const unmuteAlerts: Handler<'unmuteAlerts'> = async (context, { query: { target } }, call) => {
+  const { revision, result } = await write(context, call, [mutesKey], ([record]) => {
+    const all = mutesIn(context, record);
+    const ended = all.filter((one) => target === undefined || one.target === target);
+    if (ended.length === 0) {
+      const message = target === undefined ? 'nothing is muted' : `there is no mute of ${target}`;
+      throw new SkepError('ResourceNotFound', message, { hint: '`skep alert ls` lists the mutes' });
+    }
+    const left = put(mutesKey, { v: 1, mutes: all.filter((one) => !ended.includes(one)) });
+    return {
+      puts: [left, ...auditEvents(context, call, target ?? 'alerts', 'unmuted alerts')],
+      result: ended,
+    };
+  });
+  return { revision, ended: result };
+};
+
+export const muteHandlers = { muteAlerts, unmuteAlerts };
