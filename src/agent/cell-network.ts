@@ -312,7 +312,7 @@ export class CellNetwork {
 
   /** Without rules for its address, the container could connect to everything. */
   #refuseLimits(work: DesiredLrp | Task, why: string): void {
-    const hasEgress = isLrp(work) && work.service?.egress !== undefined;
+    const hasEgress = work.service?.egress !== undefined;
     if (!hasEgress && work.innerNetworks === undefined) return;
     const limit = hasEgress ? 'egress rules' : 'networks that keep services apart';
     throw new SkepError(
@@ -330,7 +330,7 @@ type Rights = Pick<Newcomer, 'egress' | 'mayReach' | 'resolver'>;
 function rightsOf(work: DesiredLrp | Task): Rights {
   const { networks, dns, dnsSearch, dnsOptions } = work;
   const own: Rights = {
-    ...(isLrp(work) && { egress: work.service?.egress, mayReach: work.service?.mayReach }),
+    ...((isLrp(work) || work.service) && { egress: work.service?.egress, mayReach: work.service?.mayReach }),
     ...((networks ?? dns ?? dnsSearch ?? dnsOptions) && {
       resolver: { networks, dns, dnsSearch, dnsOptions },
     }),

@@ -314,6 +314,7 @@ class RunningCell implements Cell {
       }),
       cellId: config.cellId,
       find: (target, previous) => this.#find(target, previous),
+      clientOf: (attempt) => this.#tasks.clientOf(attempt),
       endOf: (container) => this.#instances.endOf(container),
       tell: (instanceGuid, index) => this.#instances.tell(instanceGuid, index),
     });

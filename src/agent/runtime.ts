@@ -194,10 +194,10 @@ export interface Runtime {
       readonly signal: AbortSignal;
     },
   ): Promise<number>;
-  /** Connects to the main process. */
+  /** Connects to the main process. `beforeStart`: of an interactive container that was only created. */
   attach(
     id: string,
-    options: { readonly stdin: boolean; readonly signal: AbortSignal },
+    options: { readonly stdin: boolean; readonly beforeStart?: boolean; readonly signal: AbortSignal },
   ): Promise<ProcessStream>;
   /**
    * Reads one file. Throws `TooLarge` when it has more than `maxBytes`, and `ResourceNotFound` when it does not exist.

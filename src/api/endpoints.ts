@@ -9,9 +9,8 @@ import { brainSettingsSchema } from '../model/cell-spec.ts';
 import { defaultDomain } from '../model/defaults.ts';
 import { desiredLrpSchema, desiredLrpSpecSchema, desiredLrpUpdateSchema } from '../model/desired-lrp.ts';
 import { journalEventSchema } from '../model/event.ts';
-import { cellIdSchema, domainNameSchema, processGuidSchema, taskGuidSchema } from '../model/ids.ts';
+import { cellIdSchema, domainNameSchema, processGuidSchema } from '../model/ids.ts';
 import { passphraseLockSchema } from '../model/keyring.ts';
-import { taskSchema, taskSpecSchema } from '../model/task.ts';
 import { alertRoutes } from './alerts/alert-routes.ts';
 import { applicationRoutes } from './applications/application-routes.ts';
 import { authRoutes } from './auth/auth-routes.ts';
@@ -30,6 +29,7 @@ import { usageQuerySchema, usageSchema } from './cells/usage-shapes.ts';
 import { imageListRoutes } from './images/image-list-routes.ts';
 import { registryRoutes } from './images/registry-routes.ts';
 import { cellViewSchema, instanceViewSchema, lrpViewSchema, taskViewSchema } from './lrps/row-shapes.ts';
+import { taskRoutes } from './lrps/task-routes.ts';
 import { paths } from './paths.ts';
 import { addressRoutes } from './routes/address-routes.ts';
 import { edgeRoutes } from './routes/edge-routes.ts';
@@ -146,30 +146,7 @@ export const routes = {
     query: z.object({ domain: z.string().optional(), cell: z.string().optional(), ...page }),
     response: paged(taskViewSchema),
   },
-  /** Creates a task. Its fields: [LRPs and tasks](lrps-and-tasks.md). */
-  desireTask: {
-    ...paths.desireTask,
-    body: taskSpecSchema,
-    response: z.object({ revision: z.number(), task: taskSchema }),
-  },
-  /** Everything about one task, with its result. */
-  getTask: {
-    ...paths.getTask,
-    params: z.object({ guid: taskGuidSchema }),
-    response: taskSchema,
-  },
-  /** Ends a task that waits or runs. It counts as failed. */
-  cancelTask: {
-    ...paths.cancelTask,
-    params: z.object({ guid: taskGuidSchema }),
-    response: written,
-  },
-  /** Removes a task that has ended, with its result. */
-  deleteTask: {
-    ...paths.deleteTask,
-    params: z.object({ guid: taskGuidSchema }),
-    response: written,
-  },
+  ...taskRoutes,
   /** Cells, and how much of them is used. `lost`: cells that are away. */
   listCells: {
     ...paths.listCells,

@@ -46,6 +46,7 @@ export const paths = {
   removeApplication: { method: 'DELETE', path: '/v1/applications/:name', right: 'change' },
   listTasks: { method: 'GET', path: '/v1/tasks', right: 'read' },
   desireTask: { method: 'POST', path: '/v1/tasks', right: 'change' },
+  desireTaskLike: { method: 'POST', path: '/v1/lrps/:guid/tasks', right: 'change' },
   getTask: { method: 'GET', path: '/v1/tasks/:guid', right: 'read' },
   cancelTask: { method: 'POST', path: '/v1/tasks/:guid/cancel', right: 'change' },
   deleteTask: { method: 'DELETE', path: '/v1/tasks/:guid', right: 'change' },

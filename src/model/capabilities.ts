@@ -103,6 +103,13 @@ export const capabilities = {
     format: newestFormat,
     fields: { event: ['type=alert.changed', 'type=alert.sent'] },
   },
+  likeTasks: {
+    servers: 'like-tasks',
+    cells: 'like-tasks',
+    what: 'tasks with input or with the network rules of a service',
+    format: newestFormat,
+    fields: { task: ['service', 'interactive'] },
+  },
   provedCopies: { cells: 'proved-copies', what: 'copies that are compared by content', format: 1 },
   wholePresence: {
     servers: 'format-3',

@@ -14,6 +14,7 @@ import {
 import { imageReferenceSchema } from './image-reference.ts';
 import { type MoveCause, moveCauseSchema } from './move-cause.ts';
 import { placementSchema } from './placement.ts';
+import { serviceSettingsSchema } from './service.ts';
 import { clipReason, workloadShape } from './workload.ts';
 
 export const taskStates = ['PENDING', 'RUNNING', 'COMPLETED', 'RESOLVING'] as const;
@@ -27,6 +28,13 @@ const specShape = {
   placement: placementSchema,
   /** File in the container whose content is the result of the task, at most 51,200 bytes. */
   resultFile: z.string().startsWith('/', 'must be an absolute path').optional(),
+  /** Where it may connect to, as in the `service` of an LRP. */
+  service: serviceSettingsSchema.pick({ mayReach: true, egress: true }).optional(),
+  /**
+   * `true`: it starts when a client attaches, which gets all its input and output. It has no log, and ends when that
+   * client disconnects. This needs the right `console`.
+   */
+  interactive: z.boolean().optional(),
 };
 
 export const taskSpecSchema = z.strictObject({ ...specShape, image: imageReferenceSchema });
@@ -194,9 +202,12 @@ export function secondName(
   }
 }
 
-/** Whether somebody should look: it failed in the last day, and nobody cancelled it. */
-export function hasFailedLately({ failed, firstCompletedAt = 0, cause }: Task, now: Millis): boolean {
-  return failed && cause?.code !== 'asked' && now - firstCompletedAt < defaults.taskFailureNewsMs;
+/** Whether somebody should look: it failed in the last day, and nobody cancelled it or saw it fail on a terminal. */
+export function hasFailedLately(task: Task, now: Millis): boolean {
+  const { failed, interactive, firstCompletedAt = 0, cause } = task;
+  return (
+    failed && !interactive && cause?.code !== 'asked' && now - firstCompletedAt < defaults.taskFailureNewsMs
+  );
 }
 
 export const cancelReason = 'task was cancelled';

@@ -91,7 +91,8 @@ export function lrpSpec(
 export function taskSpec(owner: SpecOwner, task: Task, attempt: string): ContainerSpec {
   const names = { kind: 'task', guid: task.guid, index: 0, instanceGuid: attempt } as const;
   const env = taskEnvironment(task.env, owner.address);
-  return withTemplates({ ...common(owner, task, names), env, ports: [] }, owner, task);
+  const client = task.interactive === true && { isInteractive: true };
+  return withTemplates({ ...common(owner, task, names), env, ports: [], ...client }, owner, task);
 }
 
 /** Linux has no room for a longer host name. */

@@ -109,6 +109,8 @@ export interface ContainerSpec {
   readonly cpuMilli: number;
   readonly maxPids: number;
   readonly privileged: boolean;
+  /** One client gets its input and output, and the engine keeps no log. */
+  readonly isInteractive?: boolean | undefined;
   readonly options?: ContainerOptions | undefined;
   readonly devices?: readonly Device[] | undefined;
   /** OCI runtime. Absent: the engine chooses. */

@@ -41,6 +41,8 @@ export interface TaskView {
   readonly foreign: boolean;
   /** It failed, and the servers keep its record. So its container stays too, for its log. */
   readonly isKept: boolean;
+  /** It is interactive, and its client has disconnected. */
+  readonly isLeft?: boolean | undefined;
 }
 
 export type TaskStep =
@@ -68,6 +70,14 @@ const unstarted: TaskStep = {
   reason: startFailure('create', 'the container engine went away meanwhile'),
 };
 
+export const leftReason = 'its client disconnected';
+/** A shell ignores SIGTERM, and nobody can type into it any more. */
+const leftGraceMs = 2_000;
+
+/** The connection of a client does not outlive the agent. */
+export const hasLostClient = ({ assigned, own, isLeft }: TaskView): boolean =>
+  assigned?.interactive === true && (!own || isLeft === true);
+
 /** @param now the time of day, because the engine reports ends in it */
 export function nextTaskStep(seen: TaskView, now: Millis): TaskStep {
   if (seen.assigned === undefined || seen.recorded || seen.refused) return nextUnassigned(seen, now);
@@ -79,7 +89,8 @@ export function nextTaskStep(seen: TaskView, now: Millis): TaskStep {
       if (!seen.own) return { kind: 'fail', reason: 'agent restarted before the task started' };
       return seen.started ? { kind: 'fail', reason: 'failed to run container' } : unstarted;
     case 'running':
-      return none;
+      if (!hasLostClient(seen)) return none;
+      return { kind: 'stop', containerId: container.id, graceMs: leftGraceMs, because: leftReason };
     case 'exited':
       return { kind: 'finish', container };
   }
@@ -87,7 +98,8 @@ export function nextTaskStep(seen: TaskView, now: Millis): TaskStep {
 
 function nextWithoutContainer(seen: TaskView): TaskStep {
   if (seen.own && !seen.granted) return none;
-  if (seen.own && !seen.launched) return { kind: 'launch' };
+  if (seen.own && !seen.launched)
+    return hasLostClient(seen) ? { kind: 'fail', reason: leftReason } : { kind: 'launch' };
   if (!seen.looked) return { kind: 'discover' };
   if (seen.own && !seen.started) return unstarted;
   return { kind: 'fail', reason: 'task container does not exist' };
@@ -121,6 +133,11 @@ export function dueTaskReport(seen: TaskView): TaskReport | undefined {
   const { assigned, attempt, outcome, rejection } = seen;
   if (assigned === undefined || seen.recorded || seen.refused) return undefined;
   const { guid } = assigned;
+  // Its client has the reason already, and would not follow it to another cell.
+  if (rejection !== undefined && assigned.interactive === true) {
+    const failure = { failed: true, failureReason: rejection, crashCause: seen.crashCause };
+    return { method: 'completeTask', params: { guid, ...failure } };
+  }
   if (rejection !== undefined)
     return {
       method: 'rejectTask',

@@ -2,30 +2,32 @@
 import type { Duplex } from 'node:stream';
 import type Docker from 'dockerode';
 import { SkepError } from '../../base/core/errors.ts';
-import type { ProcessStream } from '../runtime.ts';
+import type { ProcessStream, Runtime } from '../runtime.ts';
 import { openConsole } from './console.ts';
 import { engineStatus } from './docker-errors.ts';
 import type { Engine } from './engine.ts';
+import { detachKeys } from './exec.ts';
 
 /** The engine closes the streams a moment before it knows that the process has ended. */
 const settleDeadlineMs = 2_000;
 const settlePollMs = 10;
 
 /**
- * Input never ends, so that the next client can still type.
+ * Input never ends, so that the next client can still type. Only an interactive container has no next client.
  * @throws NotRunning when the container has ended. InvalidRequest for input to a container that takes none
  */
 export async function attachTo(
   engine: Engine,
   id: string,
-  options: { readonly stdin: boolean; readonly signal: AbortSignal },
+  options: Parameters<Runtime['attach']>[1],
 ): Promise<ProcessStream> {
-  const { signal, stdin } = options;
+  const { signal, stdin, beforeStart = false } = options;
   const what = `attach to container ${id.slice(0, 12)}`;
   const { State: state, Config: config } = await engine.call({ what, signal }, (docker, abortSignal) =>
     docker.getContainer(id).inspect({ abortSignal }),
   );
-  if (!state.Running) throw new SkepError('NotRunning', `cannot ${what}: it is ${state.Status}, not running`);
+  if (!state.Running && !beforeStart)
+    throw new SkepError('NotRunning', `cannot ${what}: it is ${state.Status}, not running`);
   if (stdin && !config.OpenStdin) {
     throw new SkepError('InvalidRequest', `cannot ${what} with input: its input is closed`, {
       hint: 'attach without input, or run a command in it: skep exec. A service of a Compose file takes input with stdin_open: true',
@@ -56,6 +58,7 @@ export async function attachTo(
     exitCode: () => exitCode(engine, id, signal),
     onLeft: () => undefined,
   });
+  if (beforeStart) return { ...console, hasTerminal: config.Tty };
   // The engine ends the output when the client ends its input, so that does nothing here.
   return { ...console, hasTerminal: config.Tty, endInput: () => undefined };
 }
@@ -67,7 +70,7 @@ function connect(docker: Docker, id: string, stdin: boolean, abortSignal: AbortS
       {
         path: `/containers/${id}/attach?`,
         method: 'POST',
-        options: { stream: true, stdin, stdout: true, stderr: true, logs: false },
+        options: { stream: true, stdin, stdout: true, stderr: true, logs: false, detachKeys },
         file: Buffer.alloc(0),
         headers: { 'Content-Type': 'text/plain' },
         abortSignal,

@@ -49,6 +49,7 @@ export function createOptions(spec: ContainerSpec, ability: EngineAbility): Dock
     // The input of a task has ended already, as for a cron job. That of `skep run` stays open for `skep attach`.
     OpenStdin: identity.kind === 'lrp' && (dockerDefaults === undefined || dockerDefaults.stdinOpen === true),
     StdinOnce: false,
+    ...(spec.isInteractive && { OpenStdin: true, StdinOnce: true, AttachStdin: true }),
     HostConfig: hostConfig(spec, ability),
     ...networking(spec.place, ability),
   };
@@ -68,6 +69,8 @@ function hostConfig(spec: ContainerSpec, ability: EngineAbility): Docker.HostCon
     PidsLimit: spec.maxPids,
     ...(ability.canLimitDisk && spec.diskMb > 0 ? { StorageOpt: { size: `${spec.diskMb}M` } } : {}),
     ...hostOptions(spec, ability.name),
+    // Viewers read logs, and a terminal echoes the passwords that somebody types.
+    ...(spec.isInteractive && { LogConfig: { Type: 'none', Config: {} } }),
     ...deviceOptions(spec, ability.name),
     ...(spec.runtime === undefined ? {} : { Runtime: spec.runtime }),
     PortBindings: portBindings(spec),

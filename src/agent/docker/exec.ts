@@ -57,7 +57,7 @@ const hangUpGraceMs = 1_000;
  * The keys with which a client leaves the program at the engine. The engine holds the first key back until the next one comes. Its default
  * is Ctrl-P, which people use for the last command. Ctrl-@ only sets a mark, so nobody notices the delay.
  */
-const detachKeys = 'ctrl-@,ctrl-^';
+export const detachKeys = 'ctrl-@,ctrl-^';
 
 /**
  * Starts a process. If the command is missing, it ends with status 127; if it cannot be run, with 126. The reason is

@@ -58,6 +58,8 @@ export interface StreamsOptions {
   readonly witness?: Witness | undefined;
   readonly cellId: string;
   find(query: StreamTarget, previous: boolean): Container | undefined;
+  /** Undefined unless it is the attempt of an interactive task. */
+  clientOf?(instanceGuid: string): { join(signal: AbortSignal): Promise<ProcessStream> } | undefined;
   /** What the cell knows about the end of a container beside what the engine says. */
   endOf(container: Container): LogEnd;
   /** What the cell is doing with an instance. Undefined: it does not know the instance. */
@@ -140,7 +142,7 @@ async function serveKind(
       return await serveLogs(options, socket, target(options, request), request, signal);
     case 'exec':
     case 'attach':
-      return await serveProcess(options, socket, target(options, request), request, signal);
+      return await serveProcess(options, socket, request, signal);
     case 'stats':
       return await options.stats.serve(socket, request, signal);
     case 'consoles':
@@ -307,15 +309,18 @@ async function untilEnded(
 async function serveProcess(
   options: StreamsOptions,
   socket: Socket,
-  container: Container,
   request: ProcessRequest,
   signal: AbortSignal,
 ): Promise<void> {
   const life = new AbortController();
   const process =
     request.kind === 'exec'
-      ? await options.runtime.exec(container.id, { ...execOptions(request), signal: life.signal })
-      : await options.runtime.attach(container.id, { stdin: request.stdin, signal: life.signal });
+      ? await options.runtime.exec(target(options, request).id, {
+          ...execOptions(request),
+          signal: life.signal,
+        })
+      : await (options.clientOf?.(request.instanceGuid)?.join(signal) ??
+          options.runtime.attach(target(options, request).id, { stdin: request.stdin, signal: life.signal }));
   let hasEnded = false;
   try {
     await sendControl(socket, { kind: 'opened', ...(process.hasTerminal && { tty: true }) });

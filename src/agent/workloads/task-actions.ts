@@ -10,10 +10,11 @@ import { taskSpec } from '../core/container-spec.ts';
 import { withDockerRights } from '../core/docker-rights.ts';
 import { exitReason } from '../core/exit-reason.ts';
 import { hiddenError } from '../core/start-error.ts';
-import type { TaskStep, TaskView } from '../core/task-step.ts';
+import { hasLostClient, leftReason, type TaskStep, type TaskView } from '../core/task-step.ts';
 import { isNoAnswer } from '../engine.ts';
 import { allowedOn, requireRights } from './instance-actions.ts';
 import { endCause, readLastLines } from './last-lines.ts';
+import type { TaskClient } from './task-client.ts';
 import { freshUnit, type Unit } from './unit-workers.ts';
 
 /** Then the task goes back to the servers with the reason. So `skep why` shows it, and a hold does not wait for it. */
@@ -28,6 +29,8 @@ export interface TaskAttempt extends Changeable<TaskView>, Unit {
   definition: Task | undefined;
   /** Stops a launch that nobody wants any more. */
   launch: AbortController | undefined;
+  /** Only an interactive task has one. */
+  client?: TaskClient;
 }
 
 export function newAttempt(
@@ -78,9 +81,12 @@ export class TaskActions {
     const unwanted = AbortSignal.any([signal, attempt.launch.signal]);
     try {
       await this.#prepare(attempt, task, unwanted, async (id) => {
-        attempt.started = true;
-        await runtime.start(id, { signal });
-        sawTaskContainer(attempt, await runtime.inspect(id, { signal }));
+        const start = async (): Promise<void> => {
+          attempt.started = true;
+          await runtime.start(id, { signal });
+          sawTaskContainer(attempt, await runtime.inspect(id, { signal }));
+        };
+        await (attempt.client?.attach(runtime, id, signal, start) ?? start());
       });
     } catch (error) {
       if (unwanted.aborted || (await engine.isAwayAfter(error))) return;
@@ -91,6 +97,7 @@ export class TaskActions {
       log.warn('task.run_failed', { task: task.guid, reason });
     } finally {
       attempt.launch = undefined;
+      attempt.client?.refuse(attempt.rejection ?? attempt.outcome?.failureReason);
       this.#cell.devices.release(attempt.key);
     }
   }
@@ -105,6 +112,7 @@ export class TaskActions {
 
   /** The process has ended. Its exit status decides. If the result cannot be read, the task has failed too. */
   async finish(attempt: TaskAttempt, container: Container): Promise<void> {
+    if (hasLostClient(attempt)) return await this.fail(attempt, leftReason);
     const path = attempt.definition?.resultFile;
     // The result may hold a secret. After a restart of the host, the cell must ask what to hide.
     if (path !== undefined)
@@ -123,6 +131,7 @@ export class TaskActions {
     const { runtime, signal, log } = this.#cell;
     log.info('task.stopping', { task: attempt.label, because: step.because });
     await runtime.stop(step.containerId, { graceMs: step.graceMs, signal });
+    if (attempt.isLeft) attempt.client?.close();
     sawTaskContainer(attempt, await runtime.inspect(step.containerId, { signal }));
   }
 
@@ -143,6 +152,7 @@ export class TaskActions {
       requireRights(this.#cell, task);
       await this.#cell.secrets.ensure(attempt.key, task, unwanted);
       await images.ensure(task.image, { signal: unwanted, pull: task.pull });
+      await attempt.client?.arrival(this.#cell.clock, unwanted);
       await this.#cell.devices.reserve(attempt.key, task, unwanted);
       const user = { kind: 'task', guid: task.guid } as const;
       const starting = {

@@ -12,6 +12,7 @@ import { type Assigned, nothingKnown } from '../core/assignments.ts';
 import type { Container } from '../core/container.ts';
 import { dueTaskReport, nextTaskStep, type TaskReport, type TaskStep } from '../core/task-step.ts';
 import { newAttempt, sawTaskContainer, TaskActions, type TaskAttempt } from './task-actions.ts';
+import { TaskClient } from './task-client.ts';
 import { type ListMark, type PassiveStep, Units } from './units.ts';
 
 type ReportName = TaskReport['method'];
@@ -32,7 +33,7 @@ export class Tasks {
       act: (attempt, step) => this.#act(attempt, step),
       saw: sawTaskContainer,
       retire: (attempt) => attempt.launch?.abort(),
-      forgotten: () => undefined,
+      forgotten: (attempt) => attempt.client?.close(),
       dueReport: dueTaskReport,
       answered: record,
       refused(attempt, due) {
@@ -118,6 +119,10 @@ export class Tasks {
     return this.#units.get(name)?.container;
   }
 
+  clientOf(name: string): TaskClient | undefined {
+    return this.#units.get(name)?.client;
+  }
+
   /** All containers, and the tasks that they run. */
   held(): HeldContainer[] {
     return this.#units.all.flatMap(
@@ -146,7 +151,17 @@ export class Tasks {
     const mine = this.#units.all.find(
       (attempt) => attempt.own && !attempt.refused && isSamePlacement(attempt, task),
     );
-    return mine ?? this.#units.add(newAttempt(names, task));
+    return mine ?? this.#units.add(this.#withClient(newAttempt(names, task)));
+  }
+
+  #withClient(attempt: TaskAttempt): TaskAttempt {
+    if (attempt.definition?.interactive !== true) return attempt;
+    attempt.client = new TaskClient(() => {
+      attempt.isLeft = true;
+      attempt.launch?.abort();
+      this.#units.changed(attempt);
+    });
+    return attempt;
   }
 
   #assignOne(attempt: TaskAttempt, task: Task | undefined): void {

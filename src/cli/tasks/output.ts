@@ -24,6 +24,7 @@ export class TaskOutput {
   #following: Promise<void> | undefined;
   #isOpen = false;
   #isOver = false;
+  #isChanged = false;
 
   constructor(cli: Cli, guid: string) {
     this.#cli = cli;
@@ -65,9 +66,19 @@ export class TaskOutput {
   #print(stream: OutStream, { text, goesOn, ending = '\n', isAfterGap }: LogFrame): void {
     if (isAfterGap === true) this.#cli.warn(`-- ${gapNote} --`);
     const isTerminal = stream.isTTY === true;
+    if (!isTerminal && stream === this.#cli.io.stdout) this.#warnOfChange(text);
     const shown = isTerminal ? escapeLogLine(text, this.#cli.colour) : text;
     const end = isTerminal ? '\n' : ending;
     stream.write(goesOn === true ? shown : shown + end);
+  }
+
+  /** A dump that went through the log looks whole, but cannot be restored. */
+  #warnOfChange(text: string): void {
+    if (this.#isChanged || !/\uFFFD|\[secret [\w.-]+\]/.test(text)) return;
+    this.#isChanged = true;
+    this.#cli.warn(
+      `The log of ${this.#guid} hides secrets and keeps only text. For the exact output, add -i.`,
+    );
   }
 
   async #read(follow: boolean): Promise<void> {

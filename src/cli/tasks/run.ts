@@ -1,27 +1,27 @@
 /** `skep task run` starts a task, and `skep task wait` waits for its end. */
 import { Command } from 'commander';
-import type { TaskView } from '../../api/lrps/row-shapes.ts';
-import type { Timer } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { watchRows } from '../../client/retry.ts';
 import type { Task } from '../../model/task.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { taskReason, taskState } from '../core/rows.ts';
+import { taskReason } from '../core/rows.ts';
+import { parseTarget } from '../core/target.ts';
 import { type WaitFlags, withGlobals, withTimeoutFlag, withWaitFlags } from '../flags.ts';
-import { followingRetry, tellInterrupt, tellTimeout } from '../follow.ts';
+import { tellInterrupt, tellTimeout } from '../follow.ts';
 import type { Host } from '../io.ts';
 import { findTask } from '../lookup.ts';
 import { type PlacementFlags, placementOf, withPlacementFlags } from '../lrps/placement-flags.ts';
-import { pullLine, settleMs } from '../lrps/progress.ts';
 import { inFlags, type SpecFlags, specOf, withSpecFlags } from '../lrps/spec-flags.ts';
-import { waitLimit } from '../wait-limit.ts';
+import { checkInteractive, joinTask } from './interactive.ts';
 import { passOn, TaskOutput } from './output.ts';
+import { type WatchOptions, watchTask } from './watch.ts';
 
 interface RunFlags extends SpecFlags, PlacementFlags, WaitFlags {
   readonly app?: string;
   readonly resultFile?: string;
+  readonly like?: string;
+  readonly interactive?: boolean;
 }
 
 const runManual = `
@@ -30,14 +30,23 @@ task writes; with --result-file, it prints only the content of that file. If no 
 room, the exit status is 5, and the task starts as soon as there is room. Ctrl-C stops the
 waiting, not the task.
 
-Files and pipes get the text unchanged; a terminal gets control characters as ^[, except
-colours. Skep keeps only UTF-8 text: other bytes are lost. Encode binary data, for
-example with base64.
+With --like, the task gets the image, entrypoint, user, environment variables, secrets,
+files, volumes, networks and limits that a service has now, but no ports or checks. Flags
+change them. Without a command it runs that of the service. It waits however long it runs.
+
+With -i, the command gets your input, and you get its output byte for byte. -it adds a
+terminal. Such a task has no log, ends when you disconnect, and needs the right console.
+
+Without -i, files and pipes get the text unchanged; a terminal gets control characters as
+^[, except colours. Skep keeps only UTF-8 text: other bytes are lost. For binary data, use
+-i or encode it, for example with base64.
 
 Examples:
   $ skep task run hello busybox -- echo hello
   $ skep task run report registry.local/report:1 --result-file /out.json -m 1G
-  $ skep task run night registry.local/backup:3 -d -- backup --full`;
+  $ skep task run night registry.local/backup:3 -d -- backup --full
+  $ skep task run --like shop_web -- rake db:migrate
+  $ skep task run -it --like shop_db -- psql -h db -U postgres`;
 
 const waitManual = `
 Exits with the status of the task's command.
@@ -49,20 +58,21 @@ export function taskRunCommand(host: Host): Command {
   const command = new Command('run')
     .summary('run an image once')
     .description('Runs an image at most once.')
-    .usage('[OPTIONS] NAME IMAGE [-- COMMAND ARGUMENTS…]')
-    .argument('<name>', 'what it is called: letters, digits, "_" and "-"')
-    .argument('<image>', 'such as busybox:1.37')
+    .usage('[OPTIONS] (NAME IMAGE | [NAME] --like SERVICE) [-- COMMAND ARGUMENTS…]')
+    .argument('[name]', 'what it is called: letters, digits, "_" and "-"')
+    .argument('[image]', 'such as busybox:1.37')
     .argument('[command...]', "runs instead of the image's own command")
+    .option('--like <service>', 'run it like this LRP, or like its instance NAME/INDEX')
+    .option('-i, --interactive', 'pass standard input to the command')
     .option('--result-file <path>', 'a file in the container whose content is the result')
     .option('--app <app>', 'the application whose volumes and services it uses (default: default)');
   withSpecFlags(command);
   withPlacementFlags(command);
   withWaitFlags(command);
-  command
-    .addHelpText('after', runManual)
-    .action((name: string, image: string, args: string[], flags: RunFlags) =>
-      runCli(host, command, (cli) => run(cli, { name, image, args, flags })),
-    );
+  command.addHelpText('after', runManual).action(() => {
+    const input = inputOf(command);
+    return runCli(host, command, (cli) => run(cli, input));
+  });
   return withGlobals(command);
 }
 
@@ -82,36 +92,76 @@ export function taskWaitCommand(host: Host): Command {
 }
 
 interface Input {
-  readonly name: string;
-  readonly image: string;
+  readonly name: string | undefined;
+  readonly source: { readonly image: string } | { readonly like: string };
   readonly args: readonly string[];
   readonly flags: RunFlags;
 }
 
-async function run(cli: Cli, { name, image, args, flags }: Input): Promise<number> {
+/** With --like there is no image, and only a word before `--` is a name. */
+function inputOf(command: Command): Input {
+  const flags = command.opts<RunFlags>();
+  if (flags.like === undefined) {
+    const [name, image, ...args] = command.args;
+    if (name !== undefined && image !== undefined) return { name, source: { image }, args, flags };
+    const missing = `error: missing required argument '${name === undefined ? 'name' : 'image'}'`;
+    return command.error(missing, { code: 'commander.missingArgument' });
+  }
+  const typed = (command.parent?.parent as { readonly rawArgs?: string[] } | undefined)?.rawArgs ?? [];
+  const names = typed.includes('--') ? command.args.length - (typed.length - 1 - typed.indexOf('--')) : 0;
+  if (names > 1 || flags.app !== undefined) {
+    throw new SkepError('InvalidRequest', '--like takes the image and the application from the service', {
+      field: '--like',
+      hint: 'skep task run [NAME] --like SERVICE -- COMMAND',
+    });
+  }
+  const name = names === 1 ? command.args[0] : undefined;
+  return { name, source: { like: flags.like }, args: command.args.slice(names), flags };
+}
+
+async function create(cli: Cli, { name, source, args, flags }: Input): Promise<Task> {
   const { client, signal } = cli;
-  const file = flags.resultFile === undefined ? {} : { resultFile: flags.resultFile };
-  const app = flags.app === undefined ? {} : { domain: flags.app };
-  const body = { guid: name, image, ...app, ...file, ...specOf(cli, flags, args), ...placementOf(flags) };
-  const { task } = await inFlags(client.call('desireTask', { body }, { signal }));
+  const fields = {
+    ...(flags.resultFile !== undefined && { resultFile: flags.resultFile }),
+    ...(flags.interactive === true && { interactive: true }),
+    ...specOf(cli, flags, args),
+    ...placementOf(flags),
+  };
+  if ('image' in source) {
+    const body = {
+      guid: name ?? '',
+      ...source,
+      ...(flags.app !== undefined && { domain: flags.app }),
+      ...fields,
+    };
+    return (await inFlags(client.call('desireTask', { body }, { signal }))).task;
+  }
+  const { name: service, index } = parseTarget(source.like);
+  const input = { params: { guid: service }, body: { guid: name, index, change: fields } };
+  const { task, notes } = await inFlags(client.call('desireTaskLike', input, { signal }));
+  for (const note of notes) cli.warn(`${task.guid}: ${escapeText(note)}`);
+  return task;
+}
+
+async function run(cli: Cli, input: Input): Promise<number> {
+  const { flags } = input;
+  if (flags.interactive === true) checkInteractive(cli, flags);
+  const task = await create(cli, input);
+  if (flags.interactive === true) return await joinTask(cli, task, flags.timeout);
   if (cli.format === 'name') cli.print(task.guid);
   if (flags.detach !== true) {
     const showsOutput = flags.resultFile === undefined && cli.format === 'table';
     const output = showsOutput ? new TaskOutput(cli, task.guid) : undefined;
-    return await awaitTask(cli, task.guid, flags.timeout, { endsUnplaced: true, output });
+    const isLike = flags.like !== undefined;
+    const options = { endsUnplaced: true, waitsForHolds: isLike, waitsForEnd: isLike, output };
+    return await awaitTask(cli, task.guid, flags.timeout, options);
   }
   if (isData(cli)) await printData(cli, task);
   else cli.note(`${task.guid} was accepted: skep task wait ${task.guid} waits for its end.`);
   return exitCodes.done;
 }
 
-type End =
-  | { readonly kind: 'over' | 'unplaced'; readonly task: Task }
-  | { readonly kind: 'gone' | 'timeout' | 'stopped' };
-
-interface AwaitOptions {
-  /** Whether to stop waiting when the task has no place. */
-  readonly endsUnplaced?: boolean;
+interface AwaitOptions extends WatchOptions {
   /** Prints the output of the task; undefined: do not print it. */
   readonly output?: TaskOutput | undefined;
 }
@@ -123,7 +173,10 @@ async function awaitTask(
   options: AwaitOptions = {},
 ): Promise<number> {
   const change = { what: 'the task', howToWatch: `skep task wait ${guid}` };
-  const end = await watchTask(cli, guid, timeoutMs, options);
+  const end = await watchTask(cli, guid, timeoutMs, {
+    ...options,
+    onRunning: () => options.output?.follow(),
+  });
   switch (end.kind) {
     case 'over':
       if (end.task.cellId !== undefined) await options.output?.finish();
@@ -140,57 +193,6 @@ async function awaitTask(
       return tellTimeout(cli, change, timeoutMs);
     case 'stopped':
       return tellInterrupt(cli, change);
-  }
-}
-
-async function watchTask(
-  cli: Cli,
-  guid: string,
-  timeoutMs: number,
-  { endsUnplaced = false, output }: AwaitOptions,
-): Promise<End> {
-  const { clock } = cli.io;
-  const { promise, resolve, reject } = Promise.withResolvers<End>();
-  const stop = new AbortController();
-  const limit = waitLimit(cli, timeoutMs, () => resolve({ kind: 'timeout' }));
-  const timers: Timer[] = [limit];
-  let told = '';
-  let wasSeen = false;
-  let isUnplaced = false;
-  const show = (task: TaskView): void => {
-    const state = `${guid} is ${taskState(task)}${task.cellId === undefined ? '' : ` on ${task.cellId}`}`;
-    const text = task.pulling === undefined ? state : pullLine(guid, task.cellId ?? '', task.pulling);
-    if (text !== told) cli.note(text);
-    told = text;
-  };
-  const look = (task: TaskView): void => {
-    if (task.state === 'COMPLETED' || task.state === 'RESOLVING') return resolve({ kind: 'over', task });
-    show(task);
-    limit.see(task.pulling !== undefined);
-    if (task.state === 'RUNNING') output?.follow();
-    const refused =
-      task.state === 'PENDING' && task.cellId === undefined && task.placementError !== undefined;
-    if (refused && !isUnplaced && endsUnplaced) {
-      timers.push(clock.after(settleMs, () => isUnplaced && resolve({ kind: 'unplaced', task })));
-    }
-    isUnplaced = refused;
-  };
-  const watching = (async () => {
-    const retry = followingRetry(cli, undefined, stop.signal);
-    for await (const rows of watchRows<Task>(retry, { kind: 'tasks', guid })) {
-      const task = rows.get(guid);
-      if (task !== undefined) look(task);
-      else if (wasSeen) resolve({ kind: 'gone' });
-      wasSeen ||= task !== undefined;
-    }
-    resolve({ kind: 'stopped' });
-  })().catch(reject);
-  try {
-    return await promise;
-  } finally {
-    for (const timer of timers) timer.cancel();
-    stop.abort();
-    await watching;
   }
 }
 

@@ -31,7 +31,8 @@ export function convergeTask(context: ConvergeContext, task: Versioned<Task>): T
     case 'RUNNING':
       return running(context, task);
     case 'COMPLETED': {
-      const isKept = task.value.failed && context.keepsFailures;
+      // An interactive task has no log to keep.
+      const isKept = task.value.failed && !task.value.interactive && context.keepsFailures;
       const keptMs = isKept ? defaults.failedTaskKeptMs : defaults.taskKeptMs;
       return deleteAt(task, endOf(task.value) + keptMs, now, 'task-kept');
     }

@@ -200,6 +200,11 @@ function taskTarget(state: ClusterState, call: Call): StreamTarget {
   const { query, now } = call;
   const task = state.tasks.get(query.target as TaskGuid)?.value;
   if (task === undefined) throw noSuchTask(state, query.target);
+  if (task.interactive === true && query.kind === 'logs') {
+    throw new SkepError('InvalidRequest', `task "${task.guid}" has no log, because it ran with -i`, {
+      hint: 'only the terminal that started it got its output',
+    });
+  }
   const { cellId, attempt } = task;
   const started = cellId !== undefined && attempt !== undefined;
   if (started && (task.state === 'RUNNING' || query.kind === 'logs')) {

@@ -1,6 +1,8 @@
 /** Creates, lists, cancels and deletes tasks. */
 
+import { authorize } from '../../api/access.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { randomName } from '../../base/core/rng.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import { defaults } from '../../model/defaults.ts';
 import { asksDockerDefaults } from '../../model/docker-defaults.ts';
@@ -28,7 +30,8 @@ import { inOrder, pageOf } from '../paging.ts';
 import { pinSecrets, refuseSignals } from '../secrets/pin.ts';
 import { admitTaskMounts, storageUniques } from '../volumes/admit.ts';
 import { admitNewVolumes } from '../volumes/known.ts';
-import { journal, nounOf, put, write } from '../write.ts';
+import { journal, latestState, nounOf, put, write } from '../write.ts';
+import { specLike } from './task-like.ts';
 
 const listTasks: Handler<'listTasks'> = async (context, { query }, call) => {
   const state = await currentState(context, call.signal);
@@ -52,7 +55,10 @@ const getTask: Handler<'getTask'> = async (context, { params }, call) => {
  * Throws `ResourceExists` when a task has this name, whatever its domain. One that failed some minutes ago gets another
  * name instead, so that its log stays.
  */
-const desireTask: Handler<'desireTask'> = async (context, { body }, call) => {
+async function createTask(context: ApiContext, body: TaskSpec, call: Call, like?: string) {
+  if (body.interactive === true && call.caller !== undefined) authorize(call.caller, 'console');
+  if ((body.service ?? body.interactive) !== undefined)
+    refuseOlderHosts(context.replica.state, capabilities.likeTasks);
   const later = laterOptionOf(body);
   if (later !== undefined) refuseOlderHosts(context.replica.state, capabilities.definitions, later);
   if (asksDockerDefaults(body)) refuseOlderHosts(context.replica.state, capabilities.dockerDefaults);
@@ -82,11 +88,20 @@ const desireTask: Handler<'desireTask'> = async (context, { body }, call) => {
     const event = journal(context, call, {
       type: 'task.desired',
       subject: body.guid,
-      message: `wants one run of ${body.image}${moved ? `; the one that failed before is now ${aside}` : ''}`,
+      message: `wants one run of ${body.image}${like ? `, like ${like}` : ''}${moved ? `; the one that failed before is now ${aside}` : ''}`,
     });
     return { puts: [put(key, task), event, ...(moved ? [moved] : [])], result: task };
   });
   return { revision, task: result };
+}
+
+const desireTask: Handler<'desireTask'> = (context, { body }, call) => createTask(context, body, call);
+
+const desireTaskLike: Handler<'desireTaskLike'> = async (context, { params, body }, call) => {
+  const service = params.guid;
+  const guid = body.guid ?? (`${service.slice(0, 100)}-run-${randomName(context.rng, 6)}` as TaskGuid);
+  const { spec, notes } = specLike(await latestState(context, call.signal), { ...body, guid, service });
+  return { ...(await createTask(context, spec, call, service)), notes };
 };
 
 const taskExists = (guid: string): SkepError =>
@@ -170,4 +185,4 @@ function refuseLostResult({ resultFile, tmpfs }: TaskSpec): void {
   throw new SkepError('InvalidRequest', message, { field: 'resultFile', hint: 'write it to another folder' });
 }
 
-export const taskHandlers = { listTasks, getTask, desireTask, cancelTask, deleteTask };
+export const taskHandlers = { listTasks, getTask, desireTask, desireTaskLike, cancelTask, deleteTask };

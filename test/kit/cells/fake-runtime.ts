@@ -248,9 +248,10 @@ class MemoryRuntime implements FakeRuntime {
     return 0;
   }
 
-  async attach(id: string, { stdin, signal }: { readonly stdin: boolean; readonly signal: AbortSignal }) {
+  async attach(id: string, { stdin, beforeStart, signal }: Parameters<Runtime['attach']>[1]) {
     await this.#reach('attach', signal);
-    if (this.#get(id).state !== 'running') throw new SkepError('NotRunning', `container ${id} does not run`);
+    if (this.#get(id).state !== (beforeStart ? 'created' : 'running'))
+      throw new SkepError('NotRunning', `container ${id} does not run`);
     return this.#process({ outcome: undefined, echoes: stdin, tty: false, signal });
   }
 

@@ -91,7 +91,7 @@ const names: readonly z.ZodType[] = [
 /** Several routes take the same fields. The first pattern that matches gives their group. */
 const groups: readonly (readonly [RegExp, string])[] = [
   [
-    /^(desireLrp|updateLrp|desireTask):|^(plan|startUpdate):(change\.|(?=service\.))|^\w+:spec\.services\.lrp\./,
+    /^(desireLrp|updateLrp|desireTask):|^(plan|startUpdate|desireTaskLike):(change\.|(?=service\.))|^\w+:spec\.services\.lrp\./,
     'work:',
   ],
   [/^(plan|startUpdate):/, 'update:'],

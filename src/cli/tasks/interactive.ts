@@ -1,0 +1,76 @@
+/** `skep task run -i`: connects this terminal to a task, which starts only then and ends with the connection. */
+import { SkepError } from '../../base/core/errors.ts';
+import type { Task } from '../../model/task.ts';
+import type { Cli } from '../cli.ts';
+import { openOrFail } from '../console/pick-instance.ts';
+import { ScreenFollower } from '../console/screen-follower.ts';
+import { tidyTerminal } from '../console/session.ts';
+import { joinConsole } from '../console/terminal.ts';
+import { escapeText } from '../core/escape.ts';
+import { exitCodes } from '../core/exit-codes.ts';
+import { taskReason } from '../core/rows.ts';
+import { type End, watchTask } from './watch.ts';
+
+const cancelDeadlineMs = 3_000;
+
+/** Throws before a task exists that nobody could use. */
+export function checkInteractive(cli: Cli, flags: { tty?: unknown; detach?: unknown; resultFile?: unknown }) {
+  const refuse = (message: string, hint: string) =>
+    new SkepError('InvalidRequest', message, { field: '-i', hint });
+  if (flags.tty === true && cli.io.stdin.isTTY !== true)
+    throw refuse('-t: standard input is not a terminal', 'use -i alone');
+  if (flags.detach === true || flags.resultFile !== undefined || cli.format !== 'table')
+    throw refuse('-i passes the output of the task on', 'leave out -d, -o and --result-file');
+}
+
+/** Returns the exit status of the command, or 255 when the connection failed. */
+export async function joinTask(cli: Cli, task: Task, timeoutMs: number): Promise<number> {
+  const running = Promise.withResolvers<undefined>();
+  const opened = new AbortController();
+  // It shows the progress of a pull, until the program writes to this terminal.
+  const watcher = { ...cli, signal: AbortSignal.any([cli.signal, opened.signal]) };
+  const onRunning = (): void => running.resolve(undefined);
+  const options = { endsUnplaced: true, waitsForHolds: true, onRunning };
+  const watching = watchTask(watcher, task.guid, timeoutMs, options);
+  try {
+    const end = await Promise.race([watching, running.promise]);
+    return end === undefined ? await connect(cli, task, () => opened.abort()) : tellUnstarted(cli, task, end);
+  } finally {
+    const hasStarted = opened.signal.aborted;
+    opened.abort();
+    await watching.catch(() => undefined);
+    if (!hasStarted) await cancel(cli, task);
+  }
+}
+
+async function connect(cli: Cli, { guid, tty }: Task, onOpened: () => void): Promise<number> {
+  const query = { kind: 'attach', target: guid, task: true, stdin: true } as const;
+  const socket = await openOrFail(cli, () => cli.client.openStream(query, { signal: cli.signal }));
+  if (socket === undefined) return exitCodes.transport;
+  const screen = tty === true ? new ScreenFollower() : undefined;
+  const code = await joinConsole(cli, socket, {
+    name: guid,
+    stdin: true,
+    // The terminal becomes raw when the cell says so. Until then Ctrl-C ends the wait.
+    tty: false,
+    detachable: false,
+    forwardsSignals: false,
+    onControl: ({ kind }) => void (kind === 'opened' && onOpened()),
+    onOutput: (data) => screen?.push(data),
+  });
+  if (screen !== undefined) tidyTerminal(cli, screen);
+  return code;
+}
+
+function tellUnstarted(cli: Cli, { guid }: Task, end: End): number {
+  const reason = 'task' in end ? `: ${escapeText(taskReason(end.task))}` : '';
+  cli.warn(`${guid} did not start${end.kind === 'timeout' ? ' in time' : reason}`);
+  if (end.kind === 'unplaced') return exitCodes.unplaced;
+  return end.kind === 'timeout' ? exitCodes.timedOut : exitCodes.failed;
+}
+
+/** Also after Ctrl-C. If it fails, the task has ended already, or its cell ends it for lack of a client. */
+async function cancel({ client }: Cli, { guid }: Task): Promise<void> {
+  const limits = { signal: new AbortController().signal, deadlineMs: cancelDeadlineMs };
+  await client.call('cancelTask', { params: { guid } }, limits).catch(() => undefined);
+}

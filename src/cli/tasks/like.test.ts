@@ -1,0 +1,148 @@
+/** `skep task run --like`, in this process. */
+import { expect, test, vi } from 'vitest';
+import { buildDesired } from '../../../test/kit/builders.ts';
+import { cliScene, runningPut } from '../../../test/kit/cli/cli-scene.ts';
+import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import type { ProcessGuid, TaskGuid } from '../../model/ids.ts';
+import { placementSchema } from '../../model/placement.ts';
+import type { Task } from '../../model/task.ts';
+import { put } from '../../server/write.ts';
+import { inlineDefinition } from '../../store/core/definitions.ts';
+import { definitionKey, desiredKey, taskKey } from '../../store/core/keys.ts';
+
+const scene = cliScene();
+const { start, skep } = scene;
+const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 5_000, interval: 10 });
+const db = 'db' as ProcessGuid;
+const digest = `sha256:${'a'.repeat(64)}`;
+const data = { kind: 'volume', volume: 'data', path: '/data' } as const;
+
+const tasks = (): Task[] => [...scene.api.replica.state.tasks.values()].map(({ value }) => value);
+
+async function service(change: Partial<DesiredLrp> = {}, running = [0]): Promise<DesiredLrp> {
+  const lrp = buildDesired({
+    guid: db,
+    image: 'postgres:17',
+    imageDigest: digest,
+    entrypoint: ['entry'],
+    action: { kind: 'run', args: ['postgres'], user: '70' },
+    ...change,
+  });
+  const instances = running.flatMap((index) => runningPut(db, index, { cellId: `c-${index}` }));
+  await scene.api.seed({ puts: [put(desiredKey(db), lrp), ...instances] });
+  return lrp;
+}
+
+async function like(...words: string[]): Promise<Task> {
+  const { code, out, err } = await skep(['task', 'run', '-d', '-o', 'name', ...words]);
+  expect(code, err).toBe(0);
+  return tasks().find(({ guid }) => guid === out.trim()) as Task;
+}
+
+test('the task gets what the service has, without its ports, checks and terminal', async () => {
+  const same = {
+    domain: 'shop',
+    env: [{ name: 'A', value: '1' }],
+    mounts: [data],
+    networks: [{ name: 'backend' }],
+    capAdd: ['NET_ADMIN'],
+    memoryMb: 777,
+  };
+  const placement = placementSchema.parse({ tags: ['ssd'], maxPerCell: 1 });
+  const rules = { mayReach: ['mail'], egress: [] };
+  await service({ ...same, placement, ports: [5432], tty: true, service: { name: 'pg', ...rules } });
+  const task = await like('--like', 'db', '--', 'psql', '-l');
+  expect(task).toMatchObject({ ...same, image: `postgres:17@${digest}`, entrypoint: ['entry'] });
+  expect(task.guid).toMatch(/^db-run-\w{6}$/);
+  expect(task.action).toEqual({ kind: 'run', args: ['psql', '-l'], user: '70' });
+  expect(task.placement).toEqual(placementSchema.parse({ tags: ['ssd'] }));
+  expect([task.service, task.tty]).toEqual([rules, undefined]);
+});
+
+test('only a word before -- is a name, and no command means that of the service', async () => {
+  await service();
+  expect(await like('one', '--like', 'db', '--', 'ls')).toMatchObject({
+    guid: 'one',
+    action: { args: ['ls'] },
+  });
+  expect((await like('--like', 'db', 'ls', 'x')).action.args).toEqual(['ls', 'x']);
+  expect((await like('--like', 'db')).action.args).toEqual(['postgres']);
+  const wrong = await skep(['task', 'run', 'two', 'busybox', '--like', 'db', '--', 'ls']);
+  expect([wrong.code, wrong.err]).toEqual([2, expect.stringMatching(/takes the image/)]);
+  expect((await skep(['task', 'run', '--like', 'dv'])).err).toMatch(/no LRP "dv"[^]*db/);
+  expect((await skep(['task', 'run', '--like', 'db/3'])).err).toMatch(/no instance 3/);
+  expect(await skep(['task', 'run', 'three'])).toMatchObject({
+    code: 2,
+    err: expect.stringMatching(/image/),
+  });
+});
+
+test('flags replace single entries, and an entrypoint drops the command of the service', async () => {
+  const env = ['A', 'B'].map((name) => ({ name, value: 'old' }));
+  await service({ env, mounts: [data], secrets: [{ name: 'pw', version: 1, env: 'PW' }] });
+  const flags = ['-e', 'B=new', '-e', 'PW=x', '-v', 'other:/data', '--entrypoint', 'sh', '--user', '0'];
+  const task = await like('--like', 'db', ...flags);
+  expect(task.env.map(({ name, value }) => `${name}=${value}`)).toEqual(['A=old', 'B=new', 'PW=x']);
+  expect(task).toMatchObject({ entrypoint: ['sh'], action: { args: [], user: '0' } });
+  expect([task.mounts, task.secrets]).toEqual([[{ ...data, volume: 'other' }], undefined]);
+});
+
+test('a second copy of a program that writes a volume is refused while the first one runs', async () => {
+  await service({ mounts: [data] }, []);
+  expect((await like('--like', 'db')).action.args).toEqual(['postgres']);
+  await service({ mounts: [data] });
+  const { code, err } = await skep(['task', 'run', '--like', 'db']);
+  expect([code, err]).toEqual([
+    4,
+    expect.stringMatching(/second copy of its program could damage volume data/),
+  ]);
+});
+
+test('it gets the own volume of an instance, and the cell with its host directory', async () => {
+  const folder = { kind: 'host', source: '/srv', path: '/srv' } as const;
+  await service({ instances: 3, mounts: [{ ...data, each: true }, folder] }, [1, 2]);
+  const first = await like('--like', 'db', '--', 'ls');
+  expect(first.mounts).toEqual([{ ...data, volume: 'data.1' }, folder]);
+  expect(first.placement.constraints).toEqual(['node.id == c-1']);
+  expect((await like('--like', 'db/2', '--', 'ls')).mounts?.[0]).toEqual({ ...data, volume: 'data.2' });
+});
+
+test('during an update it gets the definition that the instance still runs', async () => {
+  const old = await service();
+  await scene.api.seed({ puts: [put(definitionKey(db, 1), inlineDefinition(old, ''))] });
+  await service({ generation: 2, image: 'postgres:18' });
+  expect((await like('--like', 'db')).image).toBe(`postgres:17@${digest}`);
+});
+
+test('it says that the devices stay with the instance', async () => {
+  await service({ gpus: 1 });
+  const { err } = await skep(['task', 'run', '-d', '--like', 'db']);
+  expect(err).toMatch(/gets no GPU or device, because db uses them/);
+  expect(tasks()[0]?.gpus).toBeUndefined();
+});
+
+const change = (fields: object) =>
+  scene.api.seed({ puts: [put(taskKey('t' as TaskGuid), { ...(tasks()[0] as Task), ...fields })] });
+const refusal = (cause: object) => ({ placementError: { message: 'no', cells: 1, counts: {}, cause } });
+
+test('it waits while a backup holds the volume, and exits with the status of the command', async () => {
+  await service();
+  const run = start(['task', 'run', 't', '--like', 'db', '--', 'false']);
+  await until(() => expect(tasks()).toHaveLength(1));
+  await change(refusal({ code: 'volume-held', wanted: ['data'], said: 'a backup' }));
+  await until(() => expect(run.err.text).toMatch(/t waits: /));
+  await change({ state: 'COMPLETED', failed: true, exitCode: 7 });
+  expect(await run.code).toBe(7);
+});
+
+test('-i leaves no task that waits for a cell, and refuses what it cannot do', async () => {
+  await service();
+  expect((await skep(['task', 'run', '-it', '--like', 'db'])).err).toMatch(/not a terminal/);
+  expect((await skep(['task', 'run', '-i', '-d', '--like', 'db'])).err).toMatch(/leave out -d/);
+  const run = start(['task', 'run', 't', '-i', '--like', 'db', '--', 'cat']);
+  await until(() => expect(tasks()).toHaveLength(1));
+  await change(refusal({ code: 'volumes-apart' }));
+  expect(await run.code).toBe(5);
+  expect(tasks()).toMatchObject([{ interactive: true, state: 'COMPLETED', cause: { code: 'asked' } }]);
+  expect((await skep(['task', 'logs', '-f', 't'])).err).toMatch(/has no log/);
+});

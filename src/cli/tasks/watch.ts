@@ -1,0 +1,82 @@
+/** Follows a task until it is over, and shows how far it is. */
+import type { TaskView } from '../../api/lrps/row-shapes.ts';
+import type { Timer } from '../../base/clock.ts';
+import { watchRows } from '../../client/retry.ts';
+import type { Task } from '../../model/task.ts';
+import type { Cli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { taskReason, taskState } from '../core/rows.ts';
+import { followingRetry } from '../follow.ts';
+import { pullLine, settleMs } from '../lrps/progress.ts';
+import { waitLimit } from '../wait-limit.ts';
+
+export type End =
+  | { readonly kind: 'over' | 'unplaced'; readonly task: Task }
+  | { readonly kind: 'gone' | 'timeout' | 'stopped' };
+
+export interface WatchOptions {
+  /** Whether to stop waiting when the task has no place. */
+  readonly endsUnplaced?: boolean;
+  /** A move or a backup holds a volume only for a while, so the wait continues. */
+  readonly waitsForHolds?: boolean;
+  /** The default time limit ends when the task runs. */
+  readonly waitsForEnd?: boolean;
+  onRunning?(): void;
+}
+
+export async function watchTask(
+  cli: Cli,
+  guid: string,
+  timeoutMs: number,
+  { endsUnplaced = false, waitsForHolds = false, waitsForEnd = false, onRunning }: WatchOptions,
+): Promise<End> {
+  const { clock } = cli.io;
+  const { promise, resolve, reject } = Promise.withResolvers<End>();
+  const stop = new AbortController();
+  const limit = waitLimit(cli, timeoutMs, () => resolve({ kind: 'timeout' }));
+  const timers: Timer[] = [limit];
+  let told = '';
+  let wasSeen = false;
+  let isUnplaced = false;
+  const isHeld = ({ cellId, placementError }: Task): boolean =>
+    waitsForHolds && cellId === undefined && placementError?.cause?.code === 'volume-held';
+  const show = (task: TaskView): void => {
+    const state = `${guid} is ${taskState(task)}${task.cellId === undefined ? '' : ` on ${task.cellId}`}`;
+    const waiting = isHeld(task) ? `${guid} waits: ${escapeText(taskReason(task))}` : state;
+    const text = task.pulling === undefined ? waiting : pullLine(guid, task.cellId ?? '', task.pulling);
+    if (text !== told) cli.note(text);
+    told = text;
+  };
+  const look = (task: TaskView): void => {
+    if (task.state === 'COMPLETED' || task.state === 'RESOLVING') return resolve({ kind: 'over', task });
+    show(task);
+    limit.see(task.pulling !== undefined || (waitsForEnd && task.state === 'RUNNING'));
+    if (task.state === 'RUNNING') onRunning?.();
+    const refused =
+      task.state === 'PENDING' &&
+      task.cellId === undefined &&
+      task.placementError !== undefined &&
+      !isHeld(task);
+    if (refused && !isUnplaced && endsUnplaced) {
+      timers.push(clock.after(settleMs, () => isUnplaced && resolve({ kind: 'unplaced', task })));
+    }
+    isUnplaced = refused;
+  };
+  const watching = (async () => {
+    const retry = followingRetry(cli, undefined, stop.signal);
+    for await (const rows of watchRows<Task>(retry, { kind: 'tasks', guid })) {
+      const task = rows.get(guid);
+      if (task !== undefined) look(task);
+      else if (wasSeen) resolve({ kind: 'gone' });
+      wasSeen ||= task !== undefined;
+    }
+    resolve({ kind: 'stopped' });
+  })().catch(reject);
+  try {
+    return await promise;
+  } finally {
+    for (const timer of timers) timer.cancel();
+    stop.abort();
+    await watching;
+  }
+}

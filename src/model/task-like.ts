@@ -1,0 +1,125 @@
+/** A task that is like a service: what it takes from the service, and what its caller may change. */
+import type { z } from 'zod';
+import { optionsOf } from './container-options.ts';
+import { type DesiredLrp, updatedFieldsSchema } from './desired-lrp.ts';
+import { imageToRun } from './image-name.ts';
+import type { Mount } from './mount.ts';
+import type { PlacementRules } from './placement.ts';
+import type { SecretUse } from './secret.ts';
+import { placeOf, type SecretId, usesOf } from './secret-use.ts';
+import { type TaskSpec, taskSpecSchema } from './task.ts';
+import { type Place, volumesOf } from './volume-use.ts';
+
+/** An absent field stays as the service has it, and null removes it. */
+export const likeChangeSchema = updatedFieldsSchema
+  .omit({
+    image: true,
+    ports: true,
+    expose: true,
+    fixedPorts: true,
+    checks: true,
+    healthcheck: true,
+    readinessChecks: true,
+    startTimeoutMs: true,
+    stopGraceMs: true,
+    completes: true,
+    restart: true,
+    noRestart: true,
+    priority: true,
+  })
+  .extend(taskSpecSchema.pick({ resultFile: true, interactive: true }).shape);
+export type LikeChange = z.infer<typeof likeChangeSchema>;
+
+export type UnnamedTask = Omit<TaskSpec, 'guid'>;
+
+/** The instance whose volumes the task gets. */
+export interface LikePlace extends Place {
+  /** Instances have their devices to themselves, so a task beside one gets none. */
+  readonly isRunning: boolean;
+}
+
+/** What the service runs, without its ports, checks and terminal. */
+export function taskOfService(lrp: DesiredLrp, place: LikePlace): UnnamedTask {
+  const { domain, pull, action, entrypoint, env, labels, privileged, gpus, devices } = lrp;
+  const { memoryMb, diskMb, cpuWeight, cpuMilli, maxPids } = lrp;
+  const program = { image: imageToRun(lrp), pull, action, entrypoint, env, labels };
+  const limits = { memoryMb, diskMb, cpuWeight, cpuMilli, maxPids, privileged };
+  const { tty: _tty, ...options } = optionsOf(lrp);
+  const { mayReach, egress } = lrp.service ?? {};
+  return {
+    domain,
+    ...program,
+    ...limits,
+    ...options,
+    annotation: '',
+    ...(!place.isRunning && { gpus, devices }),
+    secrets: lrp.secrets?.map(withoutSignal),
+    files: lrp.files?.map(withoutSignal),
+    mounts: lrp.mounts?.map((mount) => mountAt(lrp, mount, place)),
+    placement: placementAt(lrp, place),
+    ...((mayReach ?? egress) && { service: { mayReach, egress } }),
+  };
+}
+
+/** Such a use has no version, so the task gets the newest one, as the instances have. */
+const withoutSignal = ({ signal: _signal, ...use }: SecretUse): SecretUse => use;
+
+function mountAt(lrp: DesiredLrp, mount: Mount, place: Place): Mount {
+  const [use] = volumesOf({ ...lrp, mounts: [mount] }, place);
+  if (use === undefined) return mount;
+  const { each: _each, ...shared } = use.mount;
+  return { ...shared, volume: use.name };
+}
+
+/** A volume brings the task to its cell by itself. A directory of a host does not. */
+function placementAt({ placement, mounts = [] }: DesiredLrp, { cellId }: Place): PlacementRules {
+  const { maxPerCell: _max, spreadBy: _spread, ...rules } = placement;
+  const isLocal = placement.sticky || mounts.some(({ kind }) => kind === 'host');
+  const here = isLocal && cellId !== undefined && [...(rules.constraints ?? []), `node.id == ${cellId}`];
+  return { ...rules, sticky: false, ...(here && { constraints: here }) };
+}
+
+/** Entries with the same key replace those of the service, and the others are added. */
+function merged<T>(own: readonly T[] | undefined, given: readonly T[], keyOf: (one: T) => unknown): T[] {
+  const keys = new Set(given.map(keyOf));
+  return [...(own ?? []).filter((one) => !keys.has(keyOf(one))), ...given];
+}
+
+const keyOfEntry = (entry: unknown): unknown => {
+  const { path, name } = Object(entry) as { readonly path?: string; readonly name?: string };
+  return path ?? name ?? entry;
+};
+
+function overlay<T extends object>(own: T, given: object): T {
+  const next = { ...own } as Record<string, unknown>;
+  for (const [name, value] of Object.entries(given) as [string, unknown][]) {
+    if (value === undefined) continue;
+    const list = next[name] as readonly unknown[] | undefined;
+    next[name] = Array.isArray(value) ? merged(list, value, keyOfEntry) : (value ?? undefined);
+  }
+  return next as T;
+}
+
+/** As with `docker compose run`: lists are merged, and another entrypoint drops the command of the service. */
+export function changedTask(task: UnnamedTask, change: LikeChange): UnnamedTask {
+  const { action, entrypoint, labels, placement = {}, secrets, files, ...rest } = change;
+  const { args = [], ...process } = action ?? {};
+  const taken = new Set([
+    ...(change.env ?? []).map(({ name }) => `$${name}`),
+    ...usesOf({ secrets: secrets ?? [], files: files ?? [] }).map(placeOf),
+  ]);
+  const uses = (kind: SecretId['kind'], own: SecretUse[] = [], given?: SecretUse[] | null) =>
+    given === null ? [] : [...own.filter((use) => !taken.has(placeOf({ ...use, kind }))), ...(given ?? [])];
+  return {
+    ...overlay({ ...task, env: task.env.filter(({ name }) => !taken.has(`$${name}`)) }, rest),
+    action: {
+      ...overlay(task.action, process),
+      args: args.length > 0 || entrypoint !== undefined ? args : task.action.args,
+    },
+    entrypoint: entrypoint === undefined ? task.entrypoint : (entrypoint ?? undefined),
+    labels: { ...task.labels, ...labels },
+    placement: overlay(task.placement, placement),
+    secrets: uses('secret', task.secrets, secrets),
+    files: uses('file', task.files, files),
+  };
+}

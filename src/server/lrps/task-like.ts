@@ -1,0 +1,82 @@
+/** Makes a task from what a service has now. It is pure, and no value of the service passes through a client. */
+
+import { validate } from '../../api/validation.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { ActualLrp } from '../../model/actual-lrp.ts';
+import { cellOfIndex, type DesiredLrp, isWanted, wantedIndexes } from '../../model/desired-lrp.ts';
+import type { ProcessGuid, TaskGuid } from '../../model/ids.ts';
+import { type TaskSpec, taskSpecSchema } from '../../model/task.ts';
+import { changedTask, type LikeChange, taskOfService, type UnnamedTask } from '../../model/task-like.ts';
+import { volumesOf, volumeText } from '../../model/volume-use.ts';
+import { claimant } from '../../store/core/claims.ts';
+import { lrpOf, lrpToStart } from '../../store/core/definitions.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { noSuchInstance, noSuchLrp } from '../lookup.ts';
+
+export interface Like {
+  /** The name of the task. */
+  readonly guid: TaskGuid;
+  readonly service: ProcessGuid;
+  /** The instance whose definition and volumes count. Absent: the first one that runs. */
+  readonly index?: number | undefined;
+  readonly change?: LikeChange | undefined;
+}
+
+export interface LikeSpec {
+  /** As a client would send it: `pinSecrets` and `admitTaskMounts` must still see it. */
+  readonly spec: TaskSpec;
+  /** What the service has and the task does not get. */
+  readonly notes: string[];
+}
+
+/**
+ * During an update the task gets the definition that the instance runs, because that one fits the data. Throws
+ * `ResourceNotFound` for an unknown service, and `ResourceConflict` for a second copy of a program that writes a volume.
+ */
+export function specLike(state: ClusterState, { guid, service, index: named, change = {} }: Like): LikeSpec {
+  const desired = state.desired.get(service)?.value;
+  if (desired === undefined || desired.removedAt !== undefined) throw noSuchLrp(state, service);
+  if (named !== undefined && named > 0 && !isWanted(desired, named))
+    throw noSuchInstance(state, service, named);
+  const index = named ?? firstIndex(state, desired);
+  const instance = instanceAt(state, service, index);
+  const cellId = instance && claimant(instance);
+  const isRunning = instance !== undefined && cellId !== undefined;
+  const lrp = (isRunning && lrpOf(state, instance)) || lrpToStart(state, desired, index, instance);
+  const lastCell = cellId ?? cellOfIndex(desired, index) ?? instance?.completed?.cellId;
+  const own = taskOfService(lrp, { index, cellId: lastCell, isRunning });
+  const task = changedTask(own, change);
+  if (isRunning && !change.action?.args.length && change.entrypoint === undefined)
+    refuseSecondWriter(service, own, task);
+  const lacksDevices = (lrp.gpus ?? lrp.devices) !== undefined && (task.gpus ?? task.devices) === undefined;
+  return {
+    // JSON drops the fields that are undefined.
+    spec: validate(taskSpecSchema, JSON.parse(JSON.stringify({ ...task, guid })), 'body'),
+    notes: lacksDevices ? [`the task gets no GPU or device, because ${service} uses them`] : [],
+  };
+}
+
+function instanceAt({ actual }: ClusterState, guid: ProcessGuid, index: number): ActualLrp | undefined {
+  const { ordinary, evacuating, suspect } = actual.get(guid)?.get(index) ?? {};
+  const records = [ordinary, evacuating, suspect].flatMap((record) => record?.value ?? []);
+  return records.find(({ state }) => state === 'RUNNING') ?? records.find(claimant) ?? records[0];
+}
+
+function firstIndex(state: ClusterState, desired: DesiredLrp): number {
+  for (const index of wantedIndexes(desired))
+    if (instanceAt(state, desired.guid, index)?.state === 'RUNNING') return index;
+  const [first = 0] = wantedIndexes(desired);
+  return first;
+}
+
+/** The lock file of a database does not notice a second server in another container, and both then write. */
+function refuseSecondWriter(service: ProcessGuid, own: UnnamedTask, task: UnnamedTask): void {
+  const written = (work: UnnamedTask) => volumesOf(work).filter(({ mount }) => mount.readOnly !== true);
+  const shared = written(task).find(({ name }) => written(own).some((use) => use.name === name));
+  if (shared === undefined) return;
+  throw new SkepError(
+    'ResourceConflict',
+    `${service} runs, and a second copy of its program could damage volume ${volumeText(shared)}`,
+    { hint: `name the command after "--", or stop the service first: skep scale ${service} 0` },
+  );
+}
