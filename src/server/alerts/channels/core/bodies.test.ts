@@ -1,0 +1,160 @@
+import { describe, expect, test } from 'vitest';
+import { alertFullOf, anAlert } from '../../../../../test/kit/alerts/messages.ts';
+import type { AlertMessage } from '../../../../api/alerts/alert-message.ts';
+import { mailBody, ntfyBody, webhookBody } from './bodies.ts';
+import { discordBody, markdownBody, slackBody } from './chat-bodies.ts';
+import { retryAfterMs, statusText } from './failure-text.ts';
+
+const topic = { base: '/', topic: 'ops', priority: undefined, tags: [] };
+const ntfy = (message: AlertMessage) => ntfyBody(message, topic);
+const markdown = (message: AlertMessage): string => (markdownBody(message) as { text: string }).text;
+const discord = (message: AlertMessage): string => (discordBody(message) as { content: string }).content;
+
+const stringsIn = (value: unknown): string[] =>
+  typeof value === 'string' ? [value] : Object.values(value ?? {}).flatMap(stringsIn);
+
+test('a message says what, why, the last lines and the next command', () => {
+  const affected = Array.from({ length: 12 }, (_, at) => `s${at}`);
+  const text = 'Exited with status 1; next try at 2026-03-01T03:06:00.000Z';
+  expect(ntfy(anAlert({ affected, text, more: 2 }))).toEqual({
+    topic: 'ops',
+    title: 'Error: shop-web is down',
+    message: `Exited with status 1; next try at 2026-03-01 03:06 UTC
+Affected: s0, s1, s2, s3, s4, s5, s6, s7, s8, s9 and 2 more
+Since 2026-03-01 03:00 UTC
+2 more alerts came at the same time: skep alert ls
+
+Last lines:
+  starting
+  no database
+
+Next:
+  skep why shop-web
+
+Skep, server host-a of cluster prod, 2026-03-01 03:05 UTC`,
+    priority: 4,
+    tags: ['rotating_light'],
+  });
+});
+
+test('the end of a problem says how long it lasted, and wakes nobody', () => {
+  expect(ntfy(anAlert({ state: 'resolved', text: '', hint: undefined, lastLines: [] }))).toMatchObject({
+    title: 'Resolved: shop-web is down',
+    message: 'It lasted 5 min.\n\nSkep, server host-a of cluster prod, 2026-03-01 03:05 UTC',
+    priority: 2,
+  });
+});
+
+test('the JSON of a webhook', () => {
+  expect(webhookBody(anAlert())).toEqual({
+    type: 'alert.firing',
+    timestamp: '2026-03-01T03:05:00.000Z',
+    data: {
+      cluster: 'prod',
+      server: 'host-a',
+      code: 'lrp.down',
+      subject: 'shop-web',
+      severity: 'error',
+      applications: ['shop'],
+      title: 'shop-web is down',
+      text: 'Exited with status 1',
+      hint: 'skep why shop-web',
+      affected: [],
+      since: '2026-03-01T03:00:00.000Z',
+      lastLines: ['starting', 'no database'],
+      more: 0,
+    },
+  });
+});
+
+describe('text stays text', () => {
+  const forms = { webhookBody, ntfy, mailBody, slackBody, markdownBody, discordBody };
+
+  test.each(Object.entries(forms))('%s has no control characters', (_name, form) => {
+    const all = stringsIn(
+      form(alertFullOf('\u001b[31mred\u001b[0m\r\0\u0007\u009b\u202e\u2028\ud800 end')),
+    ).join('');
+    expect(all.replaceAll('\n', '')).not.toMatch(/[\p{Cc}\p{Cs}\u202e\u2028]|\[31m/u);
+    expect(all).toMatch(/red\s+end/);
+  });
+
+  test.each(['x', '"', '`', '@', '<!', '€', '🙂', 'a\n', '\u0001'])(
+    '3 MB of %j fit into every channel',
+    (unit) => {
+      const message = alertFullOf(unit.repeat(3e6));
+      expect(discord(message).length).toBeLessThanOrEqual(2_000);
+      expect(markdown(message).length).toBeLessThanOrEqual(4_000);
+      expect(Buffer.byteLength(JSON.stringify(ntfy(message)))).toBeLessThan(3_700);
+      for (const text of stringsIn(Object.values(forms).map((form) => form(message)))) {
+        expect([text.isWellFormed(), text.length <= 6_000]).toEqual([true, true]);
+      }
+    },
+  );
+
+  test('a message that is too long loses its oldest lines, and keeps the reason and the command', () => {
+    const lastLines = Array.from({ length: 10 }, (_, at) => `line ${at} ${'x'.repeat(280)}`);
+    const text = discord(anAlert({ lastLines }));
+    for (const kept of ['Exited with status 1', 'line 9', 'skep why shop-web']) expect(text).toContain(kept);
+    expect(text).not.toContain('line 0');
+  });
+
+  test.each([markdown, discord])('Markdown mentions nobody, and no line ends its block of code', (form) => {
+    const text = form(alertFullOf('@channel _@all <!here> <@U1> <#C1> ```` @everyone'));
+    expect(text).not.toMatch(/@\w|<[!#]/);
+    expect(text.split('\n').filter((line) => line.includes('```'))).toEqual(['```', '```', '```', '```']);
+  });
+
+  test('Markdown is escaped outside of code, and a command can be copied', () => {
+    const text = '**a** [b](http://c) <i> :100:\n# d\n    - e\n1. f';
+    const hint = "skep update a_b --image 'x@sha256:1'";
+    expect(
+      markdown(anAlert({ text, hint, since: undefined, lastLines: [] }))
+        .split('\n')
+        .slice(1, -1),
+    ).toEqual([
+      String.raw`\*\*a\*\* \[b\](http\://c) \<i\> \:100:`,
+      String.raw`\# d`,
+      String.raw`\- e`,
+      String.raw`1\. f`,
+      'Next:',
+      '```',
+      hint,
+      '```',
+    ]);
+  });
+
+  test('Discord is told to mention nobody', () => {
+    expect(discordBody(anAlert())).toHaveProperty('allowed_mentions', { parse: [] });
+  });
+
+  test('Slack gets text of users only as elements without markup, or escaped', () => {
+    const line = '<!channel> *a* & ```';
+    const body = slackBody(anAlert({ title: line, lastLines: [line] }));
+    expect(body).toMatchObject({ text: '🔴 Error: &lt;\u200b!channel&gt; *a* &amp; ```', mrkdwn: false });
+    expect(body).toHaveProperty('blocks.0.elements.3', {
+      type: 'rich_text_preformatted',
+      elements: [{ type: 'text', text: line }],
+    });
+  });
+});
+
+test.each([
+  ['no_service', ': no_service'],
+  ['{"code":40301,"error":"forbidden"}', ': forbidden'],
+  ['{"message":"Unknown Webhook"}', ': Unknown Webhook'],
+  ['{"message":"no to\\u006ben-1"}', ': no (hidden)'],
+  ['<html>404</html>', ''],
+  ['a\r\n\u001b[2Jb', ': a b'],
+])('the answer %j is quoted as "%s"', (body, reason) => {
+  expect(statusText(404, body, ['token-1'])).toBe(`the receiver answers with status 404${reason}`);
+});
+
+test.each([
+  ['120', 120_000],
+  ['0.25', 250],
+  ['Thu, 01 Jan 1970 00:01:00 GMT', 59_000],
+  ['Thu, 01 Jan 1970 00:00:00 GMT', undefined],
+  ['-5', undefined],
+  ['soon', undefined],
+  ['9'.repeat(400), undefined],
+])('Retry-After: %s', (header, waitMs) => expect(retryAfterMs(header, 1_000)).toBe(waitMs));

@@ -1,0 +1,61 @@
+/** An alert for Slack, Mattermost or Discord. They take similar requests, but each reads other markup. */
+import type { AlertMessage } from '../../../../api/alerts/alert-message.ts';
+import { fitted, type Paragraph, type Parts, partsOf, toneOf } from './message-parts.ts';
+
+const signs = { error: '🔴', warning: '🟡', resolved: '✅', test: '🔔' };
+
+/** Slack's markup cannot be escaped, but it reads none in the elements of a `rich_text` block. */
+export function slackBody(message: AlertMessage): object {
+  const { title, body } = partsOf(message);
+  const heading = `${signs[toneOf(message)]} ${title}`;
+  const box = (kind: string, text: string, style?: object) => ({
+    type: `rich_text_${kind}`,
+    elements: [{ type: 'text', text, style }],
+  });
+  const boxes = body.flatMap(({ label, text }) =>
+    label === undefined ? [box('section', text)] : [box('section', label), box('preformatted', text)],
+  );
+  return {
+    // Only notifications show this text.
+    text: defused(heading).replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;'),
+    mrkdwn: false,
+    unfurl_links: false,
+    unfurl_media: false,
+    blocks: [{ type: 'rich_text', elements: [box('section', heading, { bold: true }), ...boxes] }],
+  };
+}
+
+/** For Mattermost, and for programs that Skep does not know. Older Mattermosts split a post at 4,000 characters. */
+export const markdownBody = (message: AlertMessage): object => ({ text: markdown(message, 4_000) });
+
+const suppressEmbeds = 4;
+
+export const discordBody = (message: AlertMessage): object => ({
+  content: markdown(message, 2_000),
+  allowed_mentions: { parse: [] },
+  flags: suppressEmbeds,
+});
+
+function markdown(message: AlertMessage, maxChars: number): string {
+  const paragraph = ({ label, text }: Paragraph): string =>
+    label === undefined ? escaped(text) : `${label}\n${fenced(text)}`;
+  const form = ({ title, body }: Parts): string =>
+    [`${signs[toneOf(message)]} **${escaped(title.trim())}**`, ...body.map(paragraph)].join('\n');
+  return fitted(message, form, (text) => text.length <= maxChars);
+}
+
+const zeroWidthSpace = '\u200b';
+
+/** Mattermost cannot switch mentions off, and it expands `<!here>` even in code. `image@sha256` stays as it is. */
+const defused = (text: string): string =>
+  text.replace(/(?<![\p{L}\p{N}])@|<(?=[!#])/gu, `$&${zeroWidthSpace}`);
+
+/** A backslash before all that could begin markup, an emoji, a link or a list. */
+const escaped = (text: string): string =>
+  defused(text)
+    .replace(/^ +/gm, '')
+    .replace(/[\\`*_~|[\]<>#&$]|:(?=\/\/|[\w+-]+:)|^[-+=]|(?<=^\d+)[.)]|(?<=www)\./gm, '\\$&');
+
+/** Discord ends a block at three backticks anywhere, so a longer fence would not help. */
+const fenced = (text: string): string =>
+  ['```', defused(text).replace(/`(?=`)/g, `\`${zeroWidthSpace}`), '```'].join('\n');

@@ -1,0 +1,62 @@
+/** Why a send failed, in one line that may be stored and shown. */
+import { z } from 'zod';
+import { cleanLine } from './message-parts.ts';
+
+const quoteMaxChars = 200;
+
+/** What the other side said. It may repeat the request in any encoding, so each longer piece of a secret is hidden too. */
+export function quoted(said: string, secrets: readonly string[]): string {
+  const pieces = secrets
+    .flatMap((secret) => [secret, ...(secret.match(/[\p{L}\p{N}]{4,}/gu) ?? [])])
+    .filter((piece) => piece !== '')
+    .sort((a, b) => b.length - a.length)
+    .map((piece) => piece.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'));
+  const secret = new RegExp([...pieces, '[A-Za-z0-9+=]{24,}'].join('|'), 'gi');
+  return cleanLine(said.replace(secret, '(hidden)'), quoteMaxChars).trim();
+}
+
+const errorSchema = z.object({ error: z.string().optional(), message: z.string().optional() });
+
+/** ntfy, Mattermost and Discord give their reason in JSON, and Slack as text. A web page says nothing useful. */
+function reasonIn(body: string): string {
+  try {
+    const { error, message } = errorSchema.parse(JSON.parse(body));
+    return error ?? message ?? '';
+  } catch {
+    return /^\s*[<{[]/.test(body) ? '' : body;
+  }
+}
+
+export function statusText(status: number, body: string, secrets: readonly string[]): string {
+  if (status >= 300 && status < 400) {
+    return `the receiver answers with a redirect (status ${status}), which Skep does not follow`;
+  }
+  const reason = quoted(reasonIn(body), secrets);
+  return `the receiver answers with status ${status}${reason === '' ? '' : `: ${reason}`}`;
+}
+
+/** The header has seconds or a date. */
+export function retryAfterMs(header: string | undefined, now: number): number | undefined {
+  if (header === undefined) return undefined;
+  const waitMs = /^-?[\d.]+$/.test(header) ? Math.ceil(Number(header) * 1_000) : Date.parse(header) - now;
+  return Number.isFinite(waitMs) && waitMs > 0 ? waitMs : undefined;
+}
+
+const networkFailures: readonly (readonly [RegExp, string])[] = [
+  [/ECONNREFUSED/, 'nothing listens at that address'],
+  [/ENOTFOUND|EAI_AGAIN/, 'the server cannot find that host name'],
+  [/EHOSTUNREACH|ENETUNREACH/, 'the server has no route to that host'],
+  [/ECONNRESET|EPIPE/, 'the receiver closed the connection without an answer'],
+  [
+    /wrong version number|packet length too long/,
+    'that port does not begin with TLS: check the scheme and the port',
+  ],
+  [
+    /self[- ]signed|unable to (verify|get)/i,
+    "the receiver's certificate is not from a known CA: add the channel with --ca FILE",
+  ],
+];
+
+/** @param said the code and the message of an error of the network or of TLS */
+export const networkText = (said: string): string | undefined =>
+  networkFailures.find(([pattern]) => pattern.test(said))?.[1];

@@ -1,0 +1,95 @@
+/** An alert as bounded text without control characters. Each channel puts these parts into its own form. */
+import type { AlertMessage } from '../../../../api/alerts/alert-message.ts';
+import { withTimes } from '../../../../api/moments.ts';
+import { plural, someOf } from '../../../../base/core/text.ts';
+import { spanOf } from '../../../../base/core/words.ts';
+
+const terminalCodes = /\p{Cc}\[[\d;:?]*[A-Za-z]/gu;
+/** Also what changes the direction of text. The joiners stay, because emoji and Persian need them. */
+const invisible = /[[\p{Cc}\p{Cf}\p{Cs}\u2028\u2029]--[\n\u200c\u200d]]/gv;
+
+const clipped = (text: string, max: number): string =>
+  text.length <= max ? text : `${text.slice(0, max - 1).replace(/\p{Cs}$/u, '')}…`;
+
+/** At most `max` characters, with newlines as the only control characters. */
+export function cleanText(text: string, max: number): string {
+  // Colours may take most of a line. The first cut keeps the work small when a line has megabytes.
+  const plain = clipped(text, max * 8).replace(terminalCodes, (code) => (code[0] === '\u001b' ? '' : code));
+  return clipped(plain.replace(/\r\n?/g, '\n').replace(invisible, ' ').trimEnd(), max);
+}
+
+export const cleanLine = (text: string, max: number): string => cleanText(text, max).replaceAll('\n', ' ');
+
+/** The newest lines that fit into `budget` characters. */
+export function newestLines(lines: readonly string[], budget: number): string[] {
+  const kept = lines.slice(-20).map((line) => cleanLine(line, Math.min(300, budget)));
+  while (kept.join('\n').length > budget) kept.shift();
+  return kept;
+}
+
+export interface Paragraph {
+  readonly text: string;
+  /** The line above a log or a command, which a chat shows in a box. */
+  readonly label?: string;
+}
+
+export interface Parts {
+  readonly title: string;
+  /** None is empty. */
+  readonly body: readonly Paragraph[];
+}
+
+const utc = (at: number): string => `${new Date(at).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
+
+const stateWords = { error: 'Error', warning: 'Warning', resolved: 'Resolved', test: 'Test' };
+
+export const toneOf = ({ state, severity }: AlertMessage): keyof typeof stateWords =>
+  state === 'firing' ? severity : state;
+
+/** What, why, the last lines, the next command. A `share` below 1 makes the long parts shorter. */
+export function partsOf(message: AlertMessage, share = 1): Parts {
+  const { at, since, more = 0 } = message;
+  const room = (chars: number): number => Math.ceil(chars * share);
+  const isOver = message.state === 'resolved';
+  const affected = someOf(
+    message.affected
+      .slice(0, 10)
+      .map((name) => cleanLine(name, 100))
+      .concat(message.affected.slice(10)),
+    10,
+  );
+  const facts = [
+    since !== undefined && isOver ? `It lasted ${spanOf(at - since)}.` : '',
+    withTimes(cleanText(message.text, room(1_000)), utc).trim(),
+    affected === '' ? '' : `Affected: ${clipped(affected, room(500))}`,
+    since !== undefined && !isOver ? `Since ${utc(since)}` : '',
+    more > 0 ? `${plural(more, 'more alert')} came at the same time: skep alert ls` : '',
+  ];
+  const sender = `server ${cleanLine(message.server, 64)} of cluster ${cleanLine(message.cluster, 64)}`;
+  const body = [
+    { text: facts.filter((fact) => fact !== '').join('\n') },
+    { label: 'Last lines:', text: newestLines(message.lastLines, room(2_400)).join('\n') },
+    { label: 'Next:', text: cleanLine(message.hint ?? '', Math.max(200, room(600))) },
+    { text: `Skep, ${sender}, ${utc(at)}` },
+  ];
+  // Mail readers and ntfy decode `=?…?=` in a title, and so would bring control characters back.
+  const title = cleanLine(message.title, 140).replaceAll('=?', '= ?');
+  return {
+    title: `${stateWords[toneOf(message)]}: ${title}`,
+    body: body.filter(({ text }) => text.trim() !== ''),
+  };
+}
+
+/** The longest form that `fits`. Escaping makes text longer, so only the finished form can be measured. */
+export function fitted<T>(message: AlertMessage, form: (parts: Parts) => T, fits: (made: T) => boolean): T {
+  for (let share = 1; ; share *= 0.8) {
+    const made = form(partsOf(message, share));
+    if (fits(made) || share < 0.02) return made;
+  }
+}
+
+/** Log lines are indented, so that none can pass for a line of Skep. */
+export const plainBody = ({ body }: Parts): string =>
+  body
+    .map(({ label, text }) => (label === undefined ? text : `${label}\n${text.replace(/^/gm, '  ')}`))
+    .join('\n\n');

@@ -1,0 +1,55 @@
+/** The AlertSender port over the real network. It loads nodemailer for the first mail. */
+import { createHash } from 'node:crypto';
+import { getCACertificates } from 'node:tls';
+import type { AlertMessage } from '../../../../api/alerts/alert-message.ts';
+import { loginOf } from '../../../../api/alerts/channel-url.ts';
+import { type Clock, withDeadline } from '../../../../base/clock.ts';
+import { messageOf } from '../../../../base/core/errors.ts';
+import { networkText, quoted } from '../core/failure-text.ts';
+import { type AlertSender, type AlertTarget, SendError, sendDeadlineMs } from '../sender.ts';
+import type { Attempt } from './attempt.ts';
+import { sendHttp } from './send-http.ts';
+
+export const nodeSender = (clock: Clock): AlertSender => ({
+  async send(target, message, outer) {
+    const late = () => new SendError(`no answer within ${sendDeadlineMs / 1_000} s`);
+    const attempt = attemptOf(target, message);
+    try {
+      await withDeadline(clock, sendDeadlineMs, outer, late, async (signal) => {
+        if (target.kind !== 'mail') return sendHttp(attempt, clock, signal);
+        return (await import('./send-mail.ts')).sendMail(attempt, signal);
+      });
+    } catch (error) {
+      outer.throwIfAborted();
+      if (error instanceof SendError) throw error;
+      const { code = '' } = error as NodeJS.ErrnoException;
+      const said = messageOf(error) || code;
+      throw new SendError(networkText(`${code} ${said}`) ?? quoted(said, attempt.secrets));
+    }
+  },
+});
+
+function attemptOf(target: AlertTarget, message: AlertMessage): Attempt {
+  const url = URL.parse(target.url);
+  if (url === null) throw new SendError('the URL of the channel is not valid');
+  const login = loginOf(url);
+  const { user = '', password = '' } = login ?? {};
+  const encoded = [password, `${user}:${password}`, `\0${user}\0${password}`].map((text) =>
+    Buffer.from(text).toString('base64'),
+  );
+  const inAddress = [user, url.pathname.slice(1), url.search.slice(1), ...url.searchParams.values()];
+  const hash = createHash('sha256').update(`${message.cluster}\n${message.id}`).digest('hex');
+  return {
+    target,
+    message,
+    url,
+    login,
+    id: `msg_${hash.slice(0, 32)}`,
+    // The option `ca` alone would replace the public CAs.
+    trust: target.ca === undefined ? {} : { ca: [...getCACertificates(), target.ca] },
+    secrets: [
+      ...(login === undefined ? [] : [password, url.password, ...encoded]),
+      ...(target.kind === 'mail' ? [] : inAddress.filter((part) => part.length > 3)),
+    ],
+  };
+}

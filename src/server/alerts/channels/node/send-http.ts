@@ -1,0 +1,92 @@
+/** Sends an alert as one HTTP request. `fetch` cannot take a private CA, and it refuses a login in the URL. */
+import { createHmac } from 'node:crypto';
+import { request as httpRequest, type IncomingMessage } from 'node:http';
+import { request as httpsRequest } from 'node:https';
+import { chatOf, ntfyOf, ntfyToken } from '../../../../api/alerts/channel-url.ts';
+import { type Clock, within } from '../../../../base/clock.ts';
+import { ntfyBody, webhookBody } from '../core/bodies.ts';
+import { discordBody, markdownBody, slackBody } from '../core/chat-bodies.ts';
+import { retryAfterMs, statusText } from '../core/failure-text.ts';
+import { SendError } from '../sender.ts';
+import type { Attempt } from './attempt.ts';
+
+const answerMaxChars = 8_192;
+/** The status is known by then. A body that does not come must not hide it. */
+const bodyWaitMs = 2_000;
+
+export async function sendHttp(attempt: Attempt, clock: Clock, signal: AbortSignal): Promise<void> {
+  const { url, data } = requestOf(attempt);
+  const body = data === undefined ? undefined : JSON.stringify(data);
+  const options = {
+    method: body === undefined ? 'GET' : 'POST',
+    headers: {
+      'user-agent': 'skep',
+      ...authorization(attempt),
+      ...(body !== undefined && {
+        'content-type': 'application/json',
+        ...signature(attempt, body, clock.now()),
+      }),
+    },
+    agent: false,
+    signal,
+    ...attempt.trust,
+  };
+  const request = url.protocol === 'https:' ? httpsRequest : httpRequest;
+  const response = await new Promise<IncomingMessage>((resolve, reject) =>
+    request(url, options, resolve).on('error', reject).end(body),
+  );
+  try {
+    const { statusCode: status = 0, headers } = response;
+    if (status >= 200 && status < 300) return;
+    const said = await within(clock, bodyWaitMs, () => new Error('late'), startOf(response)).catch(() => '');
+    const waitMs = retryAfterMs(headers['retry-after'], clock.now());
+    throw new SendError(statusText(status, said, attempt.secrets), waitMs);
+  } finally {
+    response.destroy();
+  }
+}
+
+/** Without data it is the call of a heartbeat. */
+function requestOf({ target: { kind }, message, url: given }: Attempt): { url: URL; data?: object } {
+  const url = Object.assign(new URL(given), { username: '', password: '' });
+  if (kind === 'heartbeat') return { url };
+  if (kind === 'webhook') return { url, data: webhookBody(message) };
+  if (kind === 'ntfy') {
+    // As JSON, no text of a user is in a header.
+    const settings = ntfyOf(url);
+    url.pathname = settings.base;
+    for (const name of ['priority', 'tags']) url.searchParams.delete(name);
+    return { url, data: ntfyBody(message, settings) };
+  }
+  const chat = chatOf(url);
+  if (chat !== 'discord') return { url, data: chat === 'slack' ? slackBody(message) : markdownBody(message) };
+  // Only Discord's own form can switch mentions off. Without `wait` it confirms a message that it then drops.
+  url.pathname = url.pathname.replace(/(\/slack)?\/?$/, '');
+  url.searchParams.set('wait', 'true');
+  return { url, data: discordBody(message) };
+}
+
+function authorization({ target, login }: Attempt): Record<string, string> {
+  if (login === undefined) return {};
+  const token = target.kind === 'ntfy' ? ntfyToken(login) : undefined;
+  const basic = Buffer.from(`${login.user}:${login.password}`).toString('base64');
+  return { authorization: token === undefined ? `Basic ${basic}` : `Bearer ${token}` };
+}
+
+/** The headers of Standard Webhooks. The timestamp is that of this try, so a receiver can refuse a replay. */
+function signature({ target: { kind, signingKey }, id }: Attempt, body: string, now: number) {
+  if (kind !== 'webhook' || signingKey === undefined) return {};
+  const timestamp = String(Math.floor(now / 1_000));
+  const key = Buffer.from(signingKey.replace(/^whsec_/, ''), 'base64');
+  const mac = createHmac('sha256', key).update(`${id}.${timestamp}.${body}`).digest('base64');
+  return { 'webhook-id': id, 'webhook-timestamp': timestamp, 'webhook-signature': `v1,${mac}` };
+}
+
+async function startOf(response: IncomingMessage): Promise<string> {
+  let text = '';
+  for await (const chunk of response.setEncoding('utf8')) {
+    text += String(chunk);
+    if (text.length >= answerMaxChars) break;
+  }
+  return text.slice(0, answerMaxChars);
+}

@@ -1,0 +1,69 @@
+/** Sends an alert by SMTP. */
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { createTransport } from 'nodemailer';
+import { mailOf } from '../../../../api/alerts/channel-url.ts';
+import { mailBody } from '../core/bodies.ts';
+import { quoted } from '../core/failure-text.ts';
+import { SendError } from '../sender.ts';
+import type { Attempt } from './attempt.ts';
+
+const answerMaxBytes = 65_536;
+
+export async function sendMail(attempt: Attempt, signal: AbortSignal): Promise<void> {
+  const { target, message, url, login, trust } = attempt;
+  const { to, from } = mailOf(url, { to: target.to, from: target.from });
+  const secure = url.protocol === 'smtps:';
+  const host = url.hostname.replace(/^\[|\]$/g, '');
+  const port = Number(url.port) || (secure ? 465 : login === undefined ? 25 : 587);
+  // Otherwise plain text would do, and so will the self-signed certificate that a local relay has by default.
+  const requireTLS = secure || login !== undefined || target.ca !== undefined;
+  // nodemailer takes no signal. With a socket of our own, the deadline ends the connection too.
+  const connection = connect({ host, port, signal }).on('error', () => undefined);
+  try {
+    await once(connection, 'connect');
+    const { rejected } = await createTransport({
+      connection,
+      host,
+      port,
+      secure,
+      requireTLS,
+      tls: { ...trust, rejectUnauthorized: requireTLS },
+      auth: login && { user: login.user, pass: login.password },
+      maxResponseSize: answerMaxBytes,
+    }).sendMail({
+      from: { name: 'Skep', address: from },
+      to: to.map((address) => ({ name: '', address })),
+      ...mailBody(message),
+      messageId: `<${attempt.id}${from.slice(from.indexOf('@'))}>`,
+      // Stops out-of-office replies.
+      headers: { 'Auto-Submitted': 'auto-generated' },
+    });
+    // A retry of a real alert would send it to the other recipients again and again.
+    if (rejected.length > 0 && message.state === 'test') {
+      throw new SendError(
+        `the mail server refuses ${rejected.length} of ${to.length} recipients: ${rejected[0]}`,
+      );
+    }
+  } catch (error) {
+    throw refusalOf(error, attempt.secrets) ?? error;
+  } finally {
+    connection.destroy();
+  }
+}
+
+const refused: Readonly<Record<string, string>> = {
+  AUTH: 'the login',
+  MAIL: 'the sender (--from)',
+  RCPT: 'the recipients (--to)',
+};
+
+function refusalOf(error: unknown, secrets: readonly string[]): SendError | undefined {
+  const { command = '', response } = error as { command?: string; response?: unknown };
+  if (typeof response !== 'string') return undefined;
+  if (command === 'STARTTLS') {
+    return new SendError('the mail server refuses STARTTLS, and Skep sends no password or mail without it');
+  }
+  const what = refused[command.slice(0, 4)] ?? 'the mail';
+  return new SendError(`the mail server refuses ${what}: ${quoted(response, secrets)}`);
+}

@@ -1,0 +1,214 @@
+/** What real HTTP and SMTP servers get from each kind of channel. */
+import { createHmac } from 'node:crypto';
+import { createServer } from 'node:net';
+import { describe, expect, test } from 'vitest';
+import { messageOf } from '../../../src/base/core/errors.ts';
+import { systemClock } from '../../../src/base/node/system-clock.ts';
+import { nodeSender } from '../../../src/server/alerts/channels/node/node-sender.ts';
+import type { AlertTarget } from '../../../src/server/alerts/channels/sender.ts';
+import { alertFullOf, anAlert } from '../../kit/alerts/messages.ts';
+import { httpReceiver, listening, privateTls, smtpReceiver } from '../../kit/alerts/receivers.ts';
+import { freePorts } from '../../kit/ports.ts';
+import { virtualClock } from '../../kit/virtual-clock.ts';
+
+const never = new AbortController().signal;
+const tls = await privateTls();
+const { ca, ...shown } = tls;
+
+/** `sent`, or why not. Its time stands still, so a busy machine misses no deadline. */
+const send = (target: AlertTarget, message = anAlert(), clock = virtualClock()): Promise<string> =>
+  nodeSender(clock)
+    .send(target, message, never)
+    .then(() => 'sent', messageOf);
+
+const hostile = 'a\r\nBcc: x@example.com\r\n\r\n.\r\n=?utf-8?q?=0A?= \u001b[2J\u0000 ü 🙂';
+
+describe('HTTP', () => {
+  test('a webhook is signed as Standard Webhooks says; a retry has the same id and a new time', async () => {
+    const { host, calls } = await httpReceiver();
+    const key = Buffer.alloc(32, 7);
+    const target = {
+      kind: 'webhook',
+      url: `http://${host}/in?a=1`,
+      signingKey: `whsec_${key.toString('base64')}`,
+    } as const;
+    for (const now of [1_000_000, 2_000_000]) await send(target, alertFullOf(hostile), virtualClock(now));
+    await send(target, anAlert(), virtualClock(3_000_000));
+    expect(calls.map(({ headers }) => headers['webhook-timestamp'])).toEqual(['1000', '2000', '3000']);
+    const [first, retry, other] = calls.map(({ headers }) => headers['webhook-id']);
+    expect([first === retry, first === other]).toEqual([true, false]);
+    for (const { headers, body, url } of calls) {
+      const signed = [headers['webhook-id'], headers['webhook-timestamp'], body].join('.');
+      expect(headers['webhook-signature']).toBe(
+        `v1,${createHmac('sha256', key).update(signed).digest('base64')}`,
+      );
+      expect(headers['webhook-id']).toMatch(/^msg_\w+$/);
+      expect([url, JSON.parse(body).type]).toEqual(['/in?a=1', 'alert.firing']);
+    }
+  });
+
+  test.each([
+    ['tk_abc@', 'Bearer tk_abc'],
+    [':tk_abc@', 'Bearer tk_abc'],
+    ['me:p%23w@', `Basic ${btoa('me:p#w')}`],
+    ['', undefined],
+  ])('ntfy behind a proxy, with the login "%s"', async (login, authorization) => {
+    const { host, calls } = await httpReceiver();
+    await send({ kind: 'ntfy', url: `http://${login}${host}/ntfy/ops?priority=urgent&tags=prod&email=a` });
+    expect(
+      calls.map(({ url, headers, body }) => [url, headers.authorization, JSON.parse(body)]),
+    ).toMatchObject([
+      ['/ntfy/?email=a', authorization, { topic: 'ops', priority: 5, tags: ['rotating_light', 'prod'] }],
+    ]);
+  });
+
+  test.each([
+    ['/services/T1/B1/abc', '/services/T1/B1/abc', 'text mrkdwn unfurl_links unfurl_media blocks'],
+    [
+      '/api/webhooks/1/abc/slack?thread_id=2',
+      '/api/webhooks/1/abc?thread_id=2&wait=true',
+      'content allowed_mentions flags',
+    ],
+    ['/hooks/abc', '/hooks/abc', 'text'],
+  ])('the chat at %s gets its own form', async (path, called, fields) => {
+    const { host, calls } = await httpReceiver();
+    await send({ kind: 'slack', url: `http://${host}${path}` });
+    expect(calls.map(({ url, body }) => [url, Object.keys(JSON.parse(body)).join(' ')])).toEqual([
+      [called, fields],
+    ]);
+  });
+
+  test('a heartbeat says nothing about the cluster', async () => {
+    const { host, calls } = await httpReceiver();
+    await send({ kind: 'heartbeat', url: `http://${host}/push/abc?status=up` });
+    expect(calls).toMatchObject([{ method: 'GET', url: '/push/abc?status=up', body: '' }]);
+  });
+
+  test('HTTPS needs a known CA, or the one of the channel', async () => {
+    const { host, calls } = await httpReceiver(undefined, shown);
+    const target = { kind: 'webhook', url: `https://${host}/` } as const;
+    expect(await send(target)).toContain('add the channel with --ca FILE');
+    expect(calls).toEqual([]);
+    expect(await send({ ...target, ca })).toBe('sent');
+  });
+
+  test.each([
+    [200, 'sent'],
+    [500, `the receiver answers with status 500: ${'x '.repeat(100).trim()}…`],
+  ])('an answer with status %i that never ends is not read to its end', async (status, outcome) => {
+    const { host } = await httpReceiver((response) => response.writeHead(status).write('x '.repeat(1e6)));
+    expect(await send({ kind: 'webhook', url: `http://${host}/` })).toBe(outcome);
+  });
+
+  test('a refusal whose body does not come still has its status and its Retry-After', async () => {
+    const { host } = await httpReceiver((response) =>
+      response.writeHead(503, { 'retry-after': '5' }).write('x'),
+    );
+    const sent = nodeSender(systemClock).send({ kind: 'webhook', url: `http://${host}/` }, anAlert(), never);
+    await expect(sent).rejects.toMatchObject({
+      message: 'the receiver answers with status 503',
+      retryAfterMs: 5_000,
+    });
+  });
+
+  test('an answer that repeats the request shows no token and no password', async () => {
+    const { host } = await httpReceiver((response, { url, headers }) =>
+      response.writeHead(403).end(`no ${url?.toUpperCase()} ${headers.authorization} for p#w`),
+    );
+    expect(await send({ kind: 'webhook', url: `http://me:p%23w@${host}/t0ken?key=s3cret` })).toBe(
+      'the receiver answers with status 403: no /(hidden)?(hidden) Basic (hidden) for (hidden)',
+    );
+  });
+
+  test('a closed port and a port without TLS are named', async () => {
+    const [port] = await freePorts(1);
+    expect(await send({ kind: 'slack', url: `http://127.0.0.1:${port}/x` })).toBe(
+      'nothing listens at that address',
+    );
+    const { host } = await httpReceiver();
+    expect(await send({ kind: 'slack', url: `https://${host}/x` })).toContain(
+      'check the scheme and the port',
+    );
+  });
+});
+
+describe('mail', () => {
+  const to = ['ops@example.com', 'boss@example.org'];
+  const withLogin = (host: string, scheme = 'smtp') =>
+    ({ kind: 'mail', url: `${scheme}://me%40example.com:s3%23cret@${host}` }) as const;
+
+  test.each(['smtp', 'smtps'])('%s with a login and a private CA', async (scheme) => {
+    const { host, mails, logins } = await smtpReceiver({ ...shown, secure: scheme === 'smtps' });
+    expect(await send({ ...withLogin(host, scheme), ca })).toBe('sent');
+    expect(logins).toEqual(['me@example.com:s3#cret']);
+    expect(mails).toMatchObject([
+      {
+        wasEncrypted: true,
+        recipients: ['me@example.com'],
+        from: { name: 'Skep', address: 'me@example.com' },
+        subject: '[Skep] Error: shop-web is down',
+        text: expect.stringContaining('skep why shop-web'),
+      },
+    ]);
+  });
+
+  test('no password goes to a server without STARTTLS, of an unknown CA, or with another name', async () => {
+    const plain = await smtpReceiver({ disabledCommands: ['STARTTLS'] });
+    expect(await send(withLogin(plain.host))).toContain('refuses STARTTLS');
+    const unknown = await smtpReceiver(shown);
+    expect(await send(withLogin(unknown.host))).toContain('--ca FILE');
+    const { ca: otherCa, ...misnamed } = await privateTls('127.0.0.2');
+    const other = await smtpReceiver(misnamed);
+    expect(await send({ ...withLogin(other.host), ca: otherCa })).toContain('does not match');
+    expect([plain, unknown, other].flatMap(({ logins, mails }) => [...logins, ...mails])).toEqual([]);
+  });
+
+  test('a relay without a login may have any certificate, unless the channel has a CA', async () => {
+    const { host, mails } = await smtpReceiver(shown);
+    const target = { kind: 'mail', url: `smtp://${host}`, to } as const;
+    expect(await send(target)).toBe('sent');
+    expect(await send({ ...target, ca: (await privateTls()).ca })).not.toBe('sent');
+    expect(mails).toMatchObject([
+      { wasEncrypted: true, recipients: to, from: { address: 'skep@example.com' } },
+    ]);
+  });
+
+  test('a refused login does not show the password', async () => {
+    const { host } = await smtpReceiver({
+      ...shown,
+      onAuth: ({ password }, _session, done) => done(new Error(`wrong: ${password} ${btoa(password ?? '')}`)),
+    });
+    expect(await send({ ...withLogin(host), ca })).toBe(
+      'the mail server refuses the login: 535 wrong: (hidden) (hidden)',
+    );
+  });
+
+  test('one refused recipient fails a test, but not an alert that the others got', async () => {
+    const { host } = await smtpReceiver({
+      ...shown,
+      onRcptTo: ({ address }, _session, done) => done(address === to[0] ? null : new Error('unknown user')),
+    });
+    const target = { kind: 'mail', url: `smtp://${host}`, to } as const;
+    expect(await send(target, anAlert({ state: 'test' }))).toContain('refuses 1 of 2 recipients');
+    expect(await send(target)).toBe('sent');
+    expect(await send({ ...target, to: to.slice(1) })).toContain(
+      'refuses the recipients (--to): 550 unknown user',
+    );
+  });
+
+  test('no text of a user becomes a header, a recipient or the end of the mail', async () => {
+    const { host, mails } = await smtpReceiver(shown);
+    const target = { kind: 'mail', url: `smtp://${host}`, to } as const;
+    for (const message of [anAlert(), alertFullOf(hostile)]) await send(target, message);
+    const [calm, wild] = mails;
+    expect(wild?.headers.map(({ key }) => key)).toEqual(calm?.headers.map(({ key }) => key));
+    expect([mails.length, wild?.recipients, wild?.html]).toEqual([2, to, undefined]);
+    expect(wild?.subject).toBe('[Skep] Error: a Bcc: x@example.com  . = ?utf-8?q?=0A?=   ü 🙂');
+    expect(wild?.text).toMatch(/UTC\n$/);
+  });
+
+  test('a greeting that never ends is not read to its end', async () => {
+    const { host } = await listening(createServer((socket) => socket.write('220-x\r\n'.repeat(50_000))));
+    expect(await send({ kind: 'mail', url: `smtp://${host}`, to })).toMatch(/exceeds|too (long|large)/i);
+  });
+});
