@@ -3,8 +3,9 @@
  * options, fsync on), from the moment the brain leads until the last claim is acknowledged. The UNCLAIMED
  * records are there beforehand. Peer: the same keys and bytes as plain batched puts.
  */
+
 import { silentLog } from '../src/base/log.ts';
-import { paceCollections, processMemory } from '../src/base/node/own-process.ts';
+import { paceCollections } from '../src/base/node/own-process.ts';
 import { systemClock } from '../src/base/node/system-clock.ts';
 import { systemRng } from '../src/base/node/system-rng.ts';
 import { newActualLrp } from '../src/model/actual-lrp.ts';
@@ -18,6 +19,7 @@ import { decodeTxn, encodeTxn } from '../src/store/etcd/txn-wire.ts';
 import { createReplica } from '../src/store/follow-replica.ts';
 import type { Replica } from '../src/store/replica.ts';
 import { etcdBed } from '../test/kit/store/etcd-member.ts';
+import { collectGarbage } from './garbage.ts';
 import { fullUnits, instancesPerUnit, mixBuiltAt, mixCells, mixLrps } from './mix.ts';
 import type { BenchOptions, Measured } from './report.ts';
 
@@ -39,7 +41,7 @@ export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
     await etcd.ready(20_000, AbortSignal.timeout(deadlineMs));
     const { seconds, rssMb, puts } = await measureBrain(endpoint, units, say);
     // The peer must not pay for the heap of the brain.
-    processMemory.release();
+    collectGarbage();
     const rawSeconds = await putRaw(endpoint, puts);
     say(`the same bytes as raw puts: ${rawSeconds.toFixed(2)} s`);
     const ours = { seconds, rate_per_s: instances / seconds, rss_mb: rssMb };

@@ -4,8 +4,6 @@
  */
 
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { validate } from '../src/api/validation.ts';
 import { type ViewQuery, viewQuerySchema } from '../src/api/views/view-shapes.ts';
 import { silentLog } from '../src/base/log.ts';
@@ -17,6 +15,7 @@ import { MutableState } from '../src/store/core/fold.ts';
 import type { StoredRecord } from '../src/store/core/records.ts';
 import type { Touched } from '../src/store/core/state.ts';
 import type { Replica, ReplicaListener } from '../src/store/replica.ts';
+import { collectGarbage } from './garbage.ts';
 import { fullUnits, instancesPerUnit } from './mix.ts';
 import { type BenchOptions, type Figures, type Measured, median } from './report.ts';
 import { runningCluster } from './running-mix.ts';
@@ -151,9 +150,6 @@ class Changed {
 
 const queryOf = (change: Partial<ViewQuery>) =>
   validate(viewQuerySchema, { kind: 'instances', window: { start: 0, count: 60 }, ...change }, 'query');
-
-setFlagsFromString('--expose-gc');
-const collectGarbage = runInNewContext('gc') as () => void;
 
 function usedMb(): number {
   collectGarbage();

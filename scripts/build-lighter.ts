@@ -1,6 +1,6 @@
 /**
- * Packages of which every start of `skep` would load more than it uses, for scripts/build.ts. Fails when one no longer
- * looks as it did.
+ * Leaves large parts of packages out that Skep never uses, for scripts/build.ts. It changes no code that runs, and
+ * fails when a package no longer looks as it did.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,24 +16,6 @@ interface Patch {
 const patches: readonly Patch[] = [
   // Half of zod are its messages in fifty languages, of which English is set by zod itself.
   { file: 'zod/v4/locales/index.js', find: /^export \{ default as (?!en\b).*\n/gm, replace: '' },
-  // A schema takes 1 KB and never changes. So equal ones, such as `z.string().optional()`, share one object.
-  {
-    file: 'zod/v4/classic/schemas.js',
-    find: /^export function (string|number|boolean|int|optional|nullable|array)\((.*)\) \{$/gm,
-    replace: `const $1Made = new WeakMap();
-      export function $1(first, second) {
-        if (second !== undefined || (first !== undefined && first._zod === undefined)) return $1New(first, second);
-        if (!$1Made.has(first ?? $1)) $1Made.set(first ?? $1, $1New(first));
-        return $1Made.get(first ?? $1);
-      }
-      function $1New($2) {`,
-  },
-  // Each schema also has a set of the names of its classes. It is complete here, and the same for all of one class.
-  {
-    file: 'zod/v4/core/core.js',
-    find: /^ +const deferred = inst\._zod\.deferred;$/m,
-    replace: 'inst._zod.traits = _.traits ??= inst._zod.traits;\n$&',
-  },
   // It loads all that it can tell of a machine, as large as the cell's half of the program; the agent asks for memory.
   {
     file: 'systeminformation/lib/index.js',
@@ -46,18 +28,6 @@ const patches: readonly Patch[] = [
     find: /^[\s\S]*^module\.exports = (AjvCompiler|SerializerSelector)$[\s\S]*$/m,
     replace: `module.exports = () => () => { throw new Error('${file} is not part of this build'); };\n`,
   })),
-  // It formats the options of every request to the engine, for a debug line that nobody reads.
-  {
-    file: 'docker-modem/lib/modem.js',
-    find: /^ +debug\('Sending: %s', util\.inspect\(options, \{[^}]*\}\)\);$/m,
-    replace: '',
-  },
-  // For commands that are programs of their own; ours are not.
-  {
-    file: 'commander/lib/command.js',
-    find: /^const childProcess = require\('node:child_process'\);$/m,
-    replace: "const childProcess = { spawn: (...all) => require('node:child_process').spawn(...all) };",
-  },
 ];
 
 /** @param modules the folder node_modules, resolved */

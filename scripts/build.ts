@@ -102,8 +102,6 @@ async function main(): Promise<void> {
     sourcemap: 'linked',
     sourcesContent: false,
     legalComments: 'none',
-    // Short names save 6 MB of an agent's memory. src/base/stack.ts makes its stacks readable.
-    minify: true,
     banner: { js: banner },
     define: {
       'process.env.SKEP_VERSION': JSON.stringify(version),

@@ -7,17 +7,16 @@ import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type HostWatch, watchHost } from '../agent/host/host-watch.ts';
 import { isShortage } from '../base/core/errno.ts';
-import { messageOf, SkepError } from '../base/core/errors.ts';
+import { messageOf, SkepError, stackOf } from '../base/core/errors.ts';
 import type { MetricPart } from '../base/core/metric-catalogue.ts';
 import { type MetricRegistry, metricRegistry } from '../base/core/metric-registry.ts';
 import type { Log } from '../base/log.ts';
 import { listenMetrics, type MetricsListener } from '../base/node/metrics-listener.ts';
-import { paceCollections, processMemory, readProcess, setOptimizing } from '../base/node/own-process.ts';
+import { paceCollections, readProcess } from '../base/node/own-process.ts';
 import { pinoLog, standardError } from '../base/node/pino-log.ts';
 import { systemClock } from '../base/node/system-clock.ts';
 import { systemRng } from '../base/node/system-rng.ts';
 import { version } from '../base/node/version.ts';
-import { stackOf } from '../base/stack.ts';
 import { splitPort } from '../model/address.ts';
 import type { ExplainSink } from '../scheduler/decision-trace.ts';
 import { type ConfigOverrides, readAgentConfig } from './agent-config-file.ts';
@@ -28,7 +27,7 @@ import type { AgentConfig } from './core/agent-config.ts';
 import { lockDataFolder, openDataFolder } from './data-folder.ts';
 import { explainSwitch } from './explain.ts';
 import { untilOwnAddress } from './own-address.ts';
-import { outliveSystemErrors, raisePriority, releaseWhenIdle, untilBusy, watchStalls } from './process.ts';
+import { outliveSystemErrors, raisePriority, watchStalls } from './process.ts';
 import { askToReload, type LiveSettings, reloadOnSignal } from './reload.ts';
 import { untilRemounted } from './remount.ts';
 import { type RestartNotice, restartNotice } from './restart-notice.ts';
@@ -114,7 +113,7 @@ function fail(error: unknown, log: Log | undefined): number {
   log?.error('agent.failed', { reason: messageOf(error), code: known?.code });
   process.stderr.write(`skep agent: ${messageOf(error)}\n`);
   if (known?.hint !== undefined) process.stderr.write(`  ${known.hint}\n`);
-  if (known === undefined && error instanceof Error) process.stderr.write(`${stackOf(error)}\n`);
+  if (known === undefined && error instanceof Error) process.stderr.write(`${error.stack}\n`);
   // After status 2, systemd does not start the agent again, because only an operator can fix the problem.
   return known?.code === 'InvalidConfig' && !isShortage(error) ? 2 : 1;
 }
@@ -145,15 +144,13 @@ async function run(
   const server = hostRole(context, startServer, until);
   const cell = config.cell.enabled ? runCell(context, server, settings, restart, until) : waitFor(until);
   const stalls = watchStalls(context.clock, log, until);
-  const optimized = untilBusy(processMemory, context.clock, until).then(() => setOptimizing(true));
   const watching = base.lacks.run(until);
-  const idle = releaseWhenIdle({ memory: processMemory, clock: context.clock, log, signal: until });
   try {
     const remounted = untilRemounted({ ...context, dataDir: config.dataDir, signal: until });
     await Promise.race([cell, server.failed, remounted.then(() => restart.announce())]);
   } finally {
     ending.abort(new SkepError('Cancelled', 'the agent is ending'));
-    await Promise.allSettled([cell, stalls, optimized, idle, watching, server.stop()]);
+    await Promise.allSettled([cell, stalls, watching, server.stop()]);
     await listener?.close();
     lock.close();
   }

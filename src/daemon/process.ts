@@ -1,16 +1,14 @@
 /**
- * Keeps the agent's process alive on a busy host: its priority, errors that nobody caught, stalls, and unused memory.
+ * Keeps the agent's process alive on a busy host: its priority, errors that nobody caught, and stalls.
  */
 
 import { writeFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import { type Clock, pause, toNextBeat } from '../base/clock.ts';
 import { errnoOf } from '../base/core/errno.ts';
-import { messageOf } from '../base/core/errors.ts';
+import { messageOf, stackOf } from '../base/core/errors.ts';
 import type { Log } from '../base/log.ts';
-import type { ProcessMemory } from '../base/node/own-process.ts';
 import { favourProcess } from '../base/processor-share.ts';
-import { stackOf } from '../base/stack.ts';
 
 const niceness = -10;
 /** As in the systemd unit: the kernel kills this process nearly last when memory runs out. */
@@ -73,66 +71,4 @@ export async function watchStalls(clock: Clock, log: Log, signal: AbortSignal): 
 function usedMs(): number {
   const { user, system } = process.cpuUsage();
   return Math.round((user + system) / 1_000);
-}
-
-// Most agents wait most of the time, and gain nothing from optimised code. So they save its memory until they are busy.
-
-/** An agent uses up to two seconds of a core to start. That must not count as busy. */
-const busyForMs = 4_000;
-const busyShare = 0.6;
-
-/** Resolves when the process has been busy for some seconds, or the signal aborts. */
-export async function untilBusy(
-  memory: Pick<ProcessMemory, 'usedMs'>,
-  clock: Clock,
-  signal: AbortSignal,
-): Promise<void> {
-  for (let before = memory.usedMs(); await pause(clock, toNextBeat(clock, busyForMs), signal); ) {
-    const used = memory.usedMs();
-    if (used - before > busyForMs * busyShare) return;
-    before = used;
-  }
-}
-
-// An agent that is at rest gives unused memory back to the host, after its start and after it has grown. Nothing else
-// runs while the heap is collected. So a busy host is left alone, and so is a server with a large heap.
-
-const lookEveryMs = 10_000;
-/** At rest means less than 5% of a core between two checks. */
-const restingShare = 0.05;
-/** With a larger heap the collection would block the process for longer than a client should wait. */
-const heapBytesMax = 64 * 2 ** 20;
-/** How much the process must have grown since the last time. */
-const growthBytes = 8 * 2 ** 20;
-const againAfterMs = 10 * 60_000;
-
-interface IdleMemoryOptions {
-  readonly memory: ProcessMemory;
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly signal: AbortSignal;
-}
-
-/** Checks every ten seconds until the signal aborts, and releases memory at most every ten minutes. Never throws. */
-export async function releaseWhenIdle({ memory, clock, log, signal }: IdleMemoryOptions): Promise<void> {
-  let usedBefore = memory.usedMs();
-  let last: { readonly at: number; readonly residentBytes: number } | undefined;
-  while (await pause(clock, lookEveryMs, signal)) {
-    const used = memory.usedMs();
-    const isResting = used - usedBefore < lookEveryMs * restingShare;
-    usedBefore = used;
-    if (!isResting || memory.heapBytes() > heapBytesMax) continue;
-    const before = memory.residentBytes();
-    const isDue = last === undefined || clock.monotonic() - last.at >= againAfterMs;
-    if (!isDue || before < (last?.residentBytes ?? 0) + growthBytes) continue;
-    try {
-      memory.release();
-    } catch (error) {
-      log.warn('agent.memory_not_released', { reason: messageOf(error) });
-      return;
-    }
-    last = { at: clock.monotonic(), residentBytes: memory.residentBytes() };
-    log.debug('agent.memory_released', { beforeBytes: before, afterBytes: last.residentBytes });
-    usedBefore = memory.usedMs();
-  }
 }

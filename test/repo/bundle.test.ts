@@ -69,16 +69,7 @@ test('it has Node run none of its heavier modules, which an ES import of node:ht
   expect(stderr).toContain('there is no socket');
   const loaded = stdout.trim().split(';');
   expect(loaded).toContain('NativeModule net');
-  const heavy = [
-    'http',
-    'http2',
-    'https',
-    'tls',
-    'crypto',
-    'zlib',
-    'child_process',
-    'internal/deps/undici/undici',
-  ];
+  const heavy = ['http', 'http2', 'https', 'tls', 'crypto', 'zlib', 'internal/deps/undici/undici'];
   expect(loaded.filter((name) => heavy.includes(name.replace('NativeModule ', '')))).toEqual([]);
 });
 

@@ -128,3 +128,7 @@ export function errorBodyOf(error: unknown): ErrorBody {
 export function unreachable(value: never): never {
   throw new SkepError('Internal', `unexpected value: ${JSON.stringify(value)}`);
 }
+
+/** Undefined: it is no error. */
+export const stackOf = (error: unknown): string | undefined =>
+  error instanceof Error ? error.stack : undefined;

@@ -81,10 +81,6 @@ export function agentCommand(host: Host): Command {
     .option('--reload <pid>', 'make the running agent with this process id read its settings again', parsePid)
     .addHelpText('after', manual)
     .action(async (flags: AgentFlags) => {
-      // Loading the agent would start the optimising compilers. The agent switches them on when it gets busy.
-      (await import('../../base/node/own-process.ts')).setOptimizing(false);
-      // Otherwise zod generates code for each schema that it uses, which takes 1 MB.
-      (await import('zod')).config({ jitless: true });
       const { reloadAgent, runAgent } = await import('../../daemon/agent.ts');
       const settings = [flags.config, overridesOf(flags)] as const;
       host.setExit(

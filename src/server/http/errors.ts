@@ -7,8 +7,7 @@ import { isUtf8 } from 'node:buffer';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { routes } from '../../api/endpoints.ts';
 import { socketPaths } from '../../api/paths.ts';
-import { messageOf, SkepError } from '../../base/core/errors.ts';
-import { stackOf } from '../../base/stack.ts';
+import { messageOf, SkepError, stackOf } from '../../base/core/errors.ts';
 import type { ApiOptions } from './options.ts';
 import type { RefusalLog } from './refusal-log.ts';
 

@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { stackOf } from '../../base/stack.ts';
+import { stackOf } from '../../base/core/errors.ts';
 import type { Keeper } from './keeper.ts';
 import type { Environment } from './profile.ts';
 
