@@ -70,7 +70,7 @@ start_agent() {
   (
     trap - HUP INT TERM PIPE
     cd / || exit
-    MALLOC_ARENA_MAX=2 PATH=$CURRENT:$PATH exec setsid \
+    MALLOC_ARENA_MAX=2 NODE_OPTIONS=--max-semi-space-size=4 PATH=$CURRENT:$PATH exec setsid \
       "$CURRENT/node" "$CURRENT/skep.mjs" agent --config "$CONFIG" $(agent_flags) >>"$LOG" 2>&1 </dev/null 9>&-
   ) &
   echo $! >"$PID_FILE"

@@ -140,6 +140,6 @@ async function startHost(options: HostClusterOptions, host: string, joining?: Jo
   await rig.must(
     host,
     `umask 077; mkdir -p /etc/skep
-${write('/etc/skep/agent.yaml', JSON.stringify(settings))}${write('/etc/skep/join-token', joining?.token.trim() ?? '')}${write(hook, `#!/bin/sh\necho $$ >/run/agent.pid\nMALLOC_ARENA_MAX=2 exec ${program.join(' ')} agent`)}chmod 700 ${hook}`,
+${write('/etc/skep/agent.yaml', JSON.stringify(settings))}${write('/etc/skep/join-token', joining?.token.trim() ?? '')}${write(hook, `#!/bin/sh\necho $$ >/run/agent.pid\nMALLOC_ARENA_MAX=2 NODE_OPTIONS=--max-semi-space-size=4 exec ${program.join(' ')} agent`)}chmod 700 ${hook}`,
   );
 }

@@ -132,7 +132,11 @@ function startAgent(agent: LocalAgent, program: readonly string[]): void {
     agent.process = spawn(command, [...args, 'agent', '--config', agent.configPath], {
       stdio: ['ignore', log, log],
       // packaging/skep.service says why.
-      env: { ...process.env, MALLOC_ARENA_MAX: '2' },
+      env: {
+        ...process.env,
+        MALLOC_ARENA_MAX: '2',
+        NODE_OPTIONS: `--max-semi-space-size=4 ${process.env['NODE_OPTIONS'] ?? ''}`,
+      },
       // In a process group of its own. So Ctrl-C in the terminal reaches only the parent, which stops the agents in
       // order.
       detached: true,
