@@ -303,6 +303,14 @@ export const clusterVerbs: readonly Verb[] = [
     load: async () => (await import('./cells/rebalance.ts')).rebalanceCommand,
   },
   {
+    name: 'alert',
+    summary: 'get a message when something breaks',
+    group: cluster,
+    commands: ['add', 'ls', 'test', 'mute', 'unmute', 'rm'],
+    reads: ['ls'],
+    load: async () => (await import('./alerts/command.ts')).alertCommand,
+  },
+  {
     name: 'events',
     summary: 'show what happened, who did it and why',
     group: cluster,

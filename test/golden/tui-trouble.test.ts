@@ -64,6 +64,7 @@ test.each([
   'volumes',
   'apps',
   'secrets',
+  'alerts',
   'images',
   'tree',
   'consoles',

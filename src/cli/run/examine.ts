@@ -22,6 +22,7 @@ import { reachChecks } from '../../daemon/core/doctor-store.ts';
 import { hostCertificates } from '../../daemon/host-certificates.ts';
 import { networkDoctor } from '../../daemon/router.ts';
 import { memberChecks, probeThisHost } from '../../daemon/server-doctor.ts';
+import { alertChecks } from '../alerts/doctor.ts';
 import { type Address, anotherServer, type Cli } from '../cli.ts';
 
 export interface CheckGroup {
@@ -74,8 +75,10 @@ export async function examine(cli: Cli, configPath: string | undefined): Promise
   const isTold =
     config !== undefined && ['server', 'cell'].some((kind) => answered.has(`${kind} ${config.name}`));
   if (!isTold) groups.unshift(await hostGroup({ cli, config, problem, failure, isCellOnly }));
-  if (status !== undefined)
-    groups.push({ name: 'cluster', checks: clusterChecks(factsOf(status, cells, offsets)) });
+  if (status !== undefined) {
+    const checks = [...clusterChecks(factsOf(status, cells, offsets)), ...(await alertChecks(cli))];
+    groups.push({ name: 'cluster', checks });
+  }
   const own = ownContext(cli);
   if (own.length > 0) groups.push({ name: 'your context', checks: own });
   return { at: cli.io.clock.now(), groups, status, cells, config };

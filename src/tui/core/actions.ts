@@ -4,6 +4,7 @@
  * where k9s has them.
  */
 import type { Action } from './action.ts';
+import { alertActions } from './alerts/alert-actions.ts';
 import { applicationActions } from './applications/application-actions.ts';
 import { logActions } from './log-actions.ts';
 import {
@@ -280,12 +281,13 @@ const table = {
   ...secretActions,
   ...routeActions,
   ...volumeActions,
+  ...alertActions,
   ...applicationActions,
   delete: {
     hint: 'remove',
     help: 'Remove it; asks first',
     keys: ['ctrl-d'],
-    pages: [...lrps, ...instances, ...tasks, 'images', 'consoles', 'secrets', 'edge', 'volumes'],
+    pages: [...lrps, ...instances, ...tasks, 'images', 'consoles', 'secrets', 'edge', 'volumes', 'alerts'],
     changes: true,
   },
   drain: {

@@ -17,6 +17,7 @@ export const lists: Group = [
   'update',
   'history',
   'secrets',
+  'alerts',
   'volumes',
   'apps',
 ];

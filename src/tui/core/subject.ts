@@ -32,6 +32,7 @@ export const pageKinds = [
   'update',
   'history',
   'secrets',
+  'alerts',
   'volumes',
   'apps',
   'dialog',

@@ -85,6 +85,8 @@ function entered(model: AppModel, prompt: Prompt): PromptTurn {
   const next = { ...model, prompt: undefined };
   if (prompt.kind === 'filter') return { model: next, filter: prompt.editor.text };
   if (text === '') return { model: next };
+  // The history goes to a file, and the URL of an alert channel is a secret.
+  if (/\balert\s+add\b.*:\/\//.test(text)) return { model: next, command: text };
   const history = [...model.commandHistory.filter((line) => line !== text), text].slice(-historyMax);
   return { model: { ...next, commandHistory: history }, command: text };
 }

@@ -4,6 +4,7 @@
  */
 import type { ViewKind } from '../../../api/views/view-shapes.ts';
 import { type ActionId, actionIds, actions } from '../actions.ts';
+import { alertsCommand } from '../alerts/alerts-page.ts';
 import { applicationsCommand } from '../applications/application-pages.ts';
 import { focusedPane } from '../consoles/workspace-model.ts';
 import type { LogRequest } from '../log-request.ts';
@@ -351,6 +352,7 @@ export const commands: readonly Command[] = [
   changeCommand('edit', ['edit'], 'lrp', (targets, pages) => pages.editDialog(only(targets))),
   ...updateCommands,
   secretsCommand,
+  alertsCommand,
   applicationsCommand,
   volumesCommand,
   changeCommand('drain', ['drain', 'cell drain'], 'cell', (targets, pages) => pages.drainDialog(targets)),

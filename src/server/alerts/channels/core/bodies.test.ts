@@ -14,13 +14,13 @@ const stringsIn = (value: unknown): string[] =>
   typeof value === 'string' ? [value] : Object.values(value ?? {}).flatMap(stringsIn);
 
 test('a message says what, why, the last lines and the next command', () => {
-  const affected = Array.from({ length: 12 }, (_, at) => `s${at}`);
+  const affected = ['shop-web', 'shop-db'];
   const text = 'Exited with status 1; next try at 2026-03-01T03:06:00.000Z';
   expect(ntfy(anAlert({ affected, text, more: 2 }))).toEqual({
     topic: 'ops',
     title: 'Error: shop-web is down',
     message: `Exited with status 1; next try at 2026-03-01 03:06 UTC
-Affected: s0, s1, s2, s3, s4, s5, s6, s7, s8, s9 and 2 more
+Affected: shop-web, shop-db
 Since 2026-03-01 03:00 UTC
 2 more alerts came at the same time: skep alert ls
 
@@ -37,12 +37,21 @@ Skep, server host-a of cluster prod, 2026-03-01 03:05 UTC`,
   });
 });
 
-test('the end of a problem says how long it lasted, and wakes nobody', () => {
-  expect(ntfy(anAlert({ state: 'resolved', text: '', hint: undefined, lastLines: [] }))).toMatchObject({
+test('the end of a problem says what it was, asks for nothing, and wakes nobody', () => {
+  expect(ntfy(anAlert({ state: 'resolved', lastLines: [] }))).toMatchObject({
     title: 'Resolved: shop-web is down',
-    message: 'It lasted 5 min.\n\nSkep, server host-a of cluster prod, 2026-03-01 03:05 UTC',
+    message: expect.stringMatching(
+      /^It began 5 min ago, and is over.\nIt was: Exited with status 1\n\nSkep, /,
+    ),
     priority: 2,
   });
+});
+
+test('a storm lists one problem a line, and counts the rest', () => {
+  const affected = Array.from({ length: 27 }, (_, at) => `s${at} is down`);
+  expect(mailBody(anAlert({ code: 'alert.many', affected })).text).toContain(
+    '\ns23 is down\ns24 is down and 2 more\n',
+  );
 });
 
 test('the JSON of a webhook', () => {

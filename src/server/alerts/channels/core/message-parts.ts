@@ -1,7 +1,7 @@
 /** An alert as bounded text without control characters. Each channel puts these parts into its own form. */
 import type { AlertMessage } from '../../../../api/alerts/alert-message.ts';
 import { withTimes } from '../../../../api/moments.ts';
-import { plural, someOf } from '../../../../base/core/text.ts';
+import { andMore, plural } from '../../../../base/core/text.ts';
 import { spanOf } from '../../../../base/core/words.ts';
 
 const terminalCodes = /\p{Cc}\[[\d;:?]*[A-Za-z]/gu;
@@ -46,30 +46,36 @@ const stateWords = { error: 'Error', warning: 'Warning', resolved: 'Resolved', t
 export const toneOf = ({ state, severity }: AlertMessage): keyof typeof stateWords =>
   state === 'firing' ? severity : state;
 
+const affectedMax = 25;
+
+function affectedText({ affected, code }: AlertMessage): string {
+  if (affected.length === 0) return '';
+  const names = affected.slice(0, affectedMax).map((name) => cleanLine(name, 100));
+  // A message that stands for many has their titles here.
+  const list = code === 'alert.many' ? names.join('\n') : `Affected: ${names.join(', ')}`;
+  return list + andMore(affected.length - affectedMax);
+}
+
 /** What, why, the last lines, the next command. A `share` below 1 makes the long parts shorter. */
 export function partsOf(message: AlertMessage, share = 1): Parts {
   const { at, since, more = 0 } = message;
   const room = (chars: number): number => Math.ceil(chars * share);
   const isOver = message.state === 'resolved';
-  const affected = someOf(
-    message.affected
-      .slice(0, 10)
-      .map((name) => cleanLine(name, 100))
-      .concat(message.affected.slice(10)),
-    10,
-  );
+  const reason = withTimes(cleanText(message.text, room(1_000)), utc).trim();
   const facts = [
-    since !== undefined && isOver ? `It lasted ${spanOf(at - since)}.` : '',
-    withTimes(cleanText(message.text, room(1_000)), utc).trim(),
-    affected === '' ? '' : `Affected: ${clipped(affected, room(500))}`,
+    // Not "it lasted": a problem must stay away for a while before it counts as over.
+    since !== undefined && isOver ? `It began ${spanOf(at - since)} ago, and is over.` : '',
+    isOver && reason !== '' ? `It was: ${reason}` : reason,
+    clipped(affectedText(message), room(1_000)),
     since !== undefined && !isOver ? `Since ${utc(since)}` : '',
     more > 0 ? `${plural(more, 'more alert')} came at the same time: skep alert ls` : '',
   ];
+  const hint = isOver ? '' : (message.hint ?? '');
   const sender = `server ${cleanLine(message.server, 64)} of cluster ${cleanLine(message.cluster, 64)}`;
   const body = [
     { text: facts.filter((fact) => fact !== '').join('\n') },
     { label: 'Last lines:', text: newestLines(message.lastLines, room(2_400)).join('\n') },
-    { label: 'Next:', text: cleanLine(message.hint ?? '', Math.max(200, room(600))) },
+    { label: 'Next:', text: cleanLine(hint, Math.max(200, room(600))) },
     { text: `Skep, ${sender}, ${utc(at)}` },
   ];
   // Mail readers and ntfy decode `=?…?=` in a title, and so would bring control characters back.

@@ -1,0 +1,119 @@
+/** `skep alert add`: stores a channel, and sends it a test. */
+import { Command, Option } from 'commander';
+import { filterText } from '../../api/alerts/alert-text.ts';
+import { type ChannelKind, channelKinds, parseChannelUrl } from '../../api/alerts/channel-url.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { choiceOption, withGlobals } from '../flags.ts';
+import type { Host } from '../io.ts';
+import { collect, inFlags, readFile } from '../lrps/spec-flags.ts';
+import { mayAsk, readPassword } from '../prompt.ts';
+import { sendTest, type TestResult } from './send-test.ts';
+
+const manual = `
+The URL says what kind of channel it is:
+  ntfy     https://ntfy.sh/TOPIC, or https://TOKEN@HOST/TOPIC?priority=5&tags=prod
+  slack    the URL of an incoming webhook of Slack, Mattermost or Discord
+  mail     smtp://USER:PASSWORD@HOST (STARTTLS), smtps://USER:PASSWORD@HOST, smtp://RELAY
+  webhook  any other URL. It gets signed JSON, and Skep prints the signing key once
+
+Most URLs are secrets. To keep one out of your shell's history, leave it out: Skep then asks
+for it, or reads standard input. Skep stores it encrypted, and shows only its host.
+
+When the test fails, the channel stays, and the command exits with 1.
+
+Examples:
+  $ skep alert add https://ntfy.example.com/ops
+  $ skep alert add --name shop-team --app shop --severity error < slack-url
+  $ skep alert add smtp://mail.example.com --to ops@example.com
+  $ skep alert add --heartbeat https://ping.example.com/TOKEN`;
+
+interface Flags {
+  readonly name?: string;
+  readonly type?: ChannelKind;
+  readonly heartbeat?: boolean;
+  readonly fromFile?: string;
+  readonly app?: string[];
+  readonly severity?: 'error' | 'warning';
+  readonly to?: string[];
+  readonly from?: string;
+  readonly ca?: string;
+  readonly replace?: boolean;
+  readonly test: boolean;
+}
+
+export function addCommand(host: Host): Command {
+  const types = channelKinds.filter((kind) => kind !== 'heartbeat');
+  const heartbeat = 'call the URL every minute, so that its owner notices a dead cluster';
+  const command = new Command('add')
+    .summary('add a channel, and send it a test')
+    .description('Adds a channel for alerts, and sends it a test message.')
+    .argument('[url]', 'where the alerts go (default: standard input)')
+    // Commander's own refusal would not say how to add a heartbeat beside a channel.
+    .allowExcessArguments()
+    .option('--name <name>', 'name of the channel (default: its type)')
+    .addOption(choiceOption('--type <type>', 'for a URL that does not show it', types))
+    .addOption(new Option('--heartbeat', heartbeat).conflicts('type'))
+    .option('--from-file <file>', 'read the URL from this file')
+    .option('--app <name>', 'send only alerts about this application; may be repeated', collect)
+    .addOption(
+      choiceOption('--severity <level>', 'the lowest one to send (default: warning)', ['warning', 'error']),
+    )
+    .option('--to <address>', 'recipient of mail; may be repeated (default: the login)', collect)
+    .option('--from <address>', "sender of mail (default: the login, or skep@ the recipient's domain)")
+    .option('--ca <file>', 'trust the private CA in this PEM file, for this channel only')
+    .option('--replace', 'replace the channel that has this --name, with all its options')
+    .option('--no-test', 'send no test message')
+    .addHelpText('after', manual)
+    .action((_url: unknown, flags: Flags) => runCli(host, command, (cli) => add(cli, command.args, flags)));
+  return withGlobals(command);
+}
+
+async function urlOf(cli: Cli, args: readonly string[], { fromFile }: Flags): Promise<string> {
+  const [typed = '-'] = args;
+  if (args.length + (fromFile === undefined ? 0 : 1) > 1) {
+    const hint = 'add each with a command of its own, also a heartbeat';
+    throw new SkepError('InvalidRequest', 'give one URL', { hint });
+  }
+  if (fromFile !== undefined) return readFile(cli.io, fromFile, '--from-file').trim();
+  if (typed !== '-') return typed;
+  const canRead = cli.io.stdin.isTTY !== true || mayAsk(cli);
+  const url = canRead ? (await readPassword(cli, 'URL')).trim() : '';
+  if (url !== '') return url;
+  const hint = 'type: skep alert add URL, or skep alert add < FILE';
+  throw new SkepError('InvalidRequest', 'the URL is missing', { hint });
+}
+
+async function add(cli: Cli, args: readonly string[], flags: Flags): Promise<number> {
+  const { name, from, severity, replace, app: applications } = flags;
+  const url = await urlOf(cli, args, flags);
+  const to = flags.to?.flatMap((list) => list.split(',').map((address) => address.trim()));
+  const { kind } = parseChannelUrl(url, { kind: flags.heartbeat ? 'heartbeat' : flags.type, to, from });
+  const ca = flags.ca === undefined ? undefined : readFile(cli.io, flags.ca, '--ca');
+  const body = { name, url, kind, to, from, ca, applications, severity, replace };
+  const { channel, signingKey, notes } = await inFlags(
+    cli.client.call('addAlertChannel', { body }, { signal: cli.signal }),
+  );
+  cli.note(escapeText(`Channel ${channel.name} (${kind}, ${channel.shown}) gets ${filterText(channel)}.`));
+  for (const note of notes) cli.warn(escapeText(`Note: ${note}.`));
+  if (/^http:\/\/[^/]*@/i.test(url)) cli.warn('Without TLS, everybody on the way can read the login.');
+  if (signingKey !== undefined) {
+    cli.note('The receiver can verify messages with this key. Skep shows it only now.');
+    if (!isData(cli)) cli.print(signingKey);
+  }
+  let test: TestResult | undefined;
+  try {
+    if (flags.test) test = await sendTest(cli, channel.name);
+  } finally {
+    // Also after Ctrl-C, because no later answer has the key.
+    if (isData(cli))
+      await printData(cli, { name: channel.name, kind, shown: channel.shown, signingKey, test });
+  }
+  if (test?.failure === undefined) return 0;
+  const isGuess = kind === 'webhook' && flags.type === undefined;
+  cli.warn(`The channel is stored. To try again: skep alert test ${channel.name}`);
+  cli.warn(`To correct it: skep alert add URL --name ${channel.name} --replace`);
+  if (isGuess) cli.warn('If the URL belongs to ntfy or a chat, add --type ntfy or --type slack.');
+  return 1;
+}

@@ -1,0 +1,58 @@
+/** `skep alert`: who hears of problems, and what is muted. */
+import { Command } from 'commander';
+import { noChannelText, reachesNobody } from '../../api/alerts/alert-text.ts';
+import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { withGlobals } from '../flags.ts';
+import type { Host } from '../io.ts';
+import { confirm } from '../prompt.ts';
+import { addCommand } from './add.ts';
+import { listCommand } from './list.ts';
+import { muteCommand, unmuteCommand } from './mute.ts';
+import { testCommand } from './send-test.ts';
+
+const manual = `
+Each channel gets one message when a problem lasts, and one when it is over. A message has
+the reason, the last lines of the log and the next command.
+
+Examples:
+  $ skep alert add https://ntfy.example.com/ops
+  $ skep alert ls
+  $ skep alert mute host-c --for 2h --reason 'new disk'`;
+
+export function alertCommand(host: Host): Command {
+  return new Command('alert')
+    .summary('get a message when something breaks')
+    .description('Sends problems to a webhook, ntfy, Slack, Mattermost, Discord or by mail.')
+    .usage('COMMAND [OPTIONS]')
+    .addCommand(addCommand(host))
+    .addCommand(listCommand(host))
+    .addCommand(testCommand(host))
+    .addCommand(muteCommand(host))
+    .addCommand(unmuteCommand(host))
+    .addCommand(removeCommand(host))
+    .addHelpText('after', manual);
+}
+
+function removeCommand(host: Host): Command {
+  const command = new Command('rm')
+    .summary('remove a channel')
+    .description('Removes a channel with its URL. It asks first.')
+    .argument('<name>', 'a channel from `skep alert ls`')
+    .action((name: string) => runCli(host, command, (cli) => remove(cli, name)));
+  return withGlobals(command);
+}
+
+async function remove(cli: Cli, name: string): Promise<undefined> {
+  const { client, signal } = cli;
+  const { channels } = await client.call('listAlerts', {}, { signal });
+  const channel = channels.find((one) => one.name === name);
+  // The server refuses an unknown name.
+  if (channel !== undefined) await confirm(cli, escapeText(`Remove channel ${name} (${channel.shown})?`));
+  const { revision } = await client.call('removeAlertChannel', { params: { name } }, { signal });
+  if (isData(cli)) await printData(cli, { name, revision });
+  cli.note(escapeText(`Channel ${name} is removed.`));
+  if (channel?.kind === 'heartbeat')
+    cli.note('Remove its check at the receiver too, or that raises an alarm.');
+  else if (reachesNobody(channels.filter((one) => one !== channel))) cli.warn(`Now ${noChannelText}.`);
+}

@@ -1,0 +1,86 @@
+/** `skep alert ls`: the channels, what fires, and what is muted. */
+import { Command } from 'commander';
+import type { AlertView, ChannelView } from '../../api/alerts/alert-routes.ts';
+import {
+  deliveryText,
+  filterText,
+  healthText,
+  noChannelText,
+  reachesNobody,
+} from '../../api/alerts/alert-text.ts';
+import type { Mute } from '../../model/alert.ts';
+import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { formatAge, formatDuration } from '../core/format.ts';
+import type { Column } from '../core/table.ts';
+import { withGlobals } from '../flags.ts';
+import type { Host } from '../io.ts';
+
+export function listCommand(host: Host): Command {
+  const command = new Command('ls')
+    .summary('list channels, alerts that fire, and mutes')
+    .description('Lists the channels with their health, the alerts that fire, and what is muted.')
+    .action(() => runCli(host, command, list));
+  return withGlobals(command);
+}
+
+const channelColumns = (now: number): Column<ChannelView>[] => [
+  { title: 'CHANNEL', cell: (row) => row.name },
+  { title: 'TYPE', cell: (row) => row.kind },
+  { title: 'ADDRESS', cell: (row) => row.shown },
+  { title: 'GETS', cell: filterText },
+  { title: 'ADDED', wideOnly: true, align: 'right', cell: (row) => formatAge(row.addedAt, now) },
+  { title: 'BY', wideOnly: true, cell: (row) => row.addedBy },
+  { title: 'HEALTH', cell: (row) => row.health },
+  { title: 'SENT', align: 'right', cell: (row) => sentText(row, now) },
+];
+
+/** Of a heartbeat, only the time of its first call is stored. */
+const sentText = ({ kind, sentAt }: ChannelView, now: number): string =>
+  kind === 'heartbeat' || sentAt === undefined ? '' : formatAge(sentAt, now);
+
+const alertColumns = (now: number): Column<AlertView>[] => [
+  { title: 'FIRING', cell: (row) => row.severity },
+  { title: 'SINCE', align: 'right', cell: (row) => formatAge(row.since, now) },
+  { title: 'CODE', wideOnly: true, cell: (row) => row.code },
+  { title: 'SUBJECT', wideOnly: true, cell: (row) => row.subject ?? '' },
+  { title: 'MESSAGE', cell: deliveryText },
+  { title: 'WHAT', cell: (row) => row.title },
+  { title: 'NEXT', wideOnly: true, cell: (row) => row.hint ?? '' },
+];
+
+const muteColumns = (now: number): Column<Mute>[] => [
+  { title: 'MUTED', cell: (row) => row.target ?? '(all)' },
+  { title: 'LEFT', align: 'right', cell: (row) => formatDuration(Math.max(0, row.until - now)) },
+  { title: 'BY', cell: (row) => row.by },
+  { title: 'REASON', cell: (row) => row.reason ?? '' },
+];
+
+async function list(cli: Cli): Promise<undefined> {
+  const answer = await cli.client.call('listAlerts', {}, { signal: cli.signal });
+  if (isData(cli)) {
+    await printData(cli, answer);
+    return;
+  }
+  const { channels, firing, mutes } = answer;
+  if (cli.format === 'name') {
+    for (const { name } of channels) cli.print(name);
+    return;
+  }
+  const now = cli.io.clock.now();
+  let tables = 0;
+  const table = async <T>(columns: readonly Column<T>[], rows: readonly T[]): Promise<void> => {
+    if (rows.length === 0) return;
+    if (tables++ > 0) cli.print('');
+    await printListing(cli, { columns, rows, nameOf: () => '', none: '' });
+  };
+  await table(channelColumns(now), channels);
+  await table(alertColumns(now), firing);
+  await table(muteColumns(now), mutes);
+  // A terminal would cut the reason off in a column.
+  for (const channel of channels.filter(({ health }) => health === 'failing')) {
+    cli.warn(escapeText(`${channel.name} is ${healthText(channel, now)}`));
+  }
+  if (reachesNobody(channels)) cli.note(`Note: ${noChannelText}. To add one: skep alert add URL`);
+  else if (firing.length === 0) cli.note('No alert fires.');
+}

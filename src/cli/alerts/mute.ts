@@ -1,0 +1,72 @@
+/** `skep alert mute` and `unmute`. */
+import { Command, Option } from 'commander';
+import { mutedText } from '../../api/alerts/alert-text.ts';
+import { shellWord } from '../../base/core/text.ts';
+import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { formatDuration } from '../core/format.ts';
+import { parseDurationMs, wrongValue } from '../core/quantity.ts';
+import { withGlobals } from '../flags.ts';
+import type { Host } from '../io.ts';
+import { inFlags } from '../lrps/spec-flags.ts';
+
+const manual = `
+A problem that still lasts when the mute ends is sent then. Heartbeats continue.
+
+Examples:
+  $ skep alert mute host-c --for 2h --reason 'new disk'
+  $ skep alert mute shop
+  $ skep alert mute task.failed --for 7d`;
+
+interface Flags {
+  readonly for: number;
+  readonly reason?: string;
+}
+
+function parseFor(text: string): number {
+  const ms = parseDurationMs('--for', text);
+  if (ms >= 1_000 && ms <= 30 * 86_400_000) return ms;
+  throw wrongValue('--for', text, 'a duration from 1s to 30d');
+}
+
+export function muteCommand(host: Host): Command {
+  const command = new Command('mute')
+    .summary('send no new alerts for a time')
+    .description('Sends no new alerts about something, for a time.')
+    .argument('[target]', "an application, LRP, host or volume, or a problem's code (default: everything)")
+    .addOption(
+      new Option('--for <duration>', 'how long, at most 30d').argParser(parseFor).default(3_600_000, '1h'),
+    )
+    .option('--reason <text>', 'a note for your colleagues')
+    .addHelpText('after', manual)
+    .action((target: string | undefined, flags: Flags) =>
+      runCli(host, command, (cli) => mute(cli, target, flags)),
+    );
+  return withGlobals(command);
+}
+
+async function mute(cli: Cli, target: string | undefined, flags: Flags): Promise<undefined> {
+  const body = { target, forMs: flags.for, reason: flags.reason };
+  const answer = await inFlags(cli.client.call('muteAlerts', { body }, { signal: cli.signal }));
+  if (isData(cli)) await printData(cli, answer.mute);
+  const undo = `skep alert unmute${target === undefined ? '' : ` ${shellWord(target)}`}`;
+  cli.note(
+    escapeText(`Muted ${mutedText(answer.mute)} for ${formatDuration(flags.for)}. To end it: ${undo}`),
+  );
+  for (const note of answer.notes) cli.warn(escapeText(`Note: ${note}.`));
+}
+
+export function unmuteCommand(host: Host): Command {
+  const command = new Command('unmute')
+    .summary('end a mute early')
+    .description('Ends a mute before its time is over.')
+    .argument('[target]', 'as in `skep alert ls` (default: all mutes)')
+    .action((target: string | undefined) => runCli(host, command, (cli) => unmute(cli, target)));
+  return withGlobals(command);
+}
+
+async function unmute(cli: Cli, target: string | undefined): Promise<undefined> {
+  const { ended } = await cli.client.call('unmuteAlerts', { query: { target } }, { signal: cli.signal });
+  if (isData(cli)) await printData(cli, ended);
+  for (const one of ended) cli.note(escapeText(`The mute of ${mutedText(one)} has ended.`));
+}

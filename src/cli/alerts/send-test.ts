@@ -1,0 +1,46 @@
+/** `skep alert test`: has a server send a test message, and says what happened. */
+import { Command } from 'commander';
+import { noChannelText } from '../../api/alerts/alert-text.ts';
+import type { RouteOutput } from '../../api/endpoints.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { withGlobals } from '../flags.ts';
+import type { Host } from '../io.ts';
+
+export type TestResult = RouteOutput<'testAlertChannel'>;
+
+export function testCommand(host: Host): Command {
+  const command = new Command('test')
+    .summary('send a test message')
+    .description('Sends a test message from the server that answers. It exits with 1 when a channel fails.')
+    .argument('[names...]', 'channels from `skep alert ls` (default: all)')
+    .action((names: string[]) => runCli(host, command, (cli) => testAll(cli, names)));
+  return withGlobals(command);
+}
+
+async function testAll(cli: Cli, given: readonly string[]): Promise<number> {
+  const { channels } = await cli.client.call('listAlerts', {}, { signal: cli.signal });
+  const known = channels.map(({ name }) => name);
+  if (known.length === 0)
+    throw new SkepError('ResourceNotFound', noChannelText, { hint: 'skep alert add URL' });
+  const unknown = given.find((name) => !known.includes(name));
+  if (unknown !== undefined) {
+    const hint = `the channels are ${known.join(', ')}`;
+    throw new SkepError('ResourceNotFound', `there is no channel ${unknown}`, { hint });
+  }
+  // All at once, so that a silent channel holds up no other.
+  const names = known.filter((name) => given.length === 0 || given.includes(name));
+  const results = await Promise.all(names.map((name) => sendTest(cli, name)));
+  if (isData(cli)) await printData(cli, results);
+  return results.some(({ failure }) => failure !== undefined) ? 1 : 0;
+}
+
+export async function sendTest(cli: Cli, name: string): Promise<TestResult> {
+  const result = await cli.client.call('testAlertChannel', { params: { name } }, { signal: cli.signal });
+  const { server, tookMs, failure } = result;
+  if (failure === undefined)
+    cli.note(escapeText(`${name} accepted the test from ${server} in ${tookMs} ms.`));
+  else cli.warn(escapeText(`The test of ${name} from ${server} failed: ${failure}`));
+  return result;
+}

@@ -1,0 +1,124 @@
+/** One list of the alerts that fire, the channels and the mutes. */
+import type { AlertView, ChannelView } from '../../../api/alerts/alert-routes.ts';
+import {
+  deliveryText,
+  filterText,
+  healthText,
+  mutedText,
+  noChannelText,
+  reachesNobody,
+} from '../../../api/alerts/alert-text.ts';
+import type { RouteOutput } from '../../../api/endpoints.ts';
+import { calmSpan } from '../../../base/core/words.ts';
+import type { Mute } from '../../../model/alert.ts';
+import type { Command } from '../app/command-settings.ts';
+import { personOf } from '../details/event-lines.ts';
+import { spoken } from '../details/lines.ts';
+import { type Page, type PageContext, poll } from '../page.ts';
+import { asks, brokenFirst, copies, type Keys, type Row, rowsPage } from '../rows-page.ts';
+import { localColumn } from '../table-local.ts';
+import type { TextLine } from '../text-line.ts';
+import { muteDialog, removeDialog, testDialog, unmuteDialog } from './alert-dialogs.ts';
+
+const columns = [
+  localColumn('name', 'NAME', 1, [8, 30]),
+  localColumn('kind', 'KIND', 1, [7, 9]),
+  localColumn('at', 'AGE', 2, [4, 5], 'age'),
+  localColumn('state', 'STATE', 1, [20, 200]),
+];
+
+const linesOf = (...texts: (string | undefined)[]): TextLine[] =>
+  texts.flatMap((text) => (text ? { text } : []));
+
+function alertRow(alert: AlertView, context: PageContext): Row {
+  const { code, subject, severity, title, text, hint, affected, isMuted } = alert;
+  const name = subject || code;
+  return {
+    key: `alert ${code} ${subject} ${alert.since}`,
+    values: { name, kind: severity, at: alert.since, state: isMuted ? `muted: ${title}` : title },
+    severity: severity === 'error' ? 'bad' : 'warn',
+    details: () =>
+      linesOf(
+        spoken(text, context),
+        hint && `Next: ${hint}`,
+        `Message: ${deliveryText(alert)}`,
+        affected.length > 0 ? `Affected: ${affected.join(', ')}` : '',
+      ),
+    keys: { muteAlerts: asks(() => muteDialog(name)), copy: copies(hint ?? name) },
+  };
+}
+
+function channelRow(channel: ChannelView, all: readonly ChannelView[], { now }: PageContext): Row {
+  const { name, kind, shown, health } = channel;
+  const state = healthText(channel, now);
+  return {
+    key: `channel ${name}`,
+    values: { name, kind, at: channel.addedAt, state },
+    severity: health === 'failing' ? 'bad' : undefined,
+    details: () =>
+      linesOf(`${shown} gets ${filterText(channel)}`, state, `Added by ${personOf(channel.addedBy)}`),
+    keys: {
+      testChannel: asks(() => testDialog(name)),
+      delete: asks(() => removeDialog(channel, all)),
+      copy: copies(name),
+    },
+  };
+}
+
+function muteRow(mute: Mute, { now }: PageContext): Row {
+  const { target, reason } = mute;
+  const state = `ends in ${calmSpan(mute.until - now)}${reason ? `: ${reason}` : ''}`;
+  return {
+    key: `mute ${target ?? ''}`,
+    values: { name: target ?? '(all)', kind: 'mute', at: mute.at, state },
+    details: () => linesOf(`${personOf(mute.by)} muted ${mutedText(mute)}`, state),
+    keys: { muteAlerts: asks(() => muteDialog(target ?? '')), delete: asks(() => unmuteDialog(mute)) },
+  };
+}
+
+const keys: Keys = {
+  testChannel: 'select a channel to test it',
+  delete: 'select a channel or a mute to remove it',
+  muteAlerts: asks(() => muteDialog('')),
+  // The command runs in a pane and asks for the URL there, so no page ever holds one.
+  newChannel: () => [{ do: 'prompt', text: 'alert add ' }],
+};
+
+const advice = `Now ${noChannelText}. To add one, press n and Enter: Skep asks for its URL.`;
+
+const alertsPage = (filter: string): Page =>
+  rowsPage<RouteOutput<'listAlerts'>>(
+    {
+      kind: 'alerts',
+      crumb: 'alerts',
+      title: 'alerts',
+      want: poll('alerts', 'listAlerts', {}, 2_000),
+      newIn: 'alerts',
+      actions: ['testChannel', 'muteAlerts', 'newChannel', 'delete'],
+      detailRows: 6,
+      content({ firing, channels, mutes }, context) {
+        const rows = [
+          ...firing.map((alert) => alertRow(alert, context)),
+          ...channels.map((channel) => channelRow(channel, channels, context)),
+          ...mutes.map((mute) => muteRow(mute, context)),
+        ].sort(brokenFirst);
+        const needsAdvice = rows.length > 0 && reachesNobody(channels);
+        return {
+          above: needsAdvice ? [{ text: advice, role: 'warn' }] : [],
+          columns,
+          rows,
+          none: advice,
+          keys,
+        };
+      },
+      command: 'skep alert ls',
+    },
+    filter,
+  );
+
+export const alertsCommand: Command = {
+  names: ['alerts', 'alert ls'],
+  takes: '[/filter]',
+  help: 'Alerts that fire, their channels, and mutes',
+  run: ({ filter = '' }) => [{ do: 'open', page: alertsPage(filter) }],
+};

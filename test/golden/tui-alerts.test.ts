@@ -1,0 +1,117 @@
+/** The page of alerts in the whole UI. After a change: `npm run golden -- -u`, then read the difference. */
+import { expect, test } from 'vitest';
+import type { RouteOutput } from '../../src/api/endpoints.ts';
+import { frameText } from '../../src/tui/core/screen/frame.ts';
+import { unicodeGlyphs } from '../../src/tui/core/screen/theme.ts';
+import { roleTheme, screenText } from '../kit/tui/screen-text.ts';
+import { driveTui } from '../kit/tui/tui-app.ts';
+import { clusterNow, clusterRows } from '../kit/tui/tui-cluster.ts';
+
+const ago = (minutes: number): number => clusterNow - minutes * 60_000;
+const channel = {
+  applications: [],
+  severity: 'warning' as const,
+  addedAt: ago(3_000),
+  addedBy: 'ann',
+  waiting: 0,
+};
+
+const answer: RouteOutput<'listAlerts'> = {
+  firing: [
+    {
+      code: 'lrp.down',
+      subject: 'shop_web',
+      severity: 'error',
+      applications: ['shop'],
+      title: 'shop_web is down',
+      text: 'Exited with status 1: \u001b[2Jno database',
+      hint: 'skep why shop_web',
+      affected: [],
+      since: ago(5),
+      isMuted: false,
+      sentTo: ['phone'],
+      waitsFor: ['mail'],
+    },
+  ],
+  channels: [
+    {
+      ...channel,
+      name: 'phone',
+      kind: 'ntfy',
+      shown: 'https://ntfy.example.com/...',
+      health: 'ok',
+      sentAt: ago(4),
+    },
+    {
+      ...channel,
+      name: 'mail',
+      kind: 'mail',
+      shown: 'smtp://mail.example.com',
+      health: 'failing',
+      failure: { since: ago(4), reason: 'no answer within 15 s' },
+      waiting: 1,
+    },
+  ],
+  mutes: [{ target: 'host-c', at: ago(10), until: ago(-50), by: 'ann', reason: 'new disk' }],
+};
+
+function open(keys = '', value = answer) {
+  const app = driveTui({
+    size: { columns: 80, rows: 24 },
+    now: clusterNow,
+    rows: (kind) => clusterRows('healthy')[kind],
+    home: (pages) => pages.list({ kind: 'lrps' }),
+    data: (want) => (want.kind === 'poll' && want.route === 'listAlerts' ? [{ kind: 'answer', value }] : []),
+  });
+  app.send({
+    kind: 'connection',
+    connection: { server: 'h1', since: clusterNow, reason: '', state: 'connected' },
+  });
+  app.type(':alerts');
+  for (const key of `enter ${keys}`.trim().split(' ')) app.press(key);
+  const calls = () =>
+    app.effects.flatMap((one) =>
+      'effect' in one && one.effect.do === 'call' ? [{ ...one.effect, page: one.page }] : [],
+    );
+  return { app, calls, screen: () => frameText(app.draw()) };
+}
+
+test.each([
+  ['alerts', ''],
+  ['alerts-mute', 'm'],
+])('%s', async (name, keys) => {
+  const theme = roleTheme(unicodeGlyphs);
+  await expect(screenText(open(keys).app.draw(theme), theme)).toMatchFileSnapshot(
+    `screens/${name}-80x24.txt`,
+  );
+});
+
+test('without a channel it says how to add one', () => {
+  expect(open('', { channels: [], firing: [], mutes: [] }).screen()).toContain('there is no alert channel');
+});
+
+test.each([
+  ['m enter enter enter', 'muteAlerts', { body: { target: 'shop_web', forMs: 3_600_000 } }],
+  ['j ctrl-d right enter', 'removeAlertChannel', { params: { name: 'mail' } }],
+  ['G ctrl-d right enter', 'unmuteAlerts', { query: { target: 'host-c' } }],
+])('%s calls %s', (keys, route, input) => {
+  expect(open(keys).calls()).toMatchObject([{ route, input, changes: true }]);
+});
+
+test.each([
+  [{}, 'mail accepted the test from h1'],
+  [{ failure: 'nothing listens' }, 'The test from h1 failed: nothing listens'],
+])('t tests the channel, and says what happened: %j', (result, words) => {
+  const { app, calls, screen } = open('j t');
+  expect(calls()).toMatchObject([{ route: 'testAlertChannel', input: { params: { name: 'mail' } } }]);
+  for (const { page, id } of calls())
+    app.send({ kind: 'answer', page, id, value: { server: 'h1', ...result } });
+  expect(screen()).toContain(words);
+});
+
+test('a command with the URL of a channel stays out of the history', () => {
+  const { app } = open();
+  app.type(':alert add https://example.com/s3cret');
+  app.press('enter');
+  expect(app.model.commandHistory).toEqual(['alerts']);
+});
