@@ -7,7 +7,7 @@ import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type HostWatch, watchHost } from '../agent/host/host-watch.ts';
 import { isShortage } from '../base/core/errno.ts';
-import { messageOf, SkepError, stackOf } from '../base/core/errors.ts';
+import { messageOf, SkepError } from '../base/core/errors.ts';
 import type { MetricPart } from '../base/core/metric-catalogue.ts';
 import { type MetricRegistry, metricRegistry } from '../base/core/metric-registry.ts';
 import type { Log } from '../base/log.ts';

@@ -1,4 +1,5 @@
 /** Nonsense, and hosts that lack something: every refusal says what was wrong and what to do, and loses nothing. */
+
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -18,6 +19,7 @@ import {
   run,
   testImage,
 } from '../kit/e2e-cluster.ts';
+import { longTest } from '../kit/long-run.ts';
 import { freePorts } from '../kit/ports.ts';
 import { skepProgram } from '../kit/program.ts';
 import { dockerSocket, unixProxy } from '../kit/unix-proxy.ts';
@@ -166,35 +168,39 @@ describe('the cluster says why', () => {
     expect((await skep('rm', 'crashy', '--yes')).code).toBe(0);
   }, 300_000);
 
-  it('a stored record that no engine takes fails alone, and can be removed', async () => {
-    const { pid } = agent.process ?? {};
-    const body = { guid: 'stored', image: testImage, instances: 0, action: sleeping };
-    await cluster.client().call('desireLrp', { body }, call());
-    const bbs = openStore();
-    const stored = (await bbs.read(['/skep/v1/desired/stored'], call())).records[0]?.value ?? '{}';
-    // Each was accepted by an earlier release.
-    const odd = {
-      url: { image: 'http://127.0.0.1:1/x:1' },
-      path: { image: 'x/../../info' },
-      zero: { env: [{ name: 'A', value: 'x\0y' }] },
-      half: { labels: { half: '\ud800' }, action: { ...sleeping, dir: '/\ud800\0' } },
-    };
-    const puts = Object.entries(odd).map(([guid, change]) => ({
-      key: `/skep/v1/desired/${guid}`,
-      value: JSON.stringify({ ...JSON.parse(stored), guid, instances: 1, ...change }),
-    }));
-    await bbs.commit([{ compare: [], puts }], call());
-    bbs.close();
-    for (const guid of Object.keys(odd)) {
-      await eventually(`${guid} has crashed`, 60_000, async () => {
-        expect((await skep('why', guid)).stdout).toMatch(/failed to (create|run) container/);
-      });
-      expect((await skep('rm', guid, '--yes')).code).toBe(0);
-    }
-    expect((await skep('run', 'beside', testImage, ...sleeper)).code).toBe(0);
-    for (const name of ['stored', 'beside']) expect((await skep('rm', name, '--yes')).code).toBe(0);
-    expect(agent.process).toMatchObject({ pid, exitCode: null });
-  }, 300_000);
+  longTest(
+    'a stored record that no engine takes fails alone, and can be removed',
+    async () => {
+      const { pid } = agent.process ?? {};
+      const body = { guid: 'stored', image: testImage, instances: 0, action: sleeping };
+      await cluster.client().call('desireLrp', { body }, call());
+      const bbs = openStore();
+      const stored = (await bbs.read(['/skep/v1/desired/stored'], call())).records[0]?.value ?? '{}';
+      // Each was accepted by an earlier release.
+      const odd = {
+        url: { image: 'http://127.0.0.1:1/x:1' },
+        path: { image: 'x/../../info' },
+        zero: { env: [{ name: 'A', value: 'x\0y' }] },
+        half: { labels: { half: '\ud800' }, action: { ...sleeping, dir: '/\ud800\0' } },
+      };
+      const puts = Object.entries(odd).map(([guid, change]) => ({
+        key: `/skep/v1/desired/${guid}`,
+        value: JSON.stringify({ ...JSON.parse(stored), guid, instances: 1, ...change }),
+      }));
+      await bbs.commit([{ compare: [], puts }], call());
+      bbs.close();
+      for (const guid of Object.keys(odd)) {
+        await eventually(`${guid} has crashed`, 60_000, async () => {
+          expect((await skep('why', guid)).stdout).toMatch(/failed to (create|run) container/);
+        });
+        expect((await skep('rm', guid, '--yes')).code).toBe(0);
+      }
+      expect((await skep('run', 'beside', testImage, ...sleeper)).code).toBe(0);
+      for (const name of ['stored', 'beside']) expect((await skep('rm', name, '--yes')).code).toBe(0);
+      expect(agent.process).toMatchObject({ pid, exitCode: null });
+    },
+    300_000,
+  );
 
   it('a corrupt record is skipped and reported, its containers stay, the rest goes on', async () => {
     expect((await skep('run', 'spoiled', testImage, ...sleeper)).code).toBe(0);

@@ -120,7 +120,7 @@ longTest('a disk that does not answer', async () => {
   await isWhole();
 });
 
-test('no descriptors', async () => {
+longTest('no descriptors', async () => {
   const pid = String(agent().process?.pid);
   const limit = async (count: string) =>
     expect(await run('prlimit', ['--pid', pid, `--nofile=${count}:`], { deadlineMs: 10_000 })).toMatchObject({
@@ -187,7 +187,7 @@ longTest(
   },
 );
 
-test('little memory', async () => {
+longTest('little memory', async () => {
   const shown = join(mkdtempSync(join(tmpdir(), 'skep-memory-')), 'meminfo');
   const real = readFileSync('/proc/meminfo', 'utf8');
   writeFileSync(shown, real.replace(/^MemAvailable:.*/m, 'MemAvailable:     150000 kB'));

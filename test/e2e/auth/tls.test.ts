@@ -2,12 +2,14 @@
  * A cluster with TLS on this machine: founded, joined by a server and a cell with tokens, used by a person with a
  * context; and what must stay shut. Real agents, real etcd, real Docker.
  */
+
 import { readFileSync, statSync } from 'node:fs';
 import { connect as connectTcp } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { contextSchema } from '../../../src/cli/core/context.ts';
 import { type CliResult, eventually, run, testImage } from '../../kit/e2e-cluster.ts';
+import { longTest } from '../../kit/long-run.ts';
 import { knock, type TlsAgent, type TlsCluster, tlsCluster } from '../../kit/tls-cluster.ts';
 
 let cluster: TlsCluster;
@@ -218,34 +220,38 @@ test('a cell that is revoked is out at once, and its containers run on', async (
   expect(stdout.trim()).not.toBe('');
 }, 60_000);
 
-test('a cell becomes a server over its own session, with the certificates of one, and a cell again', async () => {
-  const file = await cluster.token('cell', 'token-f');
-  const to = ['--join', `127.0.0.1:${ports.api}`, '--token-file', file];
-  const agent = start('f', '127.0.0.4', [...to, '--server=auto']);
-  await eventually('it votes', 60_000, async () => {
-    const list = (await skep(['server', 'ls'])).stdout;
-    if (!/^f +voter +answers/m.test(list)) throw new Error(list);
-  });
-  expect(cluster.roles(agent)).toBe('server+cell');
-  expect(cluster.host(agent).store).toBeDefined();
-  const held = readFileSync(join(folder, 'f/data/pki/store.pem'), 'utf8');
-  const { certificate, key } = cluster.host(agent).cluster;
-  expect(await knock(ports.etcdClient, { cert: held, key: held })).toContain('"health":"true"');
-  await skep(['server', 'auto', 'off']);
-  expect(await skep(['server', 'remove', 'f', '--yes', '--force'])).toMatchObject({ code: 0 });
-  await eventually('it has the certificate of a cell', 30_000, async () => {
-    expect(cluster.roles(agent)).toBe('cell');
-  });
-  expect(cluster.host(agent).store).toBeUndefined();
-  const events = (await skep(['events', '--limit', '100'])).stdout;
-  expect(events).toMatch(/server\.added +f:/);
-  expect(events).toMatch(/f joined as a server with token/);
-  expect(events).toMatch(/auth\.certificate +f: .*revoked for use as a server/);
-  // What it held as a server: the API takes it for a cell's and says since when, etcd for nobody's.
-  const told = await knock(ports.api, { cert: certificate, key }, { path: '/v1/status' });
-  expect(told).toMatch(/^HTTP\/1.1 403[^]*f was removed from the servers at [^]*skep server add f/);
-  await untilRefused(held, ['a', 'b']);
-}, 150_000);
+longTest(
+  'a cell becomes a server over its own session, with the certificates of one, and a cell again',
+  async () => {
+    const file = await cluster.token('cell', 'token-f');
+    const to = ['--join', `127.0.0.1:${ports.api}`, '--token-file', file];
+    const agent = start('f', '127.0.0.4', [...to, '--server=auto']);
+    await eventually('it votes', 60_000, async () => {
+      const list = (await skep(['server', 'ls'])).stdout;
+      if (!/^f +voter +answers/m.test(list)) throw new Error(list);
+    });
+    expect(cluster.roles(agent)).toBe('server+cell');
+    expect(cluster.host(agent).store).toBeDefined();
+    const held = readFileSync(join(folder, 'f/data/pki/store.pem'), 'utf8');
+    const { certificate, key } = cluster.host(agent).cluster;
+    expect(await knock(ports.etcdClient, { cert: held, key: held })).toContain('"health":"true"');
+    await skep(['server', 'auto', 'off']);
+    expect(await skep(['server', 'remove', 'f', '--yes', '--force'])).toMatchObject({ code: 0 });
+    await eventually('it has the certificate of a cell', 30_000, async () => {
+      expect(cluster.roles(agent)).toBe('cell');
+    });
+    expect(cluster.host(agent).store).toBeUndefined();
+    const events = (await skep(['events', '--limit', '100'])).stdout;
+    expect(events).toMatch(/server\.added +f:/);
+    expect(events).toMatch(/f joined as a server with token/);
+    expect(events).toMatch(/auth\.certificate +f: .*revoked for use as a server/);
+    // What it held as a server: the API takes it for a cell's and says since when, etcd for nobody's.
+    const told = await knock(ports.api, { cert: certificate, key }, { path: '/v1/status' });
+    expect(told).toMatch(/^HTTP\/1.1 403[^]*f was removed from the servers at [^]*skep server add f/);
+    await untilRefused(held, ['a', 'b']);
+  },
+  150_000,
+);
 
 /** An etcd that is just being started anew opens to nobody: a server's own certificate must open it meanwhile. */
 async function untilRefused(held: string, by: readonly string[]): Promise<void> {

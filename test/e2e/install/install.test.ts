@@ -1,4 +1,5 @@
 /** install.sh as an operator runs it: set up, again, upgraded, broken, killed in the middle, taken away. */
+
 import { execFileSync } from 'node:child_process';
 import {
   appendFileSync,
@@ -21,6 +22,7 @@ import {
   listenOn,
   otherCheckout,
 } from '../../kit/install/install.ts';
+import { longTest } from '../../kit/long-run.ts';
 import { because, noRoot } from '../../kit/skips.ts';
 
 let here: Installation;
@@ -117,7 +119,7 @@ describe.skipIf(because(noRoot))('install.sh', () => {
     expect(here.processes()).toEqual([]);
   });
 
-  it('leaves nothing when it is interrupted', async () => {
+  longTest('leaves nothing when it is interrupted', async () => {
     const ended = await here.signalAt('==> 8/8', 'SIGINT', []);
     expect(ended.code).toBe(130);
     expect(ended.stderr).toContain('interrupted in step 8/8');
@@ -144,7 +146,7 @@ describe.skipIf(because(noRoot))('install.sh', () => {
     expect({ pid: here.agentPid(), containers: await here.containers(), files: files() }).toEqual(before);
   });
 
-  it('takes back a program that cannot be built, without a pause of the one that runs', async () => {
+  longTest('takes back a program that cannot be built, without a pause of the one that runs', async () => {
     const broken = other();
     breakProgram(broken, 'true');
     const before = { pid: here.agentPid(), release: here.release() };
@@ -190,7 +192,7 @@ describe.skipIf(because(noRoot))('install.sh', () => {
     expect((await here.install([], join(next, 'install.sh'))).stdout).toContain('Nothing to do');
   });
 
-  it('runs the same LRPs again when it is set up after a removal that kept the data', async () => {
+  longTest('runs the same LRPs again when it is set up after a removal that kept the data', async () => {
     const removed = await here.install(['--uninstall', '--yes']);
     expect(removed.code, removed.stdout + removed.stderr).toBe(0);
     expect(await here.containers()).toEqual([]);

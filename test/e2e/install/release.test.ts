@@ -1,4 +1,5 @@
 /** A release file as an operator uses it: refused when it is not right, set up, upgraded, killed, gone back from. */
+
 import { execFileSync } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
 import {
@@ -14,6 +15,7 @@ import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Installation, installation } from '../../kit/install/install.ts';
 import { type ReleaseFactory, releaseFactory } from '../../kit/install/release.ts';
+import { isLongRun } from '../../kit/long-run.ts';
 import { because, noRoot } from '../../kit/skips.ts';
 
 let here: Installation;
@@ -138,7 +140,7 @@ describe.skipIf(because(noRoot))('a release file', () => {
   it('killed in any phase of an upgrade leaves a release in use that works, and is gone on from', async () => {
     const [before] = kept();
     const pid = here.agentPid();
-    for (const step of [1, 4, 5, 6]) {
+    for (const step of isLongRun ? [1, 4, 5, 6] : [4]) {
       const killed = await here.signalAt(`==> ${step}/8`, 'SIGKILL', [], second);
       expect(killed.killedBy).toBe('SIGKILL');
       // Steps 5 and 6 take milliseconds: the signal may come after the switch. installer-faults.test.ts kills at deeds.

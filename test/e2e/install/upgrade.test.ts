@@ -12,7 +12,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type CliResult, eventually, run } from '../../kit/e2e-cluster.ts';
 import { type Installation, installation } from '../../kit/install/install.ts';
 import { type ReleaseFactory, releaseFactory } from '../../kit/install/release.ts';
-import { longTest } from '../../kit/long-run.ts';
+import { isLongRun, longTest } from '../../kit/long-run.ts';
 import { because, noRoot } from '../../kit/skips.ts';
 
 let releases: ReleaseFactory;
@@ -121,7 +121,7 @@ describe.skipIf(because(noRoot))('skep upgrade', () => {
       ],
       ['no network interface', 'server', ...to, '--token-file', token, '--advertise-addr', '192.0.2.1'],
     ];
-    for (const [reason, ...flags] of cases) {
+    for (const [reason, ...flags] of isLongRun ? cases : cases.slice(0, 1)) {
       const { code, stdout, stderr } = await stranger.install(flags);
       expect(code, stdout + stderr).toBe(4);
       expect(stderr).toContain(reason);
@@ -143,7 +143,7 @@ describe.skipIf(because(noRoot))('skep upgrade', () => {
     );
   });
 
-  it('looks first: --check changes nothing', async () => {
+  longTest('looks first: --check changes nothing', async () => {
     const result = await server.skep('upgrade', second, '--check');
     expect(result.code, result.stdout + result.stderr).toBe(0);
     expect(result.stdout).toBe('Could be upgraded: 3 hosts.\n');

@@ -2,6 +2,7 @@
  * Backup, restore and the recovery from a lost majority on real Docker: the state comes back, cells come back by
  * themselves, and no container is stopped or started by it, also none that the state is too old to know.
  */
+
 import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
@@ -13,6 +14,7 @@ import {
   eventually,
   testImage,
 } from '../../kit/e2e-cluster.ts';
+import { longTest } from '../../kit/long-run.ts';
 
 let cluster: E2eCluster;
 afterEach(() => cluster?.stop());
@@ -108,55 +110,59 @@ test('a restore restarts no container, not even one that the backup does not kno
   expect((await cluster.skep(['status'])).stdout).not.toContain('unknown containers');
 });
 
-test('the loss of the majority: one command keeps everything, and others join again', unhurried, async () => {
-  cluster = await e2eCluster({ cells: 3, servers: 3 });
-  const [first, second, third] = cluster.agents as [LocalAgent, LocalAgent, LocalAgent];
-  await run('web', 6);
-  await untilRunning('web', 6);
-  const before = lives(await cluster.containers());
-  // Two hosts are gone for good: their agents, their etcd, their data.
-  for (const lost of [first, second]) {
-    const etcd = cluster.etcdPid(lost);
-    await cluster.kill(lost, 'SIGKILL');
-    if (etcd !== undefined) process.kill(etcd, 'SIGKILL');
-    renameSync(join(lost.folder, 'data/etcd'), join(lost.folder, 'data/etcd.lost'));
-  }
-  await cluster.kill(third, 'SIGKILL');
-  const recovered = await cluster.skep(['server', 'recover', '--config', third.configPath, '--yes']);
-  expect(recovered.code, recovered.stderr).toBe(0);
-  expect(recovered.stdout).toContain(`${third.name} is now the only server`);
-  expect(recovered.stdout).toContain(`join: [${third.api}]`);
+longTest(
+  'the loss of the majority: one command keeps everything, and others join again',
+  async () => {
+    cluster = await e2eCluster({ cells: 3, servers: 3 });
+    const [first, second, third] = cluster.agents as [LocalAgent, LocalAgent, LocalAgent];
+    await run('web', 6);
+    await untilRunning('web', 6);
+    const before = lives(await cluster.containers());
+    // Two hosts are gone for good: their agents, their etcd, their data.
+    for (const lost of [first, second]) {
+      const etcd = cluster.etcdPid(lost);
+      await cluster.kill(lost, 'SIGKILL');
+      if (etcd !== undefined) process.kill(etcd, 'SIGKILL');
+      renameSync(join(lost.folder, 'data/etcd'), join(lost.folder, 'data/etcd.lost'));
+    }
+    await cluster.kill(third, 'SIGKILL');
+    const recovered = await cluster.skep(['server', 'recover', '--config', third.configPath, '--yes']);
+    expect(recovered.code, recovered.stderr).toBe(0);
+    expect(recovered.stdout).toContain(`${third.name} is now the only server`);
+    expect(recovered.stdout).toContain(`join: [${third.api}]`);
 
-  cluster.start(third);
-  await untilBack(third, 1);
-  // Nobody has heard of the others, so nothing is claimed of them, replaced, or placed there.
-  const cells = await cluster.skep(['cell', 'ls'], { agent: third });
-  for (const lost of [first, second]) {
-    expect(cells.stdout).toMatch(new RegExp(`^${lost.name} +not heard of .*since the restore`, 'm'));
-  }
-  await untilRunning('web', 2, third);
-  expect((await cluster.skep(['status'], { agent: third })).stdout).toMatch(
-    /2 of 6 instances running, 4 suspect/,
-  );
+    cluster.start(third);
+    await untilBack(third, 1);
+    // Nobody has heard of the others, so nothing is claimed of them, replaced, or placed there.
+    const cells = await cluster.skep(['cell', 'ls'], { agent: third });
+    for (const lost of [first, second]) {
+      expect(cells.stdout).toMatch(new RegExp(`^${lost.name} +not heard of .*since the restore`, 'm'));
+    }
+    await untilRunning('web', 2, third);
+    expect((await cluster.skep(['status'], { agent: third })).stdout).toMatch(
+      /2 of 6 instances running, 4 suspect/,
+    );
 
-  // A lost host comes again, with empty data, and becomes a server and a cell as before.
-  const joined = { ...second, process: undefined };
-  const settings = readFileSync(second.configPath, 'utf8').replace(
-    /join:[\s\S]*?(?=\n\w)/,
-    `join: [${third.api}]`,
-  );
-  writeFileSync(second.configPath, settings);
-  cluster.start(joined);
-  try {
-    await untilBack(third, 2);
-    await eventually('it votes', 60_000, async () => {
-      const { servers } = await cluster.client(third).call('status', {}, limits());
-      const health = servers.map(({ server, health: is }) => `${server} ${is}`).sort();
-      expect(health).toEqual([`${second.name} follower`, `${third.name} leader`]);
-    });
-    await untilRunning('web', 4, third);
-    expect(lives(await cluster.containers())).toEqual(before);
-  } finally {
-    second.process = joined.process;
-  }
-});
+    // A lost host comes again, with empty data, and becomes a server and a cell as before.
+    const joined = { ...second, process: undefined };
+    const settings = readFileSync(second.configPath, 'utf8').replace(
+      /join:[\s\S]*?(?=\n\w)/,
+      `join: [${third.api}]`,
+    );
+    writeFileSync(second.configPath, settings);
+    cluster.start(joined);
+    try {
+      await untilBack(third, 2);
+      await eventually('it votes', 60_000, async () => {
+        const { servers } = await cluster.client(third).call('status', {}, limits());
+        const health = servers.map(({ server, health: is }) => `${server} ${is}`).sort();
+        expect(health).toEqual([`${second.name} follower`, `${third.name} leader`]);
+      });
+      await untilRunning('web', 4, third);
+      expect(lives(await cluster.containers())).toEqual(before);
+    } finally {
+      second.process = joined.process;
+    }
+  },
+  unhurried.timeout,
+);
