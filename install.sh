@@ -44,7 +44,7 @@ What this host does (the next run remembers it):
 
 Where Skep comes from (default: this file or checkout):
   --from-file FILE      a release file; no network is needed
-  --offline DIR         the newest release file for this processor in DIR
+  --offline DIR         the newest release file for this architecture in DIR
   --release-key FILE    the public key (PEM) that must have signed the release file
   --allow-unsigned      accept a release file without a signature
 

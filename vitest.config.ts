@@ -23,7 +23,7 @@ function project(name: string, include: string[], { groupOrder, ...rest }: Extra
       setupFiles: ['test/kit/seed.ts'],
       testTimeout: limitMs,
       hookTimeout: limitMs,
-      // Node runs the sources itself, as in `bin/skep`. Through Vite they take a fifth more processor time.
+      // Node runs the sources itself, as in `bin/skep`. Through Vite they take a fifth more CPU time.
       experimental: { viteModuleRunner: false, nodeLoader: false },
       sequence: { groupOrder },
       ...rest,
@@ -93,7 +93,7 @@ class LongestFirst extends BaseSequencer {
   }
 }
 
-/** What computes: no more at once than there are processors. */
+/** What computes: no more at once than there are CPUs. */
 const computing = { groupOrder: 0, maxWorkers: 2 };
 
 /** What mostly waits, for etcd, Docker and timers: not beside what computes, which would make it late. */

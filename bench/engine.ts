@@ -45,7 +45,8 @@ export function engineAt(
 export interface EngineEvents {
   /**
    * When the engine has told `count` times more that a container did this, by `performance.now()`. Throws after two
-   * minutes. || @param part of the names of the containers that count
+   * minutes.
+   * @param part of the names of the containers that count
    */
   until(action: 'start' | 'die', part: string, count?: number): Promise<number>;
   stop(): void;

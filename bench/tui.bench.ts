@@ -94,7 +94,7 @@ async function startServer(units: number, socketPath: string): Promise<BenchServ
     'the server is ready',
     new Promise<string>((resolve, reject) => {
       child.stdout?.once('data', (line) => resolve(String(line).replace('ready', '').trim()));
-      child.once('exit', (code) => reject(new Error(`the server ended with status ${code}`)));
+      child.once('exit', (code) => reject(new Error(`the server exited with status ${code}`)));
     }),
   );
   return {

@@ -77,7 +77,10 @@ async function byHand(rig: Rig, script: string): Promise<Figures> {
 const until = (rig: Rig, host: string, command: string) =>
   eventually(`${host}: ${command}`, longMs, () => rig.must(host, `sleep 0.5; ${command}`));
 
-/** Throws when the new host lacks a write. || @param move returns the folder on the new host */
+/**
+ * Throws when the new host lacks a write.
+ * @param move returns the folder on the new host
+ */
 async function timed(rig: Rig, old: string, move: () => Promise<string>): Promise<Figures> {
   await until(rig, from, `[ $(wc -l <${old}/ledger) -gt 20 ]`);
   const since = performance.now();

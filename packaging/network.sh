@@ -7,7 +7,7 @@
 #
 # The agent leaves two files there: `range` (the range of addresses, and the two of the name servers) and `rules.nft`.
 set -u
-folder=${1:?network.sh needs the folder with the rules, such as /var/lib/skep/network}
+folder=${1:?network.sh needs the directory with the rules, such as /var/lib/skep/network}
 mark=0x1000 # of what the rules let through; src/router/core/rules.ts has it too
 status=0
 

@@ -231,7 +231,7 @@ cluster_answers() {
     asked=$?
     case $asked in
       124) echo 'the agent does not answer "skep status" within 15 s' ;;
-      *) echo "\"skep status\" ended with status $asked" ;;
+      *) echo "\"skep status\" exited with status $asked" ;;
     esac >>"$WORK/status"
     return 1
   }

@@ -68,7 +68,7 @@ check_system() {
   fi
   case $(uname -m) in
     x86_64 | aarch64) ;;
-    *) problem "the processor is $(uname -m)" 'Skep runs only on x86_64 and aarch64' ;;
+    *) problem "the CPU architecture is $(uname -m)" 'Skep runs only on x86_64 and aarch64' ;;
   esac
   if [ ! -e /lib64/ld-linux-x86-64.so.2 ] && [ ! -e /lib/ld-linux-aarch64.so.1 ]; then
     problem 'there is no GNU libc here' 'use a distribution with glibc 2.28 or later, such as Debian 12'
@@ -90,7 +90,7 @@ check_commands() {
         'install etcd 3.4 or later so that the command etcd is on PATH'
   fi
   case $ROOT in
-    *[[:space:]]*) problem "SKEP_INSTALL_ROOT is '$ROOT'" 'choose a folder without blanks in its name' ;;
+    *[[:space:]]*) problem "SKEP_INSTALL_ROOT is '$ROOT'" 'choose a directory without blanks in its name' ;;
     '' | /*) ;;
     *) problem "SKEP_INSTALL_ROOT is '$ROOT'" 'choose an absolute path' ;;
   esac
@@ -150,7 +150,7 @@ check_folders() {
     problem "$LAUNCHER exists, and this script did not install it" 'move it away'
   fi
   if [ -d "$CURRENT" ] && [ ! -L "$CURRENT" ]; then
-    problem "$CURRENT is a folder, not a link" 'move it away'
+    problem "$CURRENT is a directory, not a link" 'move it away'
   fi
 }
 

@@ -162,7 +162,7 @@ next_without_demo() {
 
 next_of_every_host() {
   if [ -n "$(release_before "$RELEASE")" ]; then
-    hint "${SUDO}$CURRENT/install.sh --rollback" 'go back to the previous release'
+    hint "${SUDO}$CURRENT/install.sh --rollback" 'roll back to the previous release'
   fi
   hint "${SUDO}$CURRENT/install.sh --uninstall" 'remove Skep (--purge: its data too)'
 }

@@ -77,7 +77,7 @@ open_journal() {
 # the release that it installed works by now, this run begins from that release.
 go_on_from_cut_short() {
   if [ ! -e "$STATE/undo" ]; then return 0; fi
-  note 'an earlier run was interrupted; this one goes on from there'
+  note 'an earlier run was interrupted; this one continues from there'
   # The line was written before the agent was started. So the agent that answers may still be the old one.
   if grep -q '^agent-started' "$STATE/undo" && agent_is_of_current && cluster_answers; then
     remember_release "$BEFORE"
@@ -211,7 +211,7 @@ unexpected_end() {
   echo failed
   STEP_OPEN=
   {
-    printf 'install.sh: step %s/%s "%s" failed: a command ended with status %s\n' "$STEP" "$STEPS" "$STEP_NAME" "$1"
+    printf 'install.sh: step %s/%s "%s" failed: a command exited with status %s\n' "$STEP" "$STEPS" "$STEP_NAME" "$1"
     printf '  What to do: see whether the disk is full (df -h %s %s), and what it said above; then run this again\n' \
       "$DATA" "${ROOT:-/}"
   } >&2
@@ -230,8 +230,8 @@ keep_if_joined() {
   close_journal
   host=$(setting name host)
   echo "  Nothing was undone, because $host has joined the cluster."
-  if agent_runs; then echo '  Its agent goes on trying.'; fi
-  echo "  To go on, without a new token: ${SUDO}$CURRENT/install.sh"
+  if agent_runs; then echo '  Its agent keeps trying.'; fi
+  echo "  To continue, without a new token: ${SUDO}$CURRENT/install.sh"
   echo '  To give up, in this order:'
   if is_server; then hint '  skep server remove NAME' 'on another server, as skep server ls names this one'; fi
   hint "  skep cert revoke $host" 'on a server'
@@ -295,7 +295,7 @@ undo_one() {
     enabled) disable_service ;;
     disable) systemctl disable "$2" >/dev/null 2>&1 || true ;;
     '') ;;
-    *) echo "install.sh: the journal has an unknown line: $1 $2" ;;
+    *) echo "install.sh: the undo log has an unknown line: $1 $2" ;;
   esac
 }
 

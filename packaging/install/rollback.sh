@@ -46,7 +46,7 @@ refuse_newer_records() {
     while IFS= read -r line; do note "$line"; done <"$WORK/step.log"
     if [ -n "$FORCE" ]; then return 0; fi
     fail "$RELEASE cannot read all records of the cluster" \
-      "do what is said above, or go back all the same: ${SUDO}$AGAIN --rollback --force" "$WORK/step.log"
+      "do what is said above, or roll back anyway: ${SUDO}$AGAIN --rollback --force" "$WORK/step.log"
   fi
 }
 

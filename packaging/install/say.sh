@@ -116,7 +116,7 @@ have() { command -v "$1" >/dev/null 2>&1; }
 confirm() {
   if [ -n "$YES" ] || [ -n "$DRY_RUN" ]; then return 0; fi
   if [ ! -t 0 ]; then
-    echo "install.sh: there is no terminal to ask on. To go on without a question: --yes" >&2
+    echo "install.sh: there is no terminal to ask on. To continue without a question: --yes" >&2
     exit 10
   fi
   printf '%s [y/N] ' "$1" >&2

@@ -16,7 +16,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: No server leads
-          description: Skep places nothing and replaces nothing that is lost. What runs goes on. Look at skep status and at etcd on the servers.
+          description: Skep places nothing and replaces nothing that is lost. What runs keeps running. Look at skep status and at etcd on the servers.
       - alert: SkepTwoLeaders
         expr: sum by (cluster) (skep_brain_leader) > 1
         for: 1m
@@ -71,7 +71,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The etcd at {{ $labels.instance }} does not answer
-          description: The log of that agent says why. The log of etcd is etcd.log in the agent's data folder.
+          description: The log of that agent says why. The log of etcd is etcd.log in the agent's data directory.
       - alert: SkepStoreLarge
         expr: max by (cluster) (skep_store_db_bytes) > 6 * 1024 * 1024 * 1024
         for: 10m

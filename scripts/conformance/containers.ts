@@ -181,13 +181,13 @@ export const consoles: Section = {
   title: '2.12 SSH and exec access',
   behaviours: {
     228: { does: 'A command over ssh exits with its status and sees user and environment', differs: exec },
-    229: { does: 'An interactive session has a terminal, echoes, and ends with status 0', differs: exec },
+    229: { does: 'An interactive session has a terminal, echoes, and exits with status 0', differs: exec },
     230: {
       does: 'A port of the container that is not published is forwarded',
       notYet: 'later: port forwarding',
     },
     231: { does: 'scp copies files in and out', notYet: 'later: copying files' },
-    232: { does: 'sftp starts in the home folder and copies both ways', notYet: 'later: copying files' },
+    232: { does: 'sftp starts in the home directory and copies both ways', notYet: 'later: copying files' },
     233: {
       does: 'In a bare busybox image commands and port forwarding work',
       partly: 'port forwarding; commands need nothing inside but themselves',

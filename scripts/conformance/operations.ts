@@ -57,7 +57,7 @@ export const identity: Section = {
     348: { does: 'The TLS port reaches the app; the certificate names the instance', differs: noIdentity },
     349: { does: 'A cipher that is not allowed fails the handshake', differs: noIdentity },
     350: {
-      does: 'The proxy demands client certificates of the right authority and name',
+      does: 'The proxy demands client certificates of the right CA and name',
       differs: noIdentity,
     },
     351: { does: 'An app on the container’s own interface works through the proxy', differs: noIdentity },
@@ -72,7 +72,7 @@ export const identity: Section = {
 export const controlPlane: Section = {
   title: '2.23 Control-plane security, leadership, persistence',
   behaviours: {
-    357: { does: 'A wrong certificate, another authority or invalid files are refused' },
+    357: { does: 'A wrong certificate, another CA or invalid files are refused' },
     358: { does: 'A cell’s certificate must name it; its server demands one of clients' },
     359: {
       does: 'While the lock is held elsewhere a server is unreachable; when it loses the lock it exits',
@@ -96,7 +96,7 @@ export const controlPlane: Section = {
     },
     364: {
       does: 'The server probes its database, and fails after three failures',
-      differs: 'a server outlives a store that does not answer: its term ends, reads go on marked stale',
+      differs: 'a server outlives a store that does not answer: its term ends, reads continue marked stale',
     },
     365: {
       does: 'Ping is true only while the server is active',

@@ -62,7 +62,7 @@ export const cellLoss: Section = {
     262: { does: 'When the replacement has no place the suspect stays' },
     263: { does: 'A suspect’s own start is ignored until the replacement runs, and refused then' },
     264: { does: 'Suspects and replacements that crash or are drained: who goes, who stays' },
-    265: { does: 'An agent that loses its presence goes on and comes back' },
+    265: { does: 'An agent that loses its presence continues and comes back' },
     266: { does: 'A lost cell is acted on at once, not at the next pass; a silent store stops nothing' },
   },
 };

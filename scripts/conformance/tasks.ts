@@ -27,7 +27,7 @@ export const taskRuns: Section = {
       notYet: `${composed}: an action has no variables of its own yet`,
     },
     8: { does: 'Of a variable that is given twice the last value wins' },
-    9: { does: 'A process runs in the folder that its action names' },
+    9: { does: 'A process runs in the directory that its action names' },
     10: { does: 'A process runs as the user that its action names' },
     11: { does: 'A result file that only its owner may read is returned all the same' },
     12: {
@@ -48,7 +48,7 @@ export const taskRuns: Section = {
       does: 'A COMPLETED task is resolved, then deleted; after that it is not found',
       differs: 'deleting does both steps in one call',
     },
-    22: { does: 'A RUNNING task is not resolved: InvalidStateTransition, and it goes on' },
+    22: { does: 'A RUNNING task is not resolved: InvalidStateTransition, and it continues' },
     23: { does: 'Resolving an unknown task is ResourceNotFound' },
     24: {
       does: 'Deleting a COMPLETED task that is not RESOLVING is an InvalidStateTransition',

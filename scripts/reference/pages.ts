@@ -35,19 +35,19 @@ cell:
 
 After a host has joined, it remembers all servers, and finds the cluster when those in \`join\` are gone. \`skep server add\` and \`remove\` decide whether it is a server, whatever \`server\` says; only \`server: false\` always counts.
 
-## Data folder
+## Data directory
 
 | in \`dataDir\` | is |
 | --- | --- |
 | \`etcd/\` | this server's part of the store, and the log of etcd |
 | \`pki/\` | certificates and keys of this host |
-| \`volumes/\` | the data of [volumes](../volumes.md), unless \`cell.volumeDir\` names another folder |
+| \`volumes/\` | the data of [volumes](../volumes.md), unless \`cell.volumeDir\` names another directory |
 | \`backups/\` | [backups](../operating.md#backups) |
 | \`explain.jsonl\`, \`explain.jsonl.1\` | the [decision trace](../placement.md#the-decision-trace), at most 16 MB each |
 | \`cluster.json\`, \`servers.json\`, \`serving.json\` | which cluster, where its servers are, whether this host is one |
 | \`images.json\` | images that Skep pulled. Only these are removed when the disk is full |
 
-Only one agent can use a data folder at a time.
+Only one agent can use a data directory at a time.
 
 ## All settings`;
 

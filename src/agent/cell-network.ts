@@ -83,7 +83,10 @@ export class CellNetwork {
     this.#nextPort = intBetween(options.rng, exposedRange.from, exposedRange.to);
   }
 
-  /** Passes on what the router tells the servers. || @param changed called when `troubles` or `isOn` of it differ */
+  /**
+   * Passes on what the router tells the servers.
+   * @param changed called when `troubles` or `isOn` of it differ
+   */
   follow(links: Pick<Links, 'tellRouting' | 'request'>, changed: () => void): void {
     const { router } = this.#options;
     if (router === undefined) return;
@@ -239,7 +242,7 @@ export class CellNetwork {
         exposed.some((one) => one.hostPort === hostPort && one.protocol === protocol),
       );
       if (port === undefined || address === '' || instance === undefined) continue;
-      const message = `host port ${port.hostPort} leads to ${instance.guid}/${instance.index} here`;
+      const message = `host port ${port.hostPort} routes to ${instance.guid}/${instance.index} here`;
       const hint = `give that instance another port: skep restart ${instance.guid}`;
       throw new SkepError('InsufficientResources', message, { hint });
     }

@@ -107,7 +107,7 @@ export interface CellOptions {
   readonly router?: Router | undefined;
   /** Holds public addresses on an edge host. */
   readonly addresses?: Addresses | undefined;
-  /** Takes visitors when the servers make this host an edge host. */
+  /** Takes clients when the servers make this host an edge host. */
   readonly edge?: Edge | undefined;
   /** Runs the checks of the doctor on this host. */
   readonly doctor?: (() => Promise<readonly Check[]>) | undefined;

@@ -6,7 +6,10 @@ import type { HostTroubles } from './host.ts';
 /** The host is looked at every two seconds while it lacks something. So each step sees what the last one has freed. */
 const stepMs = 6_000;
 
-/** Runs until the signal aborts. || @param makeRoom gives up a few images or containers */
+/**
+ * Runs until the signal aborts.
+ * @param makeRoom gives up a few images or containers
+ */
 export async function keepRoom(
   lacks: Pick<HostTroubles, 'troubles'>,
   makeRoom: () => Promise<void>,

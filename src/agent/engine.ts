@@ -16,7 +16,7 @@ const probeDeadlineMs = 10_000;
 export interface EngineStatus {
   readonly ok: boolean;
   readonly name: string;
-  /** The folder with its containers. Undefined until it has answered once. */
+  /** The directory with its containers. Undefined until it has answered once. */
   readonly containersPath?: string;
   readonly reason?: string;
   readonly volumeDrivers?: readonly string[];

@@ -3,7 +3,7 @@ import type { ForeignContainer } from '../api/applications/foreign-shapes.ts';
 
 export interface ForeignVolume {
   readonly name: string;
-  /** Its folder on this host. Undefined: a driver or options say where its files are. */
+  /** Its directory on this host. Undefined: a driver or options say where its files are. */
   readonly path: string | undefined;
 }
 

@@ -14,7 +14,7 @@ type Running = readonly { readonly id: string; readonly pid: number }[];
 export interface Meter {
   /**
    * What cannot be read is 0, and `problem` names it.
-   * @param containersPath the folder whose disk is measured. Undefined: the usual folder of Docker
+   * @param containersPath the directory whose disk is measured. Undefined: the usual directory of Docker
    */
   host(containersPath?: string): Promise<HostReading>;
   /** By container id. Containers that have just ended are missing. */
@@ -81,7 +81,7 @@ export interface HostFacts {
 export interface Host {
   /**
    * Throws `Unavailable` with the reason when the host cannot be read.
-   * @param options.containersPath the folder of the containers, which need not exist. Undefined: the usual folder of
+   * @param options.containersPath the directory of the containers, which need not exist. Undefined: the usual directory of
    * Docker
    */
   facts(options: {
@@ -98,6 +98,6 @@ export interface HostTroubles {
   readonly troubles: readonly HostTrouble[];
   /** Calls the listener after each change. */
   onChange(listener: () => void): void;
-  /** Sets the folder of the containers. Before that, the usual folder of Docker counts. */
+  /** Sets the directory of the containers. Before that, the usual directory of Docker counts. */
   containersAreIn(path: string): void;
 }

@@ -163,7 +163,10 @@ class PresenceKeeper implements Presence {
     log[level]('presence.registered', { engineOk: presence.engine.ok, memoryMb: presence.capacity.memoryMb });
   }
 
-  /** Handles a failure. Returns how long to wait. || @param failures how many there were in a row */
+  /**
+   * Handles a failure. Returns how long to wait.
+   * @param failures how many there were in a row
+   */
   #afterFailure(error: unknown, failures: number): number {
     const { log, rng } = this.#options;
     const isGone = error instanceof SkepError && error.code === 'ResourceNotFound';

@@ -31,9 +31,9 @@ export interface RuntimeInfo {
   /** Such as `docker 20.10.24` or `podman 4.3.1`. */
   readonly name: string;
   readonly memoryMb: number;
-  /** The folder of this host with the data of containers. */
+  /** The directory of this host with the data of containers. */
   readonly containersPath: string;
-  /** Size of the file system with that folder. */
+  /** Size of the file system with that directory. */
   readonly diskMb: number;
   /** Whether the engine can limit the disk of a container. */
   readonly canLimitDisk: boolean;
@@ -123,7 +123,7 @@ export interface Runtime {
   inspect(id: string, options: { readonly signal: AbortSignal }): Promise<Container | undefined>;
   /**
    * Makes sure that the image is on this host, and pulls it if needed. Throws `ResourceNotFound` or `Unavailable` with
-   * the reason of the registry. `onProgress` is called when a pull begins, and while it goes on if the engine reports
+   * the reason of the registry. `onProgress` is called when a pull begins, and during it if the engine reports
    * it. Resolves with the id of the image if it was pulled.
    */
   ensureImage(

@@ -23,7 +23,7 @@ export interface StatsOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly signal: AbortSignal;
-  /** The folder of the containers, whose disk is measured. Undefined until the engine has said it. */
+  /** The directory of the containers, whose disk is measured. Undefined until the engine has said it. */
   containersPath(): string | undefined;
   /** The containers that run now. */
   running(): readonly Container[];

@@ -30,7 +30,7 @@ export class Upgrades implements StreamService<UpgradeRequest> {
 
   /**
    * Throws `InvalidStateTransition` when the program was not installed, and `ResourceConflict` while another upgrade
-   * goes on.
+   * continues.
    */
   async serve(socket: Socket, request: UpgradeRequest, signal: AbortSignal): Promise<void> {
     const { installer } = this.#options;
@@ -45,7 +45,7 @@ export class Upgrades implements StreamService<UpgradeRequest> {
     if (order.action !== request.action) {
       throw new SkepError(
         'InvalidRequest',
-        `the client asked for ${order.action}, but the journal says ${request.action}`,
+        `the client asked for ${order.action}, but the audit log says ${request.action}`,
       );
     }
     const report =
@@ -72,14 +72,14 @@ export class Upgrades implements StreamService<UpgradeRequest> {
       log.info('upgrade.ended', { action: order.action, code: report.code });
       return report;
     } finally {
-      // If the client has disconnected, the upgrade still goes on, and the restart may still come.
+      // If the client has disconnected, the upgrade continues, and the restart may still come.
       if (!signal.aborted) presence.stayNoLonger();
     }
   }
 
   async #alone<T>(task: () => Promise<T>): Promise<T> {
     if (this.#isBusy) {
-      throw new SkepError('ResourceConflict', 'another upgrade of this host goes on', {
+      throw new SkepError('ResourceConflict', 'another upgrade of this host is in progress', {
         hint: 'wait until it has ended, then run the same command again',
       });
     }

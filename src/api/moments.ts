@@ -16,7 +16,10 @@ const momentOf = (at: Millis): string => new Date(Math.max(0, Math.min(at, lates
 export const sinceText = (at: Millis): string => `since ${momentOf(at)}`;
 export const atText = (at: Millis): string => `at ${momentOf(at)}`;
 
-/** `next try at 22:10:36`. || @param timeOf writes a moment by the clock of the reader */
+/**
+ * `next try at 22:10:36`.
+ * @param timeOf writes a moment by the clock of the reader
+ */
 export const withTimes = (sentence: string, timeOf: (at: Millis) => string): string =>
   sentence.replace(
     inSentence,

@@ -163,7 +163,7 @@ export const paths = {
 /**
  * The paths of WebSockets for clients.
  *
- * `watch`: all rows of one kind, then changes. `events`: journal events as they happen. `view`: a part of a sorted
+ * `watch`: all rows of one kind, then changes. `events`: events as they happen. `view`: a part of a sorted
  * list. `streams`: logs, exec, consoles and more, of one instance or task. `push`: sends an image to cells.
  * `volumeExport`, `volumeImport`: the data of a volume as a tar.
  */

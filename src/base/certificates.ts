@@ -39,7 +39,7 @@ export interface Issued {
 }
 
 export interface CertificateMaker {
-  /** A self-signed authority with a fresh P-256 key. */
+  /** A self-signed CA with a fresh P-256 key. */
   authority(name: string, validity: Validity): Promise<KeyPair>;
   /** Makes a new P-256 key and a request signed with it, both as PEM. */
   request(name: string): Promise<{ readonly key: string; readonly request: string }>;
@@ -61,7 +61,7 @@ export interface CertificateMaker {
 }
 
 /**
- * What one end of a TLS connection shows and trusts, as PEM. The certificate is followed by that of its authority.
+ * What one end of a TLS connection shows and trusts, as PEM. The certificate is followed by that of its CA.
  */
 export interface TlsMaterial {
   readonly ca: string;
@@ -69,24 +69,24 @@ export interface TlsMaterial {
   readonly certificate?: string | undefined;
   readonly key?: string | undefined;
   /**
-   * What a listener shows while the authorities are being replaced. Clients that name no authority get the first.
+   * What a listener shows while the CAs are being replaced. Clients that name no CA get the first.
    * Absent: the one above.
    */
   readonly shown?: readonly ShownCertificate[] | undefined;
-  /** The TLS server name. A host that joins uses it to name the authority that it knows: see `authorityName`. */
+  /** The TLS server name. A host that joins uses it to name the CA that it knows: see `authorityName`. */
   readonly serverName?: string | undefined;
 }
 
 export interface ShownCertificate {
   readonly certificate: string;
   readonly key: string;
-  /** The certificate of the authority that signed it, as PEM. */
+  /** The certificate of the CA that signed it, as PEM. */
   readonly authority: string;
 }
 
 /**
- * The server name that asks a listener for its certificate of one authority.
- * @param hash SHA-256 of the authority's certificate
+ * The server name that asks a listener for its certificate of one CA.
+ * @param hash SHA-256 of the CA's certificate
  */
 export const authorityName = (hash: Uint8Array): string =>
   `${[...hash.subarray(0, 16)].map((byte) => byte.toString(16).padStart(2, '0')).join('')}.authority.skep.internal`;
@@ -97,7 +97,7 @@ export interface TlsSource {
 }
 
 /**
- * The other end must be a server: cells and users also have certificates of the cluster's authority. Its address does
+ * The other end must be a server: cells and users also have certificates of the cluster's CA. Its address does
  * not matter, because a server may move.
  */
 function checkServer(_host: string, { subjectaltname }: PeerCertificate): Error | undefined {

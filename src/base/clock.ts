@@ -35,7 +35,7 @@ export async function pause(clock: Pick<Clock, 'sleep'>, ms: number, signal: Abo
 export interface Nap {
   /** Waits `ms`. False: `end` was called, or the signal has aborted. One wait at a time. */
   take(ms: number): Promise<boolean>;
-  /** Ends the wait that goes on, if there is one. */
+  /** Ends the wait in progress, if there is one. */
   end(): void;
 }
 
@@ -103,7 +103,7 @@ export async function withDeadline<T>(
 }
 
 /**
- * Rejects with `makeError()` when `work` takes longer than `ms`. The work itself goes on, and its result is ignored.
+ * Rejects with `makeError()` when `work` takes longer than `ms`. The work itself continues, and its result is ignored.
  * It is much cheaper than `withDeadline`: for calls that happen thousands of times a second.
  */
 export function within<T>(

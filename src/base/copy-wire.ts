@@ -16,7 +16,7 @@ const proof = z.string().max(100).optional();
 const each = <T extends z.ZodType>(one: T) => z.array(one).max(1_000);
 
 const messageSchema = z.discriminatedUnion('kind', [
-  /** The sender has the data that counts. */
+  /** The sender has the active copy. */
   z.object({ kind: z.literal('offer'), bytes: each(size) }),
   /** The receiver has room. `origin`: the set whose files it begins with, if they are as a copy has left them. */
   z.object({

@@ -1,4 +1,4 @@
-/** A small folder as one value of the store: a tar archive with gzip. It keeps names, modes, owners, empty folders and links. */
+/** A small directory as one value of the store: a tar archive with gzip. It keeps names, modes, owners, empty directories and links. */
 import type { Stats } from 'node:fs';
 import { lstat, readdir, readFile, readlink, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ const maxEntries = 2_000;
 const maxArchiveBytes = maxBytes + maxEntries * 4_096;
 
 export interface FolderEntry {
-  /** From the top of the folder, such as `conf.d/site.conf`. Empty: the top itself. */
+  /** From the top of the directory, such as `conf.d/site.conf`. Empty: the top itself. */
   readonly path: string;
   readonly kind: 'file' | 'directory' | 'symlink';
   readonly mode: number;
@@ -40,7 +40,7 @@ function ownerIn(header: object): Pick<FolderEntry, 'owner'> {
 }
 
 const tooLarge = (what: string): SkepError =>
-  new SkepError('TooLarge', `the folder has more than ${what}`, {
+  new SkepError('TooLarge', `the directory has more than ${what}`, {
     hint: 'put it into the image, or into a volume',
   });
 
@@ -48,7 +48,7 @@ const tooLarge = (what: string): SkepError =>
 function budget(): (bytes: number) => void {
   let [entries, sum] = [0, 0];
   return (bytes) => {
-    if (++entries > maxEntries) throw tooLarge('2,000 files and folders');
+    if (++entries > maxEntries) throw tooLarge('2,000 files and directories');
     sum += bytes;
     if (sum > maxBytes) throw tooLarge('8 MiB');
   };
@@ -57,7 +57,7 @@ function budget(): (bytes: number) => void {
 /** The same content gives the same bytes: times are left out. Links are not followed. */
 export async function packFolder(folder: string): Promise<Buffer> {
   const top = await stat(folder);
-  if (!top.isDirectory()) throw new SkepError('InvalidRequest', `${folder} is no folder`);
+  if (!top.isDirectory()) throw new SkepError('InvalidRequest', `${folder} is no directory`);
   const tar = pack();
   const spend = budget();
   const walk = async (below: string): Promise<void> => {
@@ -78,7 +78,7 @@ export async function packFolder(folder: string): Promise<Buffer> {
       else if (found.isDirectory()) {
         tar.entry({ ...header, type: 'directory' });
         await walk(name);
-      } else throw new SkepError('InvalidRequest', `${path} is no file, folder or link`);
+      } else throw new SkepError('InvalidRequest', `${path} is no file, directory or link`);
     }
   };
   const mode = top.mode & 0o777;
@@ -94,7 +94,7 @@ export async function packFolder(folder: string): Promise<Buffer> {
   return packed;
 }
 
-/** No entry leaves the folder, has the name of another, or lies below a link. Throws with the reason otherwise. */
+/** No entry leaves the directory, has the name of another, or lies below a link. Throws with the reason otherwise. */
 export async function unpackFolder(packed: Uint8Array): Promise<FolderEntry[]> {
   const tar = extract();
   const spend = budget();
@@ -111,8 +111,8 @@ export async function unpackFolder(packed: Uint8Array): Promise<FolderEntry[]> {
     const isTop = kind === 'directory' && path === '';
     if (isTop && owned.owner === undefined) continue;
     if (kind !== 'file' && kind !== 'directory' && kind !== 'symlink')
-      throw wrong(name, 'is no file, folder or symbolic link');
-    if ((path === '' && !isTop) || parts.includes('..')) throw wrong(name, 'is outside the folder');
+      throw wrong(name, 'is no file, directory or symbolic link');
+    if ((path === '' && !isTop) || parts.includes('..')) throw wrong(name, 'is outside the directory');
     if (entries.has(path)) throw wrong(name, 'is there twice');
     entries.set(path, {
       path,

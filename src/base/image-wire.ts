@@ -164,7 +164,10 @@ export function readJson<T>(schema: z.ZodType<T>, text: string): T | undefined {
   }
 }
 
-/** Throws `InvalidRequest`. || @param sizeOf the size of each layer that the config lists */
+/**
+ * Throws `InvalidRequest`.
+ * @param sizeOf the size of each layer that the config lists
+ */
 export function contentOf(
   config: Buffer,
   sizeOf: (digest: string, place: number) => number | undefined,

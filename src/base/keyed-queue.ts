@@ -12,7 +12,7 @@ export interface KeyedQueue<K> {
   idle(): Promise<void>;
 }
 
-/** `onError` gets the errors of the work. The queue then goes on. */
+/** `onError` gets the errors of the work. The queue then continues. */
 export function keyedQueue<K>(concurrency: number, onError: (key: K, error: unknown) => void): KeyedQueue<K> {
   const waiting = new Map<K, () => Promise<void>>();
   const running = new Set<K>();

@@ -1,5 +1,5 @@
 /**
- * Gives a daemon its share of the processor. Linux first divides the processor among process sessions (setsid(2) and
+ * Gives a daemon its share of the CPU. Linux first divides the CPU among process sessions (setsid(2) and
  * sched_autogroup), and applies niceness only within each. So without this, a daemon gets no more than any terminal
  * beside it.
  */
@@ -30,7 +30,7 @@ const ownGroups = (): string =>
 
 /**
  * Moves a child that has worked for a second, with its own children, out of skep.service, into a scope of the usual weight. With the weight of the
- * agent, a backup would take the processor from every container. If systemd refuses, the child stays.
+ * agent, a backup would take the CPU from every container. If systemd refuses, the child stays.
  *
  * @param ended aborts when the child has ended
  */

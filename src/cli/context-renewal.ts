@@ -1,6 +1,6 @@
 /**
  * Renews the certificate of a context while a command works: after two thirds of its life, or when the cluster
- * replaces its authorities. It makes a new key, and replaces the file in one step. It never makes a command fail, and
+ * replaces its CAs. It makes a new key, and replaces the file in one step. It never makes a command fail, and
  * never prints what the file holds.
  */
 

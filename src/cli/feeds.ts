@@ -15,7 +15,7 @@ export const retryOf = ({ client, signal, io, note }: Cli): Retry => ({
 });
 
 // A call may take minutes. Meanwhile it asks every few seconds whether the server still answers. So a server that
-// hangs is reported within seconds, and the operator sees that the work goes on.
+// hangs is reported within seconds, and the operator sees that the work continues.
 
 const askEveryMs = 5_000;
 

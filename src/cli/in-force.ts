@@ -31,7 +31,10 @@ export function settle<T extends { readonly lacks: readonly Lack[] }>(
   });
 }
 
-/** Names what lacks, and returns the exit status. || @param hint the command that shows the state later */
+/**
+ * Names what lacks, and returns the exit status.
+ * @param hint the command that shows the state later
+ */
 export function tellLacks(cli: Cli, lacks: readonly Lack[], hint: string): number {
   if (lacks.length === 0) return exitCodes.done;
   const isUnderWay = lacks.every((lack) => lack.isUnderWay);

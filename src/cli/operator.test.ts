@@ -82,7 +82,7 @@ test('exec without a command and without a terminal is refused, not silently don
 });
 
 test('events of a name without any say so', async () => {
-  expect((await skep(['events', 'nobody'])).err).toMatch(/The journal has nothing about nobody/);
+  expect((await skep(['events', 'nobody'])).err).toMatch(/There are no events about nobody/);
 });
 
 test('of three hundred instances the progress tells how many are how, not each', async () => {

@@ -49,7 +49,7 @@ export async function confirm(cli: Cli, question: string): Promise<void> {
  * @param flag the one that agrees without a question
  */
 export async function confirmName(cli: Cli, name: string, { flag }: { flag: string }): Promise<void> {
-  const question = `To go on, type the name ${name}:`;
+  const question = `To continue, type the name ${name}:`;
   const hint = `to agree without a question, add ${flag} --yes`;
   if (!mayAsk(cli)) throw nobodyAnswers(question, flag, hint);
   const answer = await ask(cli, `${question} `);

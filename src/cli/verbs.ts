@@ -83,7 +83,7 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'route',
-    summary: 'lead a host name or a port to LRPs',
+    summary: 'route a host name or a port to LRPs',
     group: lrps,
     commands: ['add', 'set', 'ls', 'rm', 'edge', 'front'],
     reads: ['ls'],
@@ -288,6 +288,12 @@ export const clusterVerbs: readonly Verb[] = [
     commands: ['ls', 'show', 'label', 'cordon', 'uncordon', 'drain', 'undrain', 'forget', 'shell'],
     reads: ['ls', 'show'],
     load: async () => (await import('./cells/cell.ts')).cellCommand,
+  },
+  {
+    name: 'settings',
+    summary: 'show or change the settings of the cluster',
+    group: cluster,
+    load: async () => (await import('./cells/brain.ts')).settingsCommand,
   },
   {
     name: 'brain',

@@ -56,7 +56,7 @@ export interface ClientOptions {
   readonly socketPath?: string | undefined;
   readonly baseUrl?: string | undefined;
   readonly servers?: readonly string[] | undefined;
-  /** The client's certificate and the authorities that it trusts. Without it only plain HTTP is possible. */
+  /** The client's certificate and the CAs that it trusts. Without it only plain HTTP is possible. */
   readonly tls?: TlsSource | undefined;
   /** Opens WebSockets. */
   readonly dial: Dial;

@@ -25,7 +25,7 @@ export interface Answer {
   readonly body: unknown;
   /** Why the answer may be old. Undefined: it is current. */
   readonly stale: string | undefined;
-  /** The trust epoch of the cluster. 0: its authorities were never replaced. */
+  /** The trust epoch of the cluster. 0: its CAs were never replaced. */
   readonly trust: number;
 }
 

@@ -1,6 +1,6 @@
 /**
- * `skep agent`: reads the settings, locks the data folder, and runs a server, a cell or both until a signal. Only the
- * files in this folder choose the adapters.
+ * `skep agent`: reads the settings, locks the data directory, and runs a server, a cell or both until a signal. Only the
+ * files in this directory choose the adapters.
  */
 
 import { mkdirSync } from 'node:fs';

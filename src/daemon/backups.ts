@@ -1,4 +1,4 @@
-/** The backups of a server, in its data folder. */
+/** The backups of a server, in its data directory. */
 import { join } from 'node:path';
 import { randomName } from '../base/core/rng.ts';
 import { BackupKeeper } from '../store/backup-keeper.ts';
@@ -8,7 +8,7 @@ import type { Replica } from '../store/replica.ts';
 import type { AgentContext } from './context.ts';
 import type { StoreAccess } from './etcd-member.ts';
 
-/** The folder for a server's own backups. */
+/** The directory for a server's own backups. */
 export const backupFolderOf = (dataDir: string): string => join(dataDir, 'backups');
 
 export interface ServerBackupsOptions {

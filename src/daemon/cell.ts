@@ -153,7 +153,7 @@ function mountParts({ config, clock, log }: AgentContext, live: Reloadable) {
 
 function backupTools({ config, clock, rng }: AgentContext) {
   const cacheFolder = join(config.dataDir, 'restic-cache');
-  // Another data folder gives another place in memory, which the secrets of containers do not share.
+  // Another data directory gives another place in memory, which the secrets of containers do not share.
   const keyFolder = secretFolder({ socket: config.socket, dataDir: cacheFolder });
   const { backupFolders } = config.cell;
   return {

@@ -140,7 +140,7 @@ export async function renewStore(
 }
 
 /**
- * Runs when the store of a server answers. The founder writes the authorities to the store, and every server keeps a
+ * Runs when the store of a server answers. The founder writes the CAs to the store, and every server keeps a
  * copy of the one that signs for the store. Throws `InvalidConfig` when the cluster was founded without TLS.
  */
 export async function settleTrust(
@@ -162,14 +162,14 @@ export async function settleTrust(
   }
   const { host } = certificates;
   if (host.storeAuthority === undefined) certificates.replace({ ...host, storeAuthority: authorities.store });
-  // A server that joined while the authorities are being replaced also needs a certificate for clients that know only
+  // A server that joined while the CAs are being replaced also needs a certificate for clients that know only
   // the older one.
   if (authorities.otherIsOlder === true && certificates.host.shown === undefined)
     await persist(context, signal, () => renewServer(context, certificates, bbs, signal));
 }
 
 /**
- * Renews a server's certificates. The server signs them itself, with the authorities in its store. Without a majority
+ * Renews a server's certificates. The server signs them itself, with the CAs in its store. Without a majority
  * it renews only the certificate of etcd.
  */
 export async function renewServer(
@@ -181,11 +181,11 @@ export async function renewServer(
   try {
     const { records } = await bbs.read([authoritiesKey], { signal });
     const { host, puts } = await selfSigned(context, await agreeAuthorities(bbs, undefined, signal));
-    // If the authorities have changed meanwhile, this write fails, and nothing signed by the old ones is kept.
+    // If the CAs have changed meanwhile, this write fails, and nothing signed by the old ones is kept.
     const compare = [{ key: authoritiesKey, revision: records[0]?.revision ?? 0 }];
     const [outcome] = await bbs.commit([{ compare, puts }], { signal });
     if (outcome?.committed !== true)
-      throw new SkepError('Busy', 'the authorities of the cluster were changed at this moment');
+      throw new SkepError('Busy', 'the CAs of the cluster were changed at this moment');
     certificates.replace(host);
   } catch (error) {
     if (!signal.aborted && certificates.isStoreDue(context.clock.now()))

@@ -1,4 +1,4 @@
-/** The agent's data folder: creates it, checks that it can be written, and locks it for one agent. */
+/** The agent's data directory: creates it, checks that it can be written, and locks it for one agent. */
 
 import { createHash } from 'node:crypto';
 import {
@@ -17,7 +17,7 @@ import { messageOf, SkepError } from '../base/core/errors.ts';
 import { writeDurablySync } from '../base/durable.ts';
 import type { Log } from '../base/log.ts';
 
-/** Creates the folder and its parents for the owner only, and checks that it can be written. */
+/** Creates the directory and its parents for the owner only, and checks that it can be written. */
 export function prepareDataFolder(path: string): void {
   try {
     mkdirSync(path, { recursive: true, mode: 0o700 });
@@ -27,11 +27,11 @@ export function prepareDataFolder(path: string): void {
   } catch (error) {
     // A full disk is no error in the settings. With `InvalidConfig`, nobody would start the agent again.
     const code = isShortage(error) ? 'Unavailable' : 'InvalidConfig';
-    throw new SkepError(code, `data folder ${path} cannot be written: ${messageOf(error)}`, {
+    throw new SkepError(code, `data directory ${path} cannot be written: ${messageOf(error)}`, {
       field: 'dataDir',
       hint: isShortage(error)
         ? `see what this says: df -h ${path}; df -i ${path}`
-        : 'run the agent as root, or choose another folder: skep agent --data-dir PATH',
+        : 'run the agent as root, or choose another directory: skep agent --data-dir PATH',
       cause: error,
     });
   }
@@ -51,7 +51,7 @@ export function openDataFolder(path: string, log: Log): void {
 }
 
 /**
- * Locks the folder until the process ends. The lock is an abstract socket, which disappears with its process, so no
+ * Locks the directory until the process ends. The lock is an abstract socket, which disappears with its process, so no
  * stale lock can remain.
  * @throws SkepError ResourceConflict when another agent holds the lock
  */
@@ -64,9 +64,9 @@ export async function lockDataFolder(path: string): Promise<Server> {
         error.code === 'EADDRINUSE'
           ? new SkepError(
               'ResourceConflict',
-              `another agent already uses the data folder ${path}${holder(path)}`,
+              `another agent already uses the data directory ${path}${holder(path)}`,
               {
-                hint: 'stop that agent first, or give this one a folder of its own: --data-dir PATH',
+                hint: 'stop that agent first, or give this one a directory of its own: --data-dir PATH',
               },
             )
           : error,

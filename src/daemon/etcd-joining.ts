@@ -19,7 +19,7 @@ export interface Bootstrap {
   readonly clusterToken: string;
 }
 
-/** How a new etcd begins. It reads this only while its folder is empty. */
+/** How a new etcd begins. It reads this only while its directory is empty. */
 export async function bootstrapOf(
   context: AgentContext,
   dataDir: string,

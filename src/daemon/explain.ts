@@ -1,5 +1,5 @@
 /**
- * Writes the brain's decisions to explain.jsonl in the data folder. `--explain` switches it on at the start and
+ * Writes the brain's decisions to explain.jsonl in the data directory. `--explain` switches it on at the start and
  * SIGUSR2 at any time, so that nobody must restart a brain that does something odd to learn why.
  */
 import { join } from 'node:path';

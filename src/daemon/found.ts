@@ -1,4 +1,4 @@
-/** Founds a cluster: makes its authorities, and certificates that a server signs for itself. */
+/** Founds a cluster: makes its CAs, and certificates that a server signs for itself. */
 
 import { type ShownCertificate, validityFrom } from '../base/certificates.ts';
 import { SkepError } from '../base/core/errors.ts';
@@ -13,7 +13,7 @@ import type { BaseContext } from './context.ts';
 import { hostAddresses } from './host-certificates.ts';
 import type { HostPki, PkiFolder } from './pki-files.ts';
 
-/** Makes two authorities. One signs only for the store, so that no other certificate opens it. */
+/** Makes two CAs. One signs only for the store, so that no other certificate opens it. */
 export async function newAuthorities(context: BaseContext, clusterId: string): Promise<Authorities> {
   const now = context.clock.now();
   const validity = validityFrom(now, lifeMs.authority);
@@ -26,7 +26,7 @@ export async function newAuthorities(context: BaseContext, clusterId: string): P
   };
 }
 
-/** Keeps the authorities in the folder until the store has them. So the agent can go on after a crash. */
+/** Keeps the CAs in the directory until the store has them. So the agent can continue after a crash. */
 export async function foundingAuthorities(context: BaseContext, folder: PkiFolder): Promise<Authorities> {
   const begun = folder.readFounding();
   if (begun !== undefined) return begun;
@@ -72,7 +72,7 @@ const newest = ({ cluster }: Authorities, certificate: string, key: string): Sho
 });
 
 /**
- * While the authorities are being replaced, a server also shows a certificate of the older one, because some clients
+ * While the CAs are being replaced, a server also shows a certificate of the older one, because some clients
  * do not know the newer one yet.
  */
 async function olderLeaf(
@@ -93,7 +93,7 @@ async function olderLeaf(
   return { shown: { certificate, key, authority: other.cluster.certificate }, record };
 }
 
-/** Returns the authorities in the store. If it has none, it takes the given ones. */
+/** Returns the CAs in the store. If it has none, it takes the given ones. */
 export async function agreeAuthorities(
   bbs: Bbs,
   offered: Authorities | undefined,
@@ -115,6 +115,6 @@ export async function agreeAuthorities(
   if (parsed.success) return parsed.data;
   throw new SkepError('InvalidConfig', 'the cluster in this store was founded without TLS', {
     field: 'insecure',
-    hint: 'set "insecure: true", or found a new cluster with another data folder',
+    hint: 'set "insecure: true", or found a new cluster with another data directory',
   });
 }

@@ -50,7 +50,7 @@ export class HostCertificates implements RenewedTls {
   want(epoch: number): void {
     if (epoch <= this.#wanted) return;
     this.#wanted = epoch;
-    this.#wake.abort(new SkepError('Cancelled', 'the authorities are being changed'));
+    this.#wake.abort(new SkepError('Cancelled', 'the CAs are being changed'));
   }
 
   /** Whether the cluster knows the epoch of these certificates. */
@@ -78,7 +78,7 @@ export class HostCertificates implements RenewedTls {
     if (this.#store !== undefined) return this.#store;
     throw new SkepError('InvalidConfig', 'this host joined as a cell: it has no certificate for the store', {
       field: 'server',
-      hint: 'set "server: false", or move the folder pki away and join again with a token for a server',
+      hint: 'set "server: false", or move the directory pki away and join again with a token for a server',
     });
   };
 
@@ -115,7 +115,7 @@ export class HostCertificates implements RenewedTls {
   }
 
   /**
-   * Whether to renew: two thirds of a certificate's life are over, its authority is being replaced, or this host is
+   * Whether to renew: two thirds of a certificate's life are over, its CA is being replaced, or this host is
    * no longer a server but still has the certificate of one. This is decided from the files, so a restart forgets
    * nothing.
    */
@@ -168,7 +168,7 @@ export function hostAddresses({ address }: Pick<AgentConfig, 'address'>): string
   return [...new Set(all)].slice(0, addressesMax);
 }
 
-/** Reads the certificates in the data folder. Undefined without TLS, or before this host has joined. */
+/** Reads the certificates in the data directory. Undefined without TLS, or before this host has joined. */
 export function hostCertificates({ dataDir, insecure }: AgentConfig): HostCertificates | undefined {
   if (insecure) return undefined;
   const folder = new PkiFolder(dataDir);

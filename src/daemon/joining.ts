@@ -147,7 +147,7 @@ export async function renewFromServers(
 }
 
 /**
- * Tells the servers the trust epoch of this cell's certificate. While the authorities are being replaced, the
+ * Tells the servers the trust epoch of this cell's certificate. While the CAs are being replaced, the
  * cluster waits for that.
  */
 export async function confirmToServers(

@@ -1,5 +1,5 @@
 /**
- * Opens the store of a host whose agent is stopped, to repair or restore it. It locks the data folder, so that no
+ * Opens the store of a host whose agent is stopped, to repair or restore it. It locks the data directory, so that no
  * agent starts meanwhile, and ends an etcd that the agent left running.
  */
 
@@ -42,7 +42,7 @@ async function repairCertificates(config: AgentConfig): Promise<HostCertificates
 }
 
 /**
- * Makes this host a server of the cluster in the backup. It signs its own certificates with the authorities in the
+ * Makes this host a server of the cluster in the backup. It signs its own certificates with the CAs in the
  * backup. Returns what to write to the store about that.
  */
 export async function adoptAuthorities(config: AgentConfig, file: BackupFile): Promise<readonly Put[]> {
@@ -73,14 +73,14 @@ async function authoritiesIn(file: BackupFile) {
 const readyDeadlineMs = 60_000;
 
 /**
- * Locks the data folder of a stopped agent. The caller closes the lock.
+ * Locks the data directory of a stopped agent. The caller closes the lock.
  * @throws SkepError `ResourceConflict` while an agent runs, `InvalidRequest` on a host without a store of its own
  */
 export async function holdServer(config: AgentConfig, verb: string): Promise<Server> {
   if (!config.server || config.etcdEndpoints.length > 0) {
     const why = config.server ? 'uses an external etcd' : 'is only a cell';
     throw new SkepError('InvalidRequest', `${config.name} ${why}: there is no store here to ${verb}`, {
-      hint: 'run it on a host whose configuration has "server: true" and no "etcdEndpoints", and whose data folder has no serving.json that says otherwise',
+      hint: 'run it on a host whose configuration has "server: true" and no "etcdEndpoints", and whose data directory has no serving.json that says otherwise',
     });
   }
   prepareDataFolder(config.dataDir);
@@ -105,7 +105,7 @@ export async function endLeftEtcd(config: AgentConfig, folder: string): Promise<
   return true;
 }
 
-/** Runs a single etcd on a folder while `work` runs. When this resolves, etcd has ended cleanly. */
+/** Runs a single etcd on a directory while `work` runs. When this resolves, etcd has ended cleanly. */
 export async function withEtcd<T>(
   config: AgentConfig,
   how: Pick<EtcdMemberConfig, 'dataDir' | 'initialClusterState' | 'clusterToken' | 'forceNewCluster'>,

@@ -1,6 +1,6 @@
 /**
- * The folder `pki/` with the host's certificates and keys, for its owner only. `host.json` holds everything, and the
- * files for etcd are made from it. `founding.json` holds new authorities until the store has them. `joining.json`
+ * The directory `pki/` with the host's certificates and keys, for its owner only. `host.json` holds everything, and the
+ * files for etcd are made from it. `founding.json` holds new CAs until the store has them. `joining.json`
  * holds the keys of a host that still waits for an answer. `secrets-key.json` opens the secrets.
  */
 
@@ -23,14 +23,14 @@ export const hostPkiSchema = z.object({
   cluster: pairSchema,
   /** The trust epoch (model/auth.ts) of these certificates; absent: 0. */
   trust: z.number().int().optional(),
-  /** Certificates that a server shows to clients which know only the older authority. */
+  /** Certificates that a server shows to clients which know only the older CA. */
   shown: z.array(shownSchema).optional(),
   /** Only for servers with an etcd of their own. */
   store: pairSchema.optional(),
   /** Revoked certificates for etcd: their serials, and the signed list in base64. */
   refused: z.object({ serials: z.array(z.string()), list: z.string() }).optional(),
   /**
-   * The authority that signs for etcd. With it, servers can start even if their certificates have expired. It is no
+   * The CA that signs for etcd. With it, servers can start even if their certificates have expired. It is no
    * new risk here, because the data of etcd hold it too.
    */
   storeAuthority: authoritySchema.optional(),
@@ -53,7 +53,7 @@ export interface StoreFiles {
   readonly crlFile?: string;
 }
 
-/** Sorts the certificates, so that the same authorities always give the same text. */
+/** Sorts the certificates, so that the same CAs always give the same text. */
 const sorted = (pem: string): string =>
   certificatesIn(pem)
     .map((one) => one.toString())
@@ -70,8 +70,8 @@ export class PkiFolder {
   }
 
   /**
-   * The files for etcd. etcd reads its own certificate at each connection, but the authorities only once. So the name
-   * of that file depends on its content, and the command line of etcd shows which authorities it uses.
+   * The files for etcd. etcd reads its own certificate at each connection, but the CAs only once. So the name
+   * of that file depends on its content, and the command line of etcd shows which CAs it uses.
    */
   storeFilesOf({ store, trust, refused }: Pick<HostPki, 'store' | 'trust' | 'refused'>): StoreFiles {
     const name = trust === undefined ? 'store-ca.pem' : `store-ca-${digest(sorted(store?.ca ?? ''))}.pem`;
@@ -129,7 +129,7 @@ export class PkiFolder {
   #read<S extends z.ZodType>(
     name: string,
     schema: S,
-    hint = 'restore it from a backup, or move the folder pki away and join again with a token',
+    hint = 'restore it from a backup, or move the directory pki away and join again with a token',
   ): z.output<S> | undefined {
     const file = join(this.path, name);
     if (!existsSync(file)) return undefined;

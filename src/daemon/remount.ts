@@ -12,7 +12,7 @@ import { type MountState, mountOf } from './core/mounts.ts';
 const lookMs = 2_000;
 
 /**
- * Resolves when only the next agent can write to the folder, and somebody will start one. Otherwise it never resolves.
+ * Resolves when only the next agent can write to the directory, and somebody will start one. Otherwise it never resolves.
  */
 export async function untilRemounted(options: {
   readonly dataDir: string;

@@ -1,6 +1,6 @@
 /**
  * `skep backup restore`: replaces the store of this host with the state in a backup. It builds the new store in
- * another folder and then renames it. The old store stays, with the time in its name.
+ * another directory and then renames it. The old store stays, with the time in its name.
  */
 
 import { existsSync } from 'node:fs';
@@ -75,7 +75,7 @@ interface Building {
   readonly restored: Restored;
 }
 
-/** Builds the new store in a folder of its own. If that fails, it removes the folder. */
+/** Builds the new store in a directory of its own. If that fails, it removes the directory. */
 async function build({ request, backup, staging, restored }: Building): Promise<RestoredRecords> {
   const { config, signal, say } = request;
   const how = { dataDir: staging, initialClusterState: 'new', clusterToken: randomName(systemRng) } as const;
@@ -113,7 +113,7 @@ async function note(
   await bbs.commit([{ compare: [], puts: [{ key, value: encode('event', event) }] }], { signal });
 }
 
-/** Renames two folders. If it is interrupted in between, there is no store, and the command can be repeated. */
+/** Renames two directories. If it is interrupted in between, there is no store, and the command can be repeated. */
 async function exchange(folder: string, staging: string, at: number): Promise<string | undefined> {
   let movedTo: string | undefined;
   if (existsSync(folder)) {

@@ -1,6 +1,6 @@
 /**
  * Decides whether this host is a server. A server starts with the agent, or when the leader asks this host to become
- * one. It ends when the cluster has removed it. The cell runs on through all of this. The data folder remembers the
+ * one. It ends when the cluster has removed it. The cell runs on through all of this. The data directory remembers the
  * state over restarts (serving-file.ts).
  */
 
@@ -24,7 +24,7 @@ const capabilityKeptMs = 30_000;
 
 /** The server on this host: its API, its etcd, and its brain. */
 export interface RunningServer {
-  /** Rejects when the server cannot go on; never resolves. */
+  /** Rejects when the server cannot continue; never resolves. */
   readonly failed: Promise<never>;
   /** Resolves when the server has a vote and its API answers. */
   readonly ready: Promise<void>;
@@ -36,7 +36,7 @@ export interface RunningServer {
 
 /** Whether this host is a server, and how that changes. */
 export interface HostRole extends ServerRole {
-  /** Rejects when the server cannot go on; the agent then ends, too. Never resolves. */
+  /** Rejects when the server cannot continue; the agent then ends, too. Never resolves. */
   readonly failed: Promise<never>;
   /** Whether the server runs now. */
   readonly isRunning: boolean;

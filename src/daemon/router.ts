@@ -88,7 +88,8 @@ export function hostRouter(
 }
 
 /**
- * Checks names and addresses of services for `skep doctor`. || @param router that of the running agent. Undefined: another
+ * Checks names and addresses of services for `skep doctor`.
+ * @param router that of the running agent. Undefined: another
  * process asks, and the rules of the last agent count
  */
 export async function networkDoctor(

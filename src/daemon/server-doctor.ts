@@ -36,7 +36,7 @@ import { networkDoctor } from './router.ts';
 import type { ServerVault } from './vault.ts';
 
 /**
- * The facts about the certificates in the data folder. Undefined without TLS, and before this host has joined. Throws
+ * The facts about the certificates in the data directory. Undefined without TLS, and before this host has joined. Throws
  * when the files cannot be read.
  */
 function hostCertificateFacts(config: AgentConfig): HostCertificateFacts | undefined {
@@ -114,7 +114,10 @@ export function serverDoctor(options: ServerDoctorOptions): () => Promise<Doctor
   return onceAtATime(() => examine(options, new AbortController().signal));
 }
 
-/** The answer of a cell to a `doctor` stream. || @param router absent: the host has no service addresses */
+/**
+ * The answer of a cell to a `doctor` stream.
+ * @param router absent: the host has no service addresses
+ */
 export function cellDoctor(
   { config, lacks }: Pick<AgentContext, 'config' | 'lacks'>,
   router: Router | undefined,

@@ -150,7 +150,7 @@ class Server implements RunningServer {
         `the store belongs to cluster ${clusterId}, but this host was in ${known}`,
         {
           field: 'dataDir',
-          hint: `use another data folder, or remove ${config.dataDir}/cluster.json if this host should change its cluster`,
+          hint: `use another data directory, or remove ${config.dataDir}/cluster.json if this host should change its cluster`,
         },
       );
     }

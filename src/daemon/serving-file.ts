@@ -65,7 +65,7 @@ export function rememberServers(dataDir: string, log: Log): (servers: readonly s
   return (servers) => {
     if (servers.length === 0 || servers.join() === known) return;
     known = servers.join();
-    // The cell must go on sending heartbeats while a busy disk takes its time.
+    // The cell must keep sending heartbeats while a busy disk takes its time.
     const path = serversPath(dataDir);
     writeDurably(path, serversText(servers), { draft: `${path}.learnt` }).catch((error: unknown) => {
       known = '';

@@ -1,9 +1,9 @@
 /**
- * Keeps a server in step with the authorities of its cluster, and with the revoked certificates. It looks every two
+ * Keeps a server in step with the CAs of its cluster, and with the revoked certificates. It looks every two
  * seconds at what is due, in this order:
  *
  * 1. The cluster has a newer trust epoch than this server's certificates: renewal.ts renews them. The rest waits.
- * 2. Certificates were revoked, or the authorities have changed: etcd restarts with the new files, one server at a time.
+ * 2. Certificates were revoked, or the CAs have changed: etcd restarts with the new files, one server at a time.
  * 3. This server confirms that it uses the new epoch.
  * 4. When all hosts have confirmed it, any server begins the next phase (server/auth/core/rotation.ts).
  */

@@ -77,7 +77,7 @@ export const actualLrpSchema = z.object({
   guid: processGuidSchema,
   /** Which instance of the LRP, from 0. */
   index: z.number().int().min(0),
-  /** Domain of its LRP. */
+  /** The application of its LRP. */
   domain: domainNameSchema,
   /** `ORDINARY`; `SUSPECT` on a lost cell and `EVACUATING` on a drained cell, until a replacement runs. */
   presence: z.enum(presences),
@@ -136,7 +136,7 @@ export const actualLrpSchema = z.object({
     .optional(),
   /** The number of the definition that it runs, or ran last. Absent: 1. */
   definition: definitionNumberSchema.optional(),
-  /** The mark of the restart or update that went on when it was claimed. */
+  /** The mark of the restart or update that was in progress when it was claimed. */
   rollout: z.string().optional(),
   /** Drawn at random when the record is made. */
   epoch: z.string(),
@@ -179,7 +179,7 @@ export interface StartReport extends InstanceKey {
 export interface ClaimTerms {
   /** The instance keeps the cell as its home. */
   readonly sticky?: boolean | undefined;
-  /** The mark of the restart or update that goes on for its LRP. */
+  /** The mark of the restart or update in progress for its LRP. */
   readonly rollout?: string | undefined;
   /** The number of the definition that it is to run. */
   readonly definition?: number;

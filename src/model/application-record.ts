@@ -1,6 +1,6 @@
 /**
  * What the cluster keeps of an application. The record of the application is small and holds all progress, so any leader
- * goes on with it. Each revision has a record of its own, which no replica holds.
+ * continues with it. Each revision has a record of its own, which no replica holds.
  */
 import { z } from 'zod';
 import { applicationNameSchema, applicationShape } from './application.ts';
@@ -58,7 +58,7 @@ export const applySchema = z.object({
   steps: z.array(stepSchema),
   /** `true`: at the end of `down`, its history and its secrets are deleted. */
   forget: z.boolean().optional(),
-  /** Absent: it goes on. */
+  /** Absent: it is in progress. */
   endedAt: z.number().optional(),
 });
 export type Apply = Readonly<z.infer<typeof applySchema>>;
@@ -72,7 +72,7 @@ export const revisionFactsSchema = z.object({
   from: revisionNumberSchema.optional(),
   /** What it changed, such as `web: image, env`. It names no values. */
   changes: z.array(z.string()),
-  /** `overtaken`: another command came before it had ended. Absent: it goes on. */
+  /** `overtaken`: another command came before it had ended. Absent: it is in progress. */
   outcome: z.enum(['done', 'failed', 'overtaken']).optional(),
   /** When it had been applied, and with which definition of each service. */
   ran: z
@@ -99,7 +99,7 @@ export const applicationSchema = z.object({
   secrets: z.array(
     z.object({ kind: secretKindSchema, name: secretNameSchema, revision: revisionNumberSchema }),
   ),
-  /** By volume: the digest of its folder when that filled it. */
+  /** By volume: the digest of its directory when that filled it. */
   filled: z.record(z.string(), z.string()),
   /** The names of the middlewares in its newest revision. */
   middlewares: z.array(z.string()),

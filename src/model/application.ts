@@ -41,7 +41,7 @@ const dependencySchema = z.strictObject({
   service: serviceKeySchema,
   /** What all its instances must be before this service is created or updated. */
   condition: z.enum(['started', 'healthy', 'completed']).default('started'),
-  /** `true`: this service goes on when the other one fails. */
+  /** `true`: this service continues when the other one fails. */
   optional: z.boolean().optional(),
 });
 
@@ -70,7 +70,7 @@ const volumeSchema = z.strictObject({
   external: z.boolean().optional(),
   /** The name of a Docker volume, perhaps with `{{.Task.Slot}}`. If a cell has one and this volume is new, it is adopted where it lies. */
   adopt: dockerVolumePatternSchema.optional(),
-  /** The client fills it from this folder, once, while it is new. `digest` changes when the folder does. */
+  /** The client fills it from this directory, once, while it is new. `digest` changes when the directory does. */
   fill: z
     .strictObject({ folder: z.string().min(1).max(4_096), digest: z.string().min(1).max(128) })
     .optional(),
@@ -169,7 +169,7 @@ function* problemsOf({ name, services, volumes, routes, secrets }: ApplicationSp
   if (circle.length > 0) yield `services depend on each other in a circle: ${circle.join(', ')}`;
   for (const route of routes) {
     const other = route.targets.find(({ guid }) => !guids.includes(guid));
-    if (other) yield `route ${routeName(route)} leads to ${other.guid}, which is no service of ${name}`;
+    if (other) yield `route ${routeName(route)} points to ${other.guid}, which is no service of ${name}`;
   }
   for (const { kind, name: own, external, base64 } of secrets) {
     if (external && base64 !== undefined) yield `${kind} ${own} is external, so it can have no value`;

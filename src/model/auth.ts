@@ -1,24 +1,24 @@
 /**
- * Records about trust: authorities with their keys, join tokens, certificates, revocations and users. A server's copy
- * of the state holds only the revocations and `trust`. The keys of the authorities never leave the server that signs.
+ * Records about trust: CAs with their keys, join tokens, certificates, revocations and users. A server's copy
+ * of the state holds only the revocations and `trust`. The keys of the CAs never leave the server that signs.
  */
 import { z } from 'zod';
 import { roleSchema, userRoles } from './identity.ts';
 import { cellIdSchema } from './ids.ts';
 
-// Replacing the authorities takes three phases. `spread`: every host learns to trust the new ones beside the old.
+// Replacing the CAs takes three phases. `spread`: every host learns to trust the new ones beside the old.
 // `reissue`: the new ones sign all certificates again, and both count. `retire`: the old ones are gone. Each phase has
 // a new trust epoch, and a host with certificates of an older epoch renews them.
 
 export const trustPhases = ['spread', 'reissue', 'retire', 'steady'] as const;
 export type TrustPhase = (typeof trustPhases)[number];
 
-/** The phase that all servers follow. It holds no keys. Absent: the authorities were never replaced, epoch 0. */
+/** The phase that all servers follow. It holds no keys. Absent: the CAs were never replaced, epoch 0. */
 export const trustSchema = z.object({
   v: z.literal(1),
   epoch: z.number().int().min(1),
   phase: z.enum(trustPhases),
-  /** Somebody cancelled the change, so the old authorities stay. */
+  /** Somebody cancelled the change, so the old CAs stay. */
   isBack: z.boolean(),
   startedAt: z.number(),
   startedBy: z.string(),
@@ -53,7 +53,7 @@ export const authoritiesSchema = z.object({
   at: z.number(),
   /** The trust epoch. Absent: 0, they were never replaced. */
   trust: z.number().int().optional(),
-  /** The second pair of authorities while they are being replaced. */
+  /** The second pair of CAs while they are being replaced. */
   other: z.object({ cluster: authoritySchema, store: authoritySchema }).optional(),
   /** `true`: `other` is the old pair. A host that was away still trusts only this one. */
   otherIsOlder: z.boolean().optional(),
@@ -73,7 +73,7 @@ export const tokenSchema = z.object({
   createdBy: z.string(),
   expiresAt: z.number(),
   usesLeft: z.number().int().min(0),
-  /** SHA-256 of the authority that the token names, hexadecimal. */
+  /** SHA-256 of the CA that the token names, hexadecimal. */
   pin: z.string().optional(),
 });
 export type JoinToken = Readonly<z.infer<typeof tokenSchema>>;
@@ -91,7 +91,7 @@ export const certificateSchema = z.object({
    * SHA-256 of the public key. A host that lost the answer asks again with the same key and gets the same certificate.
    */
   keyHash: z.string(),
-  /** SHA-256 of the authority that signed, hexadecimal. Absent in records of older releases. */
+  /** SHA-256 of the CA that signed, hexadecimal. Absent in records of older releases. */
   authority: z.string().optional(),
   /** Serial of the certificate for etcd that was issued with it. Only servers have one. */
   storeSerial: z.string().optional(),

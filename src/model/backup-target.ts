@@ -47,5 +47,5 @@ export const backupTargetSchema = z
   .overwrite((text) => text.replace(/(?<=.)\/$/, ''))
   .refine(
     (text) => parseTarget(text) !== undefined,
-    'must be /FOLDER, sftp:USER@HOST:/PATH, sftp://USER@HOST:PORT//PATH or s3:HOST/BUCKET/PATH, without ".." and without a password',
+    'must be /DIR, sftp:USER@HOST:/PATH, sftp://USER@HOST:PORT//PATH or s3:HOST/BUCKET/PATH, without ".." and without a password',
   );

@@ -55,7 +55,7 @@ export const cellPresenceSchema = z.object({
       allowDockerRights: z.boolean().optional(),
     })
     .optional(),
-  /** Which folders of its host containers may mount. Absent: its agent is older. */
+  /** Which directories of its host containers may mount. Absent: its agent is older. */
   hostMounts: hostMountsSchema.optional(),
   /** Absent: it keeps no volumes. */
   volumeDisk: volumeDiskSchema.optional(),
@@ -84,7 +84,7 @@ export const cellPresenceSchema = z.object({
   addresses: z.array(addressReportSchema).max(publicAddressesMax).readonly().optional(),
   /** Images that take more than some seconds to pull here. Instances that wait for one do not count as late. */
   slowImages: z.array(z.string()).optional(),
-  /** The pulls that go on. `progress` is for people, such as `3 of 7 layers, 45 of 210 MB`. */
+  /** The pulls in progress. `progress` is for people, such as `3 of 7 layers, 45 of 210 MB`. */
   pulls: z
     .array(z.object({ image: z.string(), progress: z.string().max(200) }))
     .max(32)

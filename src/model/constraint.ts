@@ -32,7 +32,7 @@ export interface ConstrainedCell {
   readonly isServer?: boolean | undefined;
 }
 
-/** Swarm knows a processor by the name of the kernel, and people often write that of Go. */
+/** Swarm knows a CPU by the name of the kernel, and people often write that of Go. */
 const processors: Readonly<Record<string, string>> = { x86_64: 'x64', amd64: 'x64', aarch64: 'arm64' };
 
 export const labelOf = (attribute: string): string | undefined => /^\w+\.labels\.(.+)/.exec(attribute)?.[1];

@@ -79,8 +79,8 @@ const sysctlSchema = z.strictObject({
 });
 
 const tmpfsSchema = z.strictObject({
-  path: text((path) => folder.test(path), 'a folder for files, such as /tmp').describe(
-    'Folder of the container that is kept in memory. Its files count for the memory limit.',
+  path: text((path) => folder.test(path), 'a directory for files, such as /tmp').describe(
+    'Directory of the container that is kept in memory. Its files count for the memory limit.',
   ),
   /** Options of the mount, such as `size=64m,exec`. */
   options: text(
@@ -101,9 +101,9 @@ const dockerDefaultsSchema = z.strictObject({
     .min(-1)
     .max(2 ** 31)
     .optional(),
-  /** Variables of the image that it does not get. */
+  /** Environment variables of the image that it does not get. */
   unsetEnv: z
-    .array(text((name) => /^[^=\0\s]+$/.test(name), 'the name of a variable'))
+    .array(text((name) => /^[^=\0\s]+$/.test(name), 'the name of an environment variable'))
     .max(1_024)
     .optional(),
 });
@@ -151,7 +151,7 @@ export const containerOptionsShape = {
   tmpfs: z
     .array(tmpfsSchema)
     .max(64)
-    .refine((all) => areDistinct(all.map(({ path }) => path)), 'must name each folder once')
+    .refine((all) => areDistinct(all.map(({ path }) => path)), 'must name each directory once')
     .optional(),
   /** `true`: the cell fills in templates such as `{{.Task.Slot}}` in the values of `env`. */
   templates: z.boolean().optional(),

@@ -25,10 +25,10 @@ export const crashCodes = [
   'image-unreachable',
   /** No image can have this name. */
   'image-name',
-  /** The image is made for another kind of processor. */
+  /** The image is made for another CPU architecture. */
   'image-platform',
   'port-taken',
-  /** The image has no such command, or it is for another kind of processor. */
+  /** The image has no such command, or it is for another CPU architecture. */
   'command',
   /** The image has no such user or group. */
   'user',

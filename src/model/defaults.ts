@@ -39,7 +39,7 @@ export const defaults = {
   etcdFirstServiceMs: 5_000,
   etcdLogMaxBytes: 20 * 1024 * 1024,
   /**
-   * How long a leader goes on when its etcd member does not confirm that it leads. The fence prevents harm, so this
+   * How long a leader continues when its etcd member does not confirm that it leads. The fence prevents harm, so this
    * only ends useless work. It took 7.5 s on a host whose two cores had seven busy processes.
    */
   leaderBlindMs: 15_000,

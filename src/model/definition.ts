@@ -51,7 +51,7 @@ export const definitionShape = {
   /** Time between the stop signal and SIGKILL, in ms. */
   stopGraceMs: z.number().int().min(0).max(3_600_000).default(defaults.stopGraceMs),
   /**
-   * An instance that ends with status 0 is complete, and runs again only with another definition. `must`: it is meant to
+   * An instance that exits with status 0 is complete, and runs again only with another definition. `must`: it is meant to
    * end, so it is not repeated without asking when its cell is lost. `may`: it is replaced as usual until it has ended.
    */
   completes: z.enum(['must', 'may']).optional(),

@@ -1,4 +1,4 @@
-/** Which folders and files of a host its containers may mount. The auction and the cell both ask here. */
+/** Which directories and files of a host its containers may mount. The auction and the cell both ask here. */
 import { z } from 'zod';
 import type { Volume } from './volume.ts';
 
@@ -65,14 +65,14 @@ export function hostMountRefusal(
   if (allowed.sockets.includes(source) || isIn(allowed.writable)) return undefined;
   if (!isIn(allowed.readOnly)) {
     const setting = readOnly ? 'allowReadOnlyFolders' : 'allowFolders';
-    return { text: `does not allow the host folder ${source}`, hint: `add ${source} to cell.${setting}` };
+    return { text: `does not allow the host directory ${source}`, hint: `add ${source} to cell.${setting}` };
   }
   if (readOnly) return undefined;
   const hint = `mount it with :ro, or add ${source} to cell.allowFolders`;
   return { text: `allows ${source} only read-only`, hint };
 }
 
-/** The folder of the host that a volume with the local driver and `o=bind` stands for. Undefined: it is no such volume. */
+/** The directory of the host that a volume with the local driver and `o=bind` stands for. Undefined: it is no such volume. */
 export function boundFolder({ driver }: Pick<Volume, 'driver'>): HostPath | undefined {
   const flags = (driver?.options['o'] ?? '').split(',').map((flag) => flag.trim());
   if (driver?.name !== 'local' || !flags.some((flag) => flag === 'bind' || flag === 'rbind'))

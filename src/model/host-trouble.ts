@@ -41,7 +41,7 @@ export const outgoingConnection = 'an outgoing connection';
 export const hostTroubleSchema = z.object({
   /** One of `hostTroubleCodes`. A host with a later release may report others. */
   code: z.string().min(1).max(64),
-  /** The folder or file that it is about. */
+  /** The directory or file that it is about. */
   path: z.string().max(4_096).optional(),
   /** The kernel's error code, such as `EIO`. */
   reason: z.string().max(256).optional(),

@@ -31,7 +31,7 @@ export interface ImageContent {
   readonly layers: readonly Layer[];
 }
 
-/** The processors that Node names differently. */
+/** The CPUs that Node names differently. */
 const nodeNames: Readonly<Record<string, string>> = { amd64: 'x64', '386': 'ia32', ppc64le: 'ppc64' };
 export const platformOf = (os = '', arch = '') => ({ os, arch: nodeNames[arch] ?? arch });
 export const platformText = ({ os, arch }: { readonly os: string; readonly arch: string }): string =>

@@ -1,4 +1,4 @@
-/** What a container mounts: a volume of its application, or a folder or file of its host. */
+/** What a container mounts: a volume of its application, or a directory or file of its host. */
 import { z } from 'zod';
 import { volumeNameSchema } from './volume.ts';
 
@@ -23,7 +23,7 @@ const volumeMountSchema = z.strictObject({
   each: z.boolean().optional(),
   /** `true`: a new volume stays empty. Otherwise it gets the files that the image has at `path`. */
   noCopy: z.boolean().optional(),
-  /** Only this folder or file of the volume, such as `uploads/2024`. A folder that is missing is created. */
+  /** Only this directory or file of the volume, such as `uploads/2024`. A directory that is missing is created. */
   subpath: z
     .string()
     .max(1_024)
@@ -37,9 +37,9 @@ const volumeMountSchema = z.strictObject({
 
 const hostMountSchema = z.strictObject({
   kind: z.literal('host'),
-  /** A folder or file of the host. The settings of the cell must allow it. */
+  /** A directory or file of the host. The settings of the cell must allow it. */
   source: absolute('of the host').or(z.literal('/')),
-  /** `true`: a missing folder is created. Otherwise the container waits for it. */
+  /** `true`: a missing directory is created. Otherwise the container waits for it. */
   create: z.boolean().optional(),
   ...placeShape,
 });

@@ -7,7 +7,7 @@ const takingNothing: readonly string[] = [
   'disk.failing',
 ] satisfies HostTroubleCode[];
 
-/** Why the engine can make no new container; undefined when it can. Those that run go on. */
+/** Why the engine can make no new container; undefined when it can. Those that run keep running. */
 export function noNewContainers(troubles: readonly HostTrouble[] = []): string | undefined {
   const disk = troubles.find(
     ({ code, figure, ofEngine }) =>

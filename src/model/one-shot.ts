@@ -26,7 +26,7 @@ export function endingOf(
   const { completes, restart, noRestart } = lrp ?? {};
   if (completes === undefined || cause === undefined) return undefined;
   const isClean = cause.code === 'exited' && cause.status === 0;
-  // A server also ends with status 0 when its host or its engine shuts down.
+  // A server also exits with status 0 when its host or its engine shuts down.
   if (completes === 'may' && isClean) return cause.isUnseen === true ? undefined : 'completed';
   if (isClean) return 'completed';
   if (completes === 'may' && (noRestart !== true || isStoppedFromOutside(cause))) return undefined;

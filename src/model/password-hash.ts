@@ -16,6 +16,6 @@ const forms: readonly (readonly [RegExp, HashKind])[] = [
 export const hashKindOf = (hash: string): HashKind | undefined =>
   forms.find(([form]) => form.test(hash))?.[1];
 
-/** One check would keep other visitors waiting for half a second or more. */
+/** One check would keep other clients waiting for half a second or more. */
 export const isTooSlow = (hash: string): boolean =>
   hashKindOf(hash) === undefined && /^\$(2[aby]\$(1[3-9]|[2-9])|[56]\$rounds|y\$)/.test(hash);

@@ -13,7 +13,7 @@ export const placementSchema = z
   .strictObject({
     /** Operating system, such as `linux`. */
     os: word.optional(),
-    /** Processor: `x64` or `arm64`. */
+    /** CPU: `x64` or `arm64`. */
     arch: word.optional(),
     /** Placement tags. A cell must have all of them, and these must include every tag that the cell requires. */
     tags: z.array(word).max(64).default([]),

@@ -1,5 +1,5 @@
 /**
- * What the leader notes about the servers: which are silent and since when, the change that goes on, what comes next,
+ * What the leader notes about the servers: which are silent and since when, the change in progress, what comes next,
  * and how the last change ended. It is one record, `brain/quorum`, so a new leader continues where the last one
  * stopped.
  */

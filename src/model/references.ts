@@ -16,7 +16,10 @@ export function fillReferences(text: string, values: ReadonlyMap<string, string>
   });
 }
 
-/** The text of a definition for these parts. || @param names all references of that definition */
+/**
+ * The text of a definition for these parts.
+ * @param names all references of that definition
+ */
 export function withReferences(parts: readonly TextPart[], names: ReadonlySet<string>): string {
   const escaped = (plain: string): string =>
     plain.replace(reference, (all, dollars: string = '', name: string = '') =>

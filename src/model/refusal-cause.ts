@@ -17,7 +17,7 @@ const mountCodes = [
   'volume-in-use',
   /** No cell that it may use can take its new volumes. */
   'new-volume',
-  /** No cell that it may use allows these folders of the host. */
+  /** No cell that it may use allows these directories of the host. */
   'host-folders',
   /** All cells that it may use run a release without mounts. */
   'mounts',

@@ -48,7 +48,7 @@ export const registrySchema = z.object({
   host: z.string(),
   /** Absent: the cluster has no login. */
   username: z.string().optional(),
-  /** Certificates of authorities, as PEM. Cells trust them for this registry only. */
+  /** Certificates of CAs, as PEM. Cells trust them for this registry only. */
   ca: z.string().optional(),
   /** `true`: cells talk to it without TLS. */
   plainHttp: z.boolean(),

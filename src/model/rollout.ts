@@ -27,7 +27,7 @@ export const rolloutProblemSchema = z.object({
 export type RolloutProblem = Readonly<z.infer<typeof rolloutProblemSchema>>;
 
 /**
- * Why a rollout ends, returns or pauses before everything is replaced. `aborted`: an operator went back. `before`: the
+ * Why a rollout ends, returns or pauses before everything is replaced. `aborted`: an operator rolled back. `before`: the
  * command that runs first has failed. `canary`: the first instances are new, and an operator decides.
  */
 export type RolloutProblemCode =
@@ -46,7 +46,7 @@ export const backPaceSchema = z.strictObject({
   atOnce: z.number().int().min(1).max(rolloutAtOnceMax).optional(),
   steadyMs: z.number().int().min(0).max(3_600_000).optional(),
   noOverlap: z.boolean().optional(),
-  /** Absent: the way back ends when the last instance is replaced. */
+  /** Absent: the rollback ends when the last instance is replaced. */
   watchMs: z.number().int().min(0).max(86_400_000).optional(),
 });
 
@@ -78,7 +78,7 @@ export const changeSchema = z.object({
   /** When the last instance became new. */
   replacedAt: z.number().optional(),
   /**
-   * It rises when the LRP returns, and when an operator lets it go on after a problem. Crashes from before do not count
+   * It rises when the LRP returns, and when an operator lets it continue after a problem. Crashes from before do not count
    * any more.
    */
   round: z.number().int().optional(),
@@ -102,7 +102,7 @@ export const rolloutSchema = z.object({
   v: z.literal(1),
   guid: processGuidSchema,
   /**
-   * Drawn at random. Every instance that is claimed while the rollout goes on gets it. So nobody compares the clocks of
+   * Drawn at random. Every instance that is claimed while the rollout is in progress gets it. So nobody compares the clocks of
    * two servers to find out which instances are old.
    */
   id: z.string().min(1),
@@ -152,7 +152,7 @@ export function isOutdated(rollout: Rollout, lrp: ActualLrp): boolean {
   return lrp.state !== 'UNCLAIMED' && lrp.rollout !== rollout.id;
 }
 
-/** What goes on, in one word for programs. */
+/** What is in progress, in one word for programs. */
 export type RolloutPhase =
   | 'preparing'
   | 'replacing'
@@ -170,7 +170,7 @@ export function phaseOf({ ended, change }: Rollout): RolloutPhase {
   return change?.replacedAt === undefined ? 'replacing' : 'watching';
 }
 
-/** What an instance gets as its `rollout` when it is claimed while this one goes on. */
+/** What an instance gets as its `rollout` when it is claimed while this one is in progress. */
 export function markOf({ id, change }: Rollout): string {
   return change?.round === undefined ? id : `${id}/${change.round}`;
 }

@@ -1,11 +1,11 @@
-/** The certificates that edge hosts show to visitors. Chain and key are a record of their own, which the vault has encrypted. */
+/** The certificates that edge hosts show to clients. Chain and key are a record of their own, which the vault has encrypted. */
 
 import { z } from 'zod';
 import { ipAddress } from './ip.ts';
 import { routeHostSchema } from './route.ts';
 
 const heldSchema = z.object({
-  /** `own`: an operator brought it. `imported`: the same, but Skep gets the next one. `internal`: Skep's authority. Otherwise the URL of an ACME directory. */
+  /** `own`: an operator brought it. `imported`: the same, but Skep gets the next one. `internal`: Skep's CA. Otherwise the URL of an ACME directory. */
   source: z.string(),
   hosts: z.array(z.string()),
   /** SHA-256 of the whole chain. Self-made certificates often share a serial number. */
@@ -20,7 +20,7 @@ const attemptSchema = z.object({
   /** `changedAt` of the settings. New settings end the wait. */
   settingsAt: z.number(),
   failures: z.number().int(),
-  /** The orders that the authority may count against this name. */
+  /** The orders that the CA may count against this name. */
   orders: z.number().int(),
   retryAt: z.number(),
   /** Why the last try failed. */
@@ -59,7 +59,7 @@ export const httpsSettingsSchema = z.object({
   dnsProvider: z.string().optional(),
   /** Of the key of the ACME account. */
   thumbprint: z.string().optional(),
-  /** The certificate of the authority for internal names, as PEM. */
+  /** The certificate of the CA for internal names, as PEM. */
   root: z.string().optional(),
   /** Each root has another name, so the issuer of a certificate tells whether its root was replaced. */
   rootName: z.string().optional(),
@@ -73,7 +73,7 @@ export const certificateRequest = {
   result: z.object({ pem: z.string() }),
 };
 
-/** No public authority signs names below these. */
+/** No public CA signs names below these. */
 const reservedDomains = [
   'internal',
   'local',
@@ -109,6 +109,6 @@ export const dayMs = 86_400_000;
 export const renewsAt = ({ notBefore, notAfter }: HeldCertificate): number =>
   Math.round(notAfter - (notAfter - notBefore) / 3);
 
-/** Later than `renewsAt`, so a short failure of the authority wakes nobody. */
+/** Later than `renewsAt`, so a short failure of the CA wakes nobody. */
 export const warnsAt = ({ notBefore, notAfter }: HeldCertificate): number =>
   notAfter - Math.min(21 * dayMs, (notAfter - notBefore) / 4);

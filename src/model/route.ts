@@ -1,4 +1,4 @@
-/** A route leads visitors from a host name or a port of the edge hosts to the instances of LRPs. */
+/** A route sends clients from a host name or a port of the edge hosts to the instances of LRPs. */
 
 import { z } from 'zod';
 import { cellIdSchema, processGuidSchema } from './ids.ts';
@@ -51,7 +51,7 @@ export const forwardAuthSchema = z.strictObject({
     .max(1_024)
     .regex(/^\/[!"$-~]*$/, 'is not a path such as /api/authz/forward-auth')
     .default('/'),
-  /** The instance gets these headers from the answer of the login service, and never from the visitor. */
+  /** The instance gets these headers from the answer of the login service, and never from the client. */
   headers: z
     .array(headerName.refine((name) => !framing.test(name), 'is a header that a login service cannot set'))
     .max(32)
@@ -76,11 +76,11 @@ export const routeShape = {
   /** Port of the edge hosts for a TCP route. HTTP routes use 80 and 443. */
   listen: port.optional(),
   targets: z.array(routeTargetSchema).min(1).max(16),
-  /** `redirect` sends visitors from HTTP to HTTPS once there is a certificate. `off` needs none. */
+  /** `redirect` sends clients from HTTP to HTTPS once there is a certificate. `off` needs none. */
   https: z.enum(['redirect', 'both', 'off']).default('redirect'),
   /** `true`: the edge hosts answer TLS for the host of a TCP route, and the instances get plain bytes. */
   endsTls: z.boolean().optional(),
-  /** Visitors are sent to this address, and no instance gets the request. `keepPath` adds their path and query to it. */
+  /** Clients are sent to this address, and no instance gets the request. `keepPath` adds their path and query to it. */
   redirect: z
     .strictObject({
       to: z
@@ -93,7 +93,7 @@ export const routeShape = {
     .optional(),
   /** `true`: the instance gets the request without `path`. */
   stripPath: z.boolean().optional(),
-  /** `true`: a cookie keeps a visitor with one instance. */
+  /** `true`: a cookie keeps a client with one instance. */
   sticky: z.boolean().optional(),
   /** `true`: requests are also counted for each instance. */
   perInstance: z.boolean().optional(),
@@ -103,7 +103,7 @@ export const routeShape = {
   maxBodyBytes: z.number().int().min(0).optional(),
   /** Most requests a second from one address, on each edge host. */
   rateLimit: z.number().int().min(1).max(1_000_000).optional(),
-  /** Visitors must log in as one of these. `hash` is as htpasswd makes it. */
+  /** Clients must log in as one of these. `hash` is as htpasswd makes it. */
   users: z
     .array(
       z.object({
@@ -113,11 +113,11 @@ export const routeShape = {
     )
     .max(256)
     .optional(),
-  /** Only visitors from these addresses get in. */
+  /** Only clients from these addresses get in. */
   allowFrom: z.array(networkRangeSchema).max(256).optional(),
   requestHeaders: headersSchema.optional(),
   responseHeaders: headersSchema.optional(),
-  /** Instances learn the address of the visitor by this version of the PROXY protocol. */
+  /** Instances learn the address of the client by this version of the PROXY protocol. */
   proxyProtocol: z.enum(['v1', 'v2']).optional(),
   /** `true`: the edge speaks HTTP/2 without TLS (h2c) to the instances, as gRPC needs. */
   http2: z.boolean().optional(),
@@ -137,7 +137,7 @@ export const laterRouteFields = ['http2', 'trustedProxies', 'rewrite', 'forwardA
 export const hasLaterFields = (route: RouteSpec): boolean =>
   laterRouteFields.some((field) => route[field] !== undefined);
 
-/** Whether the route keeps some visitors out. */
+/** Whether the route keeps some clients out. */
 export const isGuarded = ({
   users,
   allowFrom,
@@ -227,7 +227,7 @@ export type Route = Readonly<z.infer<typeof routeSchema>>;
 
 /** HAProxy stands in front of an old proxy, which keeps the ports 80 and 443. */
 export const frontSchema = z.strictObject({
-  /** `true`: the old proxy learns the address of the visitor by the PROXY protocol. */
+  /** `true`: the old proxy learns the address of the client by the PROXY protocol. */
   proxyProtocol: z.boolean().optional(),
 });
 
@@ -237,7 +237,7 @@ export const isWebPort = (port: number): port is keyof typeof frontPorts => port
 
 export const edgeSettingsSchema = z.object({
   v: z.literal(1),
-  /** The hosts that take visitors. Absent: the servers. */
+  /** The hosts that take clients. Absent: the servers. */
   hosts: z.array(cellIdSchema).min(1).max(64).optional(),
   /** Load balancers in front of them, which send the PROXY protocol. */
   proxyFrom: z.array(networkRangeSchema).max(64).default([]),

@@ -46,7 +46,7 @@ export function useText(use: KnownUse): string {
   const options = (['uid', 'gid', 'mode', 'signal'] as const).flatMap((option) =>
     use[option] === undefined ? [] : [`${option} ${use[option]}`],
   );
-  const where = use.folder ? 'as the folder' : (use.env ?? use.ref) === undefined ? 'at' : 'in';
+  const where = use.folder ? 'as the directory' : (use.env ?? use.ref) === undefined ? 'at' : 'in';
   return [`${which} ${where} ${placeOf(use)}`, ...options].join(', ');
 }
 

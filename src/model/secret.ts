@@ -49,19 +49,19 @@ const useSchema = z
       .string()
       .regex(/^0?[0-7]{3}$/, 'must be octal, such as 0400')
       .optional(),
-    /** A variable of this name instead of a file. The engine stores it in the clear. */
+    /** An environment variable of this name instead of a file. The engine stores it in the clear. */
     env: z
       .string()
       .max(256)
-      .regex(/^[^=\s\p{Cc}]+$/u, 'must be the name of a variable')
+      .regex(/^[^=\s\p{Cc}]+$/u, 'must be the name of an environment variable')
       .optional(),
-    /** No file: `${NAME}` with this name stands for the value in variables, command, entrypoint and checks. */
+    /** No file: `${NAME}` with this name stands for the value in environment variables, command, entrypoint and checks. */
     ref: z
       .string()
       .max(256)
       .regex(/^[\w.-]+$/, 'may only hold letters, digits, ".", "_" and "-"')
       .optional(),
-    /** `true`: the content is a tar archive with gzip, and the container gets it as a read-only folder. */
+    /** `true`: the content is a tar archive with gzip, and the container gets it as a read-only directory. */
     folder: z.boolean().optional(),
     /** A new version replaces no instance. The cell rewrites the file and sends this signal to the main process. */
     signal: z.enum(['SIGHUP', 'SIGUSR1', 'SIGUSR2', 'SIGWINCH']).optional(),
@@ -69,7 +69,7 @@ const useSchema = z
   .refine(
     ({ env, path, uid, gid, mode, signal }) => !env || (path ?? uid ?? gid ?? mode ?? signal) === undefined,
     {
-      message: 'a variable has no path, uid, gid, mode or signal',
+      message: 'an environment variable has no path, uid, gid, mode or signal',
     },
   )
   .refine(
@@ -79,7 +79,7 @@ const useSchema = z
   )
   .refine(
     ({ folder, ref, env, mode, signal }) => !folder || (ref ?? env ?? mode ?? signal) === undefined,
-    'a folder has no ref, env, mode or signal',
+    'a directory has no ref, env, mode or signal',
   );
 export type SecretUse = Readonly<z.infer<typeof useSchema>>;
 

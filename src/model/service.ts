@@ -1,6 +1,6 @@
 /**
  * How an LRP is reached: its names, its address, and its ports. Each LRP with ports is a service. Its address stays the
- * same for as long as the LRP exists, and leads to a ready instance on every host.
+ * same for as long as the LRP exists, and routes to a ready instance on every host.
  */
 
 import { z } from 'zod';
@@ -34,7 +34,7 @@ export const serviceNameSchema = z
 export const publishedPortSchema = z.strictObject({
   /** The port that answers on every host. */
   hostPort: portNumber,
-  /** The port of the container that it leads to. */
+  /** The port of the container that it routes to. */
   containerPort: portNumber,
   protocol: protocolSchema.default('tcp').describe('`tcp` or `udp`.'),
   /** `true`: only programs on the hosts themselves may connect, to 127.0.0.1. */

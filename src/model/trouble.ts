@@ -46,7 +46,7 @@ export function troubleOf({ ordinary, suspect, evacuating }: IndexRecords): Trou
   return crashCount > 0 ? 'crashed' : 'starting';
 }
 
-/** Whether work without a place only waits for its turn. */
+/** Whether work without a place only is queued. */
 export const isTurn = ({ cause }: Refusal): boolean =>
   cause?.code === 'start-limit' || cause?.code === 'cell-start-limit' || cause?.code === 'preempts';
 

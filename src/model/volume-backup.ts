@@ -24,7 +24,7 @@ const commandSchema = z
   .regex(/^[^\0]*$/, 'must not hold a zero byte');
 
 export const backupSettingsSchema = z.object({
-  /** The repository: a folder, `sftp:USER@HOST:/PATH` or `s3:HOST/BUCKET/PATH`. */
+  /** The repository: a directory, `sftp:USER@HOST:/PATH` or `s3:HOST/BUCKET/PATH`. */
   target: backupTargetSchema,
   /** `hourly`, `daily`, `weekly`, `daily 02:30`, `sunday 04:00`, `every 6h`, five fields of cron, or `never`. */
   schedule: z.string().max(128),

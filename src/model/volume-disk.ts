@@ -26,7 +26,7 @@ const foundSetSchema = z.object({
 export type FoundSet = Readonly<z.infer<typeof foundSetSchema>>;
 
 export const volumeDiskSchema = z.object({
-  /** The folder of the host. A set has its data in `FOLDER/ID/data`. */
+  /** The directory of the host. A set has its data in `DIR/ID/data`. */
   folder: z.string().max(4_096),
   /** It changes only by a tenth or more. Absent: the disk cannot be read. */
   freeMb: z.number().optional(),

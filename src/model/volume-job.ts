@@ -1,6 +1,6 @@
 /**
  * Work on a volume that takes time. A volume has one job at most, and volumes with the same job id share one job. The
- * leader does the work. Its progress is in the record, so the next leader goes on with it.
+ * leader does the work. Its progress is in the record, so the next leader continues with it.
  */
 
 import { z } from 'zod';
@@ -14,7 +14,7 @@ const jobShape = {
   since: z.number(),
   /** How many volumes share it. Absent: one. */
   volumes: z.number().int().optional(),
-  /** How often a leader has begun it. Absent: it waits for its turn. */
+  /** How often a leader has begun it. Absent: it is queued. */
   tries: z.number().int().optional(),
   /** Who wants it to end. */
   cancelledBy: z.string().optional(),

@@ -32,7 +32,7 @@ export const standbySchema = z.object({
   pause: z.object({ at: z.number(), ms: z.number(), ranOut: z.boolean().optional() }).optional(),
   /** Refreshes that failed since the last complete one. `cellId`: the last of them failed on this receiver. */
   failed: z.object({ count: z.number().int(), cellId: cellIdSchema.optional() }).optional(),
-  /** The loss of the home, by its time, for which the journal has offered the takeover. */
+  /** The loss of the home, by its time, for which an event has offered the takeover. */
   offeredFor: z.number().optional(),
 });
 export type Standby = Readonly<z.infer<typeof standbySchema>>;

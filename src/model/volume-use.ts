@@ -74,11 +74,11 @@ export function waysWithoutHome(volume: Volume, whenText: (at: number) => string
   ];
 }
 
-/** `volume data, read-only`, `host folder /srv/www`. */
+/** `volume data, read-only`, `host directory /srv/www`. */
 export function mountText(mount: Mount): string {
   const words =
     mount.kind === 'host'
-      ? [`host folder ${mount.source}`, mount.create === true && 'created if missing']
+      ? [`host directory ${mount.source}`, mount.create === true && 'created if missing']
       : [
           `volume ${mount.volume}${mount.each === true ? ' for each instance' : ''}`,
           mount.subpath !== undefined && `only ${mount.subpath}`,

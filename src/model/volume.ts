@@ -1,6 +1,6 @@
 /**
  * A volume holds data that outlives its containers. Its data lies on one cell, its home. Other sets of its data may lie
- * on any cell: a standby copy, a snapshot, data that was set aside. Only the set that the record names counts.
+ * on any cell: a standby copy, a snapshot, an old copy. The record names the active copy.
  */
 
 import { z } from 'zod';
@@ -21,7 +21,7 @@ export const volumeNameSchema = z
     'may only hold letters, digits, ".", "_" and "-", and must begin with a letter or digit',
   );
 
-/** Drawn at random. It becomes the name of a folder. */
+/** Drawn at random. It becomes the name of a directory. */
 export const drawnIdSchema = z.string().regex(/^[a-zA-Z0-9][a-zA-Z0-9-]{0,63}$/);
 const epochSchema = z.number().int().min(1);
 
@@ -36,7 +36,7 @@ export const volumeDriverSchema = z.strictObject({
 /** A complete set of a volume's data that does not count now. */
 export const dataSetSchema = z.object({
   id: drawnIdSchema,
-  /** `standby`: a copy for a takeover. `snapshot`: the time before an update. `aside`: it counted once. */
+  /** `standby`: a copy for a takeover. `snapshot`: the time before an update. `aside`: an old copy, which was active once. */
   kind: z.enum(['standby', 'snapshot', 'aside']),
   cellId: cellIdSchema,
   /** The epoch in which it was written. */
@@ -54,7 +54,7 @@ export const dataSetSchema = z.object({
       update: z.string().optional(),
     })
     .optional(),
-  /** Of a standby copy: where the next copy may go on. */
+  /** Of a standby copy: where the next copy may continue. */
   baseline: baselineSchema.optional(),
   /** `true`: its cell was lost in a takeover, and the journal has not told of its return. */
   isAwaited: z.boolean().optional(),
@@ -73,9 +73,9 @@ export const volumeSchema = z.object({
   home: cellIdSchema.optional(),
   /** It rises whenever `home` or `data` changes. The home keeps the same number beside the data. */
   epoch: epochSchema,
-  /** The id of the set that counts. */
+  /** The id of the active copy. */
   data: drawnIdSchema,
-  /** `true`: its home has not made it yet. Only then a cell may begin with an empty folder. */
+  /** `true`: its home has not made it yet. Only then a cell may begin with an empty directory. */
   isNew: z.boolean().optional(),
   /** `true`: it is new, and an operator wants it empty although data of its name is known. */
   startsEmpty: z.boolean().optional(),
@@ -127,7 +127,7 @@ export function newVolume(
 
 /**
  * Another set counts from now on. This is the one step of a move, a takeover, an undo, a restore and an import. The set
- * that counted before is kept aside.
+ * that counted before is kept as an old copy.
  *
  * @param writtenUntil when the old set was last written, as far as the cluster knows
  */
@@ -146,7 +146,7 @@ export function switchData(
   return { ...rest, ...spares, home: next.cellId, epoch: epoch + 1, data: next.id, sets };
 }
 
-/** A set of data was removed or given up. The record stays until the cell has deleted the folder. */
+/** A set of data was removed or given up. The record stays until the cell has deleted the directory. */
 export const discardSchema = z.object({
   v: z.literal(1),
   cellId: cellIdSchema,

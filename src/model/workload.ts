@@ -45,7 +45,7 @@ export const workloadShape = {
     .regex(/^[a-zA-Z0-9][a-zA-Z0-9._\-/:@]*$/, 'is not an image reference such as "nginx:1.27"'),
   /** When a cell asks the registry: if the image is `missing` (also when this is absent), `always` or `never`. */
   pull: pullPolicySchema.optional(),
-  /** What runs: `args` replaces the image's command, `dir` its working folder and `user` its user. */
+  /** What runs: `args` replaces the image's command, `dir` its working directory and `user` its user. */
   action: actionSchema.default({ kind: 'run', args: [] }),
   /** Replaces the image's ENTRYPOINT. Then the image's CMD does not count either. Empty: it has none. */
   entrypoint: z.array(z.string().max(131_072)).max(1_024).optional(),
@@ -54,13 +54,13 @@ export const workloadShape = {
   secrets: secretUsesSchema.optional(),
   /** The same for files, which are not secret. */
   files: secretUsesSchema.optional(),
-  /** Volumes and folders of the host that it mounts. */
+  /** Volumes and directories of the host that it mounts. */
   mounts: mountsSchema.optional(),
   /** Memory limit in MiB. 0: none. */
   memoryMb: mebibytes.default(128),
   /** Disk limit in MiB, where the storage driver can set one. 0: none. */
   diskMb: mebibytes.default(512),
-  /** Share of the processors among other containers. */
+  /** Share of the CPUs among other containers. */
   cpuWeight: z.number().int().min(1).max(100).default(100),
   /** Hard limit in thousandths of a core. 0: none. */
   cpuMilli: z.number().int().min(0).max(1_024_000).default(0),

@@ -15,7 +15,7 @@ export interface Addresses {
   obstacle(wanted: WantedAddress, options: { readonly signal: AbortSignal }): Promise<string | undefined>;
 }
 
-/** Gives each its part of the list. The proxy of a former edge host runs on while visitors still come to it. */
+/** Gives each its part of the list. The proxy of a former edge host runs on while clients still come to it. */
 export function shareList(
   { addresses: duties = [], ...list }: EdgeList,
   edge: Pick<Edge, 'take'>,

@@ -1,4 +1,4 @@
-/** What takes visitors on an edge host, as the cell sees it. */
+/** What takes clients on an edge host, as the cell sees it. */
 
 import type { EdgeGap, EdgeList, EdgeTraffic } from '../api/routes/edge-shapes.ts';
 import type { OpenRequests } from '../api/services/connection-shapes.ts';

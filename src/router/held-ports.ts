@@ -122,7 +122,10 @@ const isSame = (a: HeldPort, b: HeldPort): boolean =>
 const mayBeOurs = ({ address }: Listener): boolean =>
   address.endsWith('%lo') || address === '127.0.0.1' || address === '[::1]';
 
-/** The wanted ports that other programs have. || @param held the keys of those that Skep holds itself */
+/**
+ * The wanted ports that other programs have.
+ * @param held the keys of those that Skep holds itself
+ */
 export const takenPorts = (
   wanted: readonly WantedPort[],
   listeners: readonly Listener[],

@@ -44,7 +44,10 @@ export interface Kernel {
   load(rules: string, options: Options): Promise<void>;
   /** Why the kernel would refuse this text. Undefined: it would take it. Changes nothing. */
   refusal(rules: string, options: Options): Promise<string | undefined>;
-  /** False when somebody has flushed the rules. || @param binds those that bind containers count too */
+  /**
+   * False when somebody has flushed the rules.
+   * @param binds those that bind containers count too
+   */
   hasRules(binds: boolean, options: Options): Promise<boolean>;
   /** The claims that the kernel has: those of interfaces that exist, and the others. */
   claims(options: Options): Promise<{ readonly present: readonly Claim[]; readonly gone: readonly Claim[] }>;

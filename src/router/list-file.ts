@@ -1,4 +1,4 @@
-/** `network/services.json` in the folder of the agent: the last list of services. */
+/** `network/services.json` in the directory of the agent: the last list of services. */
 
 import { existsSync, readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';

@@ -1,6 +1,6 @@
 /**
  * Keeps the newest list of services that any server has sent. It is also on disk, so that an agent that starts without
- * a server goes on with it.
+ * a server continues with it.
  */
 import type { ServicesMessage } from '../api/services/service-list.ts';
 import type { Clock } from '../base/clock.ts';

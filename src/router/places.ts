@@ -151,7 +151,7 @@ class EnginePlaces implements RunningPlaces {
     throw new SkepError(
       'InsufficientResources',
       `this host has no network left for the application ${application}: ${this.#rooms.length} others have one`,
-      { hint: 'put LRPs that belong together into one domain, or let other hosts run some of them' },
+      { hint: 'put LRPs that belong together into one application, or let other hosts run some of them' },
     );
   }
 

@@ -293,7 +293,7 @@ export class RuleKeeper {
     }
   }
 
-  /** Changes go on while the text is made. If they never stop, it is made in one piece. */
+  /** Changes continue while the text is made. If they never stop, it is made in one piece. */
   async #textToSave(signal: AbortSignal): Promise<string> {
     for (let tries = 0; tries < saveTries; tries++) {
       this.#isSaved = true;

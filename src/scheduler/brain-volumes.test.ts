@@ -81,7 +81,7 @@ test.each([
   ['an older cell', mountOf('new'), { knows: [] }, {}, 'with a release that knows mounts'],
   ['a driver', mountOf('ceph'), {}, { volumeDrivers: ['rbd'] }, 'with required volume drivers'],
   [
-    'a host folder',
+    'a host directory',
     { kind: 'host', source: '/srv/www', path: '/www' } as const,
     {},
     'allow',

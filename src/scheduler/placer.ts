@@ -85,7 +85,7 @@ export interface PlacerOptions {
 export class Placer {
   readonly #options: PlacerOptions;
   #waiting = new Map<string, Work>();
-  /** What the auction that goes on has left without a place. It becomes the list when the auction ends. */
+  /** What the auction in progress has left without a place. It becomes the list when the auction ends. */
   #left = new Map<string, Work>();
   /** Listed work that has no record yet: see `takeReplaces`. */
   #replaces = new Map<Work, DecisionOf<'replace'>>();

@@ -114,7 +114,7 @@ class Keeper {
   async #members(isChanging: boolean): Promise<MemberView[]> {
     const { members, statuses } = this.#options;
     const { signal } = this.#term;
-    // While no change goes on, the last answers that the election got are good enough.
+    // While no change is in progress, the last answers that the election got are good enough.
     const maxAgeMs = isChanging ? 0 : defaults.raftStatusAgeMs;
     const listed = await members.list({ signal, maxAgeMs });
     const answered = await statuses({ signal, maxAgeMs });

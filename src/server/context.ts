@@ -58,7 +58,7 @@ export interface Dispatcher {
   cellsBehind?(revision: number): CellId[];
   /** Hosts that do not answer their neighbours, each with those that say so. Undefined: all hosts avoid it. */
   unreached?(): ReadonlyMap<CellId, readonly CellId[] | undefined>;
-  /** What edge hosts say about their visitors. */
+  /** What edge hosts say about their clients. */
   readonly edge?: EdgeReports;
   /** Ends all connections when the server stops. */
   close(): void;

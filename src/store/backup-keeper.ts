@@ -22,7 +22,7 @@ import {
   outdatedBackups,
 } from './core/backup-retention.ts';
 
-/** A backup in this server's folder. Without header and trailer it cannot be read, and `problem` says why. */
+/** A backup in this server's directory. Without header and trailer it cannot be read, and `problem` says why. */
 export interface StoredBackup {
   readonly name: string;
   readonly path: string;
@@ -74,7 +74,7 @@ export class BackupKeeper implements Backups {
   #streams = 0;
   /** Whether the journal already has the failure. It gets one line until a backup succeeds again. */
   #hasFailed = false;
-  /** When the next backup is due, as long as the folder holds these. */
+  /** When the next backup is due, as long as the directory holds these. */
   #due: { readonly names: string; readonly at: number } | undefined;
 
   constructor(options: BackupKeeperOptions) {

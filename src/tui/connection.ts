@@ -145,7 +145,7 @@ class Servers {
     return isBack;
   }
 
-  /** Goes on to the next server; to the same one when no other is known. */
+  /** Continues to the next server; to the same one when no other is known. */
   failed(error: unknown): void {
     this.#failures += 1;
     this.#tell({ state: this.#everHeard ? 'lost' : 'connecting', reason: messageOf(error) });

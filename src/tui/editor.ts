@@ -13,7 +13,7 @@ export function editorOf(env: Readonly<Record<string, string | undefined>>): str
 
 /**
  * The text as it was saved; undefined when it is as it was. Throws `InvalidConfig` when the editor cannot be started,
- * `Cancelled` when it ends with an error, as `:cq` does. Text in another encoding than UTF-8 is refused and its file kept.
+ * `Cancelled` when it exits with an error, as `:cq` does. Text in another encoding than UTF-8 is refused and its file kept.
  */
 export async function editText(editor: string, text: string, suffix: string): Promise<string | undefined> {
   const folder = await mkdtemp(join(tmpdir(), 'skep-edit-'));

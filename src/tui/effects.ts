@@ -19,7 +19,7 @@ export interface EffectsOptions {
   readonly signal: AbortSignal;
   /** The text as it was saved in the operator's editor; undefined when it was not changed. */
   editText(text: string, suffix: string): Promise<string | undefined>;
-  /** Writes a file of that name's stem in the folder of dumps; resolves with its path. */
+  /** Writes a file of that name's stem in the directory of dumps; resolves with its path. */
   saveText(name: string, text: string): Promise<string>;
   /** A console over the whole screen, until it ends or is left. */
   fullConsole(open: Extract<Effect, { do: 'console' }>['open']): Promise<void>;

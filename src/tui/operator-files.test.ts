@@ -95,7 +95,7 @@ test('keys that make no sense change none, and it is said where', async () => {
 });
 
 test('a home that cannot be written is said once, and saving a page says it each time', async () => {
-  write('.local', 'a file where a folder should be');
+  write('.local', 'a file where a directory should be');
   const told: string[] = [];
   const files = open();
   for (let times = 0; times < 3; times += 1) await files.keep(settings, [], (text) => told.push(text));

@@ -1,5 +1,5 @@
 /**
- * The operator's own files: settings and earlier commands, keys.yaml, and the files that Ctrl-S saves. Their folders
+ * The operator's own files: settings and earlier commands, keys.yaml, and the files that Ctrl-S saves. Their directories
  * follow the XDG rules.
  */
 
@@ -50,7 +50,7 @@ export interface OperatorFiles {
   ): Promise<void>;
   /** Keys by action; `problem` says why the file counts for nothing. `parse` reads YAML. */
   keys(parse: (text: string) => unknown): Promise<{ readonly keys: KeyChanges; readonly problem: string }>;
-  /** Writes a file of that name's stem in the folder of dumps; resolves with its path. */
+  /** Writes a file of that name's stem in the directory of dumps; resolves with its path. */
   saveText(name: string, text: string): Promise<string>;
 }
 

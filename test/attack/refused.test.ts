@@ -91,7 +91,7 @@ function expectRefusal(answer: RawAnswer | undefined, status: number, code: stri
 test.each([
   ['no certificate', async () => nobody, 401, 'Unauthenticated', /none was shown/],
   [
-    "another authority's certificate",
+    "another CA's certificate",
     async () => {
       const other = await testAuthorities(server.clusterId, server.clock.now());
       const { certificate, key } = (
@@ -101,7 +101,7 @@ test.each([
     },
     401,
     'Unauthenticated',
-    /not signed by the authority of this cluster/,
+    /not signed by the CA of this cluster/,
   ],
   [
     'a certificate that has expired',

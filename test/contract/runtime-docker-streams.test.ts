@@ -325,7 +325,7 @@ describe('a terminal', () => {
 });
 
 describe('attach', () => {
-  dockerTest('goes on with the output when its input ends', async () => {
+  dockerTest('continues with the output when its input ends', async () => {
     const id = await containers.run(sh('while read word; do sleep 0.2; echo "got $word"; done'));
     const stop = new AbortController();
     const process = await runtime.attach(id, { stdin: true, signal: stop.signal });

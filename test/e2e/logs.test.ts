@@ -161,7 +161,7 @@ describe('logs -f', () => {
         Number(match[1]),
       );
     const seen = [numbers(0).length, numbers(1).length];
-    await eventually('both go on', 30_000, async () => {
+    await eventually('both continue', 30_000, async () => {
       for (const index of [0, 1]) expect(numbers(index).length).toBeGreaterThan((seen[index] ?? 0) + 10);
     });
     for (const index of [0, 1]) expect(numbers(index)).toEqual(numbers(index).map((_, i) => i + 1));

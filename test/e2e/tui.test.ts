@@ -336,7 +336,7 @@ describe('trouble', () => {
     terminal.type('echo before-$((70+5))\r');
     await terminal.untilScreen(/before-75/);
     process.kill(first.process?.pid ?? 0, 'SIGKILL');
-    await eventually('the pane goes on', 60_000, async () => {
+    await eventually('the pane continues', 60_000, async () => {
       terminal.type('echo after-$((80+6))\r');
       await new Promise((resolve) => setTimeout(resolve, 1_000));
       expect(await terminal.screen()).toMatch(/after-86/);

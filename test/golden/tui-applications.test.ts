@@ -182,7 +182,7 @@ test('a viewer reads why the server refuses', () => {
 test('an undo states the period, and names the snapshots that it has shown', () => {
   const ui = open('', { home: () => undoDialog('shop_db', 2) });
   ui.press('f5');
-  expect(ui.screen()).toMatch(/writes of\s+the 1 h since then are set aside/);
+  expect(ui.screen()).toMatch(/writes of\s+the 1 h since then stay only in an old copy/);
   ui.press('tab enter');
   expect(ui.changes()).toMatchObject([['startUndo', { body: { from: 3, to: 2, snapshots: ['s1'] } }]]);
 });
@@ -228,7 +228,7 @@ describe('the edited file', () => {
     ui.press('tab enter');
     ui.reply({ error });
     ui.press('enter enter');
-    ui.reply({ error: { code: 'Cancelled', message: 'the editor ended with status 1' } });
+    ui.reply({ error: { code: 'Cancelled', message: 'the editor exited with status 1' } });
     ui.press('enter');
     expect(ui.app.effects.at(-1)).toMatchObject({ effect: { do: 'edit', text } });
   });

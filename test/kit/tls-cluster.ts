@@ -174,7 +174,10 @@ export class TlsCluster {
   }
 }
 
-/** Waits until the founder, `a`, leads. || @param address of the founder */
+/**
+ * Waits until the founder, `a`, leads.
+ * @param address of the founder
+ */
 export async function tlsCluster(address = '127.0.0.1'): Promise<TlsCluster> {
   const folder = mkdtempSync(join(tmpdir(), 'skep-tls-e2e-'));
   const all = address.includes(':') ? [address] : addresses;

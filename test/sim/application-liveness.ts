@@ -45,7 +45,7 @@ export function applicationProblems(cluster: Cluster): string[] {
 
 function applyProblems(cluster: Cluster): string[] {
   const shop = shopOf(cluster);
-  if (shop !== undefined && shop.apply.endedAt === undefined) return ['the apply of shop goes on'];
+  if (shop !== undefined && shop.apply.endedAt === undefined) return ['the apply of shop continues'];
   if (hasFailedApply(cluster)) return ['the apply of shop has failed'];
   const isUp = shop !== undefined && shop.apply.kind !== 'down';
   const revision = isUp ? read<Revision>(cluster, revisionKey('shop', shop.history[0].number)) : undefined;

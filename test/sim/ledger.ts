@@ -223,7 +223,7 @@ export class Ledger {
     const sourceId =
       stated && (stated.at === undefined ? data : history.findLast(({ since }) => since <= at)?.setId);
     if (stated?.isOlder === false && sourceId !== oldId)
-      this.#cluster.fail(`${name} goes on with a copy of older data, and nobody was told`);
+      this.#cluster.fail(`${name} continues with a copy of older data, and nobody was told`);
     const source = sourceId === undefined ? old : this.#counted.get(sourceId);
     const has = new Set(rows.split(' '));
     const lost = (source?.rows ?? '')
@@ -255,7 +255,7 @@ function tell(volume: Volume | undefined): string {
     `${data} on ${home} in epoch ${epoch}`,
     isNew && 'new',
     hold && 'held',
-    job ? `${job.kind} goes on` : last && `${last.outcome}: ${last.text}`,
+    job ? `${job.kind} continues` : last && `${last.outcome}: ${last.text}`,
     ...sets.map(({ kind, id, cellId }) => `${kind} ${id} on ${cellId}`),
   ];
   return parts.filter(Boolean).join(', ');

@@ -31,7 +31,7 @@ export function situation(cluster: Cluster): Situation {
   const problems = [
     ...serverProblems(cluster),
     ...[...cluster.checker.drained].map((cellId) => `${cellId} is drained`),
-    ...[...cluster.checker.rollouts.values()].map(({ guid, kind }) => `the ${kind} of ${guid} goes on`),
+    ...[...cluster.checker.rollouts.values()].map(({ guid, kind }) => `the ${kind} of ${guid} continues`),
     ...lrpProblems(cluster, waits),
     ...strayRecords(cluster),
     ...containerProblems(cluster),
@@ -171,7 +171,10 @@ function isRepelled({ actual, desired }: Cluster['checker'], cellId: string, { g
   });
 }
 
-/** A cell where such a container would find a place. || @param own the only one that it may run on */
+/**
+ * A cell where such a container would find a place.
+ * @param own the only one that it may run on
+ */
 function roomFor({ hosts, checker, store }: Cluster, lrp: DesiredLrp, own?: CellId): string | undefined {
   return hosts.find(({ cellId, capacity }) => {
     if (own !== undefined && own !== cellId) return false;

@@ -254,7 +254,7 @@ export class StoreChecker {
       case 'rollout': {
         this.rollouts.delete(parsed.guid);
         if (record !== undefined) this.#noteTurns(record.value);
-        const goesOn = this.rollouts.has(parsed.guid) ? 'goes on' : 'has ended';
+        const goesOn = this.rollouts.has(parsed.guid) ? 'continues' : 'has ended';
         log.add(this.#writer, `rollout of ${parsed.guid} ${goesOn}: ${record?.value ?? 'no record'}`);
         return;
       }

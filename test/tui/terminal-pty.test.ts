@@ -38,7 +38,7 @@ async function running(terminal: TestTerminal): Promise<number> {
 
 /** The settings are the same, the shell's own screen is back, the cursor is seen; the exit status. */
 async function restored(terminal: TestTerminal): Promise<number> {
-  const [, status, after] = await eventually('the shell goes on', 20_000, async () => {
+  const [, status, after] = await eventually('the shell continues', 20_000, async () => {
     const found = /status=(\d+) after ([0-9a-f:]+)/.exec(terminal.output());
     if (found === null) throw new Error(await terminal.screen());
     return found;

@@ -1,4 +1,4 @@
-/** Finds the folders of a container's control groups on this host, for both versions. */
+/** Finds the directories of a container's control groups on this host, for both versions. */
 
 /** A mounted file system of control groups. `root`: which part of the hierarchy it shows. */
 export interface CgroupMount {
@@ -12,7 +12,7 @@ export interface CgroupMounts {
   readonly v2: CgroupMount | undefined;
 }
 
-/** The folder for each controller. In version 2 they are all the same. Undefined: this host does not have it. */
+/** The directory for each controller. In version 2 they are all the same. Undefined: this host does not have it. */
 export interface CgroupFolders {
   readonly version: 1 | 2;
   readonly cpu: string | undefined;

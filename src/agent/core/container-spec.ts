@@ -60,7 +60,7 @@ function lastWins(env: readonly EnvVar[]): EnvVar[] {
 export interface SpecOwner {
   readonly clusterId: string;
   readonly cellId: CellId;
-  /** Its processor, such as `x64`. */
+  /** Its CPU, such as `x64`. */
   readonly arch?: string | undefined;
   /** The address of host ports. */
   readonly address: string;

@@ -97,7 +97,7 @@ export interface ContainerSpec {
   readonly env: readonly EnvVar[];
   /** Files of the host that the container may read. */
   readonly files?: readonly { readonly source: string; readonly target: string }[] | undefined;
-  /** Volumes and folders of the host. */
+  /** Volumes and directories of the host. */
   readonly mounts?: readonly ContainerMount[] | undefined;
   /** Labels of the workload, beside those of Skep. */
   readonly labels?: Readonly<Record<string, string>> | undefined;

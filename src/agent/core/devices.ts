@@ -48,7 +48,10 @@ export function countedDevices({ found, problems }: HostDevices): Pick<CellPrese
   return devices.length === 0 ? {} : { devices };
 }
 
-/** The least used first. Undefined: too few are free. || @param taken an id for each share that is in use */
+/**
+ * The least used first. Undefined: too few are free.
+ * @param taken an id for each share that is in use
+ */
 export function chooseDevices(
   found: readonly Device[],
   wanted: DeviceCounts,

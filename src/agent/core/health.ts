@@ -162,7 +162,10 @@ function failuresOf({ phase }: Health, { check, purpose }: ProbeState): number {
   return check.failures ?? (purpose === 'liveness' ? defaults.checkFailures : 1);
 }
 
-/** Undefined: it is a check of Skep's own kind. || @param startingMs undefined once it has passed */
+/**
+ * Undefined: it is a check of Skep's own kind.
+ * @param startingMs undefined once it has passed
+ */
 function dockerPauseMs(
   { start, intervalMs }: PacedCheck,
   startingMs: number | undefined,

@@ -44,7 +44,10 @@ export interface HostProbe {
   readonly volumeFolder?: Found<VolumeFolderFacts> | undefined;
 }
 
-/** One check for each question, in a useful order. || @param troubles what the agent itself reports */
+/**
+ * One check for each question, in a useful order.
+ * @param troubles what the agent itself reports
+ */
 export function hostChecks(probe: HostProbe, troubles: readonly HostTrouble[] = []): Check[] {
   return [
     ...troubleChecks(troubles),
@@ -186,7 +189,7 @@ function diskLatency({ fsyncMs, dataDir }: HostProbe): Check {
       'disk.fsync',
       verdict,
       value,
-      'put the data folder on a faster disk: dataDir in /etc/skep/agent.yaml',
+      'put the data directory on a faster disk: dataDir in /etc/skep/agent.yaml',
     );
   });
 }

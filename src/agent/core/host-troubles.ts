@@ -1,7 +1,7 @@
 /** Decides what a host lacks, from the figures that host/host-watch.ts reads. */
 import type { HostTrouble } from '../../model/host-trouble.ts';
 
-/** A folder that the agent or the engine writes to. */
+/** A directory that the agent or the engine writes to. */
 export interface DiskLook {
   readonly path: string;
   /** Undefined when the kernel did not say. */

@@ -92,7 +92,7 @@ test.each<Row>([
     'the cell has been pulling image team/app:2 for 9 s',
   ],
   [
-    'it waits for its turn',
+    'it is queued',
     at('queued', 4),
     {},
     'it has been waiting for 4 s, because the cell creates other containers first',

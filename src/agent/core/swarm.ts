@@ -7,7 +7,10 @@ export interface SwarmPort {
   readonly service: string;
 }
 
-/** A node that is locked, joins or has an error is a member too. || @param state `LocalNodeState` of the engine */
+/**
+ * A node that is locked, joins or has an error is a member too.
+ * @param state `LocalNodeState` of the engine
+ */
 export const isInSwarm = (state: string | undefined): boolean => Boolean(state) && state !== 'inactive';
 
 const stepMb = 64;

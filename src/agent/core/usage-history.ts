@@ -120,7 +120,7 @@ export class UsageHistory {
     this.#at = at;
   }
 
-  /** After a crash, the new container goes on with the values of the old one: they show what led to the crash. */
+  /** After a crash, the new container continues with the values of the old one: they show what led to the crash. */
   #begin(one: Measured, running: ReadonlySet<string>): Track {
     const { name, instanceGuid, reading } = one;
     let before: Track | undefined;

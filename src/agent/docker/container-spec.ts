@@ -109,7 +109,7 @@ function memoryLimits({ memoryMb, options: { dockerDefaults } = {} }: ContainerS
   return { Memory: memoryMb * bytesPerMb, MemorySwap: swapMb < 0 ? -1 : (memoryMb + swapMb) * bytesPerMb };
 }
 
-/** A limit above the number of processors limits nothing, and the engine would refuse it. */
+/** A limit above the number of CPUs limits nothing, and the engine would refuse it. */
 function nanoCpus(cpuMilli: number, cpus: number): number {
   return Math.min(Math.max(cpuMilli, minCpuMilli), cpus * 1_000) * 1_000_000;
 }

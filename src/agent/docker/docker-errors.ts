@@ -110,7 +110,7 @@ const rules: readonly Rule[] = [
     text: /no matching manifest|no match for platform|no image found in (?:manifest list|image index)|cannot be used on this platform/i,
     code: 'ResourceNotFound',
     crash: 'image-platform',
-    hint: 'build the image for this kind of processor, or choose other cells with --arch',
+    hint: 'build the image for this CPU architecture, or choose other cells with --arch',
   },
   {
     text: /manifest unknown|manifest .*not found|name unknown|repository .* not found|not found: .*manifest|failed to resolve reference .*: not found$/i,
@@ -129,7 +129,7 @@ const rules: readonly Rule[] = [
     code: 'InvalidRequest',
     crash: 'command',
     say: (text) => `the command cannot be run in this image: ${text}`,
-    hint: 'check the path and that the file is executable and made for this kind of processor',
+    hint: 'check the path and that the file is executable and made for this CPU architecture',
   },
   {
     text: /unable to find (?:user|group)|no matching entries in (?:passwd|group)/i,

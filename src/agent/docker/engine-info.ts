@@ -124,8 +124,8 @@ export async function usesNftables(engine: Engine, signal: AbortSignal): Promise
 const containerdSettings = '/etc/containerd/config.toml';
 
 /**
- * The folder with the data of containers. With Docker's newer image store, the default since Docker 29, this is the
- * folder of containerd. It is below Docker's own folder if Docker started containerd, and otherwise where the settings
+ * The directory with the data of containers. With Docker's newer image store, the default since Docker 29, this is the
+ * directory of containerd. It is below Docker's own directory if Docker started containerd, and otherwise where the settings
  * of containerd say.
  */
 export async function containersPath(info: InfoAnswer, settings = containerdSettings): Promise<string> {
@@ -190,7 +190,10 @@ async function canLimitDisk(engine: Engine, driver: string, root: string): Promi
   }
 }
 
-/** Whether `path` is on an xfs file system with project quotas. || @param mounts the text of /proc/self/mounts */
+/**
+ * Whether `path` is on an xfs file system with project quotas.
+ * @param mounts the text of /proc/self/mounts
+ */
 export function hasProjectQuota(mounts: string, path: string): boolean {
   let longest = '';
   let limits = false;

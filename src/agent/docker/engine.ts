@@ -84,7 +84,10 @@ export interface Engine {
     path: string,
     query: Readonly<Record<string, string | number>>,
   ): Promise<Readable>;
-  /** Reads a JSON answer, where the method of dockerode accepts no signal. || @param login for a registry */
+  /**
+   * Reads a JSON answer, where the method of dockerode accepts no signal.
+   * @param login for a registry
+   */
   getJson<T>(call: EngineCall, path: string, login?: RegistryLogin): Promise<T>;
   /** Translates an error of a stream. */
   translate(error: unknown, what: string): SkepError;

@@ -60,7 +60,7 @@ const hangUpGraceMs = 1_000;
 export const detachKeys = 'ctrl-@,ctrl-^';
 
 /**
- * Starts a process. If the command is missing, it ends with status 127; if it cannot be run, with 126. The reason is
+ * Starts a process. If the command is missing, it exits with status 127; if it cannot be run, with 126. The reason is
  * then on stderr. When the signal aborts, the process is killed, because nothing else would end it.
  * @throws NotRunning when the container has ended; ResourceNotFound when there is none
  */

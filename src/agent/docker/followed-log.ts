@@ -78,7 +78,10 @@ export class Jumps {
     this.#since = since;
   }
 
-  /** A message that is left out. || @param now by the monotonic clock */
+  /**
+   * A message that is left out.
+   * @param now by the monotonic clock
+   */
   skipped({ at, body }: Message, now: number): void {
     this.#last = { at, cameAt: now };
     this.#unchecked += body.length;
@@ -89,7 +92,10 @@ export class Jumps {
     this.#checkedMs = 0;
   }
 
-  /** Whether to ask the engine for messages between the last one and this one. || @param now by the monotonic clock */
+  /**
+   * Whether to ask the engine for messages between the last one and this one.
+   * @param now by the monotonic clock
+   */
   isSuspicious(message: Message, now: number): boolean {
     const last = this.#last;
     const { at } = message;
@@ -130,7 +136,10 @@ interface Following {
   monotonic(): number;
   /** Whether the engine has messages between these two, or had them and has removed them. */
   hasBetween(before: Message, after: Message): Promise<boolean>;
-  /** Reads the log again when the following has ended. || @param last the last message so far, which comes again */
+  /**
+   * Reads the log again when the following has ended.
+   * @param last the last message so far, which comes again
+   */
   rest(last: Message | undefined): AsyncIterable<Message>;
 }
 

@@ -29,7 +29,7 @@ export async function* demultiplex(source: AsyncIterable<Uint8Array>): AsyncGene
       if (frame === undefined) break;
       if (header[0] === engineFailure) {
         const reason = frame.toString('utf8', headerBytes).trim();
-        throw new SkepError('Internal', `the container engine could not go on: ${reason}`);
+        throw new SkepError('Internal', `the container engine could not continue: ${reason}`);
       }
       // 0 is typed input that a terminal shows, so it counts as output.
       yield { stream: header[0] === 2 ? 'stderr' : 'stdout', data: frame.subarray(headerBytes) };

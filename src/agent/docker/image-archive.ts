@@ -103,7 +103,7 @@ export async function readArchive(source: Bytes, what: string, folder: string): 
   } catch (error) {
     await file?.close();
     if (errnoOf(error) === 'ENOSPC' || file === undefined) {
-      const hint = 'make room there, or name another folder in TMPDIR';
+      const hint = 'make room there, or name another directory in TMPDIR';
       throw new SkepError(
         'InsufficientResources',
         `cannot unpack ${what} in ${folder}: ${messageOf(error)}`,

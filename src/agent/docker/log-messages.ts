@@ -5,7 +5,7 @@
 import type { LogLine } from '../runtime.ts';
 import type { Frame } from './frames.ts';
 
-/** Longer lines are split. All parts but the last say that they go on. */
+/** Longer lines are split. All parts but the last say that they continue. */
 const maxLineBytes = 61_440;
 const nanosPerSecond = 1e9;
 
@@ -36,7 +36,10 @@ export async function* messagesOf(frames: AsyncIterable<Frame>): AsyncGenerator<
   }
 }
 
-/** Where the last lines begin. Undefined: before these messages. || @param isWhole these are all messages of the log */
+/**
+ * Where the last lines begin. Undefined: before these messages.
+ * @param isWhole these are all messages of the log
+ */
 export function startOfLast(
   messages: readonly Message[],
   lines: number,

@@ -24,7 +24,7 @@ export class MemoryKills {
     this.#read = read;
   }
 
-  /** Skep stops this container. That often ends with SIGKILL too, and needs no look into the log. */
+  /** Skep stops this container. That often exits with SIGKILL too, and needs no look into the log. */
   stopping(id: string): void {
     if (!this.#answers.has(id)) this.#remember(id, Promise.resolve(false));
   }

@@ -1,5 +1,5 @@
 /**
- * Turns mounts into settings of the engine. A set of data is bound as a plain folder. So no volume of the engine holds
+ * Turns mounts into settings of the engine. A set of data is bound as a plain directory. So no volume of the engine holds
  * it, nothing that the engine removes or prunes can delete it, and no container is created without it.
  */
 

@@ -23,7 +23,7 @@ const trustedMax = 4;
 /** By CA. To make one stops the thread for a moment, and a server may share it. */
 const trusted = new Map<string, SecureContext>();
 
-/** With the usual authorities, because layers often lie at a public service. */
+/** With the usual CAs, because layers often lie at a public service. */
 function trusting(ca: string): SecureContext {
   const known = trusted.get(ca);
   if (known !== undefined) return known;

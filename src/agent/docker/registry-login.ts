@@ -83,7 +83,7 @@ async function askHelper(name: string, registry: string, log: Log): Promise<Regi
   const program = `docker-credential-${name}`;
   const { promise, resolve, reject } = Promise.withResolvers<string>();
   const child = execFile(program, ['get'], { timeout: helperDeadlineMs }, (error, output) => {
-    // Without a login the program says so in its output and ends with status 1.
+    // Without a login the program says so in its output and exits with status 1.
     if (error === null || /credentials not found/i.test(output)) resolve(error === null ? output : '{}');
     else reject(new Error(`${error.message} ${output}`.trim().slice(0, 500)));
   });

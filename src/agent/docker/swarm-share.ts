@@ -34,7 +34,7 @@ export function besideSwarm(engine: Engine): Required<Pick<Runtime, 'info' | 'sw
   let role: EngineInfo['swarmRole'];
   let memoryMb = 0;
 
-  /** What was found until a failure counts, and the next look goes on from there. */
+  /** What was found until a failure counts, and the next look continues from there. */
   async function look(deadlineMs: number, outer: AbortSignal, work: (get: Get) => Promise<void>) {
     const late = () => new SkepError('Timeout', `Docker did not tell about Swarm within ${deadlineMs} ms`);
     await withDeadline(clock, deadlineMs, outer, late, (signal) =>

@@ -1,4 +1,4 @@
-/** Makes the proofs of one folder from its disk. core/copy-proof.ts says what they hold. */
+/** Makes the proofs of one directory from its disk. core/copy-proof.ts says what they hold. */
 import { readdir, readFile, readlink } from 'node:fs/promises';
 import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';

@@ -15,7 +15,10 @@ interface NamedDevice {
 
 const amdVendor = '0x1002';
 
-/** It opens no device, because the service of the agent may not. || @param root where /proc, /sys and /dev are */
+/**
+ * It opens no device, because the service of the agent may not.
+ * @param root where /proc, /sys and /dev are
+ */
 export function hostDevices(named: () => readonly NamedDevice[], root = '/'): () => Promise<HostDevices> {
   const nvidia = join(root, 'proc/driver/nvidia/gpus');
   // Each card is read once, because that wakes it.
@@ -28,7 +31,7 @@ export function hostDevices(named: () => readonly NamedDevice[], root = '/'): ()
   };
   return async () => {
     const cards = await readdir(nvidia).catch(() => []);
-    // Beside a card of NVIDIA, the GPU of AMD is usually the small one in the processor.
+    // Beside a card of NVIDIA, the GPU of AMD is usually the small one in the CPU.
     const gpus = cards.length === 0 ? [() => amdGpus(root)] : cards.map((card) => () => nvidiaAt(card));
     const parts = await Promise.all([
       ...gpus.map((find) => orProblem(gpu, find)),

@@ -11,7 +11,7 @@ const bytesPerMb = 1_048_576;
 /** A network file system or a broken disk may never answer. */
 const readDeadlineMs = 10_000;
 
-/** The default folder of Docker. */
+/** The default directory of Docker. */
 export const usualContainersPath = '/var/lib/docker';
 
 export function hostFacts({ clock }: { readonly clock: Clock }): Host {
@@ -47,7 +47,7 @@ async function memoryBytes(): Promise<number> {
 }
 
 /**
- * The size of the file system with this path. If the path does not exist, its parent folder counts. Throws
+ * The size of the file system with this path. If the path does not exist, its parent directory counts. Throws
  * `Unavailable` when the size cannot be read.
  */
 async function fileSystemBytes(path: string): Promise<number> {

@@ -24,7 +24,7 @@ export function hostPaths(settingsNow: () => Settings): HostPaths {
       const sockets = [...engineSockets, ...(socket === undefined ? [] : [socket])];
       const writable = settings.allowFolders.map((path) => tidy(path));
       const readOnly = [...timeFiles, ...settings.allowReadOnlyFolders.map((path) => tidy(path))];
-      // A container could replace a path below a writable folder by a link, and so allow whatever it likes.
+      // A container could replace a path below a writable directory by a link, and so allow whatever it likes.
       const roots = await withoutLinks(writable.filter((path) => !isBelow(path, writable)));
       const safe = (paths: readonly string[]) => withoutLinks(paths.filter((path) => !isBelow(path, roots)));
       return {

@@ -55,7 +55,7 @@ export async function probeHost(options: HostProbeOptions): Promise<HostProbe> {
     engine: engineFacts,
     lackingPrograms: options.runsContainers ? lackingPrograms() : undefined,
     volumeFolder: options.runsContainers
-      ? await find('the folder of the volumes', () => askVolumeFolder(options))
+      ? await find('the directory of the volumes', () => askVolumeFolder(options))
       : undefined,
   };
 }

@@ -46,7 +46,7 @@ class Watch implements HostWatch {
   #troubles: readonly HostTrouble[] = [];
   #reserve: number[] = [];
   #openFilesMax = 0;
-  /** The folder need not exist. */
+  /** The directory need not exist. */
   #containersPath = usualContainersPath;
 
   constructor(options: HostWatchOptions) {

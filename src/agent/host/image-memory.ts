@@ -1,4 +1,4 @@
-/** The list of images that Skep pulled to this host: `images.json` in the folder of the agent. */
+/** The list of images that Skep pulled to this host: `images.json` in the directory of the agent. */
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -26,7 +26,7 @@ export function imageMemory(dataDir: string, log: Log): ImageMemory {
       }
     },
     write(images) {
-      // The cell must go on sending heartbeats while a busy disk takes its time.
+      // The cell must keep sending heartbeats while a busy disk takes its time.
       writeDurably(path, `${JSON.stringify({ v: 1, images })}\n`).catch((error: unknown) =>
         log.warn('image.not_remembered', { reason: messageOf(error) }),
       );

@@ -100,7 +100,7 @@ function loadNative(): NativePty {
     return load(path) as NativePty;
   } catch (error) {
     throw new SkepError('Unavailable', `this host has no pseudo-terminals for Skep: ${messageOf(error)}`, {
-      hint: 'install the release for the processor of this host, or use ssh',
+      hint: 'install the release for the CPU of this host, or use ssh',
       cause: error,
     });
   }

@@ -23,7 +23,7 @@ const reportLines = 40;
 const lineChars = 500;
 const unit = 'skep-upgrade';
 
-/** `$0` is the folder. The other arguments are those of install.sh. */
+/** `$0` is the directory. The other arguments are those of install.sh. */
 const script = [
   'sh "$@" >"$0/log" 2>&1 </dev/null',
   'echo $? >"$0/status.new"',
@@ -44,7 +44,7 @@ const kept = [
 export interface ReleaseInstallerOptions {
   /** The install.sh beside the running program. */
   readonly script: string;
-  /** The folder for the release file, the log and the status. */
+  /** The directory for the release file, the log and the status. */
   readonly folder: string;
   readonly clock: Clock;
 }
@@ -130,7 +130,7 @@ async function refuseSecond(folder: string): Promise<void> {
     () => false,
   );
   if (!isActive) return;
-  throw new SkepError('ResourceConflict', 'another upgrade of this host goes on', {
+  throw new SkepError('ResourceConflict', 'another upgrade of this host is in progress', {
     hint: `see how far it is: ${join(folder, 'log')}`,
   });
 }

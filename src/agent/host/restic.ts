@@ -32,7 +32,7 @@ import {
 } from '../volumes/core/restic-text.ts';
 
 export interface ResticOptions {
-  /** Targets that are folders must lie below one of these. */
+  /** Targets that are directories must lie below one of these. */
   readonly backupFolders: readonly string[];
   readonly cacheFolder: string;
   /** In memory, and for nothing else. ssh reads its key only from a file. */
@@ -78,7 +78,7 @@ export function resticRepositories(options: ResticOptions): Repositories {
   };
 }
 
-/** A program looks at the folder, because a network disk that hangs would take a thread of the agent for ever. */
+/** A program looks at the directory, because a network disk that hangs would take a thread of the agent for ever. */
 async function ask({ clock }: ResticOptions, [program = '', ...args]: string[], signal: AbortSignal) {
   let output = '';
   const onOutput = (chunk: Buffer): void => {
@@ -100,10 +100,10 @@ async function allowedFolder(
   if (allowed.some((folder) => path.startsWith(`${folder.replace(/\/$/, '')}/`)))
     return { kind: 'folder', path };
   const where =
-    backupFolders.length === 0 ? 'to no folder' : `only to folders below ${backupFolders.join(', ')}`;
+    backupFolders.length === 0 ? 'to no directory' : `only to directories below ${backupFolders.join(', ')}`;
   throw new SkepError('InvalidRequest', `the cell writes backups ${where}, and not to ${path || typed}`, {
     field: 'target',
-    hint: 'an admin adds a folder to cell.backupFolders in /etc/skep/agent.yaml, and restarts the agent',
+    hint: 'an admin adds a directory to cell.backupFolders in /etc/skep/agent.yaml, and restarts the agent',
   });
 }
 
@@ -172,7 +172,7 @@ class Restic implements OpenRepository {
       if ((await ask(this.#options, find, this.#signal)) !== '')
         throw new SkepError(
           'InvalidRequest',
-          `${this.#repository.target} holds other files: choose a new folder`,
+          `${this.#repository.target} holds other files: choose a new directory`,
         );
     }
     await this.#run(['init']);
@@ -232,7 +232,7 @@ class Restic implements OpenRepository {
     await this.#run(['ls', '--json', '--no-lock', id], { onOutput: inLines((line) => held.addListed(line)) });
     held.requireOneDirectory(id);
     const sparse = (await this.#output(['restore', '--help'])).includes('--sparse') ? ['--sparse'] : [];
-    // Inside the folder, no name in the backup can hit what lies beside it.
+    // Inside the directory, no name in the backup can hit what lies beside it.
     await this.#run(['restore', '--no-lock', '--verify', ...sparse, `--target=${folder}`, id]);
     const [top] = await readdir(folder, { withFileTypes: true });
     if (top?.isDirectory() !== true)

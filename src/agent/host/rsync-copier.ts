@@ -1,6 +1,6 @@
 /**
- * Copies folders with rsync. The sender is a client, and the receiver a daemon that serves this one connection. Both talk
- * to the agent through pipes, so no port is opened. The daemon locks itself into its folder with chroot.
+ * Copies directories with rsync. The sender is a client, and the receiver a daemon that serves this one connection. Both talk
+ * to the agent through pipes, so no port is opened. The daemon locks itself into its directory with chroot.
  */
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import * as fs from 'node:fs/promises';
@@ -118,7 +118,7 @@ export function rsyncCopier(clock: Clock, searchPath = process.env['PATH']): Cop
   };
 }
 
-/** One run between two folders of this host. */
+/** One run between two directories of this host. */
 export function copyOnHost(
   from: string,
   to: string,
@@ -224,7 +224,7 @@ const hasRaced = ({ status, complaint }: End): boolean =>
 function requireSuccess({ program, status, complaint }: End): void {
   if (status === 0) return;
   const said = complaint.split('\n').find((line) => line !== '' && !line.includes('vanished'));
-  const message = said?.slice(0, 500) ?? `${program} ended with status ${status ?? 'unknown'}`;
+  const message = said?.slice(0, 500) ?? `${program} exited with status ${status ?? 'unknown'}`;
   throw new SkepError(isFull(complaint) ? 'InsufficientResources' : 'Unavailable', message);
 }
 

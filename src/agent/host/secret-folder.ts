@@ -29,7 +29,7 @@ const memoryTypes = [0x01021994, 0x858458f6];
 const isInMemory = (path: string): boolean =>
   existsSync(path) ? memoryTypes.includes(statfsSync(path).type) : isInMemory(dirname(path));
 
-/** Everybody may create a folder in /dev/shm, also one with our name. */
+/** Everybody may create a directory in /dev/shm, also one with our name. */
 function isPrivate(path: string): boolean {
   const found = lstatSync(path, { throwIfNoEntry: false });
   return found?.isDirectory() === true && found.uid === process.getuid?.() && (found.mode & 0o077) === 0;
@@ -46,7 +46,7 @@ function makeRoot(root: string): void {
   if (!isPrivate(root)) throw new SkepError('InvalidConfig', `other users have access to ${root}: remove it`);
 }
 
-/** The folder lies beside the socket, or else in /dev/shm. The data folder tells the agents of one host apart. */
+/** The directory lies beside the socket, or else in /dev/shm. The data directory tells the agents of one host apart. */
 export function secretFolder({
   socket,
   dataDir,
@@ -71,7 +71,7 @@ export function secretFolder({
       mkdirSync(dirname(path), { recursive: true });
       const isThere = isFile(path);
       if (isThere) chmodSync(path, mode | 0o200);
-      // The engine makes a folder where it misses the source of a mount.
+      // The engine makes a directory where it misses the source of a mount.
       else rmSync(path, { recursive: true, force: true });
       // It is cut afterwards, so that no reader finds it empty.
       writeFileSync(path, content, { flag: isThere ? 'r+' : 'w' });
@@ -83,7 +83,7 @@ export function secretFolder({
       const top = pathOf(owner, name);
       makeRoot(root);
       rmSync(top, { recursive: true, force: true });
-      // An archive need not name the folders above a file.
+      // An archive need not name the directories above a file.
       const makeFolder = (path: string): void => {
         if (existsSync(path)) return;
         makeFolder(dirname(path));
@@ -99,7 +99,7 @@ export function secretFolder({
         if (kind === 'file') writeFileSync(path, content);
         if (kind === 'symlink') symlinkSync(content, path);
         lchownSync(path, uid ?? (had?.uid || -1), gid ?? (had?.gid || -1));
-        // An agent that is not root could not empty a folder that its owner may not write.
+        // An agent that is not root could not empty a directory that its owner may not write.
         if (kind !== 'symlink')
           chmodSync(path, kind === 'file' || process.getuid?.() === 0 ? mode : mode | 0o700);
       }

@@ -59,7 +59,7 @@ export async function unpack(folder: string, archive: AsyncIterable<Uint8Array>,
 
 /**
  * GNU tar refuses names with "..", and makes links that lead outside only after all files. So nothing escapes from an
- * empty folder. But it takes an archive that ends between two entries, and only its listing shows the difference.
+ * empty directory. But it takes an archive that ends between two entries, and only its listing shows the difference.
  */
 async function extract(folder: string, chunks: AsyncGenerator<Uint8Array>, call: Call): Promise<void> {
   let last = '';

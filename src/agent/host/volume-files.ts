@@ -40,7 +40,7 @@ export function volumeFiles(clock: Clock): VolumeFiles {
         for (const line of found.splice(0)) await renewChangeTime(line);
       };
       const end = await runProgram('find', [...find, '-printf', '%i %p\\0'], { clock, signal, onOutput });
-      // A folder may vanish while find is in it.
+      // A directory may vanish while find is in it.
       const said = end.said.replace(/^.*No such file or directory\n/gm, '');
       if (end.status !== 0 && (said !== '' || end.status !== 1))
         throw programFailure('find', { ...end, said });

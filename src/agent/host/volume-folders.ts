@@ -31,7 +31,7 @@ interface Call {
 
 interface Options {
   readonly dataDir: string;
-  /** Absent: `volumes` in the data folder. */
+  /** Absent: `volumes` in the data directory. */
   readonly volumeDir?: string | undefined;
   readonly clock: Pick<Clock, 'now'>;
 }
@@ -87,7 +87,7 @@ class DiskFolders implements VolumeFolders {
   async begin({ id, volumeId, domain, name, epoch }: SetNames): Promise<void> {
     const old = await this.#label(id);
     const path = this.pathOf(id);
-    await onDisk(`make a folder for volume ${name}`, async () => {
+    await onDisk(`make a directory for volume ${name}`, async () => {
       const isForeign = old === undefined ? await orMissing(fs.stat(path)) : old.volumeId !== volumeId;
       if (isForeign || old?.hasCounted === true)
         throw new SkepError('InvalidStateTransition', `${path} holds data that must not be overwritten`);
@@ -210,7 +210,7 @@ class DiskFolders implements VolumeFolders {
     await syncFolder(this.root);
   }
 
-  /** The data folder remembers that the root was used. Without that, a new volume would land below an empty mount point. */
+  /** The data directory remembers that the root was used. Without that, a new volume would land below an empty mount point. */
   get #memory(): string {
     return join(this.#options.dataDir, 'volume-folder');
   }
@@ -219,7 +219,7 @@ class DiskFolders implements VolumeFolders {
     const mark = join(this.root, markName);
     if ((await orMissing(fs.stat(mark))) !== undefined) return;
     if ((await orMissing(fs.readFile(this.#memory, 'utf8'))) !== this.root) return;
-    const message = `${this.root} is not the folder that held the volumes. Mount its disk, or, if the disk is lost: touch ${mark}`;
+    const message = `${this.root} is not the directory that held the volumes. Mount its disk, or, if the disk is lost: touch ${mark}`;
     throw new SkepError('Unavailable', message);
   }
 

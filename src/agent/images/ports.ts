@@ -27,7 +27,10 @@ export interface ImageEngine {
   baseOf(content: ImageContent, signal: AbortSignal): Promise<BaseImage | undefined>;
   /** If the engine has the image, this names it and returns the engine's id. */
   name(content: ImageContent, names: ImageNames, signal: AbortSignal): Promise<string | undefined>;
-  /** Returns the engine's id. || @param layers those of the base image may be left out, but not every engine accepts that */
+  /**
+   * Returns the engine's id.
+   * @param layers those of the base image may be left out, but not every engine accepts that
+   */
   load(
     content: ImageContent,
     names: ImageNames,

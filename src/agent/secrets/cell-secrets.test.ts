@@ -98,7 +98,7 @@ test('an instance waits for a value that no server can give now, and says so', a
 
 test.each([
   [failing('ResourceNotFound', 'secret db has no version 1'), 'secret db has no version 1'],
-  [() => 'a\0b', 'secret db is not text, so it cannot be the variable DB'],
+  [() => 'a\0b', 'secret db is not text, so it cannot be the environment variable DB'],
   [() => 'x'.repeat(131_072), 'secret db is larger than 128 KiB'],
 ])('a value that will never work is a crash with its reason: %#', async (secret, reason) => {
   const world = await scene({ secrets: [{ ...db, env: 'DB' }] });
@@ -196,7 +196,7 @@ test.each([
     '[main] [secret s] [secret s]',
   ],
   ['abcdefgh\nabcdefghij', 'abcdefghij', '[secret s]'],
-  ['on', 'go on', 'go on'],
+  ['on', 'continue', 'continue'],
 ])('%j is hidden in %j', (text, output, shown) => {
   expect(hiderOf([{ name: 's', text }])(output)).toBe(shown);
 });

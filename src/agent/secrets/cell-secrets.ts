@@ -189,7 +189,7 @@ async function entriesOf({ use, value }: Fetched): Promise<FolderEntry[] | undef
   try {
     return use.folder ? await unpackFolder(value) : undefined;
   } catch (cause) {
-    const message = `${secretText(use)} is no folder packed with tar and gzip: ${messageOf(cause)}`;
+    const message = `${secretText(use)} is no directory packed with tar and gzip: ${messageOf(cause)}`;
     throw new SkepError('InvalidRequest', message, { cause });
   }
 }

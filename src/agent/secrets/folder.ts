@@ -17,14 +17,14 @@ export interface SecretFolder {
    * reason when this host has no room in memory.
    */
   write(owner: string, name: string, content: Uint8Array, access?: FileAccess): void;
-  /** Replaces a folder with what `unpackFolder` gave. `access` wins over the owners of the entries. */
+  /** Replaces a directory with what `unpackFolder` gave. `access` wins over the owners of the entries. */
   writeFolder(
     owner: string,
     name: string,
     entries: readonly FolderEntry[],
     access: Omit<FileAccess, 'mode'>,
   ): void;
-  /** The content of each file below a folder. Undefined: there is no such folder. */
+  /** The content of each file below a directory. Undefined: there is no such directory. */
   readFolder(owner: string, name: string): Uint8Array[] | undefined;
   /** The path on the host. */
   pathOf(owner: string, name: string): string;

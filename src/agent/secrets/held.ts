@@ -34,7 +34,7 @@ export interface Fetched {
   readonly value: Uint8Array;
   /** For a secret of an application: the names of that and of its services. */
   readonly names?: readonly string[] | undefined;
-  /** What is in it, if it is a folder. */
+  /** What is in it, if it is a directory. */
   readonly entries?: readonly FolderEntry[] | undefined;
 }
 
@@ -147,7 +147,7 @@ export class HeldSecrets {
     this.#folder.remove(this.#owner);
   }
 
-  /** The value and the one before it, or the files of a folder. */
+  /** The value and the one before it, or the files of a directory. */
   #textsOf(file: string): string[] {
     const files = this.#folder.readFolder(this.#owner, `${file}.d`)?.filter((one) => isUtf8(one));
     return (files ?? [this.#read(file), this.#read(`${file}.old`)]).map((one) => Buffer.from(one).toString());
@@ -187,6 +187,6 @@ function variableOf(use: KnownUse, value: Buffer): string {
   const why = isText ? 'is larger than 128 KiB' : 'is not text';
   throw new SkepError(
     'InvalidRequest',
-    `${secretText(use)} ${why}, so it cannot be the variable ${use.env ?? use.ref}: use a file`,
+    `${secretText(use)} ${why}, so it cannot be the environment variable ${use.env ?? use.ref}: use a file`,
   );
 }

@@ -1,4 +1,4 @@
-/** Gives new containers their volumes and host folders. A container waits until it can have all of them. */
+/** Gives new containers their volumes and host directories. A container waits until it can have all of them. */
 
 import type { ToldVolume, ToldVolumes } from '../../api/volumes/volume-protocol.ts';
 import { pause } from '../../base/clock.ts';
@@ -228,12 +228,12 @@ export class CellMounts {
     if (!source.startsWith('/'))
       throw new SkepError(
         'InvalidRequest',
-        `the host folder ${JSON.stringify(source)} is not an absolute path`,
+        `the host directory ${JSON.stringify(source)} is not an absolute path`,
       );
     const allowed = await this.#paths.allowed();
     const isMade = mount.kind === 'host' && mount.create === true;
     const path = await this.#resolve(prepared, source, isMade, (real, isMissing) => {
-      // To make a folder is to write.
+      // To make a directory is to write.
       const refusal = hostMountRefusal(
         { source: real, readOnly: readOnly && !(isMade && isMissing) },
         allowed,
@@ -241,14 +241,17 @@ export class CellMounts {
       if (refusal === undefined) return;
       if (hostMountRefusal({ source: real, readOnly }, allowed) === undefined)
         throw new SkepError('InvalidRequest', `${real} does not exist on cell ${cellId}. Create it there`);
-      const link = real === source ? '' : `${source} leads to ${real}, and `;
+      const link = real === source ? '' : `${source} resolves to ${real}, and `;
       throw new SkepError('InvalidRequest', `${link}cell ${cellId} ${refusal.text}; ${refusal.hint}`);
     });
     const isAlone = !allowed.writable.some((folder) => isWithin(path, folder));
     prepared.mounts.push({ kind: 'folder', source: path, target: mount.path, isReadOnly: readOnly, isAlone });
   }
 
-  /** The engine gets the path without links, so a link that changes later changes nothing. || @param check throws a refusal */
+  /**
+   * The engine gets the path without links, so a link that changes later changes nothing.
+   * @param check throws a refusal
+   */
   async #resolve(
     prepared: Prepared,
     path: string,

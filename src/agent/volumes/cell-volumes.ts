@@ -102,7 +102,7 @@ export class CellVolumes {
   }
 
   /**
-   * The folder of the set that counts, for a job that reads it. Throws unless this disk has that set, complete and of no
+   * The directory of the active copy, for a job that reads it. Throws unless this disk has that set, complete and of no
    * later epoch.
    */
   async dataPath(volume: {

@@ -1,4 +1,4 @@
-/** The interface to the programs that copy a folder to another host. agent/host/rsync-copier.ts implements it. */
+/** The interface to the programs that copy a directory to another host. agent/host/rsync-copier.ts implements it. */
 import type { CopyRun, Survey, SurveyOptions } from './core/copy-survey.ts';
 
 /** The connection between one `send` and one `receive`. */
@@ -12,17 +12,17 @@ export interface Line {
 }
 
 /**
- * Makes the proofs of one folder. `settledAt`: each change from this time on shows in the ctime of a file. Undefined: only
- * copies write to the folder, and none runs now.
+ * Makes the proofs of one directory. `settledAt`: each change from this time on shows in the ctime of a file. Undefined: only
+ * copies write to the directory, and none runs now.
  */
 export interface Prover {
-  /** Whether this very folder was at this path in every proof since that time. */
+  /** Whether this very directory was at this path in every proof since that time. */
   wasThere(since: number, path: string, inode: string): boolean;
   /** Reads the settled files while programs write, so that a proof need not. */
   readAhead(settledAt: number | undefined, signal: AbortSignal): Promise<void>;
-  /** The same text for folders that hold the same. Nothing may write meanwhile. */
+  /** The same text for directories that hold the same. Nothing may write meanwhile. */
   prove(settledAt: number | undefined, pids: readonly number[], signal: AbortSignal): Promise<string>;
-  /** Lists the folder now, in a pause. The result makes the proof of that moment, with the content of the snapshot. */
+  /** Lists the directory now, in a pause. The result makes the proof of that moment, with the content of the snapshot. */
   proveLater(
     settledAt: number,
     snapshot: string,
@@ -37,11 +37,11 @@ export interface Copier {
   /** Throws `InvalidConfig` when a program is missing. */
   check(signal: AbortSignal): Promise<void>;
   /**
-   * Writes the data of the folder to the disk. Each change from the returned time on shows in a survey, also one through
+   * Writes the data of the directory to the disk. Each change from the returned time on shows in a survey, also one through
    * a shared mapping.
    */
   flush(path: string, signal: AbortSignal): Promise<number>;
-  /** @param pids a process of each container that uses the folder. Files that they map count as changed */
+  /** @param pids a process of each container that uses the directory. Files that they map count as changed */
   survey(
     path: string,
     options: Omit<SurveyOptions, 'mapped'> & { readonly pids?: readonly number[] },

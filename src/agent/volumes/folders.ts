@@ -1,5 +1,5 @@
 /**
- * The interface to the folders with the data of volumes. Each set of data has a folder of its own, with a label beside
+ * The interface to the directories with the data of volumes. Each set of data has a directory of its own, with a label beside
  * the data. A call throws `InsufficientResources` when the disk is full, and `Unavailable` for other faults of the disk.
  */
 import type { SetLabel, SetNames } from './core/set-label.ts';
@@ -17,17 +17,17 @@ export interface VolumeDisk {
 }
 
 export interface VolumeFolders {
-  /** The folder that holds all sets. */
+  /** The directory that holds all sets. */
   readonly root: string;
-  /** The folder with the data of a set. It need not exist. That of an adopted set is known once its label was read. */
+  /** The directory with the data of a set. It need not exist. That of an adopted set is known once its label was read. */
   pathOf(id: string): string;
-  /** Folders without a readable label are left out. */
+  /** Directories without a readable label are left out. */
   list(): Promise<SetLabel[]>;
-  /** Undefined when the label or the folder of the data is missing. */
+  /** Undefined when the label or the directory of the data is missing. */
   read(id: string): Promise<SetLabel | undefined>;
   /**
-   * Makes an incomplete set with an empty folder. A set that exists becomes incomplete and keeps its files, so that a
-   * copy can go on. Throws `InvalidStateTransition` for a set that has counted, or that belongs to another volume.
+   * Makes an incomplete set with an empty directory. A set that exists becomes incomplete and keeps its files, so that a
+   * copy can continue. Throws `InvalidStateTransition` for a set that has counted, or that belongs to another volume.
    */
   begin(names: SetNames): Promise<void>;
   /** Makes a complete set of a Docker volume. Its files stay where they are, also when the set is removed. */

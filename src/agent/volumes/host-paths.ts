@@ -12,7 +12,7 @@ export interface HostPaths {
   /** What the settings allow, each path as it is written and without links. */
   allowed(): Promise<HostMounts>;
   resolve(path: string): Promise<ResolvedPath>;
-  /** Makes the folder and those above it. */
+  /** Makes the directory and those above it. */
   makeFolder(path: string): Promise<void>;
   isEmptyFolder(path: string): Promise<boolean>;
 }

@@ -12,7 +12,10 @@ export interface JoinMark {
 export interface ImageFiles {
   readNotes(): NotedVolume[];
   writeNotes(notes: readonly NotedVolume[]): Promise<void>;
-  /** @param root what a container mounts of a volume || @param below the path from there */
+  /**
+   * @param root what a container mounts of a volume
+   * @param below the path from there
+   */
   markOf(root: string, below: string): Promise<JoinMark | undefined>;
   hasMarks(root: string): Promise<boolean>;
   /** The directories that have joined `root`, and of which `other` has neither a mark nor a file. */

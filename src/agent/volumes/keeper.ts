@@ -148,7 +148,7 @@ export class VolumeKeeper {
         this.#chores.push(id, () => volumes.inTurn(label.volumeId, signal, () => this.#stamp(id)));
       if (record !== undefined && label.isComplete) this.#measureIfDue(id, record, now);
       if (!isAbandoned(label, told) || volumes.isUsed(id)) continue;
-      // A job that goes on with the set writes its label anew.
+      // A job that continues with the set writes its label anew.
       const key = `${id} ${label.at}`;
       const since = abandonedSince.get(key) ?? now;
       this.#abandonedSince.set(key, since);
@@ -186,7 +186,7 @@ export class VolumeKeeper {
     await report();
   }
 
-  /** Only the set that counts changes. The others are measured once. */
+  /** Only the active copy changes. The others are measured once. */
   #measureIfDue(id: string, record: ToldVolume, now: number): void {
     const { volumes, clock, links, log, signal } = this.#cell;
     const set = record.sets.find((one) => one.id === id);

@@ -57,7 +57,7 @@ export async function openVolume(opening: Opening): Promise<void> {
   });
 }
 
-/** Only the answer of a majority lets the cell begin an empty folder, because its own list may be old. */
+/** Only the answer of a majority lets the cell begin an empty directory, because its own list may be old. */
 async function askServers(opening: Opening): Promise<void> {
   const { cell, record, user, signal } = opening;
   const { domain, name, volumeId, epoch, data } = record;

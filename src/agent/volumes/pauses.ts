@@ -141,7 +141,7 @@ export class Pauses {
     await Promise.all(ids.map((id) => this.#resume(id)));
   }
 
-  /** Never throws. After a failure it goes on trying in the background. */
+  /** Never throws. After a failure it keeps trying in the background. */
   async #resume(id: string, isFirst = true): Promise<void> {
     const { runtime, folders, clock, log, signal } = this.#options;
     try {

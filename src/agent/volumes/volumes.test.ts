@@ -39,7 +39,7 @@ test('a new volume is made once, and the store knows that before a container sta
 
 describe('an instance waits, and no empty volume is made', () => {
   const cases: [string, (world: World) => Promise<unknown>, string][] = [
-    ['the folder is missing', (w) => w.putVolume(), 'is missing'],
+    ['the directory is missing', (w) => w.putVolume(), 'is missing'],
     [
       'the disk is not mounted',
       (w) => ((w.folders.state.isMounted = false), w.putVolume({ isNew: true })),
@@ -198,8 +198,8 @@ describe('what reaches the engine', () => {
       nfs,
       { kind: 'driver', name: 'skep-default-data-v1', driver: 'local', options: nfs.options },
     ],
-    ['o=bind of an allowed folder', undefined, bind('/srv/a'), { kind: 'folder', source: '/srv/a' }],
-    ['o=bind of another folder', undefined, bind('/etc'), 'does not allow the host folder /etc'],
+    ['o=bind of an allowed directory', undefined, bind('/srv/a'), { kind: 'folder', source: '/srv/a' }],
+    ['o=bind of another directory', undefined, bind('/etc'), 'does not allow the host directory /etc'],
     [
       'a disk of the host',
       undefined,
@@ -212,8 +212,8 @@ describe('what reaches the engine', () => {
       undefined,
       { source: '/etc/localtime', isReadOnly: true, isAlone: true },
     ],
-    ['a link within the folder', host('/srv/in'), undefined, { source: '/srv/real' }],
-    ['a link out of the folder', host('/srv/out'), undefined, '/srv/out leads to /root'],
+    ['a link within the directory', host('/srv/in'), undefined, { source: '/srv/real' }],
+    ['a link out of the directory', host('/srv/out'), undefined, '/srv/out leads to /root'],
     ['a link to the socket', host('/srv/sock', true), undefined, 'cell.allowDockerSocket'],
   ];
   test.each(cases)('%s', async (_name, mounts, driver, expected) => {

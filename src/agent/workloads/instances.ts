@@ -104,7 +104,10 @@ export class Instances {
     return this.#units.beginList();
   }
 
-  /** Takes in the list of all containers. || @param mark the result of `beginList`, from before the list was made */
+  /**
+   * Takes in the list of all containers.
+   * @param mark the result of `beginList`, from before the list was made
+   */
   observe(containers: readonly Container[], mark: ListMark): void {
     this.#hasListed = true;
     const listed = new Map(containers.map((container) => [container.identity.instanceGuid, container]));

@@ -22,7 +22,10 @@ interface Kept {
 export interface KeptContainers {
   /** Those that are kept now. */
   readonly all: readonly Container[];
-  /** Keeps a container. Returns those that must be removed for it. || @param end what the cell knows about its end */
+  /**
+   * Keeps a container. Returns those that must be removed for it.
+   * @param end what the cell knows about its end
+   */
   keep(container: Container, now: Millis, end?: LogEnd): Container[];
   /** What the cell knew about the end of a container. */
   endOf(containerId: string): LogEnd;

@@ -37,8 +37,8 @@ export async function readLastLines(
 }
 
 /**
- * Why a container ended. The kernel may have refused a program for another processor. That is not checked before the
- * start, because some hosts emulate other processors.
+ * Why a container ended. The kernel may have refused a program for another CPU architecture. That is not checked before the
+ * start, because some hosts emulate other CPUs.
  */
 export async function endCause(
   { runtime, signal }: CellContext,

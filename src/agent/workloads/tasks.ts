@@ -78,7 +78,10 @@ export class Tasks {
     return this.#units.beginList();
   }
 
-  /** Takes in the list of all containers. || @param mark the result of `beginList`, from before the list was made */
+  /**
+   * Takes in the list of all containers.
+   * @param mark the result of `beginList`, from before the list was made
+   */
   observe(containers: readonly Container[], mark: ListMark): void {
     const listed = new Map(containers.map((container) => [container.identity.instanceGuid, container]));
     for (const [name, container] of listed) {

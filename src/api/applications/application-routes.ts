@@ -26,7 +26,7 @@ const wishShape = {
   keep: serviceNames.optional(),
   /** `true`: ask the registries what each image's name means now. Otherwise a service keeps its exact image. */
   pull: z.boolean().default(false),
-  /** Volumes whose data the client replaces by their folders. In an apply: those that it has just filled. */
+  /** Volumes whose data the client replaces by their directories. In an apply: those that it has just filled. */
   refill: z.array(volumeNameSchema).max(applicationLimits.volumes).default([]),
   /** By new volume: the cell whose Docker volume it gets, where several have one. */
   adopt: z.record(volumeNameSchema, cellIdSchema).optional(),
@@ -61,7 +61,7 @@ export const applicationRoutes = {
   },
   /**
    * Stores a new revision. The cluster then changes the services in the order of their dependencies. It takes over from
-   * an apply that goes on. `ResourceConflict` when the application has changed since the plan.
+   * an apply in progress. `ResourceConflict` when the application has changed since the plan.
    */
   applyApplication: {
     ...paths.applyApplication,

@@ -11,11 +11,11 @@ import { dockerVolumeSchema } from './foreign-shapes.ts';
 const healthShape = {
   /** `idle`: nothing is to run. */
   health: z.enum(['ok', 'idle', 'warn', 'bad']),
-  /** What is wrong or goes on. Empty: there is nothing to say. */
+  /** What is wrong or in progress. Empty: there is nothing to say. */
   why: z.string(),
   wanted: z.number().int(),
   ready: z.number().int(),
-  /** Instances of one-shot services that have ended with status 0. */
+  /** Instances of one-shot services that have exited with status 0. */
   completed: z.number().int(),
 };
 
@@ -84,7 +84,7 @@ const servicePlanSchema = z.object({
   differences: z.array(differenceSchema),
   /** Where its instances would go, which would stop, and which would find no place. */
   ...planSchema.pick({ moves: true, stops: true, unplaced: true, stopFirst: true }).shape,
-  /** Folders of the image whose data goes with the old containers. */
+  /** Directories of the image whose data goes with the old containers. */
   deletes: z.array(z.string()),
   /** Its ports that other services dial. */
   dialled: z.array(z.object({ port: z.number().int(), by: z.string() })),
@@ -115,7 +115,7 @@ export const applicationPlanSchema = z.object({
   ),
   /**
    * Only volumes that something happens to. `fill`: the client must fill it from `folder` before it applies the plan.
-   * `outdated`: the folder has changed since. `refill`: the client replaces its data. `leave`: no service mounts it any more, and it stays.
+   * `outdated`: the directory has changed since. `refill`: the client replaces its data. `leave`: no service mounts it any more, and it stays.
    */
   volumes: z.array(
     z.object({

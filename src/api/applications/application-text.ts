@@ -4,7 +4,7 @@ import { plural, someOf } from '../../base/core/text.ts';
 import type { Step } from '../../model/application-record.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import type { Difference } from '../status/plan-shapes.ts';
-import { differenceText } from '../updates/definition-diff.ts';
+import { differenceText, fieldText } from '../updates/definition-diff.ts';
 import { foundText } from './adoption.ts';
 import type { ApplicationPlan, ServicePlan } from './application-shapes.ts';
 
@@ -54,7 +54,8 @@ function ownEntry(difference: Difference): Entry {
 
 /** Values of variables may be secret, and many people read the output of a build. */
 function changeText(difference: Difference): string {
-  const { field, before, after } = difference;
+  const { before, after } = difference;
+  const field = fieldText(difference.field);
   if (after === undefined) return `${field} removed`;
   if (after === 'changed') return `${field} changed`;
   if (field.startsWith('env ')) return `${field} ${before === undefined ? 'added' : 'changed'}`;
@@ -147,7 +148,7 @@ function volumeEntry({
       return [
         '~',
         `volume ${name}`,
-        `its data is replaced by ${folder}. The old data is kept aside`,
+        `its data is replaced by ${folder}. The old data is kept as an old copy`,
         ...details,
       ];
     case 'leave':

@@ -1,4 +1,4 @@
-/** The routes about access: joining, tokens, users, certificates and authorities. */
+/** The routes about access: joining, tokens, users, certificates and CAs. */
 import { z } from 'zod';
 import { paths } from '../paths.ts';
 import {
@@ -70,18 +70,18 @@ export const authRoutes = {
     body: enterRequestSchema,
     response: userCertificateSchema,
   },
-  /** A host confirms that it uses the new authorities. */
+  /** A host confirms that it uses the new CAs. */
   confirmTrust: {
     ...paths.confirmTrust,
     body: z.strictObject({ epoch: z.number().int().min(0) }),
     response: written,
   },
-  /** How far a change of the authorities is, and which hosts have not confirmed it. */
+  /** How far a change of the CAs is, and which hosts have not confirmed it. */
   getRotation: { ...paths.getRotation, response: rotationSchema },
-  /** Begins a change of the authorities. */
+  /** Begins a change of the CAs. */
   startRotation: { ...paths.startRotation, response: written },
   /**
-   * Makes the old authorities invalid. Refused while a host still uses them, unless `force` is true. `tokens`: join
+   * Makes the old CAs invalid. Refused while a host still uses them, unless `force` is true. `tokens`: join
    * tokens that were deleted with them.
    */
   finishRotation: {
@@ -89,7 +89,7 @@ export const authRoutes = {
     body: z.strictObject({ force: z.boolean() }),
     response: written.extend({ tokens: z.array(z.string()) }),
   },
-  /** Goes back to the old authorities. */
+  /** Rolls back to the old CAs. */
   abortRotation: { ...paths.abortRotation, response: written },
   /** Revokes the certificate with this serial number, or all certificates of a host. It works at once. */
   revokeCertificates: {

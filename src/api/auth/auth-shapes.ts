@@ -28,7 +28,7 @@ export type JoinRequest = z.infer<typeof joinRequestSchema>;
 /** What a host gets that joins or renews. */
 export const hostCertificatesSchema = z.object({
   clusterId: z.string(),
-  /** The authority of the cluster, and the certificate that it signed, PEM. */
+  /** The CA of the cluster, and the certificate that it signed, PEM. */
   ca: z.string(),
   certificate: z.string(),
   /** Only for servers. */
@@ -88,12 +88,12 @@ export const certificateViewSchema = certificateSchema.extend({
   renewsAt: z.number().optional(),
   /** `true`: the holder has a newer one. */
   isReplaced: z.boolean(),
-  /** The authority that signed it: `current`, `previous` (no longer valid) or, during a change, `older` or `newer`. */
+  /** The CA that signed it: `current`, `previous` (no longer valid) or, during a change, `older` or `newer`. */
   authorityName: z.enum(['current', 'older', 'newer', 'previous', 'unknown']),
 });
 export type CertificateView = z.infer<typeof certificateViewSchema>;
 
-/** How far a change of the authorities is, and whom it waits for. */
+/** How far a change of the CAs is, and whom it waits for. */
 export const rotationSchema = z.object({
   phase: z.enum(trustPhases),
   isBack: z.boolean(),
@@ -102,16 +102,16 @@ export const rotationSchema = z.object({
   startedBy: z.string().optional(),
   /** When this phase began. */
   at: z.number().optional(),
-  /** SHA-256 of the authority that signs now, hexadecimal. */
+  /** SHA-256 of the CA that signs now, hexadecimal. */
   authority: z.string(),
   next: z.enum(['wait', 'reissue', 'finish', 'end', 'nothing']),
   /** Hosts that have not confirmed this phase: servers, and cells that are present. */
   waitsFor: z.array(z.string()),
   /** Cells that are away and have not confirmed it. */
   away: z.array(z.string()),
-  /** Users with a certificate of the authority that `finish` removes. */
+  /** Users with a certificate of the CA that `finish` removes. */
   users: z.array(z.string()),
-  /** Join tokens for that authority. */
+  /** Join tokens for that CA. */
   tokens: z.array(z.string()),
 });
 export type Rotation = z.infer<typeof rotationSchema>;

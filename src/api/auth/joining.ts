@@ -2,9 +2,9 @@
  * How a host joins a cluster: the protocol, and the decisions of both sides. Two thin shells do the rest:
  * src/daemon/joining.ts on the new host, and src/server/auth/joining.ts on the server that answers.
  *
- * 1. An admin makes a join token. Its text is `SKEP1-<SHA-256 of the cluster's authority>-<id>-<secret>`. The store
+ * 1. An admin makes a join token. Its text is `SKEP1-<SHA-256 of the cluster's CA>-<id>-<secret>`. The store
  *    keeps only a hash of the secret.
- * 2. The new host makes its keys and writes them to its disk. It reads the authority's certificate from a server, and
+ * 2. The new host makes its keys and writes them to its disk. It reads the CA's certificate from a server, and
  *    compares the hash. Only then does it send the secret, and a certificate request for each key: `joinRequest`.
  * 3. The server checks the token and the name: `admit`. It signs the certificates. One transaction writes their
  *    record, the used token, and an event.
@@ -31,7 +31,7 @@ import type { IssuedHost, JoinRequest } from './auth-shapes.ts';
 // The token.
 
 export interface TokenText {
-  /** SHA-256 of the authority's certificate. */
+  /** SHA-256 of the CA's certificate. */
   readonly pin: Uint8Array;
   readonly id: string;
   readonly secret: string;

@@ -12,7 +12,7 @@ export const serverRoutes = {
    */
   listServers: { ...paths.listServers, response: serversSchema },
   /**
-   * Makes a cell a server too. This goes on after the answer; `GET /v1/servers` shows how far it is. `ResourceConflict`
+   * Makes a cell a server too. This continues after the answer; `GET /v1/servers` shows how far it is. `ResourceConflict`
    * while another server changes.
    */
   addServer: {

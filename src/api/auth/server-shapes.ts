@@ -19,11 +19,11 @@ const file = {
 };
 
 export const upgradeOrderSchema = z.discriminatedUnion('action', [
-  /** Installs the release and restarts the agent. If that fails, the host goes back to the old release. */
+  /** Installs the release and restarts the agent. If that fails, the host rolls back to the old release. */
   z.strictObject({ action: z.literal('install'), ...file }),
   /** Checks whether the release could be installed. Changes nothing. */
   z.strictObject({ action: z.literal('check'), ...file }),
-  /** Goes back to the release before. */
+  /** Rolls back to the release before. */
   z.strictObject({ action: z.literal('rollback') }),
   /** How the last upgrade ended. The client asks this after the agent has restarted. */
   z.strictObject({ action: z.literal('last') }),

@@ -36,7 +36,7 @@ export const controlSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('resize'), size: sizeSchema }),
   /** From the client: ends the console. Closing the connection only detaches. */
   z.object({ kind: z.literal('close') }),
-  /** From the cell: something was refused, such as the input of a client that only watches. The stream goes on. */
+  /** From the cell: something was refused, such as the input of a client that only watches. The stream continues. */
   z.object({ kind: z.literal('notice'), code: z.string(), message: z.string(), hint: z.string().optional() }),
   z.object({ kind: z.literal('signal'), name: z.string().regex(/^SIG[A-Z0-9]+$/) }),
   z.object({ kind: z.literal('endInput') }),
@@ -70,7 +70,7 @@ export type LogFrame = z.infer<typeof logFrameSchema>;
 /** The note before a line that says `isAfterGap`. */
 export const gapNote = 'lines are missing here, because they were written faster than they could be read';
 
-/** The line for people. A line that goes on ends with `…`. */
+/** The line for people. A line that continues ends with `…`. */
 export const lineText = ({ text, goesOn }: Pick<LogFrame, 'text' | 'goesOn'>): string =>
   goesOn === true ? `${text} …` : text;
 

@@ -17,7 +17,7 @@ export const heldImageSchema = z.object({
   /** `false`: somebody built or loaded it on the host, so no registry can say more about it. */
   isFromRegistry: z.boolean(),
   platform: platformSchema,
-  /** Folders that the image declares as a `VOLUME`. */
+  /** Directories that the image declares as a `VOLUME`. */
   volumes: z.array(textSchema).max(listMax),
   entrypoint: z.array(textSchema).max(listMax),
 });

@@ -8,7 +8,7 @@ const params = z.object({ host: registryPlaceSchema });
 const changeSchema = z.strictObject({
   /** `username` and `password`. */
   login: loginSchema.optional(),
-  /** Certificates of a private authority, as PEM. Null: none. */
+  /** Certificates of a private CA, as PEM. Null: none. */
   ca: z.string().max(65_536).nullable().optional(),
   /** `true`: cells talk to the registry without TLS. */
   plainHttp: z.boolean().optional(),
@@ -23,7 +23,7 @@ export const registryRoutes = {
   /** The registries that have a login or a setting. */
   listRegistries: { ...paths.listRegistries, response: z.object({ rows: z.array(registrySchema) }) },
   /**
-   * Saves a `login` (`username`, `password`) or settings. What is absent stays. A cell first tests a login, an authority or plain HTTP, and
+   * Saves a `login` (`username`, `password`) or settings. What is absent stays. A cell first tests a login, a CA or plain HTTP, and
    * `testedBy` names it. If the registry has a login, a new `ca` or `plainHttp` needs the login again. `replaced` is the other
    * user whose login is gone. A `host` with a path, such as `ghcr.io%2Fteam`, takes a login for the images below it.
    */

@@ -3,7 +3,10 @@ import type { CrashCause, CrashCode } from '../../model/crash-cause.ts';
 import { killedStatus } from '../../model/exit-status.ts';
 import { lastWords } from '../../model/last-words.ts';
 
-/** `exit 3: cannot open /etc/mailer.conf`. || @param count how often it crashed */
+/**
+ * `exit 3: cannot open /etc/mailer.conf`.
+ * @param count how often it crashed
+ */
 export function crashText(cause: CrashCause | undefined, count = 1): string {
   if (cause === undefined) return 'crashed';
   const say = Object.hasOwn(crashes, cause.code) ? crashes[cause.code as CrashCode] : crashes.exited;
@@ -41,7 +44,7 @@ const crashes: Readonly<Record<CrashCode, (cause: CrashCause, count: number) => 
   'check-failed': (cause) => andSaid('its check fails', wordsOf(cause)),
   'image-not-found': ({ line }) => line ?? 'there is no such image',
   'image-login': ({ line }) => line ?? 'its image needs a login',
-  'image-platform': ({ line }) => line ?? 'its image is made for another kind of processor',
+  'image-platform': ({ line }) => line ?? 'its image is made for another CPU architecture',
   'image-unreachable': (cause) => andSaid('its image cannot be pulled', registryText(wordsOf(cause))),
   'image-name': () => 'no image can have this name',
   'port-taken': ({ port }) => `${port === undefined ? 'a host port' : `host port ${port}`} is in use`,

@@ -152,7 +152,7 @@ describe('an LRP', () => {
       'bad host-c: pulling image (1 of 2 layers)',
     ],
     [
-      'waits for its turn',
+      'is queued',
       lrp([{ ordinary: { placementError: refusal({ code: 'start-limit' }) } }]),
       'ok waits until others have started',
     ],

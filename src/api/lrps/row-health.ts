@@ -80,7 +80,10 @@ export const memoryWarnPercent = 90;
 const isFull = (percent: number | null | undefined): percent is number =>
   typeof percent === 'number' && percent >= memoryWarnPercent;
 
-/** For the row of one record. || @param records all records of its index */
+/**
+ * For the row of one record.
+ * @param records all records of its index
+ */
 export function instanceHealth(
   lrp: ActualLrp,
   records: IndexRecords,

@@ -30,7 +30,7 @@ export const lrpViewSchema = z.object({
     evacuating: z.number().int(),
     stopping: z.number().int(),
   }),
-  /** The restart or the update that goes on, or that ended in the last minutes. Absent: there is none. */
+  /** The restart or the update that is in progress, or that ended in the last minutes. Absent: there is none. */
   rollout: rolloutViewSchema.optional(),
   /** An instance, or the task before an update, that waits for its image. Absent: none waits. */
   pull: z.object({ name: z.string(), cellId: z.string(), progress: z.string() }).optional(),

@@ -1,4 +1,4 @@
-/** Says in plain words why a name cannot be proved, and why an authority refuses. */
+/** Says in plain words why a name cannot be proved, and why a CA refuses. */
 
 /** What came back from port 80 of an address of the name. */
 export interface Knock {
@@ -9,8 +9,8 @@ export interface Knock {
 }
 
 /**
- * Why the authority would not reach an edge host. A silent address beside a good one is no reason: this server may lack
- * IPv6, and authorities then try IPv4 too. But they believe a wrong answer.
+ * Why the CA would not reach an edge host. A silent address beside a good one is no reason: this server may lack
+ * IPv6, and CAs then try IPv4 too. But they believe a wrong answer.
  */
 export function nameProblem(
   host: string,
@@ -22,12 +22,12 @@ export function nameProblem(
   if (isReached && other === undefined) return undefined;
   const wrong = other ?? knocks[0];
   if (wrong === undefined)
-    return `${host} has no address in the DNS. Add an A record that leads to an edge host`;
+    return `${host} has no address in the DNS. Add an A record that points to an edge host`;
   const { address, detail } = wrong;
   const record = `the ${address.includes(':') ? 'AAAA' : 'A'} record`;
   if (edges.includes(address))
-    return `${host} leads to the edge host at ${address}, but Skep does not answer on its port 80 (${detail}). Look at that host: skep doctor`;
-  const found = `${record} of ${host} leads to ${address}, where ${other ? 'another web server' : 'nobody'} answers on port 80 (${detail})`;
+    return `${host} points to the edge host at ${address}, but Skep does not answer on its port 80 (${detail}). Look at that host: skep doctor`;
+  const found = `${record} of ${host} points to ${address}, where ${other ? 'another web server' : 'nobody'} answers on port 80 (${detail})`;
   if (isReached) return `${found}. Correct or delete this record`;
   return `${found}. Point it to an edge host. If it works from outside only: skep https set --nat-address ${address}`;
 }
@@ -77,5 +77,5 @@ export function refusalText({ type, detail }: Refusal, isOfProof: boolean): stri
   const code = type.slice(type.lastIndexOf(':') + 1);
   const text =
     refusals.get(code) ?? (isOfProof && code === 'unauthorized' ? wrongAnswer : `refuses (${code})`);
-  return `the authority ${text}${detail ? `. It says: ${detail.replace(/\s+/g, ' ').trim()}` : ''}`;
+  return `the CA ${text}${detail ? `. It says: ${detail.replace(/\s+/g, ' ').trim()}` : ''}`;
 }

@@ -9,7 +9,7 @@ const addressViewSchema = z.object({
   ...publicAddressSchema.shape,
   /** The hosts that say they hold it. It should be one. */
   holders: z.array(z.object({ host: z.string(), interface: z.string().optional() })),
-  /** The hosts that can take it over. */
+  /** The hosts that can hold it next. */
   standby: z.array(z.string()),
   /** Edge hosts whose agent is away. Their keepalived may run on. */
   away: z.array(z.string()),

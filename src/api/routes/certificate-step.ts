@@ -25,7 +25,7 @@ export function certificateStep(
   const { retryAt, orders } = attemptOf(certificate, settings);
   const warning = held && ({ deed: 'warn', at: Math.max(warnsAt(held), warnedAt + dayMs) } as const);
   if (held?.source === 'own') return isUsed ? warning : undefined;
-  // The route may come back, and authorities limit how often they are asked for one name.
+  // The route may come back, and CAs limit how often they are asked for one name.
   if (!isUsed) return { deed: 'delete', at: held?.notAfter ?? (orders > 0 ? retryAt : 0) };
   const at = Math.max(retryAt, dueAt(certificate, settings));
   return warning !== undefined && warning.at < at ? warning : { deed: 'obtain', at };
@@ -67,7 +67,7 @@ const doubled = (firstMs: number, times: number, maxMs: number): number =>
 /** Let's Encrypt blocks a name after five failures in an hour. These waits allow four. */
 const afterOrderMs = (orders: number): number => doubled(5 * minuteMs, orders, 360 * minuteMs);
 
-/** Stored before the order, so that leaders that keep dying do not flood the authority. */
+/** Stored before the order, so that leaders that keep dying do not flood the CA. */
 export function ordering(attempt: Attempt, now: number): Attempt {
   const { orders } = attempt;
   return { ...attempt, orders: orders + 1, retryAt: now + (orders === 0 ? minuteMs : afterOrderMs(orders)) };
@@ -75,9 +75,9 @@ export function ordering(attempt: Attempt, now: number): Attempt {
 
 export interface Failure {
   readonly reason: string;
-  /** `check`: the authority was not asked. `contact`: it took no order. `order`: it may count this try. */
+  /** `check`: the CA was not asked. `contact`: it took no order. `order`: it may count this try. */
   readonly stage: 'check' | 'contact' | 'order';
-  /** How long the authority wants Skep to wait. */
+  /** How long the CA wants Skep to wait. */
   readonly waitMs?: number | undefined;
 }
 

@@ -9,7 +9,7 @@ export const dnsProviderSchema = z.strictObject({
   variables: z
     .array(
       z.strictObject({
-        name: z.string().regex(/^[A-Za-z_]\w{0,99}$/, 'must be the name of a variable'),
+        name: z.string().regex(/^[A-Za-z_]\w{0,99}$/, 'must be the name of an environment variable'),
         value: z
           .string()
           .max(16_384)
@@ -33,7 +33,8 @@ export function providerProblem({ name, variables }: DnsProvider): string | unde
   if (name === 'manual') return 'the provider manual needs a person at each renewal. Name your DNS provider';
   const names = variables.map((variable) => variable.name);
   for (const [at, one] of names.entries()) {
-    if (steers.test(one)) return `${one} steers lego itself. Give only the variables of the provider`;
+    if (steers.test(one))
+      return `${one} steers lego itself. Give only the environment variables of the provider`;
     if (namesFile.test(one)) return `${one} makes lego read a file of the server. Give the value itself`;
     if (names.indexOf(one) < at) return `${called(one, at)} is given twice. Keep one`;
   }
@@ -54,7 +55,7 @@ const called = (name: string, at: number): string =>
 
 /** lego's last complaint in one line, without the values of the variables. */
 export function legoComplaint(output: string, provider: DnsProvider, status: number): string {
-  // A complaint goes on in lines without a time.
+  // A complaint continues in lines without a time.
   const entries = withoutValues(output, provider).split(/^(?:time=)?\d{4}[/-]\d\d[/-]\d\d[ T]\S+ /m);
   const said = (entries.at(-1) ?? '').replace(/\\[nt]|\s+/g, ' ').trim();
   if (said.includes('unrecognized DNS provider'))

@@ -73,7 +73,7 @@ const routeViewSchema = z.object({
   traffic: trafficSchema.optional(),
   /** Absent: it needs none. */
   certificate: routeCertificateViewSchema.optional(),
-  /** Why visitors get no answer, or some of them. */
+  /** Why clients get no answer, or some of them. */
   problem: z.string().optional(),
   at: z.number(),
   by: z.string(),
@@ -95,7 +95,7 @@ const edgeViewSchema = z.object({
   /** `true`: nobody has chosen hosts, so they are the servers. */
   areServers: z.boolean(),
   proxyFrom: z.array(z.string()),
-  /** They stand in front of an old proxy, which sees every visitor come from `source`. */
+  /** They stand in front of an old proxy, which sees every client come from `source`. */
   front: frontSchema.extend({ source: z.string() }).optional(),
   /** Instances see requests come from these addresses. */
   trust: z.array(z.string()),
@@ -111,13 +111,13 @@ const notes = z.array(z.string());
 const saved = z.object({ revision: z.number(), route: routeViewSchema, notes });
 
 export const edgeRoutes = {
-  /** The routes with their figures, and the edge hosts. With `name`: only this route. With `guid`: those of an LRP. */
+  /** The routes with their metrics, and the edge hosts. With `name`: only this route. With `guid`: those of an LRP. */
   listRoutes: {
     ...paths.listRoutes,
     query: z.object({ name: name.optional(), guid: processGuidSchema.optional() }),
     response: listSchema,
   },
-  /** Adds a route. If it leads to these LRPs already, it gets the settings. If it leads to others: `ResourceExists`. */
+  /** Adds a route. If it routes to these LRPs already, it gets the settings. If it routes to others: `ResourceExists`. */
   addRoute: { ...paths.addRoute, body: changeSchema.extend({ targets }), response: saved },
   /** Changes a route. What is absent stays, and null removes a setting. Users and headers are added or replaced by name. */
   changeRoute: { ...paths.changeRoute, body: changeSchema, response: saved },

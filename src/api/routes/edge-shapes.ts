@@ -1,4 +1,4 @@
-/** What servers tell an edge host, and what it tells them about its visitors. */
+/** What servers tell an edge host, and what it tells them about its clients. */
 
 import { z } from 'zod';
 import { networkRangeSchema } from '../../model/ip.ts';
@@ -68,7 +68,7 @@ export const trafficShape = {
   open: z.number().int().min(0),
 };
 
-/** One row for each route and target that has visitors. */
+/** One row for each route and target that has clients. */
 export const edgeTrafficSchema = z.array(
   z.object({
     route: z.string(),

@@ -1,4 +1,4 @@
-/** Routes for the certificates that visitors see. No answer has a key. */
+/** Routes for the certificates that clients see. No answer has a key. */
 
 import { z } from 'zod';
 import { ipAddressSchema } from '../../model/ip.ts';
@@ -43,7 +43,7 @@ export const httpsRoutes = {
   renewRouteCertificate: { ...paths.renewRouteCertificate, params, response: written },
   /** Deletes a certificate and its key. Skep gets a new one if a route needs it. */
   removeRouteCertificate: { ...paths.removeRouteCertificate, params, response: written },
-  /** Where certificates come from. `root` is the certificate of the authority for internal names. */
+  /** Where certificates come from. `root` is the certificate of the CA for internal names. */
   getHttpsSettings: { ...paths.getHttpsSettings, response: httpsSettingsSchema },
   /** Changes where certificates come from. What is absent stays, and null restores the default. */
   setHttpsSettings: {
@@ -61,7 +61,7 @@ export const httpsRoutes = {
       natAddresses: z.array(ipAddressSchema).max(64).nullable().optional(),
       /** The DNS provider of lego that proves wildcards. */
       dns: dnsProviderSchema.nullable().optional(),
-      /** Null: replace the authority for internal names, and all that it has signed. */
+      /** Null: replace the CA for internal names, and all that it has signed. */
       root: z.null().optional(),
     }),
     response: written.extend({ settings: httpsSettingsSchema }),

@@ -86,7 +86,7 @@ function targetsOf(
   );
 }
 
-/** The headers stay when the service changes. Otherwise visitors could send them from then on. */
+/** The headers stay when the service changes. Otherwise clients could send them from then on. */
 function loginOf(
   before: RouteSpec['forwardAuth'],
   given: RouteChange['forwardAuth'],
@@ -113,7 +113,7 @@ function portFor(
   const expose = `skep update ${guid} --expose ${port ?? 'PORT'}`;
   const [only, second] = declared.length > 0 ? declared : all;
   if (only === undefined)
-    throw refusal('port', `${guid} has no TCP port that a route could lead to`, `give it one: ${expose}`);
+    throw refusal('port', `${guid} has no TCP port that a route could use`, `give it one: ${expose}`);
   if (port === undefined && second === undefined) return only;
   if (port === undefined)
     throw refusal('port', `${guid} has several ports: ${all.join(', ')}`, `name one, as in: ${flag}${only}`);
@@ -128,7 +128,7 @@ function portFor(
 export function refuseHash({ name, hash }: { readonly name: string; readonly hash: string }): void {
   if (hashKindOf(hash) !== undefined) return;
   const why = isTooSlow(hash)
-    ? 'is too slow: other visitors would wait for it'
+    ? 'is too slow: other clients would wait for it'
     : 'is not one that htpasswd makes';
   throw refusal(
     'users',

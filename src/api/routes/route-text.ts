@@ -135,7 +135,7 @@ export function certificateCell({ certificate }: RouteView): string {
   return state === 'valid' || state === 'expiring' ? new Date(notAfter).toISOString().slice(0, 10) : state;
 }
 
-/** What keeps visitors out. */
+/** What keeps clients out. */
 export function routeTrouble({ problem, certificate }: RouteView): string | undefined {
   if (problem !== undefined) return problem;
   if (certificate?.state === 'expired') return 'its certificate has expired';

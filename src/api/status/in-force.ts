@@ -25,9 +25,9 @@ export type Lack = Readonly<z.infer<typeof lackSchema>>;
 export interface EdgeChange {
   /** Those that must answer. */
   readonly routes?: readonly Served[];
-  /** The names of certificates that visitors must see. */
+  /** The names of certificates that clients must see. */
   readonly certificates?: readonly string[];
-  /** `true`: something was taken back. An edge host whose agent is away may go on serving it. */
+  /** `true`: something was taken back. An edge host whose agent is away may keep serving it. */
   readonly revokes?: boolean;
 }
 
@@ -41,7 +41,7 @@ export const guardsOthers = (route: RouteView, all: readonly RouteView[]): boole
     route,
   ) !== undefined;
 
-/** Whether the gap keeps visitors from the route. */
+/** Whether the gap keeps clients from the route. */
 export function closes({ route: name, port }: EdgeGap, route: Served): boolean {
   const isAt = (own: number): boolean => port === own || (isWebPort(own) && port === frontPorts[own]);
   return name === routeName(route) || edgePortsOf(route).some(isAt);

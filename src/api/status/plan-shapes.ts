@@ -65,7 +65,7 @@ const updatePlanShape = {
   deletes: z.array(z.string()).optional(),
   /** The volumes of which the update keeps a snapshot. */
   snapshots: z.array(z.string()).optional(),
-  /** Whether the LRP goes on when any one cell is lost during the update. Absent: nothing of it runs. */
+  /** Whether the LRP keeps running when any one cell is lost during the update. Absent: nothing of it runs. */
   survives: z.object({ cell: z.boolean(), text: z.string() }).optional(),
 };
 

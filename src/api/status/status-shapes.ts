@@ -48,7 +48,7 @@ export const verdictSchema = z.object({
 });
 export type Verdict = z.infer<typeof verdictSchema>;
 
-/** A change that the server carries out: it goes on when the terminal that asked for it is closed. */
+/** A change that the server carries out: it continues when the terminal that asked for it is closed. */
 export const runningChangeSchema = z.object({
   /** `restart`, `update`, `rollback`, `drain`, `rebalance`. There may be more in later releases. */
   kind: z.string(),
@@ -59,7 +59,7 @@ export const runningChangeSchema = z.object({
   by: z.string(),
   /** Since when, in ms since 1970. */
   at: z.number(),
-  /** Why it does not go on. Absent while it does. */
+  /** Why it makes no progress. Absent while it does. */
   problem: z.string().optional(),
   /** How far a restart or an update is, in the words of the LRP's `rollout.phase`. Absent for other changes. */
   phase: z.string().optional(),
@@ -110,7 +110,7 @@ export const statusSchema = z.object({
   applications: z.number().int().optional(),
   /** Records that cannot be read, and why. */
   corrupt: z.array(z.object({ key: z.string(), reason: z.string() })),
-  /** The rebalance that goes on, if there is one. */
+  /** The rebalance in progress, if there is one. */
   rebalance: z
     .object({ by: z.string(), at: z.number(), asked: z.number().int(), left: z.number().int() })
     .optional(),
@@ -120,7 +120,7 @@ export const statusSchema = z.object({
   survives: survivesSchema.optional(),
   /** Absent: the server is older. */
   verdict: verdictSchema.optional(),
-  /** Changes that go on now, the oldest first. Absent: the server is older. */
+  /** Changes in progress now, the oldest first. Absent: the server is older. */
   changes: z.array(runningChangeSchema).optional(),
   /** What an operator should know now, the most urgent first. */
   problems: z.array(z.string()),

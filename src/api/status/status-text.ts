@@ -77,7 +77,7 @@ type Say = (trouble: { readonly path: string; readonly reason: string; readonly 
   readonly remedy: string;
 };
 
-/** The folder is seldom what fills its disk. */
+/** The directory is seldom what fills its disk. */
 const mountOf = (path: string): string => `$(findmnt -nT ${path} -o TARGET)`;
 
 const says: Readonly<Record<HostTroubleCode, Say>> = {

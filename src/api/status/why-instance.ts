@@ -157,7 +157,7 @@ function startingHint(lrp: ActualLrp, { phase, engineAway, trouble }: InstanceDo
   if (engineAway !== undefined) return `look at the container engine of ${lrp.cellId}: skep doctor`;
   if (phase === 'waiting' && trouble !== undefined) return 'look for what is broken: skep doctor';
   if (phase === 'looking' || phase === 'pulling') {
-    return `${lrp.cellId} goes on as long as the pull makes progress; skep registry ls shows logins and mirrors`;
+    return `${lrp.cellId} continues as long as the pull makes progress; skep registry ls shows logins and mirrors`;
   }
   return logsHint(lrp);
 }
@@ -271,7 +271,10 @@ function hasOutput({ cells, told }: Surroundings, { guid, index, crashes }: Actu
   return told?.get(instanceName(guid, index))?.doing?.hasPrevious !== false;
 }
 
-/** What to do about a crash. || @param isReadable whether its last output can be read */
+/**
+ * What to do about a crash.
+ * @param isReadable whether its last output can be read
+ */
 function crashHint(lrp: ActualLrp, isReadable: boolean): string {
   const name = instanceName(lrp.guid, lrp.index);
   const output = isReadable ? `. Its last output: skep logs ${name} --previous` : '';
@@ -286,7 +289,7 @@ function crashHint(lrp: ActualLrp, isReadable: boolean): string {
     case 'image-login':
       return `check the image's name. If the image is private, the login has expired, or the registry limits pulls: skep registry login HOST (ECR needs its credential helper on each host instead). Skep then tries again; to try at once: skep stop ${name}`;
     case 'image-platform':
-      return `build the image for the processor of its cell, or choose other cells: ${update} --arch NAME`;
+      return `build the image for the CPU of its cell, or choose other cells: ${update} --arch NAME`;
     case 'command':
       return `use a command that the image has: ${update} -- COMMAND`;
     case 'start-timeout':

@@ -37,8 +37,17 @@ export function differencesOf(before: Defined, after: Defined): Difference[] {
     .map((field) => ({ field, ...shortened(old.get(field), fresh.get(field)) }));
 }
 
+const fieldTexts = new Map([
+  ['leads to', 'routes to'],
+  ['processor', 'architecture'],
+]);
+
+/** The `field` of a difference, for people. Programs read it too, so the answer keeps its first name. */
+export const fieldText = (field: string): string => fieldTexts.get(field) ?? field;
+
 /** `image nginx:1.26 → nginx:1.27`, `env LOG_LEVEL added: debug`, `label team removed`. */
-export function differenceText({ field, before, after }: Difference): string {
+export function differenceText({ field: key, before, after }: Difference): string {
+  const field = fieldText(key);
   if (after === undefined) return `${field} removed`;
   return before === undefined ? `${field} added: ${after}` : `${field} ${before} → ${after}`;
 }

@@ -40,7 +40,7 @@ export const rolloutViewSchema = z.object({
   before: z.string().optional(),
   /** While the new instances are watched: when that ends. */
   until: z.number().optional(),
-  /** When it ended. Absent while it goes on. */
+  /** When it ended. Absent while it is in progress. */
   endedAt: z.number().optional(),
   /** Why it ended, returns or waits before everything is replaced. `code` is for programs. */
   problem: rolloutProblemSchema.optional(),
@@ -61,7 +61,7 @@ export const rolloutRoutes = {
   /**
    * Changes what an LRP runs, or returns to an earlier definition. The cluster replaces the instances and judges the new
    * ones. If they fail, the LRP returns to the old definition by itself. `GET /v1/lrps/:guid` shows how far it is.
-   * `ResourceConflict` while another update goes on, unless `takeOver` is set.
+   * `ResourceConflict` while another update is in progress, unless `takeOver` is set.
    */
   startUpdate: {
     ...paths.startUpdate,
@@ -94,7 +94,7 @@ export const rolloutRoutes = {
   /**
    * Replaces instances, a few at a time. `lrps` is a list of `guid`, with `indexes` to name single instances. One LRP
    * follows the other. The cluster carries it out, and `GET /v1/lrps/:guid` shows how far it is. It stops when a new
-   * instance crashes or is not ready in time. `ResourceConflict` while another restart of one of them goes on.
+   * instance crashes or is not ready in time. `ResourceConflict` while another restart of one of them is in progress.
    */
   restart: {
     ...paths.restart,
@@ -125,7 +125,7 @@ export const rolloutRoutes = {
     params: z.object({ guid: processGuidSchema }),
     response: z.object({ revision: z.number(), done: z.number().int(), of: z.number().int() }),
   },
-  /** Moves instances until the cells are evenly used. `ResourceConflict` while another rebalance goes on. */
+  /** Moves instances until the cells are evenly used. `ResourceConflict` while another rebalance is in progress. */
   rebalance: {
     ...paths.rebalance,
     body: z.strictObject({ maxMoves: z.number().int().min(1).max(rebalanceMovesMax).default(100) }),

@@ -18,13 +18,14 @@ const view: RolloutView = {
   to: 3,
 };
 const crashed = { code: 'crashed', text: 'web/0 crashed' };
-const steer = 'To go on: skep update --continue web. To go back to definition 2: skep update --abort web';
+const steer =
+  'To continue: skep update --continue web. To roll back to definition 2: skep update --abort web';
 
 test.each<[Partial<RolloutView>, string | undefined, string]>([
   [
     {},
     undefined,
-    'the update to definition 3 goes on: 1 of 3 instances are new. To watch it: skep update --watch web',
+    'the update to definition 3 continues: 1 of 3 instances are new. To watch it: skep update --watch web',
   ],
   [
     { phase: 'preparing', before: 'web-before-3' },
@@ -66,7 +67,7 @@ test.each<[Partial<RolloutView>, string | undefined, string]>([
 test('a restart has no definitions', () => {
   const { from: _from, to: _to, ...restart } = { ...view, kind: 'restart' };
   expect(rolloutText('web', restart)).toBe(
-    'the restart goes on: 1 of 3 instances are new. To end it: skep restart --stop web',
+    'the restart continues: 1 of 3 instances are new. To end it: skep restart --stop web',
   );
   expect(rolloutText('web', { ...restart, phase: 'ended', problem: crashed })).toBe(
     'the restart has stopped, because web/0 crashed: 1 of 3 instances are new',

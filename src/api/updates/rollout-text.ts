@@ -28,7 +28,7 @@ export function rolloutText(guid: string, rollout: RolloutView): string {
   const name = rolloutName(rollout);
   const count = `${done} of ${of} instances are new`;
   const because = problem === undefined ? '' : `, because ${problem.text}`;
-  const steer = `To go on: skep update --continue ${guid}. To go back to definition ${from}: skep update --abort ${guid}`;
+  const steer = `To continue: skep update --continue ${guid}. To roll back to definition ${from}: skep update --abort ${guid}`;
   const watch = `To watch it: skep update --watch ${guid}`;
   switch (phase) {
     case 'preparing':
@@ -46,6 +46,6 @@ export function rolloutText(guid: string, rollout: RolloutView): string {
       if (from === undefined) return `${name} has stopped${because}: ${count}`;
       return `${name} has failed${because}. The LRP is back at definition ${from}. What differs: skep diff ${guid} ${from} ${to}`;
     default:
-      return `${name} goes on: ${count}. ${from === undefined ? `To end it: skep restart --stop ${guid}` : watch}`;
+      return `${name} is in progress: ${count}. ${from === undefined ? `To end it: skep restart --stop ${guid}` : watch}`;
   }
 }

@@ -22,7 +22,7 @@ export const updateShape = {
   message: z.string().max(1_024).default(''),
   /** The definition that was shown before somebody decided. If another one should run now, nothing changes. */
   ifDefinition: definitionNumberSchema.optional(),
-  /** Go on from what a running update has reached. */
+  /** Continue from what a running update has reached. */
   takeOver: z.boolean().default(false),
   /** How many instances to replace at the same time. Absent: one, or a tenth of more than ten. */
   atOnce: z.number().int().min(1).max(rolloutAtOnceMax).optional(),
@@ -36,7 +36,7 @@ export const updateShape = {
   stopFirst: z.boolean().default(false),
   /** `true`: each old instance stops before its replacement starts, also when both would fit. */
   noOverlap: z.boolean().optional(),
-  /** `atOnce`, `steadyMs`, `watchMs` and `noOverlap` for the way back, when the update fails. */
+  /** `atOnce`, `steadyMs`, `watchMs` and `noOverlap` for the rollback, when the update fails. */
   backPace: backPaceSchema.optional(),
   /** Replace so many instances, then wait for `continue` or `abort`. */
   canary: z.number().int().min(1).optional(),

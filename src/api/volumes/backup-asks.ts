@@ -15,7 +15,7 @@ import {
 import { type Control, controlSchema, unpackFrame } from '../cells/stream-frames.ts';
 
 const names = { domain: z.string(), name: z.string(), epoch: z.number().int() };
-/** With the set that counts. */
+/** With the active copy. */
 const volume = z.object({ id: drawnIdSchema, data: drawnIdSchema, ...names });
 /** A set that does not exist yet. */
 const set = z.object({ id: drawnIdSchema, volumeId: drawnIdSchema, ...names });
@@ -44,7 +44,7 @@ export const backupAskSchema = z.discriminatedUnion('action', [
     keep: retentionSchema,
     verifyPercent: z.number().optional(),
   }),
-  /** Fills the set, and leaves it incomplete. So the cell deletes it by itself if the job never goes on. */
+  /** Fills the set, and leaves it incomplete. So the cell deletes it by itself if the job never resumes. */
   z.object({ action: z.literal('fetchBackup'), set, repository, backupId: backupIdSchema }),
   /** The same from the frames of `stdin`, which end with `endInput`. */
   z.object({ action: z.literal('import'), set }),

@@ -66,7 +66,7 @@ export const backupRoutes = {
       writers: z.array(writerSchema),
     }),
   },
-  /** Begins to restore a backup. What mounts the volume stops for a moment, and the data from before is kept aside. */
+  /** Begins to restore a backup. What mounts the volume stops for a moment, and the data from before is kept as an old copy. */
   restoreVolume: {
     ...paths.restoreVolume,
     params: volumeParams,

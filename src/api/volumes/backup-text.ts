@@ -51,7 +51,7 @@ export function targetWarning(volume: Volume, homeAddress: string | undefined): 
   if (backup.localTo === home || (target.kind !== 'folder' && target.host === homeAddress))
     return `its backups lie on its own host ${home}: if that host is lost, they are lost too`;
   if (target.kind === 'folder' && backup.localTo !== undefined)
-    return `its backups lie in a folder of ${backup.localTo}, which its new home ${home} does not reach`;
+    return `its backups lie in a directory of ${backup.localTo}, which its new home ${home} does not reach`;
   return undefined;
 }
 
@@ -74,7 +74,10 @@ export function backupProblems(volume: Volume, homeAddress: string | undefined):
   return problems;
 }
 
-/** The newest of this volume. In a repository that has none of it, the newest of all. || @param all the newest first */
+/**
+ * The newest of this volume. In a repository that has none of it, the newest of all.
+ * @param all the newest first
+ */
 export function chosenBackup(all: readonly Backup[], volume: string, id: string | undefined): Backup {
   const found =
     id === undefined
@@ -107,7 +110,10 @@ export const imageWarnings = (backup: Backup, now: readonly Writer[]): string[] 
     (other) => `${imagesText(other)} A database often cannot read the data of another version.`,
   );
 
-/** What a restore or an import sets aside. `withTimes` writes its moments. || @param volume absent: it does not exist */
+/**
+ * What a restore or an import turns into an old copy. `withTimes` writes its moments.
+ * @param volume absent: it does not exist
+ */
 export function asideText(
   volume: (Volume & { homeState?: string | undefined }) | undefined,
   backup?: Backup,
@@ -115,7 +121,7 @@ export function asideText(
   if (volume?.home === undefined || volume.isNew === true) return 'The volume holds no data yet.';
   const what =
     backup === undefined ? 'All data that it holds now is' : `All writes ${sinceText(backup.at)} are`;
-  const kept = `${what} set aside on ${volume.home}, until you remove that set.`;
+  const kept = `${what} kept as an old copy on ${volume.home}, until you remove it.`;
   return volume.homeState === 'away'
     ? `${kept} ${volume.home} is away, and may still be writing.`
     : `${kept} What mounts the volume stops for a moment.`;
@@ -150,7 +156,10 @@ const dumps: readonly [image: RegExp, file: string, command: string][] = [
   [/^mongo(db)?$/, 'archive', 'mongodump --archive'],
 ];
 
-/** Commands that put a dump into the volume for the time of the backup. || @param path where the image finds the volume */
+/**
+ * Commands that put a dump into the volume for the time of the backup.
+ * @param path where the image finds the volume
+ */
 export function proposalFor(image: string, path: string): { before: string; after?: string } | undefined {
   const name = (image.split('@')[0]?.split('/').at(-1) ?? '').replace(/:.*/, '');
   if (name === 'redis' || name === 'valkey') return { before: `${name}-cli save` };

@@ -1,4 +1,4 @@
-/** What a server asks of the two cells between which volumes are copied. base/copy-wire.ts says how they go on. */
+/** What a server asks of the two cells between which volumes are copied. base/copy-wire.ts says how they continue. */
 import { z } from 'zod';
 import { domainNameSchema } from '../../model/ids.ts';
 import { drawnIdSchema, volumeNameSchema } from '../../model/volume.ts';

@@ -19,7 +19,7 @@ export function takeoverLines(takeover: Takeover, now: Millis, timeOf: (at: Mill
   return [
     ...copies.map(({ volume, at }) => `The copy of ${volume} on ${to} is ${spanOf(now - at)} old.`),
     ...loss,
-    `If the data on ${from} returns, Skep keeps it aside as ${asides}. It merges nothing.`,
+    `If the data on ${from} returns, Skep keeps it as the old copy ${asides}. It merges nothing.`,
     ...warnings,
   ];
 }

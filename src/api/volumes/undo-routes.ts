@@ -20,7 +20,7 @@ const undoPlanSchema = z.object({
       snapshot: z
         .object({
           id: drawnIdSchema,
-          /** All writes after this time are set aside, in ms since 1970. */
+          /** All writes after this time stay only in an old copy, in ms since 1970. */
           at: z.number(),
         })
         .optional(),
@@ -49,7 +49,7 @@ const params = z.object({ guid: processGuidSchema });
 
 export const undoRoutes = {
   /**
-   * What an undo would set aside. `to`: the definition to return to. Absent: the one before the last update.
+   * Which writes an undo would take back. `to`: the definition to return to. Absent: the one before the last update.
    * `ResourceNotFound` when a volume lacks the snapshot.
    */
   planUndo: {
@@ -72,7 +72,7 @@ export const undoRoutes = {
     }),
     response: z.object({ job: z.string() }),
   },
-  /** All sets of a volume's data. It also answers for a volume that only cells know, as after a restore of the store. */
+  /** All copies of a volume's data. It also answers for a volume that only cells know, as after a restore of the store. */
   listVolumeSets: {
     ...paths.listVolumeSets,
     params: volumeParams,
@@ -84,7 +84,7 @@ export const undoRoutes = {
       awayHome: cellIdSchema.optional(),
     }),
   },
-  /** Makes another set count, and keeps the one that counts now aside. Without `job` that is done already. */
+  /** Makes another copy active, and keeps the active one as an old copy. Without `job` that is done already. */
   useVolumeSet: {
     ...paths.useVolumeSet,
     params: volumeParams,

@@ -10,11 +10,11 @@ export function undoLines({ guid, from, to, volumes, warnings }: UndoPlan, now: 
   const ofVolumes = volumes.flatMap(({ snapshot, others, ...id }) => [
     snapshot === undefined
       ? `Volume ${volumeText(id)} keeps its data.`
-      : `Volume ${volumeText(id)} returns to ${moment(snapshot.at)}. All writes of the ${spanOf(now - snapshot.at)} since then are set aside.`,
+      : `Volume ${volumeText(id)} returns to ${moment(snapshot.at)}. All writes of the ${spanOf(now - snapshot.at)} since then stay only in an old copy.`,
     ...(others.length === 0
       ? []
       : [
-          `  It is also used by ${others.join(', ')}: they stop meanwhile${snapshot ? ', and their writes are set aside too' : ''}.`,
+          `  It is also used by ${others.join(', ')}: they stop meanwhile${snapshot ? ', and their writes are undone too' : ''}.`,
         ]),
   ]);
   return [

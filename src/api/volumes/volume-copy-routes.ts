@@ -15,7 +15,7 @@ const takeoverSchema = z.object({
   to: cellIdSchema,
   /** When the cluster lost the home. Absent: it is there, but its disk has lost the data. */
   lostAt: z.number().optional(),
-  /** `at`: the copy holds every write before this time. `epoch`: that of the data which is set aside. */
+  /** `at`: the copy holds every write before this time. `epoch`: that of the old copy. */
   copies: z.array(z.object({ volume: z.string(), id: z.string(), at: z.number(), epoch: z.number() })),
   /** What else the operator should know before deciding. */
   warnings: z.array(z.string()),
@@ -23,7 +23,7 @@ const takeoverSchema = z.object({
 export type Takeover = z.infer<typeof takeoverSchema>;
 
 export const volumeCopyRoutes = {
-  /** Begins a move, or names the one to the same cell that goes on. `job` and `ended` of the volume tell the rest. */
+  /** Begins a move, or names the one to the same cell that is in progress. `job` and `ended` of the volume tell the rest. */
   moveVolume: {
     ...paths.moveVolume,
     params: volumeParams,

@@ -9,7 +9,7 @@ import type { VolumeView } from './volume-routes.ts';
 
 export function progressText({ progress, tries, cancelledBy }: VolumeJob): string {
   if (cancelledBy !== undefined) return 'being cancelled';
-  if (progress === undefined) return tries === undefined ? 'waiting for its turn' : 'beginning';
+  if (progress === undefined) return tries === undefined ? 'queued' : 'beginning';
   const mb = (progress.bytes ?? 0) / 2 ** 20;
   return mb < 1 ? progress.text : `${progress.text} (${formatMb(mb)} so far)`;
 }

@@ -21,14 +21,14 @@ export function withoutJob(volume: Volume): Volume {
 /** The record names each set, and it must stay small. */
 export const asideMax = 100;
 
-/** Throws when the volume may keep no more data aside. A takeover does not ask, because a service waits for it. */
+/** Throws when the volume may keep no more old copies. A takeover does not ask, because a service waits for it. */
 export function refuseMoreAside(volume: Volume): void {
   const { length } = volume.sets.filter(({ kind }) => kind === 'aside');
   if (length < asideMax) return;
   const text = volumeText(volume);
   throw new SkepError(
     'InvalidRequest',
-    `volume ${text} keeps ${length} sets of older data aside, and the limit is ${asideMax}`,
+    `volume ${text} keeps ${length} old copies, and the limit is ${asideMax}`,
     {
       hint: `find those that you no longer need with \`skep volume show ${text}\`, and remove them: skep volume rm ${text}@EPOCH`,
     },

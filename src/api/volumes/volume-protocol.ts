@@ -18,7 +18,7 @@ const toldVolumeSchema = z.object({
   startsEmpty: z.boolean().optional(),
   /** Why nothing that mounts it may run. */
   hold: z.string().optional(),
-  /** The complete sets that the record places on this cell, with the one that counts. */
+  /** The complete sets that the record places on this cell, with the active copy. */
   sets: z.array(z.object({ id: drawnIdSchema, bytes: z.number().optional() })),
   /** Sets of this cell that later copies will overwrite. */
   spares: z.array(drawnIdSchema),
@@ -56,14 +56,14 @@ export const volumeRequests = {
       epoch: z.number(),
       data: drawnIdSchema,
       user: volumeUserSchema,
-      /** The cell has made the folder of the new volume. */
+      /** The cell has made the directory of the new volume. */
       isMade: z.boolean().optional(),
       /** The snapshot that the cell has made. `none`: it cannot make one. */
       snapshot: z.object({ id: drawnIdSchema, at: z.number() }).or(z.literal('none')).optional(),
     }),
     result: z.object({
       first: z.enum(['make', 'snapshot']).optional(),
-      /** An update goes on, which fails if the snapshot does. */
+      /** An update is in progress, which fails if the snapshot does. */
       isUpdate: z.boolean().optional(),
     }),
   },

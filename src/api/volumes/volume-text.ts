@@ -55,7 +55,7 @@ export const volumeFacts: readonly VolumeFact[] = [
   { title: 'JOB', label: 'Job', cell: jobText, long: jobAtLength },
 ];
 
-/** As `skep volume rm` takes it: `data@2` for what was kept aside in epoch 2, otherwise with the id of the set. */
+/** As `skep volume rm` takes it: `data@2` for the old copy of epoch 2, otherwise with the id of the set. */
 export function setName(volume: Volume, set: DataSet): string {
   const alike = volume.sets.filter(({ kind, epoch }) => kind === 'aside' && epoch === set.epoch);
   return `${volumeText(volume)}@${set.kind === 'aside' && alike.length === 1 ? set.epoch : set.id}`;
@@ -63,7 +63,7 @@ export function setName(volume: Volume, set: DataSet): string {
 
 export function setPlace({ kind, cellId, before }: DataSet): string {
   const snapshot = before ? `snapshot from before definition ${before.to} of ${before.lrp}` : 'snapshot';
-  const what = { standby: 'standby copy', snapshot, aside: 'data that was kept aside' }[kind];
+  const what = { standby: 'standby copy', snapshot, aside: 'an old copy' }[kind];
   return `${what}, on ${cellId}`;
 }
 
@@ -72,7 +72,10 @@ export function setText(set: DataSet, now: Millis): string {
   return `${setPlace(set)}${size}, with the writes until ${spanOf(now - set.at)} ago`;
 }
 
-/** Why a volume may not be removed. || @param isAway nothing can reach its data now */
+/**
+ * Why a volume may not be removed.
+ * @param isAway nothing can reach its data now
+ */
 export function inUse(
   { text, users, mountedBy }: Pick<VolumeView, 'text' | 'users' | 'mountedBy'>,
   isAway: boolean,
@@ -92,7 +95,10 @@ export function inUse(
   });
 }
 
-/** What the removal of a volume deletes. || @param isLost its users begin empty */
+/**
+ * What the removal of a volume deletes.
+ * @param isLost its users begin empty
+ */
 export function removalLines(volume: VolumeView, isLost: boolean, now: Millis): string[] {
   const { text, home, homeState, sets, bytes, driver, users } = volume;
   const isAway = homeState === 'away';
@@ -106,11 +112,11 @@ export function removalLines(volume: VolumeView, isLost: boolean, now: Millis): 
       `The Docker volume ${adopted.name} on ${adopted.cellId} stays with its files, and \`skep up\` would adopt it again. To delete it there: docker volume rm ${adopted.name}`,
     driver && 'Its files stay where the driver keeps them.',
     copy && `It also deletes the copy on ${copy.cellId} from ${spanOf(now - copy.at)} ago.`,
-    copy && isLost && `To go on with that copy instead: skep volume takeover ${text}`,
+    copy && isLost && `To continue with that copy instead: skep volume takeover ${text}`,
     volume.backup && `Its backups stay in ${volume.backup.target}, but Skep forgets their password.`,
     volume.backup?.last &&
       isLost &&
-      `To go on with a backup instead: skep volume restore ${text} --cell CELL`,
+      `To continue with a backup instead: skep volume restore ${text} --cell CELL`,
     older > 0 && `It also deletes ${plural(older, 'set')} of older data.`,
     isLost &&
       users.length > 0 &&

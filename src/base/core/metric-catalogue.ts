@@ -215,7 +215,7 @@ export const metricCatalogue = {
     part: 'server',
     type: 'counter',
     labels: ['route', 'status'],
-    help: 'API requests, by route and HTTP status of the answer.',
+    help: 'API requests, by endpoint and HTTP status of the answer.',
   },
   skep_server_request_duration_seconds: {
     part: 'server',

@@ -43,7 +43,7 @@ export class LineOutput {
   readonly #write: Write;
   #waiting: string[] = [];
   #waitingChars = 0;
-  /** What is being written, or must be written next. After a partial write it goes on at the next byte. */
+  /** What is being written, or must be written next. After a partial write it continues at the next byte. */
   #current: Uint8Array | undefined;
   #isBusy = false;
   #retry: NodeJS.Timeout | undefined;

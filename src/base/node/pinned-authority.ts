@@ -1,6 +1,6 @@
 /**
- * Reads the certificate of the cluster's authority from a server that this host does not know yet. It accepts only
- * the authority whose hash is in the join token. An attacker in between would have another one, and gets no secret.
+ * Reads the certificate of the cluster's CA from a server that this host does not know yet. It accepts only
+ * the CA whose hash is in the join token. An attacker in between would have another one, and gets no secret.
  */
 
 import { createHash, timingSafeEqual } from 'node:crypto';
@@ -11,11 +11,11 @@ import { connectionError } from '../connection-error.ts';
 import { SkepError } from '../core/errors.ts';
 
 const deadlineMs = 5_000;
-/** Our chains have two certificates: the server's and its authority's. */
+/** Our chains have two certificates: the server's and its CA's. */
 const chainMax = 4;
 
 /**
- * Returns the authority's certificate, as PEM.
+ * Returns the CA's certificate, as PEM.
  * @throws SkepError `Unauthenticated` for a server of another cluster, `Unavailable` when nobody answers
  */
 export function fetchAuthority(address: string, pin: Uint8Array, signal: AbortSignal): Promise<string> {
@@ -24,7 +24,7 @@ export function fetchAuthority(address: string, pin: Uint8Array, signal: AbortSi
     const socket = connect({
       host,
       port,
-      // While the authorities are being replaced, a server has certificates of both. This names the one that we know.
+      // While the CAs are being replaced, a server has certificates of both. This names the one that we know.
       servername: authorityName(pin),
       minVersion: 'TLSv1.3',
       // This function itself checks who answers. It sends nothing before that.
@@ -66,7 +66,7 @@ function notPinned(address: string): SkepError {
     'Unauthenticated',
     `the server at ${address} does not belong to the cluster of this token`,
     {
-      hint: 'compare the address with that of the server which made the token; a token from before the authorities were changed (`skep cert rotate-ca`) is of no use any more: make a new one; if neither is so, somebody sits in between: the token was not sent',
+      hint: 'compare the address with that of the server which made the token; a token from before the CAs were changed (`skep cert rotate-ca`) is of no use any more: make a new one; if neither is so, somebody sits in between: the token was not sent',
     },
   );
 }

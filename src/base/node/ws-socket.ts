@@ -21,7 +21,7 @@ const maxPayloadBytes = 16 * 1024 * 1024;
 const pingEveryMs = 5_000;
 /** … and the peer is dead when nothing at all has come from it for this long. */
 const deadAfterMs = 10_000;
-/** Reading pauses above either limit, and goes on when the reader has caught up. */
+/** Reading pauses above either limit, and continues when the reader has caught up. */
 const queueMaxMessages = 64;
 const queueMaxBytes = 256 * 1024;
 const handshakeDeadlineMs = 15_000;

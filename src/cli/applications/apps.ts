@@ -12,7 +12,7 @@ import { findApplication } from './find.ts';
 
 const manual = `
 READY leaves out one-shot instances that have completed. ERR/S counts answers with status 5xx.
-With NAME, it also shows the steps of an apply that goes on or has failed.
+With NAME, it also shows the steps of an apply that is in progress or has failed.
 
 Examples:
   $ skep apps
@@ -97,7 +97,7 @@ async function listOne(cli: Cli, name: string): Promise<undefined> {
   if (addresses.length > 0) cli.note(escapeText(`Addresses: ${addresses.join(', ')}`));
   if (state === 'up' || state === 'down') return undefined;
   const what = apply.kind === 'down' ? 'skep down' : `Revision ${revision}`;
-  cli.print(`\n${what} by ${escapeText(apply.by)} ${state === 'failed' ? 'failed' : 'goes on'}:`);
+  cli.print(`\n${what} by ${escapeText(apply.by)} ${state === 'failed' ? 'failed' : 'is in progress'}:`);
   for (const line of stepLines(apply.steps)) cli.print(`  ${line}`);
   return undefined;
 }

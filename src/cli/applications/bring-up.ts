@@ -94,7 +94,7 @@ function narrowed(loaded: Loaded): Loaded {
   };
 }
 
-/** As under Compose, a service goes on when its profile is off. Undefined: none does, so an older server is enough. */
+/** As under Compose, a service continues when its profile is off. Undefined: none does, so an older server is enough. */
 async function keptByProfile(cli: Cli, { project, inactive }: Reading): Promise<string[] | undefined> {
   const view = inactive.length === 0 ? undefined : await applicationIfAny(cli, project.name);
   const kept =

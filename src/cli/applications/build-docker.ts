@@ -44,7 +44,7 @@ export async function runBuild(cli: Cli, build: Build, options: BuildOptions): P
   const code = await docker(cli, ['build', ...flags, ...args], call);
   if (code === 0) return;
   if (cli.flags.quiet === true) cli.warn(escapeLines(last.trimEnd()));
-  const how = code === null ? 'was stopped, or took more than 6 hours' : `ended with status ${code}`;
+  const how = code === null ? 'was stopped, or took more than 6 hours' : `exited with status ${code}`;
   throw new SkepError('Internal', `docker build for ${service} ${how}, so the application stays as it is`, {
     hint: await hintFor(cli, last, release, platform),
   });

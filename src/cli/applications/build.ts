@@ -106,13 +106,16 @@ function platformOf(cli: Cli, { service, platforms }: Build, { arch, isPinned }:
   if (!isPinned || (platforms.length > 0 && fitting === undefined)) return { platform, arch: undefined };
   cli.note(
     escapeText(
-      `Skep builds ${service} for ${platform}, so it runs only on such cells. To choose another processor, set "platform".`,
+      `Skep builds ${service} for ${platform}, so it runs only on such cells. To choose another CPU architecture, set "platform".`,
     ),
   );
   return { platform, arch };
 }
 
-/** Makes sure that the cluster has the image, and returns its name there. || @param before what the service runs */
+/**
+ * Makes sure that the cluster has the image, and returns its name there.
+ * @param before what the service runs
+ */
 async function provide(site: Site, build: Build, platform: string | undefined, before: string | undefined) {
   const { cli } = site;
   const { service, image } = build;
@@ -185,7 +188,7 @@ async function cellsOf({ client, signal }: Cli): Promise<BuildCell[]> {
   const views = await allPages((after) =>
     client.call('listCells', { query: after === undefined ? {} : { after } }, { signal }),
   );
-  // With one kind of processor it does not matter which cells are servers.
+  // With one CPU architecture it does not matter which cells are servers.
   const isMixed = new Set(views.map(({ presence }) => presence.arch)).size > 1;
   const servers = isMixed ? (await client.call('status', {}, { signal })).servers : [];
   return views.map(({ presence, spec }) => ({

@@ -27,9 +27,7 @@ export async function printCheck(cli: Cli, { reading, findings, spec }: Loaded):
   // Beside the findings, because programs read standard output as a Compose file.
   for (const route of spec?.routes ?? []) {
     const settings = settingsOf({ ...route, users: route.users?.map(({ name }) => name) });
-    cli.note(
-      escapeText([`route ${routeName(route)} leads to ${targetsText(route)}`, ...settings].join('; ')),
-    );
+    cli.note(escapeText([`${routeName(route)} routes to ${targetsText(route)}`, ...settings].join('; ')));
   }
   printFindings(cli, findings);
   if (reading !== undefined && spec !== undefined)

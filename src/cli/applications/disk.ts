@@ -1,4 +1,4 @@
-/** Loads the files and folders that a project mounts or names. */
+/** Loads the files and directories that a project mounts or names. */
 
 import { isUtf8 } from 'node:buffer';
 import { createHash } from 'node:crypto';
@@ -25,7 +25,7 @@ async function itemAt(path: string, signal: AbortSignal): Promise<DiskItem> {
   try {
     if ('error' in found) throw found.error;
     if (found.isDirectory()) return await folderAt(path, signal);
-    if (!found.isFile()) return { kind: 'unreadable', why: 'it is no file or folder' };
+    if (!found.isFile()) return { kind: 'unreadable', why: 'it is no file or directory' };
     const bytes = await buffer(createReadStream(path, { end: secretMaxBytes, signal }));
     const content = bytes.length <= secretMaxBytes && { base64: bytes.toString('base64') };
     return {
@@ -51,7 +51,7 @@ function ownerOf(all: readonly Stats[]): Omit<Access, 'mode'> {
 
 const textOf = (bytes: Buffer): string => (isUtf8(bytes) ? bytes.toString() : '');
 
-/** So much of a folder is read. Of the other files, size and time say whether they changed. */
+/** So much of a directory is read. Of the other files, size and time say whether they changed. */
 const readMaxBytes = 32 * 2 ** 20;
 const textMaxChars = 2 ** 20;
 const ownersMax = 2_000;
@@ -84,7 +84,7 @@ async function folderAt(folder: string, signal: AbortSignal): Promise<DiskItem> 
     }
   };
   await visit('');
-  // Most files mount no folder, and are read faster without tar.
+  // Most files mount no directory, and are read faster without tar.
   const { packFolder } = await import('../../base/folder-archive.ts');
   const packed = await packFolder(folder).then(
     (bytes) => ({ base64: bytes.toString('base64') }),

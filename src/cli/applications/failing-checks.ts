@@ -35,7 +35,7 @@ export function failingChecks(cli: Cli): (view: ApplicationView) => Promise<Appl
   };
 }
 
-/** The progress goes on without it when no answer comes. */
+/** The progress continues without it when no answer comes. */
 async function errorOf({ client, signal }: Cli, guid: string): Promise<string | undefined> {
   const why = await client
     .call('why', { params: { guid } }, { signal, deadlineMs: askDeadlineMs })

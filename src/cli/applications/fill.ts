@@ -1,4 +1,4 @@
-/** Fills the volumes of an application from the folders of this machine, before anything starts on them. */
+/** Fills the volumes of an application from the directories of this machine, before anything starts on them. */
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
@@ -17,9 +17,9 @@ export function refuseUnknownRefill({ fills }: Filling, refill: readonly string[
   const name = refill.find((one) => !fills.some(({ volume }) => volume === one));
   if (name === undefined) return;
   const names = fills.map(({ volume }) => volume).join(', ');
-  throw new SkepError('InvalidRequest', `--refill: no folder fills a volume "${name}"`, {
+  throw new SkepError('InvalidRequest', `--refill: no directory fills a volume "${name}"`, {
     field: '--refill',
-    hint: names === '' ? 'leave it out' : `these are filled from folders: ${names}`,
+    hint: names === '' ? 'leave it out' : `these are filled from directories: ${names}`,
   });
 }
 
@@ -51,7 +51,7 @@ export async function fillVolumes(
 async function wantsRefill(cli: Cli, domain: string, name: string, path: string): Promise<boolean> {
   const text = volumeText({ domain, name });
   const question = escapeText(
-    `Replace the data of volume ${text} by ${path}? The old data is kept aside. [y/N]`,
+    `Replace the data of volume ${text} by ${path}? The old data is kept as an old copy. [y/N]`,
   );
   if (cli.flags.yes !== true && mayAsk(cli) && /^y(es)?$/i.test(await askFor(cli, question, '--refill')))
     return true;

@@ -7,9 +7,9 @@ export const applyTimeoutMs = 2 * 3_600_000;
 
 export const withFollowFlags = (command: Command): Command =>
   command
-    .option('-d, --detach', 'return at once; the cluster goes on')
+    .option('-d, --detach', 'return at once; the cluster continues')
     .addOption(
-      new Option('--timeout <duration>', 'how long to watch (default: 2h); the cluster goes on').argParser(
+      new Option('--timeout <duration>', 'how long to watch (default: 2h); the cluster continues').argParser(
         (text) => parseDurationMs('--timeout', text),
       ),
     );

@@ -44,7 +44,7 @@ interface FollowFlags extends WaitFlags {
 export async function followApply(cli: Cli, name: string, id: string, flags: FollowFlags): Promise<number> {
   if (flags.detach === true) {
     if (isData(cli)) await printData(cli, { name, id });
-    cli.note(`The cluster goes on with ${name}. To see how far it is: skep apps ${name}`);
+    cli.note(`The cluster continues with ${name}. To see how far it is: skep apps ${name}`);
     return exitCodes.done;
   }
   const withChecks = failingChecks(cli);
@@ -59,9 +59,13 @@ export async function followApply(cli: Cli, name: string, id: string, flags: Fol
     isDone(now) {
       if (now === undefined || now.apply.id === id)
         return now === undefined || now.apply.endedAt !== undefined;
-      throw new SkepError('ResourceConflict', `another command by ${now.by} has taken ${name} over`, {
-        hint: `to see how far it is: skep apps ${name}`,
-      });
+      throw new SkepError(
+        'ResourceConflict',
+        `another command by ${now.by} has replaced this change of ${name}`,
+        {
+          hint: `to see how far it is: skep apps ${name}`,
+        },
+      );
     },
     lines: (now) => stepLines(now?.apply.steps ?? [], (cli.io.stderr.columns ?? 80) - 1),
     news: stepNews(),

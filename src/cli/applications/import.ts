@@ -36,7 +36,7 @@ export function importCommand(host: Host): Command {
       .summary(summary)
       .description(`${summary.replace('write', 'Writes')}.`)
       .argument('[name...]', `only this ${what} (default: all)`)
-      .option('--to <folder>', 'where the files go', '.')
+      .option('--to <dir>', 'where the files go', '.')
       .addHelpText(
         'after',
         `${after}\n${more}\n\nExamples:\n  $ skep import ${name}\n  $ skep import ${name} shop --to /srv/stacks`,

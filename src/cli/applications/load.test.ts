@@ -156,7 +156,7 @@ test('it refuses what is missing, too large, or no file', async () => {
   await expect(load({ file: ['-'] }, 'x'.repeat(2 ** 20 + 1))).rejects.toThrow('larger than 1 MiB');
   expect(await said('a.yml')).toContain('1 refused services.a.volumes[0]: big is larger than 500 KiB');
   expect(await said('big')).toContain('larger than 1 MiB');
-  expect(await said('dir')).toContain('it is a folder');
+  expect(await said('dir')).toContain('it is a directory');
 });
 
 test("labels for Traefik become routes, with a middleware from Traefik's own file", async () => {

@@ -42,7 +42,7 @@ export interface Loaded extends Translation {
   readonly reading?: Reading;
   /** The services that are to change. Absent: all. */
   readonly only?: readonly ApplicationService[];
-  /** The folders of this machine from which new volumes are filled. */
+  /** The directories of this machine from which new volumes are filled. */
   readonly fills: readonly { readonly volume: string; readonly path: string }[];
 }
 
@@ -167,7 +167,7 @@ function chosen(given: Pick<Choosing, 'read' | 'shell' | 'envFiles'>, name: stri
   const choice = chooseFiles({ ...given, directories, exists: existsSync });
   if (choice.files.length + choice.refusals.length > 0) return choice;
   refuseOddName(name);
-  const message = 'there is no compose.yaml or docker-compose.yml in this folder or above it';
+  const message = 'there is no compose.yaml or docker-compose.yml in this directory or above it';
   throw new SkepError('InvalidRequest', message, { hint: 'name the file: -f docker-stack.yml' });
 }
 
@@ -176,9 +176,9 @@ const tooLarge = `it is larger than ${maxFileBytes / 2 ** 20} MiB`;
 function textAt(path: string): string | undefined {
   try {
     const found = statSync(path);
-    // People keep Python's packages in a folder of this name.
+    // People keep Python's packages in a directory of this name.
     if (found.isDirectory() && basename(path) === '.env') return undefined;
-    if (found.isDirectory()) throw new Error('it is a folder');
+    if (found.isDirectory()) throw new Error('it is a directory');
     if (found.size > maxFileBytes) throw new Error(tooLarge);
     // A device may have no end. A pipe is how a shell passes `<(sops -d .env)`.
     if (!found.isFile() && !found.isFIFO() && path !== '/dev/null') throw new Error('it is no ordinary file');

@@ -139,9 +139,7 @@ function write(cli: Cli, { application, text, others, notes }: ImportedFile, fol
   const taken = all.findLast((one) => existsSync(one.path));
   if (taken !== undefined) {
     cli.warn(
-      escapeText(
-        `${taken.path} exists, so ${application} was not written. Move that away, or add --to FOLDER.`,
-      ),
+      escapeText(`${taken.path} exists, so ${application} was not written. Move that away, or add --to DIR.`),
     );
     return { path, isWritten: false };
   }
@@ -151,7 +149,7 @@ function write(cli: Cli, { application, text, others, notes }: ImportedFile, fol
       writeDurablySync(one.path, one.data, { isNew: true });
     } catch (error) {
       throw new SkepError('InvalidRequest', `cannot write ${one.path}: ${messageOf(error)}`, {
-        hint: 'add --to FOLDER',
+        hint: 'add --to DIR',
       });
     }
   }

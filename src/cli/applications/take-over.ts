@@ -1,6 +1,6 @@
 /**
  * `skep up --take-over`. It keeps no progress of its own: the cluster and the engine show how far it is, so the same
- * command goes on after an interruption.
+ * command continues after an interruption.
  */
 
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
@@ -129,7 +129,7 @@ class TakeOver {
     if ((await this.#applyAgain(this.#scene.spec, 'the end of the move', [], quiet)) !== exitCodes.done)
       return exitCodes.partial;
     this.#cli.note(
-      `Skep has taken ${this.#spec.name} over. Do not deploy the old one again: it would write to the same volumes.`,
+      `Skep runs ${this.#spec.name} now. Do not deploy the old one again: it would write to the same volumes.`,
     );
     this.#tellWayBack(this.#cli.note);
     return await applicationInForce(this.#cli, { name: this.#spec.name, routes: [] });
@@ -139,7 +139,7 @@ class TakeOver {
   async #startNew(): Promise<number> {
     const { wish, flags, besides } = this.#move;
     const [cli, scene, spec] = [this.#cli, this.#scene, this.#spec];
-    // While an old service ran, its folder had the newest data.
+    // While an old service ran, its directory had the newest data.
     const mounted = this.#up('first').flatMap((old) => serviceFor(spec, old)?.lrp.mounts ?? []);
     const refill = spec.volumes.flatMap(({ name, fill }) =>
       fill && mounted.some((one) => one.kind === 'volume' && one.volume === name) ? name : [],
@@ -286,7 +286,7 @@ class TakeOver {
   async goBack(): Promise<void> {
     const [cli, { own, since }, { name }] = [this.#cli, this.#scene, this.#spec];
     try {
-      cli.warn(`Going back to the old ${name}.`);
+      cli.warn(`Rolling back to the old ${name}.`);
       await this.#olds.start(
         own.filter((old) => turnOf(this.#spec, old) === 'last'),
         since,
@@ -331,12 +331,12 @@ class TakeOver {
   }
 
   tellOpen(): void {
-    this.#cli.warn(`The move of ${this.#spec.name} is not finished. The same command goes on with it.`);
+    this.#cli.warn(`The move of ${this.#spec.name} is not finished. The same command continues with it.`);
     this.#tellWayBack(this.#cli.warn);
   }
 
   #tellWayBack(say: (line: string) => void): void {
-    say('To go back:');
+    say('To roll back:');
     for (const command of wayBack(this.#scene)) say(escapeText(`  ${command}`));
   }
 }

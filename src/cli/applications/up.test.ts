@@ -139,7 +139,7 @@ test('a network that nobody has is refused with its line, and the hint is a way 
     3,
     expect.stringMatching(/:4: the network public is external, but no application has it/),
   ]);
-  const way = /skep (brain settings \S+)/.exec(err)?.[1] ?? '';
+  const way = /skep (settings \S+)/.exec(err)?.[1] ?? '';
   expect((await scene.skep(way.split(' '))).code).toBe(0);
   expect((await up('--plan', stack)).code).toBe(11);
 });

@@ -16,7 +16,7 @@ interface Flags extends UpFlags, Omit<FileOptions, 'input'> {
 const manual = `
 It prints what would change, asks, and waits until every service is healthy. Services change
 in the order of their dependencies. One that fails returns to its old version, and those that
-depend on it are not touched. After Ctrl-C the cluster goes on. A second 'skep up' replaces it.
+depend on it are not touched. After Ctrl-C the cluster continues. A second 'skep up' replaces it.
 Service db of the application shop is the LRP shop_db in every command.
 NAME means a service if there is no -f, the directory's application runs, and no application
 has that name.
@@ -33,15 +33,18 @@ export function upCommand(host: Host): Command {
   const command = new Command('up')
     .summary('run or change the application of a Compose file')
     .description('Runs the application that Compose files describe, or changes it to that.')
-    .argument('[name]', 'name of the application (default: `name` of the file, or its folder), or a service')
+    .argument(
+      '[name]',
+      'name of the application (default: `name` of the file, or its directory), or a service',
+    )
     .argument('[services...]', 'change only these and what they depend on, and remove nothing');
   withFileOptions(command)
     .option('--check', 'print what was read, without a cluster; status 0 when all of it can be honoured')
     .option('--plan', 'show what would change, and change nothing; status 0 for nothing, 11 for changes')
     .option('--pull', 'ask the registries for newer images with the same names, and build again')
     .option('--message <text>', 'a note for the history')
-    .option('--refill <volume>', 'replace the data of this volume by its folder; may be repeated', collect)
-    .option('--take-over', 'stop what Swarm or Compose runs of this application, each service in its turn')
+    .option('--refill <volume>', 'replace the data of this volume by its directory; may be repeated', collect)
+    .option('--take-over', 'stop what Swarm or Compose runs of this application, one service at a time')
     .option(
       '--adopt <volume=cell>',
       'take the Docker volume of this cell, where several have one; may be repeated',

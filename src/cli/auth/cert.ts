@@ -11,7 +11,7 @@ import { rotateCommand } from './rotate-ca.ts';
 const manual = `
 A host's certificate is valid for 30 days, and the host renews it after 20. If you revoke
 the certificates of a host, its connections end at once. It needs a new join token to
-come back. For the certificates that visitors of routes see: skep https
+come back. For the certificates that clients of routes see: skep https
 
 Examples:
   $ skep cert ls
@@ -46,7 +46,7 @@ function listCommand(host: Host): Command {
               cell: (row) => (row.revokedAt === undefined ? untilText(row.notAfter) : 'revoked'),
             },
             { title: 'RENEWS', cell: (row) => renewsText(row, now) },
-            { title: 'AUTHORITY', cell: (row) => row.authorityName },
+            { title: 'CA', cell: (row) => row.authorityName },
             { title: 'SERIAL', cell: (row) => row.serial },
             { title: 'ISSUED BY', wideOnly: true, cell: (row) => row.issuedBy },
           ],

@@ -1,5 +1,5 @@
 /**
- * `skep cert rotate-ca`: replaces the authorities of the cluster in steps, so that no host in good order is refused.
+ * `skep cert rotate-ca`: replaces the CAs of the cluster in steps, so that no host in good order is refused.
  */
 import { Command } from 'commander';
 import type { Rotation } from '../../api/auth/auth-shapes.ts';
@@ -11,16 +11,16 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 
 const manual = `
-start    makes new authorities. Every host learns to trust them beside the old ones.
+start    makes new CAs. Every host learns to trust them beside the old ones.
          For this the servers restart their etcd, one at a time. Then the new ones
          sign everything: hosts renew at once, a context renews at its next use.
 status   shows the progress, and which hosts the cluster waits for.
-finish   drops the old authorities. From then on certificates that they signed are
+finish   drops the old CAs. From then on certificates that they signed are
          refused, and older join tokens stop working. Refused while a host still
-         needs the old authorities. The secrets get a new key too.
-abort    goes back to the old authorities.
+         needs the old CAs. The secrets get a new key too.
+abort    rolls back to the old CAs.
 
-Containers run on all the time. Older backups hold the old authorities, so make a new
+Containers run on all the time. Older backups hold the old CAs, so make a new
 one afterwards: skep backup save
 
 Examples:
@@ -30,8 +30,8 @@ Examples:
 
 export function rotateCommand(host: Host): Command {
   return new Command('rotate-ca')
-    .summary('replace the authorities of the cluster')
-    .description('Replaces the authorities that sign every certificate of the cluster.')
+    .summary('replace the CAs of the cluster')
+    .description('Replaces the CAs that sign every certificate of the cluster.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(startCommand(host))
     .addCommand(statusCommand(host))
@@ -42,13 +42,13 @@ export function rotateCommand(host: Host): Command {
 
 function startCommand(host: Host): Command {
   const command = new Command('start')
-    .summary('make new authorities and let every host trust them')
-    .description('Makes new authorities and lets every host trust them beside the old ones.')
+    .summary('make new CAs and let every host trust them')
+    .description('Makes new CAs and lets every host trust them beside the old ones.')
     .action(() =>
       runCli(host, command, async ({ client, signal, note }) => {
         await client.call('startRotation', {}, { signal });
         note(
-          'There are new authorities, and the hosts learn to trust them. To see the progress: skep cert rotate-ca status',
+          'There are new CAs, and the hosts learn to trust them. To see the progress: skep cert rotate-ca status',
         );
         return undefined;
       }),
@@ -73,8 +73,8 @@ function statusCommand(host: Host): Command {
 
 function finishCommand(host: Host): Command {
   const command = new Command('finish')
-    .summary('drop the old authorities')
-    .description('Drops the old authorities. Certificates that they signed are refused from then on.')
+    .summary('drop the old CAs')
+    .description('Drops the old CAs. Certificates that they signed are refused from then on.')
     .option('--force', 'even if hosts still need them; those must join again with a token')
     .action((flags: { force?: boolean }) =>
       runCli(host, command, async (cli) => {
@@ -82,7 +82,7 @@ function finishCommand(host: Host): Command {
         const body = { force: flags.force === true };
         const { tokens } = await cli.client.call('finishRotation', { body }, { signal: cli.signal });
         const gone = tokens.length === 0 ? '' : ` These join tokens stopped working: ${tokens.join(', ')}.`;
-        cli.note(`The old authorities are no longer valid.${gone} Make a backup now: skep backup save`);
+        cli.note(`The old CAs are no longer valid.${gone} Make a backup now: skep backup save`);
         return undefined;
       }),
     );
@@ -98,14 +98,14 @@ async function warnUsers({ client, signal, warn }: Cli): Promise<void> {
 
 function abortCommand(host: Host): Command {
   const command = new Command('abort')
-    .summary('go back to the old authorities')
+    .summary('roll back to the old CAs')
     .description(
-      'Goes back to the old authorities. If the new ones have already signed something, type `finish` afterwards to drop them.',
+      'Rolls back to the old CAs. If the new ones have already signed something, type `finish` afterwards to drop them.',
     )
     .action(() =>
       runCli(host, command, async ({ client, signal, note }) => {
         await client.call('abortRotation', {}, { signal });
-        note('The cluster goes back to the old authorities. To see the progress: skep cert rotate-ca status');
+        note('The cluster rolls back to the old CAs. To see the progress: skep cert rotate-ca status');
         return undefined;
       }),
     );
@@ -113,10 +113,10 @@ function abortCommand(host: Host): Command {
 }
 
 const phases: Readonly<Record<Rotation['phase'], string>> = {
-  spread: 'hosts learn to trust the new authorities beside the old ones',
-  reissue: 'the new authorities sign everything; the old ones are still valid',
-  retire: 'the old authorities are no longer valid; the servers drop them',
-  steady: 'the authorities are not being replaced',
+  spread: 'hosts learn to trust the new CAs beside the old ones',
+  reissue: 'the new CAs sign everything; the old ones are still valid',
+  retire: 'the old CAs are no longer valid; the servers drop them',
+  steady: 'the CAs are not being replaced',
 };
 
 const shownMax = 10;
@@ -126,10 +126,10 @@ const listed = (names: readonly string[]): string => escapeLines(someOf(names, s
 function standing(rotation: Rotation, now: number): string[] {
   const { phase, isBack, at, startedAt, startedBy, authority, waitsFor, away, users, tokens, next } =
     rotation;
-  const lines = [`Authority:  ${authority.slice(0, 32)}`];
+  const lines = [`CA:         ${authority.slice(0, 32)}`];
   const since = at === undefined ? '' : `, for ${formatDuration(Math.max(0, now - at))}`;
   lines.push(
-    `Phase:      ${phase}: ${isBack && phase === 'reissue' ? 'going back: the old authorities sign everything again' : phases[phase]}${since}`,
+    `Phase:      ${phase}: ${isBack && phase === 'reissue' ? 'rolling back: the old CAs sign everything again' : phases[phase]}${since}`,
   );
   if (phase === 'steady') return lines;
   if (startedAt !== undefined)
@@ -148,6 +148,6 @@ function standing(rotation: Rotation, now: number): string[] {
 
 function nextText(next: Rotation['next'], phase: Rotation['phase']): string {
   if (next === 'finish') return 'skep cert rotate-ca finish';
-  if (next === 'wait') return 'goes on by itself when these hosts have confirmed';
-  return phase === 'reissue' ? 'skep cert rotate-ca finish' : 'goes on by itself';
+  if (next === 'wait') return 'continues by itself when these hosts have confirmed';
+  return phase === 'reissue' ? 'skep cert rotate-ca finish' : 'continues by itself';
 }

@@ -11,7 +11,7 @@ import type { Host } from '../io.ts';
 const manual = `
 A token is a secret: whoever has it can bring a host into the cluster until the token has
 expired or has been used. Skep prints it once and stores only a hash. The token also names
-the cluster's authority. So a new host checks who it talks to before it sends the secret.
+the cluster's CA. So a new host checks who it talks to before it sends the secret.
 
 Examples:
   $ skep token create --role cell --ttl 30m --uses 5

@@ -1,4 +1,4 @@
-/** `skep brain`: settings of the brain, which decides what runs where, and the confirmation that cells are lost. */
+/** `skep settings` and `skep brain`: the settings of the cluster, and the confirmation that cells are lost. */
 import { Command, Option } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
 import { didYouMean } from '../../base/core/words.ts';
@@ -70,15 +70,15 @@ const settingsManual = `
   requestWaitSeconds  how long an instance may finish requests before it is stopped; at most 300
 
 Examples:
-  $ skep brain settings
-  $ skep brain settings maxStarting=200 preemption=true
-  $ skep brain settings serviceRange=10.66.0.0/16
-  $ skep brain settings networks=proxy,monitoring`;
+  $ skep settings
+  $ skep settings maxStarting=200 preemption=true
+  $ skep settings serviceRange=10.66.0.0/16
+  $ skep settings networks=proxy,monitoring`;
 
-export function brainSettingsCommand(host: Host): Command {
+export function settingsCommand(host: Host): Command {
   const command = new Command('settings')
-    .summary('show or change the settings of the brain')
-    .description('Shows the settings of the brain, or changes the ones you name.')
+    .summary('show or change the settings of the cluster')
+    .description('Shows the settings of the cluster, or changes the ones you name.')
     .argument('[settings...]', 'NAME=VALUE')
     .addHelpText('after', settingsManual)
     .action((changes: string[]) => runCli(host, command, (cli) => settings(cli, changes)));
@@ -120,8 +120,9 @@ function parseChange(text: string): readonly [Name, number | boolean | string | 
 }
 
 const manual = `
+'skep brain settings' is another name for 'skep settings'.
+
 Example:
-  $ skep brain settings maxStarting=200
   $ skep brain confirm-loss`;
 
 export function brainCommand(host: Host): Command {
@@ -129,7 +130,7 @@ export function brainCommand(host: Host): Command {
     .summary('change how instances are placed; confirm that cells are lost')
     .description('Shows and changes how the cluster places and replaces instances.')
     .usage('COMMAND [OPTIONS]')
-    .addCommand(brainSettingsCommand(host))
+    .addCommand(settingsCommand(host))
     .addCommand(confirmLossCommand(host))
     .addHelpText('after', manual);
 }

@@ -95,10 +95,7 @@ describe('usage', () => {
       'cell',
       verb,
     ]);
-    const brain = [
-      ['brain', 'settings'],
-      ['brain', 'confirm-loss'],
-    ];
+    const brain = [['settings'], ['brain', 'settings'], ['brain', 'confirm-loss']];
     for (const args of [['cell'], ['brain'], ...cell, ...brain]) {
       const help = await skep([...args, '--help']);
       expect({ args, code: help.code }).toEqual({ args, code: 0 });
@@ -215,7 +212,7 @@ test('show tells how a drain goes on a few at a time, and what each container co
   expect(out).toMatch(/^OVERHEAD +16M for each container$/m);
   expect(out).toMatch(/^MEMORY +116M\/1000M/m);
   expect(out).toMatch(/^PACE +1 at a time, about 1m\d*s? to go$/m);
-  expect(out).toContain('  web/0 waits for its turn');
+  expect(out).toContain('  web/0 is queued');
 });
 
 test('show tells what operators want of a cell and what it holds', async () => {
@@ -230,6 +227,14 @@ test('show tells what operators want of a cell and what it holds', async () => {
 });
 
 describe('brain', () => {
+  test('skep settings and its first name, skep brain settings, are one command', async () => {
+    expect((await skep(['settings', 'maxStarting=7'])).out).toMatch(/^maxStarting +7$/m);
+    expect((await skep(['brain', 'settings', 'maxStartingPerCell=3'])).out).toMatch(/^maxStarting +7$/m);
+    const { out } = await skep(['settings', '-o', 'json']);
+    expect(JSON.parse(out)).toMatchObject({ maxStarting: 7, maxStartingPerCell: 3 });
+    expect((await skep(['brain', 'settings', '-o', 'json'])).out).toBe(out);
+  });
+
   test('settings are shown, changed by name, and told in the journal', async () => {
     expect((await skep(['brain', 'settings', 'maxStarting=20', 'preemption=true'])).out).toMatch(
       /^maxStarting +20$/m,

@@ -21,7 +21,7 @@ const view = (rows: DrainRow[], change: Partial<DrainView> = {}): DrainView => (
 });
 
 test.each([
-  [row(0, 'queued'), 'web/0 waits for its turn'],
+  [row(0, 'queued'), 'web/0 is queued'],
   [row(0, 'queued', { isLast: true }), 'web/0 stops last'],
   [row(0, 'waiting', { why: 'no memory' }), 'web/0 waits for a place for its replacement: no memory'],
   [row(0, 'starting', { to: 'b' }), 'web/0 is starting on b'],

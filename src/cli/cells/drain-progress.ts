@@ -15,7 +15,7 @@ export function rowLine(row: DrainRow): string {
   const to = row.to === undefined ? '' : ` on ${escapeText(row.to)}`;
   switch (row.state) {
     case 'queued':
-      return row.isLast === true ? `${name} stops last` : `${name} waits for its turn`;
+      return row.isLast === true ? `${name} stops last` : `${name} is queued`;
     case 'waiting':
       return `${name} waits for a place for its replacement${why}`;
     case 'starting':

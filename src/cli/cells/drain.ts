@@ -83,7 +83,7 @@ async function drain(cli: Cli, names: readonly string[], flags: Flags): Promise<
   const refused = await begin(cli, cells, flags);
   if (cli.format === 'name') for (const cellId of cells) cli.print(cellId);
   if (flags.detach === true) {
-    cli.note(`The drain goes on by itself: skep cell drain --monitor ${cells.join(' ')}`);
+    cli.note(`The drain continues by itself: skep cell drain --monitor ${cells.join(' ')}`);
     return refused;
   }
   return (await watchDrain(cli, cells)) || refused;

@@ -14,7 +14,7 @@ zones and cells. All rules of placement still hold. An instance stops only when 
 replacement runs, and at most five move at the same time. If a replacement finds no place
 or crashes, the old instance stays.
 
-The moves go on when this command ends: 'skep status' shows how many are left. --stop ends
+The moves continue when this command ends: 'skep status' shows how many are left. --stop ends
 them. An instance whose replacement does not run yet then stays where it is.
 
 Examples:
@@ -73,7 +73,7 @@ async function stopMoves(cli: Cli): Promise<number> {
   );
   const { autoRebalance } = await cli.client.call('getSettings', {}, { signal: cli.signal });
   if (autoRebalance) {
-    cli.note('Skep will rebalance by itself again. To end that: skep brain settings autoRebalance=false');
+    cli.note('Skep will rebalance by itself again. To end that: skep settings autoRebalance=false');
   }
   return exitCodes.done;
 }

@@ -8,7 +8,7 @@ import type { Host } from '../io.ts';
 
 const manual = `
 Works only if /etc/skep/agent.yaml on that host says "hostShell: true" under "cell:", and
-only for admins who also have the console right. The journal notes who opened one. It is a
+only for admins who also have the console right. The audit log notes who opened one. It is a
 login shell of root and ends with the agent, and so does everything that was started in it.
 Keys, leaving and coming back are as in 'skep console'.
 

@@ -132,10 +132,10 @@ async function once(cli: Cli, wanted: Wanted, order: TopOrder): Promise<number> 
 function firstSample(cli: Cli, cell: CellId): Promise<StatsSample> {
   const { io, signal } = cli;
   const late = (): SkepError =>
-    new SkepError('Unavailable', `${cell} sent no figures within ${firstSampleDeadlineMs / 1_000} s`);
+    new SkepError('Unavailable', `${cell} sent no metrics within ${firstSampleDeadlineMs / 1_000} s`);
   return withDeadline(io.clock, firstSampleDeadlineMs, signal, late, async (within) => {
     for await (const sample of samplesOf(cli, cell, within)) return sample;
-    throw new SkepError('Unavailable', 'the cell sent no figures');
+    throw new SkepError('Unavailable', 'the cell sent no metrics');
   });
 }
 
@@ -206,6 +206,6 @@ async function* samplesOf({ client }: Cli, cell: CellId, signal: AbortSignal): A
 
 function problemsOf(samples: readonly StatsSample[]): string[] {
   return samples.flatMap(({ cellId, problem }) =>
-    problem === '' ? [] : [`${escapeText(cellId)}: some figures are missing: ${escapeText(problem)}`],
+    problem === '' ? [] : [`${escapeText(cellId)}: some metrics are missing: ${escapeText(problem)}`],
   );
 }

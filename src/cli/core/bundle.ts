@@ -3,7 +3,7 @@ export interface ReleaseHeader {
   readonly version: string;
   /** Version and checksum: `0.2.0-4f2a91c03b77`. */
   readonly release: string;
-  /** The processor, as Node names it: `x64`, `arm64`. */
+  /** The CPU, as Node names it: `x64`, `arm64`. */
   readonly arch: string;
 }
 

@@ -22,7 +22,7 @@ export const exitMeanings: readonly (readonly [string, string])[] = [
   ['3', 'not found'],
   ['4', 'refused: it exists already, conflicts, or is in the wrong state'],
   ['5', 'cannot be placed: not enough capacity'],
-  ['6', 'timed out while waiting; the work goes on'],
+  ['6', 'timed out while waiting; the work continues'],
   ['7', 'cannot reach the cluster'],
   ['8', 'not authorised'],
   ['9', 'only partly done; standard error says what failed'],

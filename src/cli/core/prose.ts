@@ -27,7 +27,10 @@ export function standingLines(standing: Standing, paint: Paint): string[] {
   return ['', paint('bold', 'Where it is'), ...lines.map((line) => `  ${line}`)];
 }
 
-/** The answer comes first, then the facts behind it. || @param offsetMinutes of the reader's clock */
+/**
+ * The answer comes first, then the facts behind it.
+ * @param offsetMinutes of the reader's clock
+ */
 export function whyLines(why: Why, now: number, paint: Paint, offsetMinutes: number | undefined): string[] {
   const lines: string[] = [];
   const spoken = (sentence: string): string =>

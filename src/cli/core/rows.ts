@@ -57,7 +57,7 @@ export function lrpColumns(now: number): Column<LrpView>[] {
     },
     { title: 'PORTS', cell: (v) => wantedPorts(v.desired).join(',') },
     { title: 'DISK', align: 'right', wideOnly: true, cell: (v) => formatMb(v.desired.diskMb) },
-    { title: 'DOMAIN', wideOnly: true, cell: (v) => v.desired.domain },
+    { title: 'APP', wideOnly: true, cell: (v) => v.desired.domain },
     { title: 'COMMAND', wideOnly: true, cell: (v) => v.desired.action.args.join(' ') },
     { title: 'AGE', align: 'right', cell: (v) => formatAge(v.desired.createdAt, now) },
   ];
@@ -87,7 +87,7 @@ function lrpState({ desired, counts, rollout, pull }: LrpView): string {
 
 /** What an update does now, in a word or two. */
 export function updateWord(phase: string | undefined): string {
-  if (phase === 'returning') return 'going back';
+  if (phase === 'returning') return 'rolling back';
   return phase === 'paused' || phase === 'canary' ? 'update waits' : 'updating';
 }
 

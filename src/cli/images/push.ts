@@ -17,7 +17,7 @@ import type { Host, ImageSource } from '../io.ts';
 const manual = `
 The image goes to the cells that run another version of it, and to at least two. Other cells
 copy it from these when they need it. Only the layers that a cell lacks are sent. If the
-command is interrupted, type it again: it goes on where it stopped.
+command is interrupted, type it again: it continues where it stopped.
 
 Nothing restarts. To run the new image, type: skep update NAME --image IMAGE
 

@@ -32,7 +32,7 @@ interface Flags extends LogFlags {
 const manual = `
 Lines of several instances come in the order of their time. Each begins with its instance
 and cell, and during an update with its definition. With -f, it also shows the lines of new instances, and says when an instance
-ends. It goes on after crashes, restarts and moves to other cells. Control characters are
+ends. It continues after crashes, restarts and moves to other cells. Control characters are
 shown as text, such as ^[. On a terminal, colours work.
 
 Examples:

@@ -45,7 +45,7 @@ test.each([
   ['--sysctl vm.max_map_count=1', 'Set it on the host'],
   ['--shm-size 64', 'with a unit'],
   ['--hostname a/b', 'not a host name'],
-  ['--tmpfs /a/..', 'not a folder'],
+  ['--tmpfs /a/..', 'not a directory'],
   ['--tmpfs /a:bind', 'not a list of options'],
   ['--add-host mail', 'NAME=ADDRESS'],
   ['--add-host mail=there', 'not an IP address'],

@@ -40,7 +40,7 @@ export function withContainerFlags(command: Command): Command {
     )
     .option('--cap-drop <capability>', 'take a capability away, or ALL', each(parseCapability))
     .option('--read-only', 'forbid changes to the files of the image')
-    .option('--tmpfs <path[:options]>', 'keep a folder in memory, such as /tmp:size=64m', each(parseTmpfs))
+    .option('--tmpfs <path[:options]>', 'keep a directory in memory, such as /tmp:size=64m', each(parseTmpfs))
     .option('--shm-size <size>', 'size of /dev/shm, such as 1G (default: 64M)', parseShmSize)
     .option('--init', 'run an init as process 1, which passes signals on')
     .option('-t, --tty', 'give the main process a terminal')

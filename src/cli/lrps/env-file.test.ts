@@ -61,8 +61,8 @@ describe('--env-file', () => {
     ['=secret', /^f:1: there is no name before the "="/],
     ['a secret=secret', /^f:1: the name of the variable has a space/],
     ['export FOO=secret', /^f:1: "export" does not belong here\nwrite FOO=VALUE/],
-    ['X=1\nKEY="-----BEGIN\nsecret==\n-----END-----"\n', /^f:2: the value of KEY goes on .*-e KEY$/s],
-    ["KEY='secret\nsecret'", /^f:1: the value of KEY goes on/],
+    ['X=1\nKEY="-----BEGIN\nsecret==\n-----END-----"\n', /^f:2: the value of KEY continues .*-e KEY$/s],
+    ["KEY='secret\nsecret'", /^f:1: the value of KEY continues/],
   ])('refuses %j by its line, and never repeats a value', (text, message) => {
     const said = told(() => variablesOf(text));
     expect(said).toMatch(message);

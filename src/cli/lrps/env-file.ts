@@ -27,7 +27,7 @@ export function parseEnvVar(text: string, environment: Readonly<Record<string, s
 
 function problemOf(name: string): string | undefined {
   if (name === '') return 'there is no name before the "="';
-  return /[\s\0]/.test(name) ? 'the name of the variable has a space in it' : undefined;
+  return /[\s\0]/.test(name) ? 'the name of the environment variable has a space in it' : undefined;
 }
 
 /** Something in a value that other programs would leave out of it. */
@@ -79,7 +79,7 @@ function parseLine(line: string, lines: readonly string[], index: number, where:
   const value = line.slice(at + 1);
   if (!goesOn(value, lines.slice(index + 1))) return { name, value };
   const shown = plainName.test(name) ? name : 'NAME';
-  const reason = `the value of ${shown} goes on in the next lines, and a value must fit in one line`;
+  const reason = `the value of ${shown} continues in the next lines, and a value must fit in one line`;
   throw refused(where, reason, `set ${shown} in your shell, then pass its name alone: -e ${shown}`);
 }
 

@@ -24,8 +24,8 @@ export function parseMount(flag: MountFlag, text: string): Mount {
   }
   if (/^[.~]/.test(source)) {
     throw refuse(
-      'instances run on other hosts, which do not have your folders',
-      "name a volume, or the absolute path of a folder of the cell. For one file: 'skep file --help'",
+      'instances run on other hosts, which do not have your directories',
+      "name a volume, or the absolute path of a directory of the cell. For one file: 'skep file --help'",
     );
   }
   const isHost = source.startsWith('/');
@@ -35,7 +35,7 @@ export function parseMount(flag: MountFlag, text: string): Mount {
     const [application, name] = source.split('/');
     throw refuse(
       'a volume belongs to one application, and only its LRPs and tasks may mount it',
-      `for a volume of ${application}: --app ${application} ${flag} ${name}:${path}. A folder of the host begins with "/"`,
+      `for a volume of ${application}: --app ${application} ${flag} ${name}:${path}. A directory of the host begins with "/"`,
     );
   }
   const options = list?.split(',') ?? [];

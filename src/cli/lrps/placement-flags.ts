@@ -27,7 +27,7 @@ export interface LrpPlacementFlags extends PlacementFlags {
 export function withPlacementFlags(command: Command): Command {
   return command
     .option('--os <name>', 'only on cells with this operating system, such as linux')
-    .option('--arch <name>', 'only on cells with this processor: x64, arm64')
+    .option('--arch <name>', 'only on cells with this CPU architecture: x64, arm64')
     .option('--tag <tag>', 'only on cells with this placement tag; may be repeated', collect)
     .option(
       '--constraint <rule>',

@@ -20,7 +20,7 @@ run as it should. SINCE is how long it has been in its state. While two definiti
 LRP run, DEFINITION is the number of each one's: see 'skep history'.
 
 CPU%: 100 is one core. MEM leaves out caches that the kernel can free. MEM% is the share of
-the memory limit; for an LRP, that of its fullest instance. Cells report these figures every
+the memory limit; for an LRP, that of its fullest instance. Cells report these metrics every
 15 seconds. "-" means that the cell has not reported any.
 
 Examples:

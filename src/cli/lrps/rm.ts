@@ -95,7 +95,7 @@ async function removeOne(cli: Cli, doomed: Doomed, flags: WaitFlags): Promise<nu
     );
     for (const route of routes.map((name) => escapeText(name)))
       cli.warn(
-        `The route ${route} stays, and a new ${guid} would get its visitors. To change that: skep route --help`,
+        `The route ${route} stays, and a new ${guid} would get its clients. To change that: skep route --help`,
       );
     if (volumes.length > 0) cli.note(volumesStay(volumes));
     if (flags.detach === true) cli.note(`${guid} is being removed.`);

@@ -10,7 +10,7 @@ import { allPages } from '../lookup.ts';
 
 const manual = `
 A service is an LRP with ports. Its address stays the same for as long as the LRP exists, and
-leads to a ready instance from every host. Containers of its application reach it by its name,
+routes to a ready instance from every host. Containers of its application reach it by its name,
 such as db:5432. Those of other applications need --may-reach and the full name, such as
 db.shop.skep.internal.
 

@@ -54,11 +54,15 @@ export const collectMounts =
 
 export function withSpecFlags(command: Command): Command {
   command
-    .option('-e, --env <name=value>', 'set a variable; NAME alone takes the value from your shell', collect)
-    .option('--env-file <file>', 'set variables from a file with NAME=VALUE lines', collect)
+    .option(
+      '-e, --env <name=value>',
+      'set an environment variable; NAME alone takes the value from your shell',
+      collect,
+    )
+    .option('--env-file <file>', 'set environment variables from a file with NAME=VALUE lines', collect)
     .option(
       '-v, --volume <name:path>',
-      "mount a volume, or /FOLDER of the host; see 'skep volume --help'",
+      "mount a volume, or /DIR of the host; see 'skep volume --help'",
       collectMounts('--volume'),
     )
     .option('-m, --memory <size>', 'memory limit in MiB, or 256M, 1.3G; 0: none (default: 128M)', (text) =>
@@ -128,7 +132,7 @@ const fieldFlags: Readonly<Record<string, string>> = {
   'readinessChecks.path': '--ready path',
   mounts: '--volume',
   'mounts.volume': '--volume name',
-  'mounts.source': '--volume folder',
+  'mounts.source': '--volume directory',
   'mounts.path': '--volume path',
   resultFile: '--result-file',
   priority: '--priority',

@@ -19,7 +19,7 @@ instance starts, its cell tells how far it is: the image, and the check that has
 yet. Below you see the latest events about it.
 
 With NAME:PORT it follows a connection to a service: from the name to the instances that
-may answer, and says where it ends. With a route or a URL it follows a visitor: from the
+may answer, and says where it ends. With a route or a URL it follows a client: from the
 DNS over the edge hosts and the certificate to the instances.
 
 Examples:

@@ -51,7 +51,7 @@ export function addressCommand(host: Host): Command {
     .action((address: string, flags: AddFlags) => runCli(host, adding, (cli) => add(cli, address, flags)));
   const listing: Command = new Command('ls')
     .summary('show which host holds each address')
-    .description('Shows which host holds each address now, and which hosts can take it over.')
+    .description('Shows which host holds each address now, and which hosts can hold it next.')
     .action(() => runCli(host, listing, list));
   const removing: Command = new Command('rm')
     .summary('give an address up')
@@ -88,7 +88,7 @@ async function add(cli: Cli, address: string, flags: AddFlags): Promise<number> 
   const [holder, second] = view.holders;
   if (holder === undefined || second !== undefined) return 1;
   const others = view.standby.join(', ') || 'No other host';
-  cli.note(escapeText(`${holder.host} holds it on ${holder.interface}. ${others} can take it over.`));
+  cli.note(escapeText(`${holder.host} holds it on ${holder.interface}. ${others} can hold it next.`));
   return 0;
 }
 
@@ -127,7 +127,7 @@ async function list(cli: Cli): Promise<undefined> {
 
 async function remove(cli: Cli, address: string): Promise<number> {
   const view = await viewOf(cli, address);
-  if (view !== undefined) await confirm(cli, `Visitors will get no answer at ${address}. Remove it?`);
+  if (view !== undefined) await confirm(cli, `Clients will get no answer at ${address}. Remove it?`);
   const answer = await cli.client.call('removeAddress', { params: { address } }, { signal: cli.signal });
   if (isData(cli)) await printData(cli, answer);
   const { lacks } = await settle(cli, 'skep cells', async () => {

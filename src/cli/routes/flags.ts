@@ -56,7 +56,7 @@ export const withRouteFlags = (command: Command): Command =>
       collectRewrites,
     )
     .option('--http2', 'speak HTTP/2 without TLS (h2c) to the instances, as gRPC needs')
-    .option('--sticky', 'keep each visitor with one instance, by a cookie')
+    .option('--sticky', 'keep each client with one instance, by a cookie')
     .option('--per-instance', 'count requests for each instance too')
     .option('--timeout <duration>', 'how long an instance may be silent (default: 60s; TCP: 24h)', (text) =>
       parseDurationMs('--timeout', text),
@@ -65,7 +65,7 @@ export const withRouteFlags = (command: Command): Command =>
     .option('--rate-limit <n>', 'most requests a second from one address, on each edge host', (text) =>
       parseWhole('--rate-limit', text, 1, 1_000_000),
     )
-    .option('--user <name>', 'visitors must log in; asks for the password; may be repeated', collect)
+    .option('--user <name>', 'clients must log in; asks for the password; may be repeated', collect)
     .option('--password-stdin', 'read the password of --user from standard input')
     .option('--htpasswd <file>', 'add the users of this file, made by htpasswd -5 or -B')
     .option(
@@ -95,7 +95,7 @@ export const withRouteFlags = (command: Command): Command =>
     )
     .option('--response-header <header>', 'the same for answers', collectHeaders('--response-header'))
     .addOption(
-      choiceOption('--proxy-protocol <version>', 'tell instances the address of the visitor in this way', [
+      choiceOption('--proxy-protocol <version>', 'tell instances the address of the client in this way', [
         'v1',
         'v2',
       ]),

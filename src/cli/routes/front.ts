@@ -30,8 +30,8 @@ export function frontCommand(host: Host): Command {
   const command = new Command('front')
     .summary('share the ports 80 and 443 with an old proxy')
     .description('Asks, and puts the edge hosts in front of a proxy that has the ports 80 and 443.')
-    .option('--proxy-protocol', 'tell the old proxy the address of each visitor; it must expect that')
-    .option('--off', 'step aside. Routes answer only if the old proxy has left the ports')
+    .option('--proxy-protocol', 'tell the old proxy the address of each client; it must expect that')
+    .option('--off', 'undo it. Routes then answer only if the old proxy has left the ports')
     .addHelpText('after', manual)
     .action((flags: FrontFlags) => runCli(host, command, (cli) => changeFront(cli, flags)));
   return withGlobals(command);
@@ -43,7 +43,7 @@ async function changeFront(cli: Cli, { off = false, proxyProtocol = false }: Fro
   const { rows, edge: before } = await client.call('listRoutes', { query: {} }, { signal });
   if (!off) await confirm(cli, escapeText(question(before, proxyProtocol)));
   else if (before.front !== undefined && rows.length > 0)
-    await confirm(cli, 'Where the old proxy still runs, it gets the visitors of all routes too. Go on?');
+    await confirm(cli, 'Where the old proxy still runs, it gets the clients of all routes too. Continue?');
   const front = off ? null : { ...(proxyProtocol && { proxyProtocol }) };
   warnAll(cli, (await client.call('setEdge', { body: { front } }, { signal })).notes);
   // After --off the old proxy may keep the ports, and the question has said so.
@@ -57,12 +57,12 @@ async function changeFront(cli: Cli, { off = false, proxyProtocol = false }: Fro
 
 const question = ({ hosts }: EdgeView, proxyProtocol: boolean): string =>
   [
-    `Skep will take all visitors of the ports 80 and 443 on ${hostsText(hosts)}, and pass those without a route to the old proxy.`,
+    `Skep will take all clients of the ports 80 and 443 on ${hostsText(hosts)}, and pass those without a route to the old proxy.`,
     "Rules of the hosts' firewalls for these ports will no longer count.",
     proxyProtocol
       ? 'The old proxy must expect the PROXY protocol, or its sites fail.'
-      : 'The old proxy will not see the addresses of visitors, so its allow lists will let nobody in (see --proxy-protocol).',
-    'Go on?',
+      : 'The old proxy will not see the addresses of clients, so its allow lists will let nobody in (see --proxy-protocol).',
+    'Continue?',
   ].join(' ');
 
 const outcome = ({ front }: EdgeView): string =>

@@ -141,10 +141,8 @@ test('a login service keeps the port that a route asks', async () => {
 
 test('it says when an address list keeps nobody out, and when a certificate cannot come', async () => {
   const add = 'web --https off --allow-from 10.0.0.0/8 --trusted-proxy';
-  expect(await skep(`route add a.test ${add} 0.0.0.0/0`)).toContain(
-    'Every visitor counts as a trusted proxy',
-  );
-  expect(await skep(`route add b.test ${add} 10.0.0.1`)).not.toContain('Every visitor');
+  expect(await skep(`route add a.test ${add} 0.0.0.0/0`)).toContain('Every client counts as a trusted proxy');
+  expect(await skep(`route add b.test ${add} 10.0.0.1`)).not.toContain('Every client');
   const https = { v: 1, directory: 'https://ca.test/directory', acmeFor: ['wild.test'] };
   await api.seed({ puts: [{ key: httpsSettingsKey, value: JSON.stringify(https) }] });
   expect(await skep('route add *.own.test web')).not.toContain('DNS');

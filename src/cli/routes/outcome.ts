@@ -1,4 +1,4 @@
-/** Waits for the edge hosts after a change, and says what visitors get now. */
+/** Waits for the edge hosts after a change, and says what clients get now. */
 
 import { certificateText } from '../../api/routes/certificate-view.ts';
 import type { RouteList } from '../../api/routes/edge-routes.ts';
@@ -27,7 +27,7 @@ export async function tellRoute(
   const settled = await settleEdge(cli, (routes) => ({ routes, revokes }), { name });
   const [route] = settled.rows;
   if (route !== undefined && settled.lacks.length === 0)
-    cli.note(escapeText(`${[`${name} leads to ${targetsText(route)}`, ...settingsOf(route)].join('; ')}.`));
+    cli.note(escapeText(`${[`${name} routes to ${targetsText(route)}`, ...settingsOf(route)].join('; ')}.`));
   const code = tellEdge(cli, settled);
   const working = settled.edge.hosts.filter(
     ({ state, problem }) => state === 'current' || problem === undefined,

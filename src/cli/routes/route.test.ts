@@ -88,7 +88,7 @@ test.each([
   ['DB.test:443', 'db.test:443'],
 ])('%s is the route %s', async (typed, name) => {
   expect(await skep(`route add ${typed} blue`)).toContain(`done: ${name} leads to blue:80`);
-  expect(await skep(`route add ${name} green`)).toContain('is taken: it leads to blue:80');
+  expect(await skep(`route add ${name} green`)).toContain('is taken: it routes to blue:80');
   await skep(`route rm ${typed} -y`);
   expect(told()).toEqual([]);
 });

@@ -23,7 +23,7 @@ const nameHelp = 'HOST[/PATH]; for TCP :PORT, or HOST:PORT by the server name of
 const targetHelp = 'LRP[:PORT][=WEIGHT]; weights are 0 to 256 (default: 100)';
 
 const manual = `
-Visitors reach a route at every edge host, so let its name point to them in the DNS. The exact
+Clients reach a route at every edge host, so let its name point to them in the DNS. The exact
 host wins over a wildcard, then the longest path. A route stays when its LRP is removed.
 
 Examples:
@@ -46,8 +46,8 @@ Examples:
 
 export function routeCommand(host: Host): Command {
   return new Command('route')
-    .summary('lead a host name or a port to LRPs')
-    .description('Leads visitors from a host name or a port to LRPs.')
+    .summary('route a host name or a port to LRPs')
+    .description('Routes clients from a host name or a port to LRPs.')
     .usage('COMMAND [OPTIONS]')
     .addCommand(addCommand(host))
     .addCommand(setCommand(host))
@@ -72,7 +72,7 @@ const targetsOf = (texts: readonly string[]) =>
 function addCommand(host: Host): Command {
   const command = new Command('add')
     .summary('add a route')
-    .description('Adds a route. It refuses a name that leads to another LRP.')
+    .description('Adds a route. It refuses a name that routes to another LRP.')
     .argument('<route>', nameHelp)
     .argument('<lrp...>', targetHelp)
     .action((name: string, lrps: string[], flags: RouteFlags) =>
@@ -153,7 +153,7 @@ interface EdgeFlags {
 
 function edgeCommand(host: Host): Command {
   const command = new Command('edge')
-    .summary('show or choose the hosts that take visitors')
+    .summary('show or choose the hosts that take clients')
     .description('Shows or chooses the edge hosts. They run HAProxy, and get the keys of all routes.')
     .argument('[host...]', 'all edge hosts from now on')
     .option('--servers', 'let the servers be the edge hosts, as at first')
@@ -181,7 +181,7 @@ async function chooseEdge(cli: Cli, named: string[], { servers, proxyFrom }: Edg
     const leaving = stays ? [] : before.hosts.map(({ cellId }) => cellId).filter((id) => !named.includes(id));
     const where = hosts === null ? 'hosts that are no servers' : leaving.join(', ');
     if (leaving.length > 0)
-      await confirm(cli, escapeText(`Routes will no longer answer at ${where}. Go on?`));
+      await confirm(cli, escapeText(`Routes will no longer answer at ${where}. Continue?`));
     const body = { hosts, proxyFrom: proxyFrom === false ? [] : proxyFrom };
     warnAll(cli, (await client.call('setEdge', { body }, { signal })).notes);
     settled = await settleEdge(cli, (routes) => ({ routes, revokes: proxyFrom !== undefined }));

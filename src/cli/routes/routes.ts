@@ -22,7 +22,7 @@ import type { Host } from '../io.ts';
 import { warnAll } from './outcome.ts';
 
 const manual = `
-The figures are those of all edge hosts in the last seconds. ERR/S counts answers with status
+The metrics are those of all edge hosts in the last seconds. ERR/S counts answers with status
 5xx, and MS is the mean time until an answer begins. For TCP, REQ/S counts new connections.
 
 Examples:
@@ -43,8 +43,8 @@ export function routesCommand(host: Host): Command {
   const command = new Command('routes')
     .summary('list routes: requests, errors and certificates')
     .description('Lists routes, the edge hosts, and the proxy addresses that applications must trust.')
-    .argument('[route]', 'only this one, with its options and the figures of each LRP and instance')
-    .option('--lrp <name>', 'only the routes that lead to this LRP')
+    .argument('[route]', 'only this one, with its options and the metrics of each LRP and instance')
+    .option('--lrp <name>', 'only the routes to this LRP')
     .addHelpText('after', manual)
     .action((name: string | undefined, { lrp }: { readonly lrp?: string }) =>
       runCli(host, command, (cli) => list(cli, name, lrp)),

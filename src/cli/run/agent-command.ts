@@ -42,7 +42,7 @@ and all of cell.allow…. 'systemctl reload skep' does that with --reload, which
 file has an error, or when another setting has changed. Those need a restart.
 
 With --explain, the brain writes a line for every decision to explain.jsonl in the data
-folder, while this server leads: where it placed an instance, with the score and the
+directory, while this server leads: where it placed an instance, with the score and the
 second-best cell; what it refused and why; what it restarted, moved or stopped, and by which
 rule. SIGUSR2 switches this on and off. docs/placement.md says how to read the file.
 
@@ -61,7 +61,7 @@ export function agentCommand(host: Host): Command {
     .description('Runs the daemon of this host: a cell, and maybe a server.')
     .option('--config <file>', 'read settings from FILE (default: /etc/skep/agent.yaml if it exists)')
     .option('--name <name>', 'cell id and server name (default: the host name)')
-    .option('--data-dir <dir>', 'keep the data in this folder (default: /var/lib/skep)')
+    .option('--data-dir <dir>', 'keep the data in this directory (default: /var/lib/skep)')
     .option('--socket <path>', 'socket of the API for root and group skep (default: /run/skep/skep.sock)')
     .option('--address <address>', 'address of this host to listen on (default: 127.0.0.1)')
     .option('--server <yes>', 'false: a cell only; auto: a cell that may become a server', parseServer)
@@ -73,7 +73,7 @@ export function agentCommand(host: Host): Command {
     )
     .option('--zone <zone>', 'zone of this host: hosts that fail together, such as a rack (default: default)')
     .addOption(choiceOption('--log-level <level>', 'how much to log', ['debug', 'info', 'warn', 'error']))
-    .option('--explain', 'write what the brain decides, and why, to explain.jsonl in the data folder')
+    .option('--explain', 'write what the brain decides, and why, to explain.jsonl in the data directory')
     .option(
       '--metrics-listen <address>',
       'also serve /metrics on this loopback ADDRESS:PORT, for a cell without an API',

@@ -81,7 +81,7 @@ async function saveHere(cli: Cli, file: string): Promise<number> {
   ).catch((error: unknown) => {
     if (error instanceof SkepError) throw error;
     const isLost = (error as NodeJS.ErrnoException).code === 'ENOENT';
-    const said = isLost ? `there is no folder ${dirname(path)}` : messageOf(error);
+    const said = isLost ? `there is no directory ${dirname(path)}` : messageOf(error);
     throw new SkepError('InvalidRequest', `${path}: ${said}`, { field: 'file', cause: error });
   });
   const backup = await verifyBackup(path, cli.signal);
@@ -201,7 +201,7 @@ function restoreCommand(host: Host): Command {
     .description('Restores the state of the cluster on this host. Stop its agent first.')
     .argument('<file>', 'a backup on this machine')
     .option('--config <file>', "the agent's settings (default: /etc/skep/agent.yaml if it exists)")
-    .option('--data-dir <dir>', "the agent's data folder, instead of the one in the settings")
+    .option('--data-dir <dir>', "the agent's data directory, instead of the one in the settings")
     .option('--passphrase-file <file>', 'open the secrets with this passphrase instead of asking')
     .option('--without-secrets', 'restore even if this host cannot open the secrets')
     .option('--skip-corrupt', 'leave out records that cannot be read')

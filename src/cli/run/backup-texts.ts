@@ -3,9 +3,9 @@
 export const backupTexts = {
   manual: `
 Every server makes a backup each hour. It keeps the newest 24, and the last one of each of
-the past seven days, in the folder "backups" of its data folder. A backup holds every record
+the past seven days, in the directory "backups" of its data directory. A backup holds every record
 of the store at one moment: LRPs with their environment, instances, tasks, settings, the
-journal. Only its owner can read it. Secrets and logins stay encrypted in it: a server of
+events. Only its owner can read it. Secrets and logins stay encrypted in it: a server of
 the cluster opens them, or the passphrase that you set with 'skep backup passphrase'.
 
 Examples:
@@ -42,7 +42,7 @@ Examples:
   $ skep backup passphrase --passphrase-file /root/passphrase`,
   restore: `
 This host becomes the only server of its cluster, with the state of the backup and the same
-cluster id. Skep moves the old store aside and does not delete it. No container stops: when
+cluster id. Skep renames the old store and does not delete it. No container stops: when
 the agent runs again, the cells come back by themselves and adopt what runs.
 
 The backup does not know containers that started after it was made. They run on for 24

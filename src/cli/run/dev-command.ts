@@ -5,8 +5,8 @@ import type { Host } from '../io.ts';
 
 const manual = `
 Starts agents on 127.0.0.1, 127.0.0.2, … of this machine, all with the same ports. Their
-data are in a temporary folder. Ctrl-C stops the agents and removes their containers and
-the folder, unless it holds volumes. Needs root (or the right to use Docker) and etcd:
+data are in a temporary directory. Ctrl-C stops the agents and removes their containers and
+the directory, unless it holds volumes. Needs root (or the right to use Docker) and etcd:
 apt-get install etcd-server
 
 Example:

@@ -165,7 +165,9 @@ async function cleanUp(cluster: LocalCluster, folder: string, clusterId: string 
   if (clusterId !== undefined) await removeContainers(cluster, clusterId);
   const volumes = await volumesIn(cluster);
   if (volumes.length === 0) return rmSync(folder, { recursive: true, force: true });
-  say(`The folder stays, because it holds volumes:\n${volumes.join('\n')}\nTo delete them: rm -r ${folder}`);
+  say(
+    `The directory stays, because it holds volumes:\n${volumes.join('\n')}\nTo delete them: rm -r ${folder}`,
+  );
 }
 
 async function volumesIn({ agents }: LocalCluster): Promise<string[]> {

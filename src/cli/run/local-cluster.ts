@@ -1,5 +1,5 @@
 /**
- * Runs several agents on this machine, each with its own loopback address and data folder, all with the same ports.
+ * Runs several agents on this machine, each with its own loopback address and data directory, all with the same ports.
  * For `skep dev`, end-to-end tests and benchmarks.
  */
 
@@ -15,7 +15,7 @@ import type { AgentConfigInput } from '../../daemon/core/agent-config.ts';
 import { withPort } from '../../model/address.ts';
 
 export interface LocalClusterOptions {
-  /** Holds a folder for each agent. The caller creates and removes it. */
+  /** Holds a directory for each agent. The caller creates and removes it. */
   readonly folder: string;
   readonly cells: number;
   readonly servers: number;
@@ -80,7 +80,7 @@ export function localCluster(options: LocalClusterOptions): LocalCluster {
       await Promise.all(agents.map((agent) => stopAgent(agent, kill, options.clock, graceMs)));
       for (const agent of agents) {
         killEtcd(agent);
-        // They may lie outside the folder, which the caller removes.
+        // They may lie outside the directory, which the caller removes.
         const secrets = secretFolder({ socket: agent.socket, dataDir: join(agent.folder, 'data') });
         for (const owner of secrets.owners()) secrets.remove(owner);
       }

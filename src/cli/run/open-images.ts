@@ -27,7 +27,7 @@ export const openImages: Io['openImages'] = async (from, signal) => {
 
 async function openFile(path: string): Promise<Readable> {
   try {
-    if ((await stat(path)).isDirectory()) throw new Error('it is a folder, and no archive');
+    if ((await stat(path)).isDirectory()) throw new Error('it is a directory, and no archive');
     return (await open(path)).createReadStream({ highWaterMark: 1_048_576 });
   } catch (error) {
     const reason = errnoOf(error) === 'ENOENT' ? 'there is no such file' : messageOf(error);

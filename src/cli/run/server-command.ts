@@ -19,7 +19,7 @@ empty data. No container stops: the cells come back by themselves and adopt what
 If more than one server is left, use the one with the highest revision: 'skep status' shows
 it. If the lost servers are only switched off, start them instead: then nothing is lost.
 
-The command first copies the data to etcd.before-recover-TIME in the data folder.
+The command first copies the data to etcd.before-recover-TIME in the data directory.
 
 Example, on the server that is left:
   $ systemctl stop skep
@@ -53,7 +53,7 @@ function recoverCommand(host: Host): Command {
     .summary('make this host the only server, with all its data')
     .description('Makes this host the only server after most were lost for good.')
     .option('--config <file>', "the agent's settings (default: /etc/skep/agent.yaml if it exists)")
-    .option('--data-dir <dir>', "the agent's data folder, instead of the one in the settings")
+    .option('--data-dir <dir>', "the agent's data directory, instead of the one in the settings")
     .addHelpText('after', manual)
     .action((flags: Flags) => runCli(host, command, (cli) => run(cli, flags)));
   return withGlobals(command);

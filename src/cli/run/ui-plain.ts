@@ -1,6 +1,6 @@
 /**
  * `skep ui --plain`: prints a page of the terminal UI as plain lines, for screen readers and simple terminals. With
- * `--watch` it goes on, and prints a line for each change.
+ * `--watch` it continues, and prints a line for each change.
  */
 
 import type { RouteInput, RouteName } from '../../api/endpoints.ts';

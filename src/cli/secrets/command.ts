@@ -44,8 +44,8 @@ starts an update of each LRP that uses it.
   uid=N, gid=N   the owner of the file (default: root)
   mode=0400      its mode (default: 0444, or 0440 with an owner)
   signal=HUP     no update: rewrite the file and send HUP, USR1, USR2 or WINCH
-  env=NAME       a variable instead of a file; Docker stores it in the clear
-  ref=NAME       no file; \${NAME} stands for it in variables, the command and checks
+  env=NAME       an environment variable instead of a file; Docker stores it in the clear
+  ref=NAME       no file; \${NAME} stands for it in the environment, the command and checks
 
 Examples:${texts[kind].examples}`;
 

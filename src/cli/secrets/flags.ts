@@ -37,7 +37,7 @@ export function secretFlagOf(field: string): string | undefined {
 export function secretFieldsOf(note: Cli['note'], { secret: secrets, file: files }: SecretFlags): SecretUser {
   for (const { name } of secrets?.filter(({ env }) => env !== undefined) ?? []) {
     note(
-      `--secret ${name}: Docker stores a variable in the clear on the host, and docker inspect shows it. A file is safer.`,
+      `--secret ${name}: Docker stores an environment variable in the clear on the host, and docker inspect shows it. A file is safer.`,
     );
   }
   return { ...(secrets && { secrets }), ...(files && { files }) };

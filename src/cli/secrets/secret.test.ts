@@ -53,7 +53,7 @@ test.each([
   ['run web app --secret db,owner=me', 'there is no option "owner"', ''],
   ['run web app --file db:/a:/b', '--file path', ''],
   ['run web app --file db:/a/../b', '--file path', ''],
-  ['run web app --secret db,env=A,signal=HUP', 'a variable has no path', ''],
+  ['run web app --secret db,env=A,signal=HUP', 'an environment variable has no path', ''],
   ['run web app --secret a:/x --file b:/x', 'secret a and file b would both be /x', ''],
   ['run web app --secret a,env=A -e A=1', 'would both be $A', ''],
   ['task run job app --secret db,signal=HUP', 'can have no signal', ''],

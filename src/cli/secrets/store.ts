@@ -69,7 +69,7 @@ async function reach(cli: Cli, id: SecretId, guid: string): Promise<number> {
     return await watchUpdate(watching, guid as ProcessGuid, { id: user.update ?? '' });
   if (user.state !== 'due') return tell(cli, id, user);
   cli.warn(
-    `The update of ${guid} has not begun; the cluster goes on trying. To see what is broken: skep status`,
+    `The update of ${guid} has not begun; the cluster keeps trying. To see what is broken: skep status`,
   );
   return exitCodes.failed;
 }
@@ -86,7 +86,7 @@ function tell(cli: Cli, id: SecretId, user: SecretUserView): number {
     signal: `${guid}: its cells rewrite the file and send the signal.`,
     due: `${guid} gets an update. ${watch}`,
     updating: `${guid} gets an update. ${watch}`,
-    queued: `${guid} gets it after the update or restart that goes on. ${watch}`,
+    queued: `${guid} gets it after the update or restart in progress. ${watch}`,
     task: `Task ${guid} keeps the version that it began with.`,
   };
   cli.note(lines[state]);

@@ -19,7 +19,7 @@ not need and wait five minutes, until the store has forgotten the removed record
 this command.
 
 A server does not answer while it works, which takes a few seconds for each gibibyte. So the
-servers take turns, and a leader hands over first. Containers are not affected.
+servers do it one at a time, and a leader hands over first. Containers are not affected.
 
 Examples:
   $ skep server defrag

@@ -19,9 +19,9 @@ interface Flags {
 }
 
 const manual = `
-The journal notes every change and every console, with who asked for it and from which
+The audit log notes every change and every console, with who asked for it and from which
 address. A person is known by the name in their certificate, or by their user name on the
-server itself. The journal keeps a limited number of events and drops the oldest.
+server itself. The cluster keeps a limited number of events and drops the oldest.
 'skep events' also shows what Skep did by itself.
 
 Examples:

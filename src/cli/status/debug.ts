@@ -11,7 +11,7 @@ import type { Host } from '../io.ts';
 import { debugNewerCommand } from '../upgrade/newer-records.ts';
 
 const stateManual = `
-Writes the LRPs, instances, tasks, cells, volumes and applications, and the journal. Each
+Writes the LRPs, instances, tasks, cells, volumes and applications, and the events. Each
 line is one JSON object: one page of the answers of GET /v1/debug/state. Stored secrets,
 the options of volume drivers and the commands of backups are left out. But the file holds
 the environment of every LRP, and so maybe secrets. Only its owner can read it. Look

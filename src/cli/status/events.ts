@@ -20,7 +20,7 @@ interface Flags {
 type Row = JournalEvent & { readonly id: string };
 
 const manual = `
-NAME shows only the events of one LRP, instance (NAME/INDEX), task or cell. The journal
+NAME shows only the events of one LRP, instance (NAME/INDEX), task or cell. The cluster
 keeps a limited number of events and drops the oldest.
 
 Examples:
@@ -74,7 +74,7 @@ async function showEvents(cli: Cli, subject: string | undefined, flags: Flags): 
     cli.note(
       subject === undefined
         ? 'Nothing has happened yet.'
-        : `The journal has nothing about ${escapeText(subject)}. Type the whole name.`,
+        : `There are no events about ${escapeText(subject)}. Type the whole name.`,
     );
   }
   if (flags.follow === true) await followEvents(cli, subject, ordered.at(-1)?.id, show);
@@ -86,7 +86,7 @@ function formatEvent(cli: Cli, event: Row, flags: Flags): string {
   return eventLine(event, flags.utc === true ? undefined : cli.io.offsetMinutes(event.at));
 }
 
-/** After a lost connection it goes on with the event after the last one. */
+/** After a lost connection it continues with the event after the last one. */
 async function followEvents(
   cli: Cli,
   subject: string | undefined,

@@ -44,7 +44,7 @@ export async function carryOut(cli: Cli, guid: ProcessGuid, body: Body, flags: P
   if (id !== undefined && flags.detach !== true) return await watchUpdate(cli, guid, { id });
   if (isData(cli)) await printData(cli, { guid, id, ...begun });
   if (id !== undefined) {
-    cli.note(`The update of ${guid} goes on by itself. To watch it: skep update --watch ${guid}`);
+    cli.note(`The update of ${guid} continues by itself. To watch it: skep update --watch ${guid}`);
     return exitCodes.done;
   }
   return flags.detach === true ? exitCodes.done : await untilScaled(cli, guid, flags);

@@ -16,7 +16,7 @@ import {
 const manual = `
 Shows what changed from the older definition to the newer one. Without numbers: what the
 last update changed. With one number: what that definition changed. It shows the values of
-variables, but not to viewers.
+environment variables, but not to viewers.
 
 Examples:
   $ skep diff web

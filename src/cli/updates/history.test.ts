@@ -80,7 +80,7 @@ test('rollback: the newest one before that did not fail, unless a number is give
 test('rollback during an update aborts it', async () => {
   await skep(['update', 'web', '-m', '32', '-yd']);
   const run = start(['rollback', 'web', '-y']);
-  await vi.waitFor(() => expect(run.err.text).toMatch(/web goes back to definition 3/), { timeout: 20_000 });
+  await vi.waitFor(() => expect(run.err.text).toMatch(/web rolls back to definition 3/), { timeout: 20_000 });
   expect(desired()).toMatchObject({ generation: 3, memoryMb: 256 });
   await end();
   expect(await run.code).toBe(0);

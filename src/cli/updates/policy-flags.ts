@@ -45,8 +45,8 @@ export function withPolicyFlags(command: Command): Command {
     )
     .option('--stop-first', 'let the only instance stop before the new one starts, if both have no room')
     .option('--delete-data', 'agree that the data in volumes of the image goes; else Skep asks')
-    .option('--take-over', 'go on from what another update of this LRP has reached')
-    .option('-d, --detach', 'return at once; the update goes on');
+    .option('--take-over', 'continue from what another update of this LRP has reached')
+    .option('-d, --detach', 'return at once; the update continues');
 }
 
 /** The part of the request that these flags set. */

@@ -84,7 +84,7 @@ test.each([
   [['web', 'web/7'], 3, 'its indexes are 0 to 1'],
   [['web/7'], 3, 'its indexes are 0 to 1'],
   [['web', 'nothing'], 3, 'nothing'],
-  [['--stop', 'web'], 3, 'no restart of "web" goes on'],
+  [['--stop', 'web'], 3, 'no restart of "web" is in progress'],
 ])('%j is refused before anything begins', async (names, code, said) => {
   await scene.seedLrp('web', 2);
   const refused = await scene.skep(['restart', ...names]);
@@ -98,7 +98,7 @@ test('a second restart is refused and told of the first', async () => {
   const asked = await begun();
   const second = await scene.skep(['restart', 'web/1']);
   expect(second.code).toBe(4);
-  expect(second.err).toMatch(/a restart of "web" by .* goes on: 0 of 2[\s\S]*skep restart --stop web/);
+  expect(second.err).toMatch(/a restart of "web" by .* continues: 0 of 2[\s\S]*skep restart --stop web/);
   await end(asked, 2, 2);
   expect(await first.code).toBe(0);
 });

@@ -25,7 +25,7 @@ check, has run for two seconds. If there is no room for both, or the new one nee
 data of the old one, the old one stops first.
 
 If a new instance crashes, or is not ready within --timeout, the restart stops and the
-other instances stay as they are. Ctrl-C ends only this command: the restart goes on, and
+other instances stay as they are. Ctrl-C ends only this command: the restart continues, and
 --stop ends it.
 
 Examples:

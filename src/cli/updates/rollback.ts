@@ -20,12 +20,12 @@ type RollbackFlags = PolicyFlags & KindFlags & { readonly data?: boolean };
 
 const manual = `
 Without NUMBER: the newest definition before the one that runs now, without those that
-failed. While an update goes on, that is the one that it replaces: the update is aborted.
+failed. While an update is in progress, that is the one that it replaces: the update is aborted.
 Skep replaces the instances as 'skep update' does. To watch it from another terminal:
 'skep update --watch NAME'.
 
 With --data its volumes return too, to the snapshots from before the update. All instances
-stop for that. The newer data is kept aside. Snapshots need XFS or btrfs.
+stop for that. The newer data is kept as an old copy. Snapshots need XFS or btrfs.
 
 An application returns as a whole to the last revision that worked, with its images, secrets
 and routes. --timeout is then how long to watch.
@@ -72,7 +72,7 @@ async function rollBack(
     return await carryOut(cli, guid, { to: rollout.from, takeOver: true }, flags);
   }
   if (isUndone) {
-    await confirm(cli, `${guid} is being updated to definition ${rollout.to}. Go back to ${rollout.from}?`);
+    await confirm(cli, `${guid} is being updated to definition ${rollout.to}. Roll back to ${rollout.from}?`);
     return (await steer(cli, guid, { abort: true, ...detached(flags) }, { name, changes: false })) ?? 0;
   }
   const target = number ?? earlierDefinition(history, generation).number;

@@ -1,4 +1,4 @@
-/** `--watch`, `--pause`, `--continue` and `--abort` of an update that goes on, from any terminal. */
+/** `--watch`, `--pause`, `--continue` and `--abort` of an update in progress, from any terminal. */
 import { type Command, Option } from 'commander';
 import type { RolloutView } from '../../api/updates/rollout-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -18,12 +18,12 @@ export interface SteerFlags extends Partial<Readonly<Record<Order, boolean>>> {
 const texts: Readonly<Record<Order, string>> = {
   watch: 'show how far it is, until it ends',
   pause: 'replace nothing more until --continue or --abort',
-  continue: 'go on after --canary or a pause',
+  continue: 'continue after --canary or a pause',
   abort: 'return to the old definition',
 };
 
 export function withSteerFlags(command: Command): Command {
-  command.optionsGroup('For an update that goes on:');
+  command.optionsGroup('For an update in progress:');
   for (const order of orders) {
     const others = orders.filter((other) => other !== order);
     command.addOption(new Option(`--${order}`, texts[order]).conflicts(others));
@@ -49,7 +49,7 @@ export async function steer(
   if (changes) {
     throw new SkepError(
       'InvalidRequest',
-      `--${order} is for an update that goes on, and changes nothing else`,
+      `--${order} is for an update in progress, and changes nothing else`,
       {
         field: `--${order}`,
         hint: `leave out the other options: skep update --${order} ${guid}`,
@@ -69,16 +69,16 @@ export async function steer(
 }
 
 function steeredText(guid: string, order: Order, { done, of, from, to }: RolloutView): string {
-  if (order === 'continue') return `The update of ${guid} goes on: skep update --watch ${guid}`;
-  if (order === 'abort') return `${guid} goes back to definition ${from}: skep update --watch ${guid}`;
-  return `The update of ${guid} is paused: ${done} of ${of} run definition ${to}. To go on: skep update --continue ${guid}`;
+  if (order === 'continue') return `The update of ${guid} continues: skep update --watch ${guid}`;
+  if (order === 'abort') return `${guid} rolls back to definition ${from}: skep update --watch ${guid}`;
+  return `The update of ${guid} is paused: ${done} of ${of} run definition ${to}. To continue: skep update --continue ${guid}`;
 }
 
 /** An update that has just ended counts, too: the answer is how it ended. */
 async function join(cli: Cli, guid: ProcessGuid): Promise<number> {
   const { rollout } = await findLrp(cli, guid);
   if (rollout?.to !== undefined) return await watchUpdate(cli, guid, { id: rollout.id });
-  throw new SkepError('ResourceNotFound', `no update of ${guid} goes on`, {
+  throw new SkepError('ResourceNotFound', `no update of ${guid} is in progress`, {
     hint: `what ran before: skep history ${guid}`,
   });
 }

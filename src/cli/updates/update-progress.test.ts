@@ -45,7 +45,7 @@ describe('the lines of an update', () => {
     ]);
     const returning = { phase: 'returning', problem: crashed, turns: [0] };
     expect(news(view({ turns: [0, 1] }), returning)).toEqual([
-      'web goes back to definition 1: web/0 ^[[31mcrashed',
+      'web rolls back to definition 1: web/0 ^[[31mcrashed',
     ]);
     expect(news(view(returning), { ...returning, turns: [1], done: 2 })).toEqual([
       'web/0 is old again (2 of 3)',

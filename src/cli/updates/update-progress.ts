@@ -39,7 +39,7 @@ function phaseNews(guid: string, { phase, before, from, to, of, until, problem }
       ];
     }
     case 'returning': {
-      const what = problem?.code === 'before' ? 'stays as it is' : `goes back to definition ${from}`;
+      const what = problem?.code === 'before' ? 'stays as it is' : `rolls back to definition ${from}`;
       return [`${guid} ${what}: ${escapeText(problem?.text ?? 'somebody asked for it')}`];
     }
     default:
@@ -58,7 +58,7 @@ export interface UpdateVerdict {
 }
 
 /**
- * Undefined: it goes on.
+ * Undefined: it continues.
  * @param wasAborted whoever watches has asked for the old definition, so the return is a success
  */
 export function updateVerdict(
@@ -67,7 +67,7 @@ export function updateVerdict(
   wasAborted: boolean,
 ): UpdateVerdict | undefined {
   const { phase, from, to, done, of, problem } = now;
-  const steer = `To go on: skep update --continue ${guid}. To go back to definition ${from}: skep update --abort ${guid}`;
+  const steer = `To continue: skep update --continue ${guid}. To roll back to definition ${from}: skep update --abort ${guid}`;
   const data = now.data === undefined ? [] : [`Warning: ${escapeText(now.data)}`];
   const why = escapeText(problem?.text ?? 'an operator paused it');
   if (phase === 'canary') {

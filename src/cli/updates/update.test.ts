@@ -150,7 +150,7 @@ describe('an update', () => {
     expect((await skep(['update', '--continue', 'web', '-d'])).code).toBe(0);
     expect(rollout()?.change?.pause).toBeUndefined();
     const aborting = start(['update', '--abort', 'web']);
-    await until(() => expect(aborting.err.text).toMatch(/web goes back to definition 1/));
+    await until(() => expect(aborting.err.text).toMatch(/web rolls back to definition 1/));
     await end(rollout() as Rollout, 2, rollout()?.change?.back);
     expect(await aborting.code).toBe(0);
     expect(aborting.out.text).toBe('web is back: 2 of 2 run definition 1\n');
@@ -161,7 +161,7 @@ describe('an update', () => {
     const { id } = await begun();
     await until(() => expect(scene.api.replica.state.rollouts.size).toBe(1));
     const second = await skep(['update', 'web', '-m', '65', '-y']);
-    expect(second).toMatchObject({ code: 4, err: expect.stringMatching(/goes on[\s\S]*--take-over/) });
+    expect(second).toMatchObject({ code: 4, err: expect.stringMatching(/continues[\s\S]*--take-over/) });
     const third = await skep(['update', 'web', '-m', '65', '-yd', '--take-over']);
     expect([third.code, rollout()?.id === id]).toEqual([0, false]);
     expect(await first.code).toBe(4);
@@ -176,8 +176,8 @@ describe('refused before anything begins', () => {
     [['we', '-m', '64'], 2, /type the whole name: web/],
     [['nothing', '-m', '64'], 3, /no LRP "nothing"/],
     [['web', '--before', ' ', '-m', '64'], 2, /--before: " " is not a command/],
-    [['web', '--watch'], 3, /no update of web goes on/],
-    [['web', '--pause'], 3, /no update of "web" goes on/],
+    [['web', '--watch'], 3, /no update of web is in progress/],
+    [['web', '--pause'], 3, /no update of "web" is in progress/],
     [['web', '--pause', '--abort'], 2, /'--pause' cannot be used with option '--abort'/],
     [['web', '--abort', '-m', '64'], 2, /leave out the other options: skep update --abort web/],
     [['web', '--memory', 'much'], 2, /-m: "much" is not a size/],

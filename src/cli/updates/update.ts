@@ -65,7 +65,7 @@ work from any terminal. 'skep history NAME' lists what ran before, and 'skep rol
 returns to it.
 
 Exit status: 0 updated, or the instances of --canary are new; 1 the old definition runs
-again; 9 paused; 4 somebody else took over.
+again; 9 paused; 4 another update replaced it.
 
 Examples:
   $ skep update web --image registry.local/web:8
@@ -92,7 +92,7 @@ export function updateCommand(host: Host): Command {
   withAutoscaleResets(withAutoscaleFlags(command));
   withResetFlags(withLrpFlags(command).option(...standbyFlag));
   withRouteOption(command)
-    .option('--env-rm <name>', 'remove this variable; may be repeated', collect)
+    .option('--env-rm <name>', 'remove this environment variable; may be repeated', collect)
     .option('--secret-rm <name>', 'take this secret away; may be repeated', collect)
     .option('--file-rm <name>', 'take this file away; may be repeated', collect)
     .option('--volume-rm <path>', 'remove the mount at this path, or of this volume; its data stays', collect)
@@ -104,7 +104,7 @@ export function updateCommand(host: Host): Command {
     .addOption(
       new Option(
         '--before <command>',
-        'run this once with the new image first; if it fails or takes over 1h, nothing changes',
+        'run this once with the new image first; if it fails or runs for more than 1h, nothing changes',
       ).argParser(parseScript),
     );
   withSteerFlags(command)
@@ -141,7 +141,7 @@ async function update(
     });
   const routes = await checkRoutes(cli, guid, flags);
   if (wish === undefined && routes.length === 0 && !standby) throw nothingNamed(guid);
-  for (const route of routes) cli.note(`The route ${route} is to lead to ${guid}.`);
+  for (const route of routes) cli.note(`The route ${route} will point to ${guid}.`);
   const work = wish === undefined ? Promise.resolve(0) : carryOut(cli, guid, wish, flags);
   if (standby && flags.plan === true) cli.note(`The volumes of ${guid} are to get a standby copy.`);
   if (flags.plan === true) return await work;
@@ -207,5 +207,5 @@ function refuseImage(guid: string, [first = '', ...rest]: readonly string[]): vo
 
 const nothingNamed = (guid: string): SkepError =>
   new SkepError('InvalidRequest', `nothing to change: name what ${guid} should run from now on`, {
-    hint: `for example: skep update ${guid} --image IMAGE. To watch an update that goes on: skep update --watch ${guid}`,
+    hint: `for example: skep update ${guid} --image IMAGE. To watch an update in progress: skep update --watch ${guid}`,
   });

@@ -14,7 +14,7 @@ export interface Watched {
   readonly wasAborted?: boolean;
 }
 
-/** Returns the exit status: 0 all is new, 1 the LRP has returned, 4 somebody else took over, 9 paused. */
+/** Returns the exit status: 0 all is new, 1 the LRP has returned, 4 another update replaced it, 9 paused. */
 export async function watchUpdate(cli: Cli, guid: ProcessGuid, watched: Watched): Promise<number> {
   const { id, wasAborted = false } = watched;
   let isReasonTold = false;
@@ -23,7 +23,7 @@ export async function watchUpdate(cli: Cli, guid: ProcessGuid, watched: Watched)
     guid,
     id,
     howToWatch: `skep update --watch ${guid}`,
-    afterInterrupt: `To go back to the old definition: skep update --abort ${guid}`,
+    afterInterrupt: `To roll back to the old definition: skep update --abort ${guid}`,
     isDone: (now) => updateVerdict(guid, now, wasAborted) !== undefined,
     news(last, now) {
       isReasonTold ||= now.phase === 'returning' && cli.flags.quiet !== true;

@@ -1,6 +1,6 @@
 /**
  * Upgrades the hosts of a cluster step by step. A step begins only when everything is well, and the first problem
- * stops the upgrade. It stores no progress: the same command goes on later, because it skips hosts that have the
+ * stops the upgrade. It stores no progress: the same command continues later, because it skips hosts that have the
  * version.
  */
 
@@ -16,7 +16,7 @@ import type { HostAction, ReleaseFile } from './release-file.ts';
 import { orderUpgrade, type UpgradeOrder } from './steps.ts';
 
 export interface ClusterUpgrade {
-  /** One file for each kind of processor, all of the same version. */
+  /** One file for each CPU architecture, all of the same version. */
   readonly files: readonly ReleaseFile[];
   readonly version: string;
   readonly action: HostAction;
@@ -48,7 +48,11 @@ export async function upgradeCluster(cli: Cli, wish: ClusterUpgrade): Promise<nu
     const tasks = step.map((name) => runOne(cli, wish, name as CellId, arches.get(name)));
     count += await allOrStop(cli, await Promise.allSettled(tasks), step);
   }
-  const verb = { install: `Upgraded to ${wish.version}`, check: 'Could be upgraded', rollback: 'Went back' };
+  const verb = {
+    install: `Upgraded to ${wish.version}`,
+    check: 'Could be upgraded',
+    rollback: 'Rolled back',
+  };
   cli.print(`${verb[wish.action]}: ${plural(count, 'host')}.`);
   return order.unreachable.length > 0 ? 9 : 0;
 }
@@ -60,7 +64,7 @@ async function runOne(
   arch: string | undefined,
 ): Promise<HostOutcome> {
   cli.note(
-    `${escapeText(name)}: ${{ install: 'upgrading', check: 'checking', rollback: 'going back' }[action]}`,
+    `${escapeText(name)}: ${{ install: 'upgrading', check: 'checking', rollback: 'rolling back' }[action]}`,
   );
   const file = files.find((each) => each.arch === arch);
   return await upgradeHost(cli, { name, action, version, file });
@@ -90,7 +94,7 @@ async function allOrStop(
   cli.signal.throwIfAborted();
   const code = trouble instanceof SkepError ? trouble.code : 'Internal';
   throw new SkepError(code, 'the upgrade stopped there; the other hosts stay as they are', {
-    hint: 'fix the cause, then run the same command again: it goes on with the other hosts',
+    hint: 'fix the cause, then run the same command again: it continues with the other hosts',
     cause: trouble,
   });
 }
@@ -133,7 +137,7 @@ async function hostsOf({ client, signal }: Cli, wish: ClusterUpgrade): Promise<H
 }
 
 /**
- * @throws InvalidRequest when there is no file for the processor of a host, so that nobody upgrades half a cluster by
+ * @throws InvalidRequest when there is no file for the CPU of a host, so that nobody upgrades half a cluster by
  *   mistake
  */
 function explain(cli: Cli, order: UpgradeOrder, { version, action }: ClusterUpgrade): void {
@@ -142,7 +146,7 @@ function explain(cli: Cli, order: UpgradeOrder, { version, action }: ClusterUpgr
     const message = `host ${foreign.name} is linux-${foreign.arch}, and no file is for that`;
     throw new SkepError('InvalidRequest', message, {
       field: 'FILE',
-      hint: 'name one file for each processor',
+      hint: 'name one file for each CPU architecture',
     });
   }
   if (order.done.length > 0) {

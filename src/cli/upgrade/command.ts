@@ -14,13 +14,13 @@ import { openReleaseFile, type ReleaseFile, upgradeHere } from './release-file.t
 const manual = `
 Sends a release file to the hosts, one after the other. It uses the connection between the
 agent and a server, so it needs no SSH. On each host install.sh checks the file, installs it
-and restarts the agent. If that fails, the host goes back to its old release by itself.
+and restarts the agent. If that fails, the host rolls back to its old release by itself.
 Containers run on.
 
 Hosts that are only cells come first, --cells of them at a time. Then the servers follow,
 one at a time, the leader last. After each step the command waits until agent, engine,
 instances and servers are well. At the first problem it stops and says why. Type the same
-command again to go on with the other hosts.
+command again to continue with the other hosts.
 
 --check sends the file and only checks whether every host could install it. --rollback
 takes each host that runs the file's version back to its previous release. It refuses while
@@ -46,7 +46,7 @@ export function upgradeCommand(host: Host): Command {
   const command = new Command('upgrade')
     .summary('upgrade the hosts, one after the other')
     .description('Upgrades the hosts of the cluster, one after the other. Containers run on.')
-    .argument('<files...>', 'a release file; name one for each kind of processor')
+    .argument('<files...>', 'a release file; name one for each CPU architecture')
     .option(
       '--cells <n>',
       'how many cells to upgrade at the same time; servers always go one by one',
@@ -55,7 +55,7 @@ export function upgradeCommand(host: Host): Command {
     )
     .addOption(new Option('--check', 'check whether it would work, and change nothing').conflicts('rollback'))
     .option('--rollback', "take hosts that run the file's version back to their previous release")
-    .option('--force', 'with --rollback: go back although that release cannot read all records')
+    .option('--force', 'with --rollback: roll back although that release cannot read all records')
     .option('--local', 'this host only')
     .addHelpText('after', manual)
     .action((files: string[], flags: Flags) => runCli(host, command, (cli) => upgrade(cli, files, flags)));
@@ -88,10 +88,10 @@ function oneVersion(files: readonly ReleaseFile[]): string {
   if (version !== undefined && versions.size === 1 && arches.size === files.length) return version;
   throw new SkepError(
     'InvalidRequest',
-    'the files must have the same version and be for different processors',
+    'the files must have the same version and be for different CPU architectures',
     {
       field: 'FILE',
-      hint: 'name one file for each kind of processor, all of the same version',
+      hint: 'name one file for each CPU architecture, all of the same version',
     },
   );
 }

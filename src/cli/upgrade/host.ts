@@ -1,7 +1,7 @@
 /**
  * Upgrades one host, or takes it back to its previous release. It sends the file to the agent, which restarts during
  * the installation, and then checks the host until it is well. After an error the host works as before, because
- * install.sh goes back by itself.
+ * install.sh rolls back by itself.
  */
 
 import { type UpgradeOrder, type UpgradeReport, upgradeReportSchema } from '../../api/auth/server-shapes.ts';
@@ -38,7 +38,7 @@ export interface HostOutcome {
 export interface HostTask {
   readonly name: CellId;
   readonly action: HostAction;
-  /** The file for this host's processor; a rollback needs none. */
+  /** The file for this host's CPU; a rollback needs none. */
   readonly file: ReleaseFile | undefined;
   /** The version that the host must run afterwards; after a rollback it must run another one. */
   readonly version: string;
@@ -193,7 +193,7 @@ function unwell(reason: string): SkepError {
 
 function failed({ code, lines }: UpgradeReport, name: string): SkepError {
   const said = lines.slice(-shownLines).map((line) => `\n    ${escapeText(line)}`);
-  const message = `install.sh on ${name} ended with status ${code}:${said.join('')}`;
+  const message = `install.sh on ${name} exited with status ${code}:${said.join('')}`;
   return new SkepError('InvalidStateTransition', message, {
     hint: `the host uses its previous release again; fix the cause, then run this command again`,
   });

@@ -14,7 +14,7 @@ const kinds: readonly (readonly [keyof NewerRecords, title: string, ...text: str
   [
     'routes',
     'Routes',
-    'They would be closed. Visitors could send the headers of a login service on other routes.',
+    'They would be closed. Clients could send the headers of a login service on other routes.',
     'Remove them, and the other routes of an LRP that trusts such headers: skep route rm NAME',
   ],
   [
@@ -28,7 +28,7 @@ const kinds: readonly (readonly [keyof NewerRecords, title: string, ...text: str
   [
     'settings',
     'Settings',
-    'All settings of the brain would be unreadable. Set the default again: skep brain settings requestWaitSeconds=60',
+    'All settings of the cluster would be unreadable. Set the default again: skep settings requestWaitSeconds=60',
   ],
   ['https', 'HTTPS', 'No certificate would be renewed. Remove the provider: skep https dns --off'],
 ];
@@ -56,7 +56,7 @@ export async function refuseNewerRecords(cli: Cli, version: string, isForced: bo
     'InvalidStateTransition',
     `a release before ${version} cannot read ${plural(count, 'record')}`,
     {
-      hint: 'do what is said above, or go back all the same: --force',
+      hint: 'do what is said above, or roll back anyway: --force',
     },
   );
 }

@@ -15,7 +15,7 @@ export interface UpgradeHost {
 export interface UpgradeWish {
   /** The version of the release file. */
   readonly version: string;
-  /** Processors for which there is a file. */
+  /** CPUs for which there is a file. */
   readonly arches: ReadonlySet<string>;
   /** True: hosts that run `version` go back. False: hosts that do not run it get it. */
   readonly isRollback: boolean;
@@ -28,7 +28,7 @@ export interface UpgradeOrder {
   readonly steps: readonly (readonly string[])[];
   /** Hosts with nothing to do. */
   readonly done: readonly string[];
-  /** Hosts for whose processor there is no file. */
+  /** Hosts for whose CPU there is no file. */
   readonly foreign: readonly UpgradeHost[];
   /** Servers without a cell, which cannot receive a file. */
   readonly unreachable: readonly string[];

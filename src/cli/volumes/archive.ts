@@ -1,4 +1,4 @@
-/** `skep volume export` and `skep volume import`, and how `skep up` fills a new volume from a folder. */
+/** `skep volume export` and `skep volume import`, and how `skep up` fills a new volume from a directory. */
 
 import { open } from 'node:fs/promises';
 import { PassThrough } from 'node:stream';
@@ -139,7 +139,7 @@ export function volumeImportCommand(host: Host): Command {
   const command: Command = new Command('import')
     .summary('give a volume the data of a tar')
     .description(
-      'Gives a volume the data of a tar or tar.gz, and creates it if needed. The data from before is kept aside.',
+      'Gives a volume the data of a tar or tar.gz, and creates it if needed. The data from before is kept as an old copy.',
     )
     .argument(...volumeArgument)
     .argument('[file]', 'the archive (default: standard input)', '-')
@@ -224,7 +224,7 @@ interface FillOptions {
 }
 
 /**
- * Gives a volume the files of a local folder, unless it holds data already. It creates the volume if needed. Call it
+ * Gives a volume the files of a local directory, unless it holds data already. It creates the volume if needed. Call it
  * before anything starts on the volume. Returns whether it filled it.
  */
 export async function fillVolume(

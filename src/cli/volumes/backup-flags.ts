@@ -12,9 +12,9 @@ export const repositoryDeadlineMs = 70_000;
 
 export const targetHelp = `
 Targets:
-  /var/backups/skep/data       a folder of the cell, below one of its cell.backupFolders
+  /var/backups/skep/data       a directory of the cell, below one of its cell.backupFolders
   sftp:USER@HOST:/PATH         with --ssh-key and --host-key; or sftp://USER@HOST:PORT//PATH
-  s3:HOST/BUCKET/PATH          with the variables AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY
+  s3:HOST/BUCKET/PATH          with the environment variables AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY
                                and perhaps AWS_DEFAULT_REGION; or s3:http://HOST:PORT/BUCKET`;
 
 export interface KeyFlags {
@@ -59,7 +59,7 @@ export function keysOf(
   if (keyId && secret) return { s3: { keyId, secret, ...(region && { region }) } };
   if (!isNeeded) return {};
   throw new SkepError('InvalidRequest', 'a target on S3 needs an access key', {
-    hint: 'set the variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
+    hint: 'set the environment variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
   });
 }
 

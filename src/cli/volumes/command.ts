@@ -23,10 +23,10 @@ creates a volume when it is first used, and only 'skep volume rm' deletes its da
 
   -v data:/data             the volume "data" of the application, for all instances
   --volume-each data:/data  data.0, data.1, … With --every-cell: data.CELL
-  -v /srv/www:/www          a folder or file of the host, if the cell's settings allow it
+  -v /srv/www:/www          a directory or file of the host, if the cell's settings allow it
   ro                        read-only
   nocopy                    do not fill a new volume with the files of the image
-  create                    create the folder of the host if it is missing
+  create                    create the directory of the host if it is missing
 
 Examples:
   $ skep run db postgres:17 --volume data:/var/lib/postgresql/data

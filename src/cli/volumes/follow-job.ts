@@ -1,4 +1,4 @@
-/** Watches the job of a volume until it ends. The leader does the work, so it goes on when this command ends. */
+/** Watches the job of a volume until it ends. The leader does the work, so it continues when this command ends. */
 import { Command } from 'commander';
 import { progressText } from '../../api/volumes/volume-copy-text.ts';
 import { SkepError } from '../../base/core/errors.ts';

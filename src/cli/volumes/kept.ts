@@ -62,7 +62,7 @@ async function kept(cli: Cli, id: string, { to, rm }: Flags): Promise<undefined>
     cli.note(escapeText(`To run on it: skep update NAME -v ${body.name}:${row.path}`));
     return;
   }
-  await confirm(cli, `This deletes ${what}.\nYou cannot undo it. Go on?`);
+  await confirm(cli, `This deletes ${what}.\nYou cannot undo it. Continue?`);
   await client.call('removeKeptData', { params }, { signal });
   cli.note(`Deleted ${what}.`);
 }

@@ -269,7 +269,7 @@ describe('past a limit, what exists can be used, and nothing is added', () => {
   test('sets that are kept aside', async () => {
     const sets = [...names(asideMax + 1).map((id) => setOf(id, 'aside')), setOf('snap', 'snapshot')];
     await seedVolumes(buildVolume('data', 'a', { sets, epoch: 2 }));
-    await refused('volume use data snap -y', 'keeps 101 sets of older data aside, and the limit is 100');
+    await refused('volume use data snap -y', 'keeps 101 old copies, and the limit is 100');
     const request = { params: volumeIdOf('data'), body: { set: 'n0' } };
     expect(await scene.api.client.call('useVolumeSet', request, scene.api)).toHaveProperty('job');
     expect(volume('data')?.sets).toEqual(sets);

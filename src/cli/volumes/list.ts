@@ -59,7 +59,7 @@ async function list(cli: Cli, { app: domain, cell }: ListFlags): Promise<undefin
 export function volumeShowCommand(host: Host): Command {
   const command: Command = new Command('show')
     .summary('show everything about one volume')
-    .description('Shows one volume: its home, its users, and its other sets of data.')
+    .description('Shows one volume: its home, its users, and its other copies.')
     .argument(...volumeArgument)
     .action((text: string) => runCli(host, command, (cli) => show(cli, text)));
   return withGlobals(command);
@@ -86,7 +86,7 @@ function volumeLines(volume: VolumeView, now: number, paint: Paint): string[] {
       driver && [driver.name, ...options].join(' ').replace(/(pass\w*|secret\w*)=[^,\s]*/gi, '$1=…'),
     ],
     ['Adopted', adoptedText(volume)],
-    ['Folder', volume.isNew === true ? undefined : volume.folder],
+    ['Directory', volume.isNew === true ? undefined : volume.folder],
     ['Epoch', driver ? undefined : `${volume.epoch}`],
     ['Created', `${formatAge(volume.createdAt, now)} ago`],
   ];

@@ -15,7 +15,7 @@ them on the new cell. It waits for tasks that use the volume. Volumes that somet
 together move together. If a step fails, the old cell keeps the volume.
 
 The old data stays on the old cell as VOLUME@EPOCH, until you remove it.
-The move goes on after Ctrl-C; 'skep volume cancel' ends it.
+The move continues after Ctrl-C; 'skep volume cancel' ends it.
 
 Example:
   $ skep volume move data host-b`;
@@ -58,7 +58,7 @@ export async function moveVolume(
   else if (end.outcome === 'done') cli.print(`${text}: ${escapeText(end.text)}.`);
   if (end.outcome !== 'done') {
     cli.warn(`skep: ${hasMoved ? text : `the move of ${text} was given up`}: ${escapeText(end.text)}`);
-    if (!hasMoved) cli.warn(`The data on ${from} still counts, and no write is lost.`);
+    if (!hasMoved) cli.warn(`The data on ${from} is still the active copy, and no write is lost.`);
   }
   if (!hasMoved) return exitCodes.failed;
   const asides = after.map((one) => `${one.text}@${one.epoch - 1}`);

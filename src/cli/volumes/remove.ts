@@ -14,7 +14,7 @@ import { findVolume, parseVolume } from './find.ts';
 const manual = `
 Deletes the data, its standby copy and all older data. Backups stay. Asks first on a
 terminal; without one, --yes is needed. Refuses while an LRP or a task uses the volume.
-VOLUME@EPOCH deletes only data that was kept aside: 'skep volume show' lists the names.
+VOLUME@EPOCH deletes only that old copy: 'skep volume show' lists the names.
 
 If the home is gone for good and you have no copy or backup, --lost gives the data up.
 Then whatever uses the volume starts on a new and empty one.
@@ -54,7 +54,7 @@ async function remove(cli: Cli, texts: readonly string[], isLost: boolean): Prom
       set === undefined ? whole(await findVolume(cli, name), isLost, now) : await oneSet(cli, name, set),
     );
   }
-  await confirm(cli, `${all.map(({ question }) => question).join('\n')}\nYou cannot undo it. Go on?`);
+  await confirm(cli, `${all.map(({ question }) => question).join('\n')}\nYou cannot undo it. Continue?`);
   for (const { text, query, done } of all) {
     await cli.client.call('removeVolume', { params: parseVolume(text), query }, { signal: cli.signal });
     cli.note(done);

@@ -85,7 +85,7 @@ async function restore(
   );
   if (source.from !== undefined && volume?.backup === undefined)
     cli.note(
-      `This volume has no backups here. To go on with these: skep volume backup ${text} --to TARGET --password-stdin`,
+      `This volume has no backups here. To continue with these: skep volume backup ${text} --to TARGET --password-stdin`,
     );
   if (flags.detach) {
     cli.note(`The restore has begun. To watch it: skep volume show ${text}`);

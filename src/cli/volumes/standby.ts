@@ -30,7 +30,7 @@ interface StandbyFlags {
 const standbyManual = `
 Each refresh pauses the containers of the volume for a moment. The next one comes no sooner
 than 1,000 times that pause. The other cell needs room for the volume twice.
-When the home is lost, 'skep volume takeover' goes on with the copy.
+When the home is lost, 'skep volume takeover' continues with the copy.
 
 Examples:
   $ skep volume standby data
@@ -126,7 +126,10 @@ export async function keepStandby(cli: Cli, guid: string): Promise<void> {
   );
 }
 
-/** An update may add the volumes, so the copy is asked for afterwards. || @param update gives the exit status */
+/**
+ * An update may add the volumes, so the copy is asked for afterwards.
+ * @param update gives the exit status
+ */
 export async function thenKeepStandby(cli: Cli, guid: string, update: Promise<number>): Promise<number> {
   let code: number | undefined;
   try {
@@ -140,15 +143,15 @@ export async function thenKeepStandby(cli: Cli, guid: string, update: Promise<nu
 
 const takeoverManual = `
 The writes since the last refresh of the copy are missing afterwards. Skep says which period
-that is, and asks. If the old home returns, Skep stops its instance and keeps its data aside;
-'skep volume use' makes that data count again.
+that is, and asks. If the old home returns, Skep stops its instance and keeps its data as an old copy;
+'skep volume use' makes that copy active again.
 
 Example:
   $ skep volume takeover data`;
 
 export function volumeTakeoverCommand(host: Host): Command {
   const command: Command = new Command('takeover')
-    .summary('go on with the standby copy when the home is lost')
+    .summary('continue with the standby copy when the home is lost')
     .description(
       'Makes the standby copy of a volume count, because its home is lost. Its instances start there.',
     )
@@ -165,7 +168,7 @@ async function takeOver(cli: Cli, params: VolumeId): Promise<undefined> {
     formatTime(at, new Date(at).getTimezoneOffset()).slice(0, 19).replace('T', ' ');
   const names = plan.copies.map(({ volume }) => volume).join(', ');
   for (const line of takeoverLines(plan, io.clock.now(), timeOf)) cli.warn(escapeText(line));
-  await confirm(cli, `Go on with the copy of ${names} on ${plan.to}?`);
+  await confirm(cli, `Continue with the copy of ${names} on ${plan.to}?`);
   const done = await client.call(
     'takeOverVolume',
     { params, body: { copies: plan.copies.map(({ id }) => id) } },

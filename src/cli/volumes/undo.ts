@@ -63,7 +63,7 @@ export async function carryOutUndo(
   const { job } = await cli.client.call('startUndo', request, { signal: cli.signal });
   const { domain = '', name = '' } = volumes.find(({ snapshot }) => snapshot !== undefined) ?? {};
   const show = `skep volume show ${volumeText({ domain, name })}`;
-  if (isDetached) return cli.note(`The undo goes on by itself. To look: ${show}`);
+  if (isDetached) return cli.note(`The undo continues by itself. To look: ${show}`);
   const { outcome, text } = await followJob(cli, { domain, name }, job);
   if (outcome === 'done') return cli.note(`${escapeText(text)}: ${show}`);
   throw new SkepError('InvalidStateTransition', `${guid} keeps its definition and its data: ${text}`);

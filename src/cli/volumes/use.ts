@@ -13,9 +13,9 @@ import { followJob } from './follow-job.ts';
 import { volumeIfAny } from './new-data.ts';
 
 const manual = `
-Without SET: lists all data of the volume, also what cells have and the store does not
-know, as after a restore of the store. With SET: stops whatever mounts the volume, and
-starts it on that data. The data that counts now is kept aside. Definitions stay as they
+Without ID: lists all copies of the volume, also what cells have and the store does not
+know, as after a restore of the store. With ID: stops whatever mounts the volume, and
+starts it on that copy. The active copy becomes an old copy. Definitions stay as they
 are: to return them too, use 'skep rollback --data'.
 
 Examples:
@@ -24,10 +24,10 @@ Examples:
 
 export function volumeUseCommand(host: Host): Command {
   const command: Command = new Command('use')
-    .summary('run on a snapshot, or on data that was kept aside')
-    .description('Chooses which data of a volume counts.')
+    .summary('run on a snapshot, or on an old copy')
+    .description('Chooses the active copy of a volume.')
     .argument(...volumeArgument)
-    .argument('[set]', 'the id of the data, from the list')
+    .argument('[id]', 'the id of the copy, from the list')
     .addHelpText('after', manual)
     .action((text: string, set: string | undefined) =>
       runCli(host, command, (cli) => use(cli, parseVolume(text), set)),
@@ -40,7 +40,7 @@ async function use(cli: Cli, params: VolumeId, wanted: string | undefined): Prom
   const name = volumeText(params);
   const { rows, users, awayHome } = await client.call('listVolumeSets', { params }, { signal });
   if (wanted === undefined) return await list(cli, name, rows).then(() => undefined);
-  // `skep volume show` writes NAME@SET, and NAME@EPOCH for data that was kept aside.
+  // `skep volume show` writes NAME@SET, and NAME@EPOCH for an old copy.
   const which = wanted.replace(`${name}@`, '');
   const alike = rows.filter(
     ({ id, kind, epoch }) => id === which || (kind === 'aside' && String(epoch) === which),
@@ -53,7 +53,7 @@ async function use(cli: Cli, params: VolumeId, wanted: string | undefined): Prom
   const sentences = [
     `Volume ${name} will have this data: ${escapeText(set.text)}.`,
     rows.some(({ kind }) => kind === 'current') &&
-      'The data that counts now is kept aside, with all later writes.',
+      'The active copy becomes an old copy, with all later writes.',
     users.length > 0 && `These stop and start again: ${users.join(', ')}.`,
     awayHome !== undefined && `Its home ${awayHome} is away, and may still be writing.`,
   ];
@@ -62,7 +62,7 @@ async function use(cli: Cli, params: VolumeId, wanted: string | undefined): Prom
   const isFirst = volume === undefined || (volume.isNew === true && users.length === 0);
   // The server refuses the others, and says why.
   if (set.kind !== 'current' && set.kind !== 'standby' && !isFirst)
-    await confirm(cli, `${sentences.filter(Boolean).join('\n')} Go on?`);
+    await confirm(cli, `${sentences.filter(Boolean).join('\n')} Continue?`);
   const { job } = await client.call('useVolumeSet', { params, body: { set: set.id } }, { signal });
   const end = job === undefined ? undefined : await followJob(cli, params, job);
   if (end !== undefined && end.outcome !== 'done')

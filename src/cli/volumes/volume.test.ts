@@ -60,7 +60,7 @@ describe('mounts', () => {
   });
 
   test.each([
-    ['-v /srv/db:/data', 'another folder on each cell'],
+    ['-v /srv/db:/data', 'another directory on each cell'],
     ['-v data:/data --volume-driver rbd', '--volume-driver only chooses cells'],
   ])('%s gets a warning', async (flags, said) => {
     expect((await skep(`run db img:1 -d ${flags}`)).err).toContain(said);
@@ -140,11 +140,11 @@ test('ls and show tell home, room, copy and users, and status what is wrong', as
   expect(err).toContain('shop/data: its home gone is away');
   const shown = (await skep('volume show data')).out;
   expect(shown).toContain('Used by:     db at /data\nMounted by:  db/0');
-  expect(shown).toContain('data@1  data that was kept aside, on b');
+  expect(shown).toContain('data@1  an old copy, on b');
   await scene.seed({ cells: [volumeCell('a', disk(12))] });
   const status = (await skep('status')).out;
   expect(status).toContain('volume data: the disk of its home a is full: 12M free');
-  expect(status).toContain('older data is kept aside until you remove it: data@1 on b');
+  expect(status).toContain('old copies stay until you remove them: data@1 on b');
   await refused('volume show dat', 'did you mean');
 });
 
@@ -231,7 +231,7 @@ describe('rm', () => {
     await seedDb();
     await refused('volume rm data@2 -y', 'no older data data@2', 'it has data@1');
     await refused('volume rm data@ -y', 'no older data');
-    await refused('volume rm data@set-data -y', 'is the data that counts');
+    await refused('volume rm data@set-data -y', 'is the active copy');
     await refused('volume rm data@copy -y', 'standby copy');
     await skep('volume rm data@1 -y');
     expect(discards()).toEqual(['b old']);

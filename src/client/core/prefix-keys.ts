@@ -11,9 +11,12 @@ export type PrefixPiece =
   | { readonly kind: 'input'; readonly bytes: Uint8Array }
   | { readonly kind: 'action'; readonly action: PrefixAction };
 
-/** The keys in one line, for help. || @param name the name of the prefix */
+/**
+ * The keys in one line, for help.
+ * @param name the name of the prefix
+ */
 export const prefixHelp = (name = 'Ctrl-]'): string =>
-  `${name} then: d detach (the console goes on), x close, ${name} send ${name}`;
+  `${name} then: d detach (the console continues), x close, ${name} send ${name}`;
 
 /** Remembers a prefix until the second key comes. */
 export class PrefixKeys {

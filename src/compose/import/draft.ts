@@ -19,7 +19,7 @@ export interface ImportedFile {
   readonly text: string;
   /** What the file cannot say, or says in another way. */
   readonly notes: readonly string[];
-  /** Files that it names, relative to its folder. */
+  /** Files that it names, relative to its directory. */
   readonly others: readonly { readonly path: string; readonly base64: string }[];
   readonly externalNetworks: readonly string[];
 }

@@ -1,7 +1,7 @@
 /** What Skep has to say about a line of a file. */
 
 export interface Place {
-  /** As the user would type it: as given with `-f`, or joined to the folder of the file that names it. */
+  /** As the user would type it: as given with `-f`, or joined to the directory of the file that names it. */
   readonly file: string;
   /** From 1. 0 means the file as a whole. */
   readonly line: number;

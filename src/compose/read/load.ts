@@ -26,9 +26,9 @@ const maxChain = 50;
 
 export interface Loading extends Scope {
   readonly files: Files;
-  /** The project's folder. */
+  /** The project's directory. */
   readonly folder: string;
-  /** Where relative paths of the file start, seen from the project's folder. */
+  /** Where relative paths of the file start, seen from the project's directory. */
   readonly base: string;
   /** The files that include this one. */
   readonly includers: readonly string[];

@@ -302,7 +302,7 @@ export type Network = Extensible<
 
 interface Content {
   file?: string;
-  /** The name of a variable. `content` then has its value, if it is set. */
+  /** The name of an environment variable. `content` then has its value, if it is set. */
   environment?: string;
   content?: string;
   template_driver?: string;

@@ -12,7 +12,7 @@ export interface ReadRequest {
   readonly read: (path: string) => string | undefined;
   /** The variables of the shell. They win over `.env`. */
   readonly shell: Readonly<Record<string, string | undefined>>;
-  /** `--env-file`. Without it, `.env` in the project's folder is read if it exists. */
+  /** `--env-file`. Without it, `.env` in the project's directory is read if it exists. */
   readonly envFiles?: readonly string[] | undefined;
   /** `true`: `-f` has not named the files. Then the `.env` of the working directory wins over that of the project. */
   readonly isChosen?: boolean;
@@ -22,7 +22,7 @@ export interface ReadRequest {
   readonly profiles?: readonly string[] | undefined;
   /** The name that the user typed. It wins over `COMPOSE_PROJECT_NAME`, `name:` and `folderName`, in this order. */
   readonly name?: string | undefined;
-  /** The name of the first file's folder. */
+  /** The name of the first file's directory. */
   readonly folderName: string;
 }
 
@@ -58,7 +58,7 @@ export interface Sources {
 export interface Reading {
   readonly project: Project;
   readonly sources: Sources;
-  /** The folder of the first file. Relative paths in the project start there, whichever file named them. */
+  /** The directory of the first file. Relative paths in the project start there, whichever file named them. */
   readonly folder: string;
   /** Services that are left out because none of their profiles is active. */
   readonly inactive: readonly string[];

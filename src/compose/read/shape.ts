@@ -18,7 +18,7 @@ import { safeKey } from './yaml-tree.ts';
 
 export interface Context extends Scope {
   readonly path: Path;
-  /** Where the file's relative paths start, seen from the project's folder. */
+  /** Where the file's relative paths start, seen from the project's directory. */
   readonly base: string;
 }
 

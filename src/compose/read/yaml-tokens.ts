@@ -40,7 +40,7 @@ function looseValue(source: string, offset: number): Value | undefined {
   return value.end === 'too deep' || (value.end === 'closed' && endOfLine.test(source)) ? value : undefined;
 }
 
-/** The text goes on with a document that has begun. */
+/** The text continues with a document that has begun. */
 function* withoutStart(text: string): Generator<string, void> {
   let hasStarted = false;
   for (const token of new Lexer().lex(text)) {

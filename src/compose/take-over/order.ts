@@ -74,7 +74,7 @@ export const mentions = (text: string, names: readonly string[]): boolean =>
 
 /**
  * A new service cannot reach an old one. So it waits for the services with data that it names, and one that gets
- * visitors waits for all of them. Until then the old one works with the old data.
+ * clients waits for all of them. Until then the old one works with the old data.
  */
 export function withOrder(spec: ApplicationSpec, project: Project, olds: readonly Old[]): ApplicationSpec {
   const withData = olds

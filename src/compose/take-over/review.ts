@@ -65,7 +65,7 @@ export function refuseTakeOver(scene: Scene, plan: ApplicationPlan): void {
     const doomed = old.containers.find(({ HostConfig, State }) => HostConfig.AutoRemove && State.Running);
     if (doomed !== undefined)
       throw refusal(
-        `container ${nameOf(doomed)} was started with --rm, so Docker would remove it, and you could not go back`,
+        `container ${nameOf(doomed)} was started with --rm, so Docker would remove it, and you could not roll back`,
         'stop it yourself, and then type: skep up',
       );
     const unplaced = plan.services.find(({ name }) => name === old.key)?.unplaced[0];
@@ -91,14 +91,14 @@ export function refuseTakeOver(scene: Scene, plan: ApplicationPlan): void {
       const stranger = users.map((user) => user.service ?? user.name).find((user) => !ours.includes(user));
       if (isAdopted && stranger !== undefined)
         throw refusal(
-          `${stranger} runs on the Docker volume ${name} on ${cellId}, and is not taken over`,
+          `${stranger} runs on the Docker volume ${name} on ${cellId}, and is not adopted`,
           'stop it first, or add it to the file',
         );
     }
   }
 }
 
-/** Visitors of a host that is no edge host would still get the old proxy, and that would find nothing behind it. */
+/** Clients of a host that is no edge host would still get the old proxy, and that would find nothing behind it. */
 function bypassOf(scene: Scene) {
   const { spec, others, engine, edgeHosts } = scene;
   const proxies =
@@ -113,7 +113,7 @@ function bypassOf(scene: Scene) {
     if (missed.length === 0) continue;
     return {
       isMesh,
-      text: `${titleOf(proxy)} takes visitors on ${missed.join(', ')}, where Skep serves no routes, so they would get errors`,
+      text: `${titleOf(proxy)} takes clients on ${missed.join(', ')}, where Skep serves no routes, so they would get errors`,
       hint: `serve routes there too: skep route edge ${[...edgeHosts, ...missed].join(' ')}`,
     };
   }
@@ -160,7 +160,7 @@ function refuseFolder(scene: Scene, plan: ApplicationPlan, old: Old, mount: OldM
     ?.moves.find(({ to }) => !cells.some((cell) => cell?.cellId === to));
   if (move === undefined || lrp?.everyCell === true || cells.length === 0) return;
   throw refusal(
-    `${titleOf(old)} keeps data in the folder ${mount.source} of its host, and the new one would run on ${move.to}`,
+    `${titleOf(old)} keeps data in the directory ${mount.source} of its host, and the new one would run on ${move.to}`,
     `give ${old.key} the placement constraint node.hostname == ${cells[0]?.cellId ?? 'CELL'}`,
   );
 }
@@ -170,10 +170,10 @@ function refuseLeftData({ deletesData }: Scene, old: Old, { source, target, isVo
   const where =
     source === ''
       ? 'a volume that Swarm deletes when it stops'
-      : `the ${isVolume ? 'Docker volume' : 'folder'} ${source}`;
+      : `the ${isVolume ? 'Docker volume' : 'directory'} ${source}`;
   throw refusal(
     `${titleOf(old)} keeps ${target} in ${where}, and the new ${old.key} would start without that data`,
-    `${source === '' ? 'copy it into a volume' : 'name it in the file, as `skep import` does'}. To go on without it: --delete-data`,
+    `${source === '' ? 'copy it into a volume' : 'name it in the file, as `skep import` does'}. To continue without it: --delete-data`,
   );
 }
 
@@ -191,7 +191,7 @@ function whenText({ spec }: Scene, old: Old): string {
   }
 }
 
-/** Those that share nothing with Skep start first, so that visitors find them when the routes go. */
+/** Those that share nothing with Skep start first, so that clients find them when the routes go. */
 export function wayBack({ spec, own, since }: Scene): string[] {
   const commands = (olds: readonly Old[]) =>
     olds.flatMap((old) => commandBack(old, since, turnOf(spec, old) === 'last') ?? []);
@@ -200,7 +200,7 @@ export function wayBack({ spec, own, since }: Scene): string[] {
   return [...commands(early), [`skep down ${spec.name} --yes`, ...late].join(' && ')];
 }
 
-/** The volumes whose Docker volume no longer has the data that counts. An old service would run on older data. */
+/** The volumes whose Docker volume no longer has the active copy. An old service would run on older data. */
 export const outgrown = ({ volumes }: Scene): Volume[] =>
   volumes.filter(({ adopted, data }) => adopted !== undefined && adopted.set !== data);
 
@@ -209,14 +209,14 @@ export function takeOverLines(scene: Scene): string[] {
   const up = own.filter(({ isUp }) => isUp);
   const notes = (old: Old): string[] => [
     ...(pinOf(old)
-      ? [`It gets the constraint ${pinOf(old)}, so that it finds its volume if you go back`]
+      ? [`It gets the constraint ${pinOf(old)}, so that it finds its volume if you roll back`]
       : []),
     ...(old.containers.some(({ HostConfig }) => HostConfig.RestartPolicy?.Name === 'always')
       ? ['Its restart policy becomes unless-stopped, so that a reboot does not start it']
       : []),
   ];
   return [
-    'Taking over. Nothing old is removed, and if a new service fails, the old ones run again:',
+    'Migration. Nothing old is removed, and if a new service fails, the old ones run again:',
     ...up.flatMap((old) => [
       `  ${titleOf(old)} ${whenText(scene, old)}`,
       ...notes(old).map((note) => `      ${note}`),
@@ -224,14 +224,14 @@ export function takeOverLines(scene: Scene): string[] {
     ...own.filter(({ isUp }) => !isUp).map((old) => `  ${titleOf(old)} does not run`),
     ...left.map((old) => `  ${titleOf(old)} runs on, because Skep does not run it`),
     ...warningsOf(scene, up).map((text) => `Warning: ${text}`),
-    `To go back, until you remove the old ${spec.name}:`,
+    `To roll back, until you remove the old ${spec.name}:`,
     ...wayBack(scene).map((command) => `  ${command}`),
   ];
 }
 
 function warningsOf(scene: Scene, up: readonly Old[]): string[] {
   const { spec, others } = scene;
-  // The routing mesh answers on every node, and visitors may know only some of them.
+  // The routing mesh answers on every node, and clients may know only some of them.
   const proxy = bypassOf(scene);
   const callers = up.flatMap((old) => {
     const names = others
@@ -248,19 +248,19 @@ function warningsOf(scene: Scene, up: readonly Old[]): string[] {
     old.service?.Spec.Mode?.Replicated &&
     old.places.length > 1 &&
     old.mounts.some((mount) => entryOf(spec, mount)?.driver === undefined && entryOf(spec, mount))
-      ? `if you go back, Swarm may start the instances of ${titleOf(old)} on other nodes, with other or empty volumes.`
+      ? `if you roll back, Swarm may start the instances of ${titleOf(old)} on other nodes, with other or empty volumes.`
       : [],
   );
   const older = outgrown(scene).map(
     (one) =>
-      `if you go back, you get older data: ${volumeText(one)} has left the Docker volume ${one.adopted?.name}.`,
+      `if you roll back, you get older data: ${volumeText(one)} has left the Docker volume ${one.adopted?.name}.`,
   );
   const copied = up.flatMap((old) =>
     serviceFor(spec, old)?.lrp.mounts?.some(
       (mount) =>
         mount.kind === 'volume' && old.mounts.some((one) => !one.isVolume && one.target === mount.path),
     )
-      ? `the folders of ${titleOf(old)} are copied. If you go back, it lacks what the new one has written.`
+      ? `the directories of ${titleOf(old)} are copied. If you roll back, it lacks what the new one has written.`
       : [],
   );
   return [

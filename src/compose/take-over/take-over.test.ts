@@ -122,7 +122,7 @@ test('it refuses whatever would leave data behind, or let two write', () => {
   expect(refusing({ ...sceneOf([db]), volumes: [volume] })).toThrow('shop/data has other data');
   const Ports = [{ TargetPort: 80, PublishedPort: 80, PublishMode: 'host' }];
   const behindProxy = sceneOf([oldService('traefik', {}, { EndpointSpec: { Ports } })]);
-  expect(refusing(behindProxy)).toThrow('takes visitors on a, where Skep serves no routes');
+  expect(refusing(behindProxy)).toThrow('takes clients on a, where Skep serves no routes');
   expect(refusing({ ...behindProxy, edgeHosts: ['a'] })).not.toThrow();
   const set = { id: 's', volumeId: 'v', domain: 'shop', name: 'data' };
   const volumes = [{ name: 'shop_data', isPlain: true, isAwaited: false, set, users: [{ name: 'backup' }] }];

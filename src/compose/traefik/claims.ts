@@ -109,7 +109,7 @@ function reportOwn({ settings, spot }: Router, definitions: Definitions): undefi
   if (onlyToHttps(listOf(settings, 'middlewares'), definitions))
     return spot.note('Routes redirect to HTTPS by themselves, so this router makes none.');
   return spot.warn(
-    'This router leads to Traefik itself, so it makes no route. Remove it, and see the routes with: skep routes',
+    'This router points to Traefik itself, so it makes no route. Remove it, and see the routes with: skep routes',
   );
 }
 
@@ -234,7 +234,7 @@ function trustOf({ trusts, redirects }: Entrance, effects: Effects, spot: Spot):
       );
     else
       behindProxy.at.note(
-        'The route checks the last address that is no trusted proxy, also when a visitor comes directly.',
+        'The route checks the last address that is no trusted proxy, also when a client comes directly.',
       );
     return trusts;
   }
@@ -242,7 +242,7 @@ function trustOf({ trusts, redirects }: Entrance, effects: Effects, spot: Spot):
     trustsAll && (fields.rateLimit !== undefined || (fields.forwardAuth !== undefined && !loginTrusts));
   if (trusts === undefined || (fields.allowFrom === undefined && !wouldBeFooled)) return trusts;
   return spot.warn(
-    'This router checks the address that connects, so its route trusts no proxy. To check the visitor behind one, use forwardedHeaders.trustedIPs, and ipStrategy.depth=1 in a list of addresses.',
+    'This router checks the address that connects, so its route trusts no proxy. To check the client behind one, use forwardedHeaders.trustedIPs, and ipStrategy.depth=1 in a list of addresses.',
   );
 }
 

@@ -18,9 +18,9 @@ export interface Effects {
   readonly pathSteps: ({ readonly prefixes: readonly string[] } | { readonly rewrite: Rewrite })[];
   readonly redirects: { readonly settings: Settings; readonly at: Voice }[];
   toHttps: boolean;
-  /** Present: the list of addresses is for the visitor behind a proxy, and not for whoever connects. */
+  /** Present: the list of addresses is for the client behind a proxy, and not for whoever connects. */
   behindProxy?: { readonly skips: readonly string[]; readonly at: Voice };
-  /** `true`: Traefik too tells the login service what a trusted proxy says of the visitor. */
+  /** `true`: Traefik too tells the login service what a trusted proxy says of the client. */
   loginTrusts?: boolean;
 }
 

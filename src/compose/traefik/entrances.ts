@@ -1,4 +1,4 @@
-/** The entry points of a router: whether visitors come with TLS, on which port, and what they pass there. */
+/** The entry points of a router: whether clients come with TLS, on which port, and what they pass there. */
 import { some } from '../translate/spot.ts';
 import type { Definitions } from './definitions.ts';
 import type { Router } from './routers.ts';
@@ -9,7 +9,7 @@ export interface Entrance {
   readonly port: number | undefined;
   /** `unknown`: the router names no entry point, and Traefik's settings are not here. */
   readonly scheme: 'http' | 'https' | 'unknown';
-  /** It sends every visitor to HTTPS. */
+  /** It sends every client to HTTPS. */
   readonly redirects: boolean;
   readonly middlewares: readonly string[];
   /** The proxies whose `X-Forwarded-For` counts. */
@@ -99,7 +99,7 @@ export function entrancesOf(router: Router, definitions: Definitions): Entrance[
   });
 }
 
-/** Options of TLS may demand a certificate from each visitor. */
+/** Options of TLS may demand a certificate from each client. */
 function checkTlsOptions(
   written: string | undefined,
   { settings, spot: ruleSpot }: Router,
@@ -112,11 +112,11 @@ function checkTlsOptions(
   if (found === undefined && name === 'default') return;
   if (found === undefined || conflict !== undefined) {
     spot.refuse(
-      `The TLS options ${name} may demand a certificate from visitors. Add the file that defines them with -f.`,
+      `The TLS options ${name} may demand a certificate from clients. Add the file that defines them with -f.`,
     );
   } else if (under(found, 'clientauth').length > 0) {
     spot.refuse(
-      `The TLS options ${name} ask visitors for a certificate, which routes cannot do. Pass TLS on to the service with a TCP route.`,
+      `The TLS options ${name} ask clients for a certificate, which routes cannot do. Pass TLS on to the service with a TCP route.`,
     );
   } else
     spot.warn(`Skep leaves the TLS options ${name} out, and routes take TLS 1.2 and later. Remove them.`);

@@ -34,15 +34,15 @@ export const withLoginLrp = (middleware: Settings, project: Project): Settings =
     return guid ? { ...one, value: `http://${withPort(guid, port ?? 80)}${rest}` } : one;
   });
 
-/** A route always tells the login service what it knows of the visitor, and passes `Location` on as it is. */
+/** A route always tells the login service what it knows of the client, and passes `Location` on as it is. */
 const honoured = /^(address|authresponseheaders(\[\d+\])?|trustforwardheader|preservelocationheader)$/;
 
 const leftOut: readonly (readonly [RegExp, string])[] = [
   [/^authrequestheaders/, 'The login service gets all headers of the request.'],
-  [/^addauthcookiestoresponse/, 'Visitors get the cookies of the login service only when it refuses them.'],
+  [/^addauthcookiestoresponse/, 'Clients get the cookies of the login service only when it refuses them.'],
   [
     /^authsigninurl$/,
-    'Visitors get the refusal of the login service as it is. Let that service redirect them.',
+    'Clients get the refusal of the login service as it is. Let that service redirect them.',
   ],
   [/^max(response)?bodysize$/, 'Routes have a fixed limit for the answer of a login service. Remove this.'],
   [/^(headerfield$|tls\.)/, 'Routes have no use for this setting. Remove it.'],
@@ -56,7 +56,7 @@ export const forwardAuth: Apply = (settings, effects, at, project) => {
       return at(one).refuse(`Routes have nothing like ${one.written}: did you mean "address"?`);
     else if (one.key === 'authresponseheadersregex')
       at(one).refuse(
-        'A route must know the headers that visitors may not send. List them in authResponseHeaders.',
+        'A route must know the headers that clients may not send. List them in authResponseHeaders.',
       );
     else
       at(one).refuse(

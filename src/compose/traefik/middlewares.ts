@@ -132,7 +132,7 @@ const kinds = new Map<string, Apply>([
   ['forwardauth', forwardAuth],
   ['compress', leftOut('Answers stay as the application sends them.')],
   ['contenttype', leftOut('Answers stay as the application sends them.')],
-  ['errors', leftOut('Visitors see the error pages of the application.')],
+  ['errors', leftOut('Clients see the error pages of the application.')],
   ['retry', leftOut('A request that has reached no instance is always tried again.')],
   ['circuitbreaker', leftOut('An instance that fails its health check gets no requests.')],
   ['inflightreq', leftOut('The number of open requests has no limit.')],
@@ -156,7 +156,7 @@ export interface Use {
 const toHttpsByName =
   /^(https?[-_]?)?(redirect|redir)([-_]?(to)?[-_]?https)?$|^(force|to)[-_]?https$|^https[-_]?only$/;
 
-/** Whether these middlewares only send visitors to HTTPS, as routes do by themselves. */
+/** Whether these middlewares only send clients to HTTPS, as routes do by themselves. */
 export const onlyToHttps = (names: readonly string[], definitions: Definitions): boolean =>
   names.length > 0 &&
   names.every((written) => {

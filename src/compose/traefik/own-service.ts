@@ -67,7 +67,7 @@ function trustedOf(own: Settings): string[] {
 }
 
 /**
- * What routes must know of each entry point. `port` is the one that visitors dial. `closed` says why not everybody
+ * What routes must know of each entry point. `port` is the one that clients dial. `closed` says why not everybody
  * gets in there, in a way that a route cannot repeat.
  */
 export function entryPointsOf(settings: Settings, traefik: Service | undefined): Map<string, Setting[]> {
@@ -100,7 +100,7 @@ export function entryPointsOf(settings: Settings, traefik: Service | undefined):
       closed:
         (bound && `listens only at ${bound}`) ||
         (isUnpublished && traefik.ports !== undefined && 'is not published') ||
-        (hasOldGuard && 'checks its visitors itself'),
+        (hasOldGuard && 'checks its clients itself'),
     };
     entryPoints.set(
       name,

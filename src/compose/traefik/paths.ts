@@ -19,7 +19,7 @@ function checked(rewrite: Rewrite): Rewrite | string {
   return `The ${issue.path[0] === 'to' ? 'new path' : 'expression'} ${why}.`;
 }
 
-/** A changed path may keep visitors within a part of the application, so one that cannot be made stops the plan. */
+/** A changed path may keep clients within a part of the application, so one that cannot be made stops the plan. */
 function add(result: Rewrite | string, { pathSteps }: Effects, at: Parameters<Apply>[2]): void {
   if (typeof result === 'string') at().refuse(result);
   else pathSteps.push({ rewrite: result });

@@ -193,7 +193,7 @@ export function reach({ owner, settings }: Backend): Reached | string {
     else if (key.startsWith('healthcheck.'))
       spot?.warn('Routes follow the "healthcheck" of the service, and not this check.');
     else if (key === 'passhostheader' && isFalse(value))
-      spot?.warn('The instances get the Host header that the visitor sent.');
+      spot?.warn('The instances get the Host header that the client sent.');
     else if (key.startsWith('loadbalancer.'))
       spot?.note('Skep spreads the requests evenly over the ready instances.');
     else spot?.warn('Routes have no such setting, so Skep leaves it out.');

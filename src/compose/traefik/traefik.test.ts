@@ -195,7 +195,7 @@ describe('what other files define', () => {
   test('options of TLS that ask for a certificate stop the plan', () => {
     const files = { 'a.toml': '[tls.options.default.clientAuth]\ncaFiles = ["ca.pem"]' };
     expect(routing(service('web', [rule, 'r.a.tls=true']), files).said).toMatch(
-      /refused .*ask visitors for a certificate/,
+      /refused .*ask clients for a certificate/,
     );
     expect(web(rule, 'r.a.tls.options=strict@file').said).toMatch(/^7 refused/);
   });

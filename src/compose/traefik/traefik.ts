@@ -189,7 +189,7 @@ function allClaims(enabled: readonly Labels[], project: Project, definitions: De
       isTrue(valueOf(labels.settings, 'enable')) || backends.some(({ settings }) => settings.length > 0);
     if (isUsed || !asks || isTraefik(labels.service)) continue;
     labels.spot.warn(
-      'No router leads to this service. Traefik makes up a host name then, and Skep makes no route.',
+      'No router points to this service. Traefik makes up a host name then, and Skep makes no route.',
     );
   }
   const claims: Claim[] = [];

@@ -1,4 +1,4 @@
-/** For which processor an image is built. */
+/** For which CPU an image is built. */
 import { type ConstrainedCell, meets, parseConstraint } from '../../model/constraint.ts';
 import type { PlacementRules } from '../../model/placement.ts';
 
@@ -15,7 +15,7 @@ export interface Processor {
 }
 
 /**
- * The processor of most cells that may run the service.
+ * The CPU of most cells that may run the service.
  * @param pinned what the running service is bound to. It stays, so that a cell that comes or goes replaces nothing
  */
 export function processorFor(

@@ -13,7 +13,7 @@ export interface Build {
   readonly image: string;
   /** All its names on this machine. */
   readonly tags: readonly string[];
-  /** For `docker build` in the project's folder, without the platform. */
+  /** For `docker build` in the project's directory, without the platform. */
   readonly args: readonly string[];
   /** A Dockerfile that stands in the Compose file. */
   readonly input?: string | undefined;

@@ -39,7 +39,10 @@ const usualCell = {
   hostMounts: { ...noHostMounts, own: ['/var/lib/skep', '/run/skep/skep.sock'] },
 } as const satisfies Offer;
 
-/** Empty: each service has a cell that allows all that it needs. || @param cells absent: nobody has asked a cluster */
+/**
+ * Empty: each service has a cell that allows all that it needs.
+ * @param cells absent: nobody has asked a cluster
+ */
 export function cellSettingLines(
   project: Project,
   spec: ApplicationSpec,

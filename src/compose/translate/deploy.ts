@@ -63,7 +63,10 @@ export const hasNoPolicy = ({ restart, deploy }: Service): boolean =>
 export const isOfSwarm = ({ deploy = {} }: Service): boolean =>
   Object.keys(deploy).some((key) => key !== 'resources' && !key.startsWith('x-'));
 
-/** 0 means the same as no value, as in Docker. || @param retries the number after `on-failure:` */
+/**
+ * 0 means the same as no value, as in Docker.
+ * @param retries the number after `on-failure:`
+ */
 function restartOf({ service, spot }: Member, retries: number): Fields['restart'] {
   const { delay = 0, max_attempts: attempts = retries, window = 0 } = service.deploy?.restart_policy ?? {};
   const { delayMinMs, days, attempts: most } = restartLimits;
@@ -92,7 +95,7 @@ const architectures = new Map([
 
 function platformOf({ service: { platform, runtime } }: Member) {
   const [os, arch] = platform?.split('/') ?? [];
-  // An engine that runs WebAssembly does so on every processor.
+  // An engine that runs WebAssembly does so on every CPU.
   const where = os === 'wasi' ? {} : { os: os || undefined, arch: arch && (architectures.get(arch) ?? arch) };
   return { ...where, runtime: runtime || undefined };
 }
@@ -169,7 +172,7 @@ export function dependenciesOf({ project }: Job, { service, spot }: Member): App
       place
         .at('restart')
         .warn(
-          `${name} keeps its address when it is replaced, so this service goes on running. To restart it too, use skep restart.`,
+          `${name} keeps its address when it is replaced, so this service keeps running. To restart it too, use skep restart.`,
         );
     return { service: name, condition: conditions[condition], optional: !required || undefined };
   });

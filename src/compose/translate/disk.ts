@@ -1,4 +1,4 @@
-/** Which files and folders of this machine a project names. The shell loads them before the translation. */
+/** Which files and directories of this machine a project names. The shell loads them before the translation. */
 import { cleanPath, isBindOption } from '../read/paths.ts';
 import type { Mount, Project, Volume } from '../read/project.ts';
 import type { Reading } from '../read/reading.ts';
@@ -23,7 +23,7 @@ export type DiskItem =
     }
   | {
       readonly kind: 'folder';
-      /** It changes when something in the folder does. Absent: it is as a new volume, empty and of root. */
+      /** It changes when something in the directory does. Absent: it is as a new volume, empty and of root. */
       readonly digest?: string;
       /** The archive in which it travels, or why there is none. */
       readonly packed: { readonly base64: string } | { readonly why: string };

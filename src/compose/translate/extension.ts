@@ -90,7 +90,7 @@ export const volumeExtensionSchema = z.strictObject({
 export const contentExtensionSchema = z.strictObject({
   /** `true`: it belongs to this application, and the cluster has its content. */
   stored: z.boolean().optional(),
-  /** `true`: its content is a packed folder. */
+  /** `true`: its content is a packed directory. */
   folder: z.boolean().optional(),
 });
 

@@ -1,4 +1,4 @@
-/** Secrets, configs, and the files and folders that travel with an application. */
+/** Secrets, configs, and the files and directories that travel with an application. */
 import type { SecretKind, SecretUse } from '../../model/secret.ts';
 import { secretMaxBytes } from '../../model/secret-use.ts';
 import { cleanPath } from '../read/paths.ts';
@@ -20,13 +20,13 @@ export interface Carried {
 
 /** Key stores are binary, so only their names tell. */
 const keyName = /(^|[./])(env|keys?|p12|pfx|jks|keystore|keytab)$|secret|passw/i;
-/** A private key, `password = x`, a URL with a password, or a folder with a `.env`. */
+/** A private key, `password = x`, a URL with a password, or a directory with a `.env`. */
 const keyText =
   /-----BEGIN [A-Z ]{0,20}PRIVATE KEY|(passw(or)?d|secret|token|api_?key)\w{0,30}["']? {0,9}[=:] {0,9}\S|requirepass|:\/\/[^\s:/@]{0,256}:[^\s/@]{1,256}@|^\.env$/im;
 const holdsKeys = (path: string, text: string): boolean => keyName.test(path) || keyText.test(text);
 
 /**
- * Stores a file or a folder of this machine. One that looks as if it holds keys becomes a secret.
+ * Stores a file or a directory of this machine. One that looks as if it holds keys becomes a secret.
  * @param wish its name in the application
  */
 export function carry(
@@ -51,7 +51,7 @@ export function carry(
   }
   if (item.base64 === undefined)
     return spot.refuse(
-      `${path} is larger than ${secretMaxBytes / 1_024} KiB, so it cannot travel with the application. Mount its folder writable, or put it into the image.`,
+      `${path} is larger than ${secretMaxBytes / 1_024} KiB, so it cannot travel with the application. Mount its directory writable, or put it into the image.`,
     );
   const name = contents.add(kind, wish, item.base64);
   const { uid, gid, mode } = item.access;
@@ -101,7 +101,7 @@ function ownerOf({ uid, gid, mode }: FileUse, spot: Spot, content: SecretUse): P
   const owner = { uid: number(uid, 'uid') ?? content.uid, gid: number(gid, 'gid') ?? content.gid };
   if (content.folder) {
     if (mode !== undefined)
-      spot.at('mode').warn('The files of a folder keep their own modes. Set those with chmod.');
+      spot.at('mode').warn('The files of a directory keep their own modes. Set those with chmod.');
     return owner;
   }
   // With an owner, Skep's default would shut out all others.
@@ -142,7 +142,9 @@ function contentOf(
   )
     return spot
       .at('content')
-      .refuse('Skep fills stored secrets only into variables, commands and checks. Set the variable.');
+      .refuse(
+        'Skep fills stored secrets only into environment variables, commands and checks. Set the variable.',
+      );
   const isSecret =
     environment !== undefined || parts.some((part) => passwords.isSecret(part)) || holdsKeys('', content);
   const real = isSecret ? 'secret' : kind;

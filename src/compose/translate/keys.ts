@@ -20,7 +20,7 @@ const ofServices = (text: string): string[] => spelled(text).map((key) => `servi
 /** The reader has applied these. */
 const read = [...spelled('version name include'), ...ofServices('env_file label_file extends profiles')];
 
-/** The other files of this folder translate these, and say so where a value cannot be honoured. */
+/** The other files of this directory translate these, and say so where a value cannot be honoured. */
 const translated = [
   ...ofServices(`
     image pull_policy platform runtime command entrypoint environment user working_dir labels
@@ -132,13 +132,13 @@ const rows: readonly Row[] = [
   row(
     'warning',
     ofServices('cpu_count cpu_percent cpuset cpu_rt_period cpu_rt_runtime'),
-    'The container may use all processors, without real-time rights. To limit it, use cpus.',
+    'The container may use all CPUs, without real-time rights. To limit it, use cpus.',
     0,
   ),
   row(
     'warning',
     ofServices('deploy.resources.reservations.cpus'),
-    'Skep reserves memory and no processor time. Containers share the processors evenly. To favour one, lower the cpu_shares of the others.',
+    'Skep reserves memory and no CPU time. Containers share the CPUs evenly. To favour one, lower the cpu_shares of the others.',
     0,
   ),
   row(
@@ -194,7 +194,7 @@ const rows: readonly Row[] = [
   row(
     'warning',
     ofServices('deploy.rollback_config.failure_action'),
-    'A rollback that fails pauses until you decide. To go on then, use skep update --continue.',
+    'A rollback that fails pauses until you decide. To continue then, use skep update --continue.',
     'pause',
   ),
   row(
@@ -222,7 +222,7 @@ const rows: readonly Row[] = [
   row(
     'warning',
     spelled('networks.*.ipam.{driver,config,options}'),
-    'Skep chooses the addresses, in the range of the setting serviceRange. For another range, use skep brain settings.',
+    'Skep chooses the addresses, in the range of the setting serviceRange. For another range, use skep settings.',
     'default',
   ),
   row(

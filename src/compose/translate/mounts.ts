@@ -1,4 +1,4 @@
-/** What a service mounts: volumes, folders of the hosts, files and folders of the project, and memory. */
+/** What a service mounts: volumes, directories of the hosts, files and directories of the project, and memory. */
 
 import { slugOf } from '../../model/application-names.ts';
 import { hostMountRefusal, systemPath } from '../../model/host-mounts.ts';
@@ -18,7 +18,7 @@ export interface Mounted {
   readonly carried: Carried[];
   /** Of the directories that become volumes. They may name the ports of other services. */
   readonly texts: string[];
-  /** It writes to a folder of its host, so it must stay on that host. */
+  /** It writes to a directory of its host, so it must stay on that host. */
   isSticky: boolean;
 }
 
@@ -105,7 +105,7 @@ function addLocal(
     if (!createsPath(mount)) return spot.refuse(`${local} does not exist. Create it, or correct the path.`);
     if (mount.read_only || /[^./]\.(?!d$)\w{1,6}$/.test(local))
       spot.warn(
-        `${local} does not exist. The container finds an empty folder at ${path}, as with Docker. Create it, or correct the path.`,
+        `${local} does not exist. The container finds an empty directory at ${path}, as with Docker. Create it, or correct the path.`,
       );
   }
   const held = volumes.holding(local, spot);
@@ -140,7 +140,7 @@ function addHost(given: string, { owner, mount, spot }: Line, path: string, moun
     );
   const source = cleanPath(given);
   const isSystem = systemPath.test(source);
-  // Docker creates a folder that is missing. In the place of a socket or a file of the system, that would harm the host.
+  // Docker creates a directory that is missing. In the place of a socket or a file of the system, that would harm the host.
   const create = createsPath(mount) && (!isSystem || source.startsWith('/tmp/'));
   const host = {
     kind: 'host',

@@ -108,7 +108,7 @@ export function noteOneAddress({ members }: Job): void {
   spot
     ?.at(...(service?.deploy?.replicas === undefined ? ['scale'] : ['deploy', 'replicas']))
     .note(
-      `A service has one address, which leads to any ready instance. For the address of each, look up tasks.${name}, or set deploy.endpoint_mode: dnsrr.`,
+      `A service has one address, which routes to any ready instance. For the address of each, look up tasks.${name}, or set deploy.endpoint_mode: dnsrr.`,
     );
 }
 

@@ -141,7 +141,7 @@ export class Passwords {
     return [text];
   }
 
-  /** The reference is the name of the secret without the application's, and can be the name of a variable. */
+  /** The reference is the name of the secret without the application's, and can be the name of an environment variable. */
   #store(wish: string, value: string | undefined, isHidden: boolean): TextPart {
     const { contents, project } = this.#job;
     const variable = wish.replace(/\W/g, '_').replace(/^(?=\d)/, '_');

@@ -61,7 +61,7 @@ describe.skipIf(because(noSharedCompose))('real files', () => {
     const refused = rest.filter(({ spec }) => spec === undefined);
     const whole = counted.length - rest.length;
     console.info(
-      `${files.length} files, ${counted.length} without a host folder: ${whole} planned whole, ${rest.length - refused.length} with a warning, ${refused.length} refused`,
+      `${files.length} files, ${counted.length} without a host directory: ${whole} planned whole, ${rest.length - refused.length} with a warning, ${refused.length} refused`,
     );
     expect(whole / counted.length, rest.map(({ file }) => file).join(', ')).toBeGreaterThanOrEqual(0.95);
   });

@@ -1,4 +1,4 @@
-/** The volumes of an application: those that the file declares, and those that its writable folders become. */
+/** The volumes of an application: those that the file declares, and those that its writable directories become. */
 
 import type { ApplicationVolume } from '../../model/application.ts';
 import { slugOf, unnamedVolumeOf } from '../../model/application-names.ts';
@@ -129,7 +129,7 @@ export class Volumes {
     const name = directoryName(root, this.#directories, this.#earlier) ?? this.#refuseTwin(root, spot);
     if (!this.#all.has(name))
       spot.note(
-        `${root} becomes the volume ${name}. ${digest === undefined ? 'It begins empty.' : 'Skep fills it from the folder once.'}`,
+        `${root} becomes the volume ${name}. ${digest === undefined ? 'It begins empty.' : 'Skep fills it from the directory once.'}`,
       );
     this.#add({ name, fill: digest === undefined ? undefined : { folder: root, digest } }, spot);
     return {
@@ -159,7 +159,7 @@ function isInside(path: string, folder: string): boolean {
   return !/^\.\.(\/|$)/.test(rest);
 }
 
-/** What one service writes, all others must see. So a read-only folder around a writable one becomes a volume, too. */
+/** What one service writes, all others must see. So a read-only directory around a writable one becomes a volume, too. */
 function directoriesOf({ project, members, disk }: Job): Directory[] {
   const mounted = members.flatMap(({ name, service, spot }) =>
     (service.volumes ?? []).flatMap((mount, at) => {

@@ -129,13 +129,13 @@ const cellSchema = z.strictObject({
       'must name each path once. For several containers, set "shares"',
     )
     .default([]),
-  /** Folders and files of this host that containers may mount and change, such as `[/srv/media]`. */
+  /** Directories and files of this host that containers may mount and change, such as `[/srv/media]`. */
   allowFolders: z.array(absolutePath.max(1_024)).max(128).default([]),
   /** Those that they may mount read-only, besides `/etc/localtime` and `/etc/timezone`. */
   allowReadOnlyFolders: z.array(absolutePath.max(1_024)).max(128).default([]),
-  /** `true`: containers may mount `docker.sock`, and allowed folders that hold it or Skep's own files. They are then root on this host. */
+  /** `true`: containers may mount `docker.sock`, and allowed directories that hold it or Skep's own files. They are then root on this host. */
   allowDockerSocket: z.boolean().default(false),
-  /** Folder for the data of volumes. On XFS and btrfs, updates keep snapshots. Default: `volumes` in the data folder. */
+  /** Directory for the data of volumes. On XFS and btrfs, updates keep snapshots. Default: `volumes` in the data directory. */
   volumeDir: absolutePath.optional(),
   /** The Docker volumes of this host that `skep up` may adopt. `*` stands for any text, as in `[shop_*]`. `[]`: none. */
   allowAdopting: z
@@ -146,7 +146,7 @@ const cellSchema = z.strictObject({
     )
     .max(256)
     .default(['*']),
-  /** Backups of volumes may go to folders below these. Use them for nothing else. */
+  /** Backups of volumes may go to directories below these. Use them for nothing else. */
   backupFolders: z.array(absolutePath).max(64).default(['/var/backups/skep']),
   /** `true`: users with the roles `admin` and `console` may open a root shell on this host. */
   hostShell: z.boolean().default(false),
@@ -169,7 +169,7 @@ const backupsSchema = z.strictObject({
 const acmeSchema = z.strictObject({
   /** Program that sets TXT records, to prove names over DNS. See [certificates](../certificates.md). */
   dnsCommand: absolutePath.optional(),
-  /** Name servers for the check that a name leads to an edge host, and for lego, such as `[192.0.2.53:53]`. Default: those of the host. */
+  /** Name servers for the check that a name points to an edge host, and for lego, such as `[192.0.2.53:53]`. Default: those of the host. */
   nameServers: z
     .array(
       hostAndPort.refine(
@@ -184,7 +184,7 @@ const acmeSchema = z.strictObject({
 export const agentConfigSchema = z.strictObject({
   /** Name of the host in the cluster. Do not change it after the first start. */
   name: cellIdSchema,
-  /** Folder for everything that the agent keeps: certificates, the store, backups. */
+  /** Directory for everything that the agent keeps: certificates, the store, backups. */
   dataDir: absolutePath.default('/var/lib/skep'),
   /** Local socket of the API, for root and the group `skep`. */
   socket: absolutePath.default('/run/skep/skep.sock'),
@@ -221,7 +221,7 @@ export const agentConfigSchema = z.strictObject({
     .default([]),
   etcdTls: z
     .strictObject({
-      /** PEM file with the authority of your own etcd. Skep reads it again when it changes, as the two below. */
+      /** PEM file with the CA of your own etcd. Skep reads it again when it changes, as the two below. */
       caFile: absolutePath,
       /** PEM file with a client certificate, when your etcd asks for one. Needs `keyFile`. */
       certFile: absolutePath.optional(),
@@ -244,7 +244,7 @@ export const agentConfigSchema = z.strictObject({
   acme: acmeSchema.prefault({}),
   /** How much the agent logs. */
   logLevel: z.enum(['debug', 'info', 'warn', 'error']).default('info'),
-  /** `true`: a server that leads writes each decision to `explain.jsonl` in the data folder. */
+  /** `true`: a server that leads writes each decision to `explain.jsonl` in the data directory. */
   explain: z.boolean().default(false),
   /** Loopback address that serves `/metrics` without TLS, such as `127.0.0.1:7409`. Default: only the API of a server has them. */
   metricsListen: hostAndPort
@@ -346,7 +346,7 @@ function outsideEtcdProblems({ etcdEndpoints, etcdTls, insecure }: AgentConfig):
     return [{ path: ['etcdEndpoints'], reason: 'must be all https:// or all http://' }];
   if (secure > 0 && etcdTls === undefined) {
     const reason =
-      'must name the authority of the etcd in "etcdEndpoints": etcdTls: {caFile: /etc/skep/etcd-ca.pem}';
+      'must name the CA of the etcd in "etcdEndpoints": etcdTls: {caFile: /etc/skep/etcd-ca.pem}';
     return [{ path: ['etcdTls'], reason }];
   }
   if (secure === 0 && etcdTls !== undefined)

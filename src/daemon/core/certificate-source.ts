@@ -7,24 +7,24 @@ export type CertificateSource =
   | 'none'
   /** The host has them already. */
   | 'disk'
-  /** It signs its own, with the authorities in an outside etcd. */
+  /** It signs its own, with the CAs in an outside etcd. */
   | 'store'
   /** It joins, and a server signs them. */
   | 'servers'
-  /** It founds a cluster, and signs its own with new authorities. */
+  /** It founds a cluster, and signs its own with new CAs. */
   | 'itself';
 
 export interface FoundOnDisk {
-  /** The folder for certificates. */
+  /** The directory for certificates. */
   readonly folder: string;
   readonly hasCertificates: boolean;
   /** A cluster was being founded here when the agent ended. */
   isFounding(): boolean;
-  /** There is the data of an etcd, but no folder for certificates. */
+  /** There is the data of an etcd, but no directory for certificates. */
   readonly hasOpenStore: boolean;
 }
 
-/** Throws `InvalidConfig` when the settings and the data folder disagree about TLS. */
+/** Throws `InvalidConfig` when the settings and the data directory disagree about TLS. */
 export function certificateSource(
   { insecure, etcdEndpoints, join }: Pick<AgentConfig, 'insecure' | 'etcdEndpoints' | 'join'>,
   { folder, hasCertificates, isFounding, hasOpenStore }: FoundOnDisk,
@@ -33,14 +33,14 @@ export function certificateSource(
     if (!hasCertificates && !isFounding()) return 'none';
     throw new SkepError('InvalidConfig', `this host has certificates in ${folder}: its cluster uses TLS`, {
       field: 'insecure',
-      hint: 'take "insecure" out of the settings, or use another data folder',
+      hint: 'take "insecure" out of the settings, or use another data directory',
     });
   }
   if (hasCertificates) return 'disk';
   if (hasOpenStore) {
-    throw new SkepError('InvalidConfig', 'the cluster in this data folder was founded without TLS', {
+    throw new SkepError('InvalidConfig', 'the cluster in this data directory was founded without TLS', {
       field: 'insecure',
-      hint: 'set "insecure: true", or found a new cluster with another data folder',
+      hint: 'set "insecure: true", or found a new cluster with another data directory',
     });
   }
   if (etcdEndpoints.length > 0) return 'store';

@@ -10,9 +10,9 @@ import type { Trust } from '../../model/auth.ts';
 const dayMs = 24 * 60 * 60 * 1_000;
 /** Certificates are renewed when ten of their thirty days are left. At eight days the renewal has failed for two. */
 const lateMs = 8 * dayMs;
-/** An authority lives for ten years. One year is enough to replace it without haste. */
+/** A CA lives for ten years. One year is enough to replace it without haste. */
 const authorityLateMs = 365 * dayMs;
-/** A change of the authorities that takes longer was probably forgotten. */
+/** A change of the CAs that takes longer was probably forgotten. */
 const rotationLateMs = 7 * dayMs;
 
 export interface CertificateFact {
@@ -50,7 +50,7 @@ export function certificateChecks(facts: HostCertificateFacts | undefined, now: 
 function endCheck({ what, isAuthority, notAfter }: CertificateFact, now: number): Check {
   const id = `certificate.${what}`;
   const leftMs = notAfter - now;
-  const rotate = 'skep cert rotate-ca start   # changes the authorities while everything runs';
+  const rotate = 'skep cert rotate-ca start   # changes the CAs while everything runs';
   if (leftMs <= 0) {
     const remedy = isAuthority
       ? 'skep cert rotate-ca --help; every host must join again with a token'
@@ -75,7 +75,7 @@ function clockChecks({ certificates }: HostCertificateFacts, now: number): Check
 function nameChecks({ name, certifiedName }: HostCertificateFacts): Check[] {
   if (name === certifiedName) return [];
   const value = `the settings call this host ${name}, its certificate ${certifiedName ?? 'nothing'}`;
-  const remedy = `set "name: ${certifiedName ?? 'NAME'}", or move the folder pki away and join again with a token`;
+  const remedy = `set "name: ${certifiedName ?? 'NAME'}", or move the directory pki away and join again with a token`;
   return [check('certificate.name', 'bad', value, remedy)];
 }
 
@@ -95,7 +95,7 @@ function fileCheck({ looseFiles }: HostCertificateFacts): Check {
   return check('certificate.files', 'bad', value, remedy);
 }
 
-/** Whether a change of the authorities goes on. */
+/** Whether a change of the CAs is in progress. */
 export function trustChecks(trust: Trust | undefined, now: number): Check[] {
   if (trust === undefined || trust.phase === 'steady') return [];
   const value = `they are being replaced: in phase ${trust.phase} for ${spanOf(now - trust.at)}`;

@@ -58,7 +58,7 @@ function fsyncCheck(p99Ms: number | undefined): Check {
     'etcd.fsync',
     atMost(p99Ms, { warn: 33, bad: 260 }),
     value,
-    'a faster disk for the data folder, or fewer neighbours on it: iostat -x 5',
+    'a faster disk for the data directory, or fewer neighbours on it: iostat -x 5',
   );
 }
 

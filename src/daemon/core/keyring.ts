@@ -6,8 +6,8 @@ import type { Keyring, Recipient } from '../../model/keyring.ts';
 export type Recipients = ReadonlyMap<string, Recipient | undefined>;
 
 /**
- * The epoch that the private key of a server should have. It changes only when the old authorities are gone. Until
- * then, a thief of the old authorities could get the new key too.
+ * The epoch that the private key of a server should have. It changes only when the old CAs are gone. Until
+ * then, a thief of the old CAs could get the new key too.
  */
 export function wantedEpoch(trust: Trust | undefined, has: number | undefined): number {
   const isChanging = trust?.phase === 'spread' || trust?.phase === 'reissue';

@@ -1,4 +1,4 @@
-/** Reads from /proc/self/mountinfo whether a folder is read-only; see proc_pid_mountinfo(5). */
+/** Reads from /proc/self/mountinfo whether a directory is read-only; see proc_pid_mountinfo(5). */
 
 export interface MountState {
   /** For this process. */
@@ -7,7 +7,10 @@ export interface MountState {
   readonly isDiskReadOnly: boolean;
 }
 
-/** Undefined when the text is something else. || @param path without links */
+/**
+ * Undefined when the text is something else.
+ * @param path without links
+ */
 export function mountOf(mountinfo: string, path: string): MountState | undefined {
   let found: { readonly place: string; readonly state: MountState } | undefined;
   for (const line of mountinfo.split('\n')) {
@@ -18,7 +21,7 @@ export function mountOf(mountinfo: string, path: string): MountState | undefined
       String.fromCharCode(Number.parseInt(code, 8)),
     );
     const isAbove = path === place || path.startsWith(place === '/' ? '/' : `${place}/`);
-    // The last of several mounts on one folder hides the others.
+    // The last of several mounts on one directory hides the others.
     if (!isAbove || place.length < (found?.place.length ?? 0)) continue;
     const isReadOnly = options.split(',').includes('ro');
     const isDiskReadOnly = (disk.split(' ')[2] ?? '').split(',').includes('ro');

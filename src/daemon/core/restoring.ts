@@ -16,7 +16,7 @@ export interface BackupFacts {
 }
 
 export interface RestoreWishes {
-  /** Restore even if the data folder belongs to another cluster. */
+  /** Restore even if the data directory belongs to another cluster. */
   readonly force: boolean;
   /** Leave out records that cannot be read. */
   readonly skipCorrupt: boolean;
@@ -57,7 +57,7 @@ export function restoredRecord(
   return { v: 1, from, at, asOf, revision, keepUntil: at + keepUnknownMs };
 }
 
-/** The time in the name of a folder: `2026-11-21T224000Z`. */
+/** The time in the name of a directory: `2026-11-21T224000Z`. */
 export const stampOf = (at: number): string =>
   `${new Date(at).toISOString().slice(0, 19).replaceAll(':', '')}Z`;
 

@@ -4,7 +4,7 @@ import { isLoopback, splitPort } from '../../model/address.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { AgentConfig } from './agent-config.ts';
 
-/** Free space that a server needs in its data folder, in bytes: the quota of etcd. */
+/** Free space that a server needs in its data directory, in bytes: the quota of etcd. */
 const diskBytesMin = 2 * 2 ** 30;
 
 /** What is known about this host. Each is asked only when it matters. */
@@ -12,7 +12,7 @@ export interface HostFacts {
   isInstalled(program: string): boolean;
   /** The servers that the cluster has told this host. */
   servers(): readonly string[];
-  /** Free bytes in the data folder. */
+  /** Free bytes in the data directory. */
   freeBytes(): number;
 }
 

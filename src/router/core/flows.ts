@@ -1,4 +1,4 @@
-/** Which connections the kernel must forget after a change, because they would go on to somebody who has gone. */
+/** Which connections the kernel must forget after a change, because they would still go to somebody who has gone. */
 import type { Differences } from './elements.ts';
 
 interface Endpoint {

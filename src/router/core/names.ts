@@ -42,7 +42,7 @@ export function hostLines(services: readonly ListedService[]): HostLine[] {
   const held: (readonly [zone: string, name: string, service: ListedService])[] = [];
   const claim = (zone: string, name: string, service: ListedService): void => {
     const ready = service.dnsrr === true ? readyAddresses(service) : [];
-    // Without any address, the resolver would go on to a service of this name on a shared network.
+    // Without any address, the resolver would continue to a service of this name on a shared network.
     if (put(zone, name, ready.length > 0 ? ready : [service.address])) held.push([zone, name, service]);
   };
   for (const one of sorted)
@@ -181,7 +181,7 @@ export function resolvConf(
 /** The settings of one name server. See packaging/skep-dns@.service. */
 export interface NameServerSettings {
   readonly address: string;
-  /** The folder with the hosts files. */
+  /** The directory with the hosts files. */
   readonly names: string;
 }
 

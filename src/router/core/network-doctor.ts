@@ -76,7 +76,7 @@ const rangeCheck = ({ range, foreignRoutes }: NetworkProbe): Check =>
       'network.range',
       first === undefined ? 'ok' : 'bad',
       first === undefined ? range : `this host sends addresses of ${range} elsewhere: ${first}`,
-      'remove that route, or choose other addresses before the first LRP with ports: skep brain settings serviceRange=10.66.0.0/16',
+      'remove that route, or choose other addresses before the first LRP with ports: skep settings serviceRange=10.66.0.0/16',
     ),
   );
 

@@ -68,7 +68,10 @@ const unheardMs = 180_000;
 /** A network that is needed again soon is not made anew. */
 const idleMs = 3_600_000;
 
-/** A network that was just made or found. || @param residents those on it, the newest last */
+/**
+ * A network that was just made or found.
+ * @param residents those on it, the newest last
+ */
 export function openRoom(network: AppNetwork, residents: readonly Resident[], now: number): Room {
   const { first, bits } = ipv4Range(network.subnet);
   const count = Math.max(0, ipv4Size({ first, bits }) - reserved);

@@ -13,7 +13,7 @@ const againMs = 60_000;
 /**
  * Returns what looks whether the names or the file have changed, and then writes it. That rejects when the script fails.
  * @param script packaging/etc-hosts.sh
- * @param names the folder with the hosts files of the name servers
+ * @param names the directory with the hosts files of the name servers
  */
 export function keepEtcHosts(script: string, names: string): (now: number) => Promise<void> {
   let seen = '';

@@ -31,7 +31,7 @@ import { letPass, openFolder, putText, readText } from './text-file.ts';
 import { ViewServers } from './view-servers.ts';
 
 export interface HostNamesOptions {
-  /** The folder `network` in the data folder of the agent. */
+  /** The directory `network` in the data directory of the agent. */
   readonly folder: string;
   /** dns-steer.sh of this release. */
   readonly steer: string;
@@ -216,7 +216,7 @@ export class HostNames implements Names {
     const { folder } = this.#options;
     await openFolder(folder);
     await openFolder(join(folder, 'dns'));
-    // The name servers are no root, and the data folder may be closed to others.
+    // The name servers are no root, and the data directory may be closed to others.
     await letPass(dirname(folder));
   }
 

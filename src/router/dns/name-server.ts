@@ -24,7 +24,7 @@ export interface NameServerOptions {
   readonly which: number;
   /** Its settings, and beside them what belongs to its process. */
   readonly conf: string;
-  /** dns-steer.sh, which leads the questions for one server to the other, and the folder that it reads. */
+  /** dns-steer.sh, which leads the questions for one server to the other, and the directory that it reads. */
   readonly steer: { readonly script: string; readonly folder: string };
   readonly clock: Clock;
   readonly signal: AbortSignal;
@@ -135,7 +135,7 @@ export async function bringUp({ server, conf, isNew, answers, clock, signal }: S
     return false;
   };
   if (!isNew) await server.start();
-  // One that runs and still does not know our names has lost sight of their folder, or hangs.
+  // One that runs and still does not know our names has lost sight of their directory, or hangs.
   if (isNew || !(await comes())) await server.restart();
   if (!(await comes())) throw new Error((await lastWords(conf)) || 'it does not answer');
 }

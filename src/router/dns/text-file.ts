@@ -30,13 +30,13 @@ export async function readText(path: string): Promise<string | undefined> {
   });
 }
 
-/** Makes a folder that everybody may read. */
+/** Makes a directory that everybody may read. */
 export async function openFolder(path: string): Promise<void> {
   await mkdir(path, { recursive: true });
   await chmod(path, 0o755);
 }
 
-/** Lets other users pass through a folder. They still cannot list it. */
+/** Lets other users pass through a directory. They still cannot list it. */
 export async function letPass(path: string): Promise<void> {
   const { mode } = await stat(path);
   if ((mode & 0o011) !== 0o011) await chmod(path, (mode & 0o7777) | 0o011);

@@ -48,7 +48,7 @@ export class AddressKeeper implements Addresses {
   reports: readonly AddressReport[] = [];
   readonly #options: AddressKeeperOptions;
   readonly #keepalived: Keepalived;
-  /** The next agent goes on with it, even if no server answers. */
+  /** The next agent continues with it, even if no server answers. */
   readonly #wishFile: string;
   #wish: Wish;
   /** Runs only while there are duties. */
@@ -155,7 +155,10 @@ export class AddressKeeper implements Addresses {
     this.#offered = duties;
   }
 
-  /** @param unable why it cannot hold any address || @param flaw what is wrong although it can */
+  /**
+   * @param unable why it cannot hold any address
+   * @param flaw what is wrong although it can
+   */
   #reportOn(duty: AddressDuty, link: Link | string, unable?: string, flaw?: string): AddressReport {
     const { address, priority, relayTo } = duty;
     const { clock, log } = this.#options;

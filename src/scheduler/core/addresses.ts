@@ -41,7 +41,10 @@ type Looked = Pick<Scope, 'all' | 'lrps'>;
 
 const lrpsPerStep = 5_000;
 
-/** Decides in short steps. || @param scope the LRPs to look at */
+/**
+ * Decides in short steps.
+ * @param scope the LRPs to look at
+ */
 export function* addressSteps(state: ClusterState, scope: Looked): Generator<void, Addresses> {
   const changes: AddressChange[] = [];
   const short: ProcessGuid[] = [];
@@ -83,7 +86,10 @@ function* lrpsToLookAt(
   for (const guid of services.keys()) if (!desired.has(guid)) yield [guid, whole];
 }
 
-/** An LRP with an address keeps it. || @param indexes the instances that have changed */
+/**
+ * An LRP with an address keeps it.
+ * @param indexes the instances that have changed
+ */
 function isService(
   { actual }: ClusterState,
   lrp: DesiredLrp,

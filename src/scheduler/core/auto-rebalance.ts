@@ -7,7 +7,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { rebalanceSteps } from './rebalance.ts';
 
 /**
- * In short steps. Undefined when a rebalance goes on already, when its record cannot be read, or when no move would
+ * In short steps. Undefined when a rebalance is in progress already, when its record cannot be read, or when no move would
  * help.
  */
 export function* autoRebalanceSteps(

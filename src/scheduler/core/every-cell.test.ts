@@ -141,7 +141,7 @@ describe('cells that fit', () => {
     ['none, which is an answer too', {}, undefined, { cells: [] }, ''],
     ['those with the tag', { tags: ['edge'] }, undefined, { cells: ['a', edge] }, 'e'],
     ['not those that require another tag', {}, undefined, { cells: ['a', own] }, 'a'],
-    ['those with the processor', { arch: 'arm64' }, undefined, { cells: ['a', arm] }, 'm'],
+    ['those with the CPU', { arch: 'arm64' }, undefined, { cells: ['a', arm] }, 'm'],
     [
       'full ones too: the instance waits there',
       {},

@@ -117,7 +117,7 @@ function rolloutLine({ rollout: { value }, next }: DecisionOf<'stepRollout'>): L
   return [{ type: 'lrp.changed', guid: value.guid, index: undefined, text, cellId: undefined }];
 }
 
-/** Undefined: it only goes on. */
+/** Undefined: it only continues. */
 function rolloutNews(before: Rollout, next: Rollout | undefined): string | undefined {
   const { kind, by, change } = before;
   if (next === undefined || next.ended !== undefined) return rolloutEnd(before, next);

@@ -211,7 +211,10 @@ export function assignMutation(record: Versioned<Task>, cellId: CellId, now: Mil
   return rewrite(record, next(assignTask(record.value, cellId, now)));
 }
 
-/** Notes in the record why an instance has no place. || @param definition the number of the definition that found none */
+/**
+ * Notes in the record why an instance has no place.
+ * @param definition the number of the definition that found none
+ */
 export function refuseLrpMutation(
   record: Versioned<ActualLrp>,
   refusal: Refusal,

@@ -15,7 +15,7 @@ import { faultyCellsOf } from './auction/last-resort.ts';
 import type { Decision } from './decision.ts';
 import { progressOf } from './updates/replacement.ts';
 
-/** How many moves go on at one time. */
+/** How many moves run at one time. */
 export const movingMax = 5;
 
 type Stage = 'waits' | 'moves' | 'over';

@@ -216,7 +216,7 @@ describe('while a storm lasts', () => {
       ['unclaim'],
     ],
     [
-      'a replacement on a cell that is there goes on',
+      'a replacement on a cell that is there continues',
       [suspect, buildActual({ state: 'CLAIMED', cellId: 'd' })],
       [],
     ],

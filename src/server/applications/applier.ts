@@ -1,5 +1,5 @@
 /**
- * Carries out every apply that goes on. It runs on the leader and decides from records alone, so the next leader goes on
+ * Carries out every apply in progress. It runs on the leader and decides from records alone, so the next leader continues
  * where this one died.
  */
 
@@ -126,7 +126,7 @@ async function withDataWarning(
   };
 }
 
-/** @param mayFree another step goes on, and may give up the name or the port that this one needs */
+/** @param mayFree another step is in progress, and may give up the name or the port that this one needs */
 function afterRefusal(step: Step, error: unknown, mayFree: boolean, now: number): Step {
   const { since = now } = step;
   const mayPass =

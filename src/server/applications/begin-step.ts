@@ -177,7 +177,7 @@ async function changeRoute(
     if (before === undefined || isOwnRoute(before, true, guids)) return checkedRoute(wanted, portsOf);
     throw new SkepError(
       'InvalidStateTransition',
-      `somebody has taken it meanwhile: it leads to ${targetsText(before)}`,
+      `somebody has taken it meanwhile: it routes to ${targetsText(before)}`,
     );
   });
 }

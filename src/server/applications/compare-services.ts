@@ -118,7 +118,7 @@ function compareService(
   const { next, isDone, atOnce } = wishedOf(after, before, activeRollout(state, lrp.guid), wish, now);
   const differences = lrpDifferences(before, next, service);
   if (isPaused(state, before) && !isDone)
-    differences.push({ field: 'update', before: 'paused', after: 'goes on' });
+    differences.push({ field: 'update', before: 'paused', after: 'continues' });
   const isChanged = differences.length > 0;
   const isReplaced = isChanged && !isDone;
   const repeats = isReplaced ? [] : repeatsOf(state, before);

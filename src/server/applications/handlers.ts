@@ -141,7 +141,7 @@ function refuseUnfilled({ target, volumes }: Prepared): void {
   if (volume === undefined) return;
   const text = volumeText({ domain: target.name, name: volume.name });
   throw new SkepError('InvalidStateTransition', `volume ${text} must first be filled from ${volume.folder}`, {
-    hint: '`skep up` does that on the machine that has the folder',
+    hint: '`skep up` does that on the machine that has the directory',
   });
 }
 

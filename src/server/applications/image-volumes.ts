@@ -1,5 +1,5 @@
 /**
- * Compose keeps the data in a `VOLUME` of the image, also when the file mounts nothing there. So each such folder gets
+ * Compose keeps the data in a `VOLUME` of the image, also when the file mounts nothing there. So each such directory gets
  * the volume that it would get if the file listed it without a name, unless the cell stores it in the volume above.
  */
 
@@ -87,7 +87,7 @@ export async function compareKeepingData(
   return { target, services, dataWarnings: [...new Set(missed), ...warningsOf(target, declared, isAnew)] };
 }
 
-/** Those of the folders whose data goes with the container. */
+/** Those of the directories whose data goes with the container. */
 export function unkept(folders: readonly string[], lrp: DesiredLrpSpec): string[] {
   const carried = usesOf(lrp).map(pathOf);
   const paths = unmounted(folders, lrp).map((folder) => folder.replace(/\/+$/, ''));
@@ -210,7 +210,7 @@ function warningsOf(
     const folders = unkept(declared[at] ?? [], lrp);
     return folders.length === 0
       ? []
-      : `${name} keeps data in ${folders.join(', ')} without a volume, and starts without it after an update or on another cell. Save that data, then list the folder under \`volumes\``;
+      : `${name} keeps data in ${folders.join(', ')} without a volume, and starts without it after an update or on another cell. Save that data, then list the directory under \`volumes\``;
   });
   if (unknown.length === 0) return atStake;
   return [

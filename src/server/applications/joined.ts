@@ -53,7 +53,10 @@ export async function hasJoined(
   );
 }
 
-/** @param folders the `VOLUME`s of its image || @param before the LRP that runs now */
+/**
+ * @param folders the `VOLUME`s of its image
+ * @param before the LRP that runs now
+ */
 export function missedDataWarnings(
   { name, lrp }: ApplicationService,
   folders: readonly string[],

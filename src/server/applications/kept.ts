@@ -199,7 +199,7 @@ export function keptWarnings(
   const open = (application && isGoing(application) ? application.apply.steps : [])
     .filter(({ state, action }) => state === 'waiting' && action !== 'keep')
     .filter(({ kind, name }) => only !== undefined && (kind === 'route' || !chosen.includes(name)))
-    .map(({ kind, name }) => `this ends the apply that goes on, which has not reached ${kind} ${name}`);
+    .map(({ kind, name }) => `this ends the apply in progress, which has not reached ${kind} ${name}`);
   const way = only ? 'skep up without a service' : 'skep up with its profile';
   return [...values, ...ports, ...left, ...open].map((text) => `${text}. To change that: ${way}`);
 }

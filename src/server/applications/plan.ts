@@ -107,6 +107,6 @@ function portWarnings({ replica }: ApiContext, { target }: Prepared): string[] {
       ({ guid, port }) => port !== imagePort && had.some((one) => one.guid === guid && one.port !== port),
     );
     if (moved === undefined) return [];
-    return `the route ${routeName(route)} gets port ${moved.port} when ${moved.guid} is updated. If the new version does not answer on the old port, visitors get errors until then`;
+    return `the route ${routeName(route)} gets port ${moved.port} when ${moved.guid} is updated. If the new version does not answer on the old port, clients get errors until then`;
   });
 }

@@ -167,7 +167,7 @@ async function wished(
     throw new SkepError('InvalidRequest', 'send either `spec` or `to`', { field: 'spec' });
   const earlier = await readRevision(context, existingApplication(context.replica.state, name), to, signal);
   const back = specOf(earlier);
-  // Only the client has the folders.
+  // Only the client has the directories.
   return { spec: { ...back, volumes: back.volumes.map(({ fill: _fill, ...volume }) => volume) }, earlier };
 }
 

@@ -74,7 +74,7 @@ export function refuseOwned(state: ClusterState, spec: ApplicationSpec, guids: R
     const route = state.edge.routes.get(name)?.value;
     if (route === undefined || isOwnRoute(route, own?.routes.includes(name) === true, guids)) continue;
     throw taken(
-      `the route ${name} is taken: it leads to ${targetsText(route)}`,
+      `the route ${name} is taken: it routes to ${targetsText(route)}`,
       `to free it: skep route rm ${name}`,
     );
   }
@@ -90,7 +90,7 @@ export function refuseUnknownNetworks(state: ClusterState, { externalNetworks }:
   const named = [...(state.settings?.value.networks ?? []), name].join(',');
   throw new SkepError('ResourceNotFound', `the network ${name} is external, but no application has it`, {
     field: `spec.externalNetworks.${externalNetworks.indexOf(name)}`,
-    hint: `start the application that has it first, or create it: skep brain settings networks=${named}`,
+    hint: `start the application that has it first, or create it: skep settings networks=${named}`,
   });
 }
 

@@ -108,7 +108,7 @@ function beforeService({ state, application, revision, now }: Applying, steps: r
   });
 }
 
-/** Visitors go to a new target when it is healthy. Other settings, such as a password, do not wait. */
+/** Clients go to a new target when it is healthy. Other settings, such as a password, do not wait. */
 function beforeRoute({ state, application, revision }: Applying, steps: readonly Step[], step: Step) {
   const had = state.edge.routes.get(step.name)?.value.targets ?? [];
   const { targets = [] } = revision.routes.find((route) => routeName(route) === step.name) ?? {};
@@ -135,7 +135,7 @@ function beforeRemoval({ application, now }: Applying, steps: readonly Step[], s
       other.kind === 'service' &&
       users.some(({ name }) => name === other.name),
   );
-  // The edge hosts still send visitors for a moment after a route is removed.
+  // The edge hosts still send clients for a moment after a route is removed.
   const routes = steps.filter(
     (other) =>
       step.kind === 'service' &&

@@ -146,7 +146,7 @@ function refuseVolume(target: Revision, entry: ApplicationVolume, exists: boolea
     isShared && (entry.standby || entry.fill)
       ? 'has a driver, so Skep neither copies nor fills it'
       : isForEach(target, entry.name) && entry.fill !== undefined
-        ? 'is one for each instance, so it cannot be filled from a folder'
+        ? 'is one for each instance, so it cannot be filled from a directory'
         : undefined;
   if (problem !== undefined) throw new SkepError('InvalidRequest', `volume ${text} ${problem}`);
 }

@@ -85,7 +85,7 @@ export async function issueHost(
   };
 }
 
-/** The answer for a user: the certificate, the authorities to trust, the servers, and when it ends. */
+/** The answer for a user: the certificate, the CAs to trust, the servers, and when it ends. */
 export function personal(
   authorities: Authorities,
   { certificate, record }: { readonly certificate: string; readonly record: CertificateRecord },

@@ -69,7 +69,7 @@ export async function listRecords<S extends z.ZodType>(
   return records.flatMap((record) => read(schema, record) ?? []);
 }
 
-/** The authorities with their keys. They are read for each signature and never kept. */
+/** The CAs with their keys. They are read for each signature and never kept. */
 export async function readAuthorities(
   { bbs }: Pick<ApiContext, 'bbs'>,
   signal: AbortSignal,
@@ -87,12 +87,12 @@ export async function readAuthorities(
 }
 
 /**
- * Throws `Busy` when the authorities changed since they were read. Otherwise the server could hand out a certificate of
- * an authority that is no longer valid.
+ * Throws `Busy` when the CAs changed since they were read. Otherwise the server could hand out a certificate of
+ * a CA that is no longer valid.
  */
 export function assertUnchanged(record: StoredRecord | undefined, { trust }: Authorities): void {
   if (read(authoritiesSchema, record)?.trust === trust) return;
-  throw new SkepError('Busy', 'the authorities of the cluster have just changed', {
+  throw new SkepError('Busy', 'the CAs of the cluster have just changed', {
     hint: 'try again',
   });
 }

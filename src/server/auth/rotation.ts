@@ -1,5 +1,5 @@
 /**
- * The routes that replace the authorities of the cluster. An admin starts the change, and any server continues it. Each
+ * The routes that replace the CAs of the cluster. An admin starts the change, and any server continues it. Each
  * step is one transaction that compares the records, so no step happens twice.
  */
 import { validityFrom } from '../../base/certificates.ts';
@@ -44,7 +44,7 @@ function decided([authorities, trust]: readonly (StoredRecord | undefined)[]): {
 } {
   const found = read(authoritiesSchema, authorities);
   if (found !== undefined) return { authorities: found, trust: read(trustSchema, trust) };
-  throw new SkepError('ResourceNotFound', 'the store holds no authorities', {
+  throw new SkepError('ResourceNotFound', 'the store holds no CAs', {
     hint: 'this cluster runs without TLS',
   });
 }
@@ -84,8 +84,7 @@ const startRotation: Handler<'startRotation'> = async (context, _input, call) =>
   const { revision } = await write(context, call, stepKeys, (records) => {
     const { authorities, trust } = decided(records);
     const step = beginRotation(authorities, trust, fresh, { by: byOf(call), now });
-    const message =
-      'new authorities were made; every host now learns to trust them, together with the old ones';
+    const message = 'new CAs were made; every host now learns to trust them, together with the old ones';
     return { puts: [...stepPuts(step), line(context, call, message)], result: undefined };
   });
   return { revision };
@@ -98,8 +97,8 @@ const abortRotationHandler: Handler<'abortRotation'> = async (context, _input, c
     const step = abortRotation(authorities, trust, context.clock.now());
     const message =
       step.trust.phase === 'retire'
-        ? 'the change of the authorities was cancelled before the new ones signed anything'
-        : 'the change of the authorities is being cancelled: the old ones sign everything again';
+        ? 'the change of the CAs was cancelled before the new ones signed anything'
+        : 'the change of the CAs is being cancelled: the old ones sign everything again';
     return { puts: [...stepPuts(step), line(context, call, message)], result: undefined };
   });
   return { revision };
@@ -119,7 +118,7 @@ const finishRotation: Handler<'finishRotation'> = async (context, { body: { forc
     const waiting = lacking(hosts, trust.epoch);
     if (waiting.length > 0 && !force) throw stillUsed(waiting.map(({ name }) => name));
     const forced = waiting.length === 0 ? '' : `, although ${namesOf(waiting)} still used them`;
-    const message = `the ${trust.isBack ? 'new' : 'old'} authorities are no longer valid${forced}; ${tokens.length} join tokens were deleted with them`;
+    const message = `the ${trust.isBack ? 'new' : 'old'} CAs are no longer valid${forced}; ${tokens.length} join tokens were deleted with them`;
     return {
       puts: [...stepPuts(step), line(context, call, message)],
       deletes: tokens.map(({ id }) => tokenKey(id)),
@@ -155,7 +154,7 @@ const getRotation: Handler<'getRotation'> = async (context, _input, call) => {
 };
 
 /**
- * Users whose newest certificate comes from the other authority. Their contexts were not used since the change began.
+ * Users whose newest certificate comes from the other CA. Their contexts were not used since the change began.
  */
 async function usersOfOther(context: ApiContext, pin: string, signal: AbortSignal): Promise<string[]> {
   const now = context.clock.now();
@@ -187,8 +186,8 @@ export async function advanceRotation(
   if (puts.length === 0) return false;
   const message =
     next !== undefined
-      ? 'every host trusts the new authorities: they sign from now on'
-      : 'the authorities are replaced: no server trusts the old ones any more';
+      ? 'every host trusts the new CAs: they sign from now on'
+      : 'the CAs are replaced: no server trusts the old ones any more';
   const compare = stepKeys.map((key, place) => ({ key, revision: records[place]?.revision ?? 0 }));
   const actor = { actor: `server ${server}`, signal };
   const told = line(context as ApiContext, actor, message);
@@ -211,7 +210,7 @@ const confirmTrust: Handler<'confirmTrust'> = async (context, { body: { epoch } 
   return { revision };
 };
 
-/** The hash that tokens and certificates use to name an authority. */
+/** The hash that tokens and certificates use to name a CA. */
 export const pinOf = (context: ApiContext, certificate: string): string =>
   Buffer.from(makerOf(context).certificateHash(certificate)).toString('hex');
 
@@ -223,15 +222,15 @@ const line = (context: ApiContext, call: Call, message: string) =>
 function notYet(trust: Trust | undefined): SkepError {
   const why =
     trust === undefined || trust.phase === 'steady'
-      ? 'the authorities are not being changed'
+      ? 'the CAs are not being changed'
       : trust.phase === 'spread'
-        ? 'not every host trusts the new authorities yet'
-        : 'the old authorities are already invalid';
+        ? 'not every host trusts the new CAs yet'
+        : 'the old CAs are already invalid';
   return new SkepError('ResourceConflict', why, { hint: '`skep cert rotate-ca status` says how far it is' });
 }
 
 function stillUsed(names: readonly string[]): SkepError {
-  return new SkepError('ResourceConflict', `the authorities to drop are still used by ${someOf(names, 10)}`, {
+  return new SkepError('ResourceConflict', `the CAs to drop are still used by ${someOf(names, 10)}`, {
     hint: 'wait until they have renewed (`skep cert rotate-ca status`); with --force they lose access and must join again with a token',
   });
 }

@@ -103,7 +103,7 @@ const revokeUser: Handler<'revokeUser'> = async (context, { params: { name } }, 
 
 /**
  * Renews the certificate of a user, with the same name and rights. The CLI asks for this after two thirds of its life, and
- * when the authorities change. Access that was given for a limited time does not get longer.
+ * when the CAs change. Access that was given for a limited time does not get longer.
  */
 const renewUser: Handler<'renewUser'> = async (context, { body }, call) => {
   const { caller } = call;

@@ -50,7 +50,10 @@ function* awakeText(seen: Situation): Generator<string> {
 const stoppedText = ({ guid, autoscale }: DesiredLrp): string =>
   `autoscaling does not start a stopped LRP. To start it: skep scale ${guid} ${autoscale?.min || 1}`;
 
-/** What may surprise whoever makes this change. || @param before undefined: the LRP is new */
+/**
+ * What may surprise whoever makes this change.
+ * @param before undefined: the LRP is new
+ */
 export function* autoscaleNotes(
   state: ClusterState,
   before: DesiredLrp | undefined,

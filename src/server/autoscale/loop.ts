@@ -65,7 +65,7 @@ function follow(context: ApiContext, term: Term): Pass {
   return pass;
 }
 
-/** Writes nothing when an operator came first. It never throws: a back-off would let visitors wait. */
+/** Writes nothing when an operator came first. It never throws: a back-off would let clients wait. */
 async function take(
   context: ApiContext,
   { key, revision, value: lrp }: Versioned<DesiredLrp>,

@@ -20,7 +20,7 @@ interface Visits {
 }
 
 interface Traffic {
-  /** Of the LRPs that have visitors. */
+  /** Of the LRPs that have clients. */
   readonly visits: ReadonlyMap<string, Visits>;
   readonly silentEdges: readonly string[];
 }
@@ -36,7 +36,7 @@ export function trafficOf({ dispatcher, replica: { state } }: ApiContext): Traff
       if (rate + open > 0) visits.set(guid, { route, requests: sum.requests + rate, open: sum.open + open });
     }
   }
-  // Where no host can take visitors, no request could wake an LRP.
+  // Where no host can take clients, no request could wake an LRP.
   const able = edgeHosts(state);
   const hosts = able.length > 0 ? able : chosenEdgeHosts(state);
   return { visits, silentEdges: hosts.filter((cellId) => !heard.has(cellId)) };

@@ -64,7 +64,7 @@ function changed(before: BrainSettings, change: SettingsChange, now: Millis): Br
 
 // The plan of a rebalance is made here and stored. The brain then makes a few moves at a time.
 
-/** Writes nothing when no move would help. Throws `ResourceConflict` while another rebalance goes on. */
+/** Writes nothing when no move would help. Throws `ResourceConflict` while another rebalance is in progress. */
 const rebalance: Handler<'rebalance'> = async (context, { body }, call) => {
   const state = await currentState(context, call.signal);
   const plan = await planOf(context, state, { kind: 'rebalance', maxMoves: body.maxMoves }, call);
@@ -89,7 +89,7 @@ const rebalance: Handler<'rebalance'> = async (context, { body }, call) => {
 
 /**
  * Deletes the record. The brain then decides for each move: if the replacement runs, the old instance stops, otherwise
- * it stays. Changes nothing when no rebalance goes on.
+ * it stays. Changes nothing when no rebalance is in progress.
  */
 const stopRebalance: Handler<'stopRebalance'> = async (context, _input, call) => {
   const { revision, result } = await write(context, call, [rebalanceKey], ([record]) => {

@@ -105,7 +105,7 @@ const uncordonCell: Handler<'uncordonCell'> = async (context, { params }, call) 
     return { spec, type: 'cell.uncordoned', message: 'is open for new work again' };
   });
 
-/** If a drain goes on already, this changes its reason, deadline, speed and force. */
+/** If a drain is in progress already, this changes its reason, deadline, speed and force. */
 const drainCell: Handler<'drainCell'> = async (context, { params, body }, call) => {
   const state = await currentState(context, call.signal);
   const isDraining = state.cellSpecs.get(params.id)?.value.drain !== undefined;

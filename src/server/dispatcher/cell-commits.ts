@@ -1,6 +1,6 @@
 /**
- * Writes the reports of cells to the store. Reports that come while a write goes on are joined in the next one, because
- * 250,000 reports must not be 250,000 transactions. A few writes go on at a time, but never two for the same key.
+ * Writes the reports of cells to the store. Reports that come while a write is in progress are joined in the next one, because
+ * 250,000 reports must not be 250,000 transactions. A few writes run at a time, but never two for the same key.
  */
 import { SkepError } from '../../base/core/errors.ts';
 import type { Bbs, Mutation, MutationOutcome } from '../../store/bbs.ts';
@@ -28,7 +28,7 @@ interface Waiting {
 export function commitQueue(bbs: Pick<Bbs, 'commit'>, signal: AbortSignal): CommitQueue {
   let waiting: Waiting[] = [];
   let batches = 0;
-  /** Keys of the writes that go on now. */
+  /** Keys of the writes in progress now. */
   const busy = new Set<string>();
   let fillsSoon = false;
 
@@ -73,7 +73,7 @@ export function commitQueue(bbs: Pick<Bbs, 'commit'>, signal: AbortSignal): Comm
 
 /**
  * Takes from the front. A mutation waits for a later batch when it shares a key with an earlier one, or with a write
- * that goes on. It looks only as far as needed, because the queue can be long.
+ * in progress. It looks only as far as needed, because the queue can be long.
  */
 function nextBatch(
   waiting: readonly Waiting[],

@@ -140,7 +140,7 @@ function inTime(
   if (isInstanceReport(method)) {
     // By now the cell has stopped waiting, and will send the report again.
     if (waitedMs >= reportMs) throw late(reportMs)();
-    // The work goes on when the answer is late. If the cell repeats the report, it waits for the same result.
+    // The work continues when the answer is late. If the cell repeats the report, it waits for the same result.
     return within(clock, reportMs - waitedMs, late(reportMs), handle(context, method, params));
   }
   // Heartbeats are many, so they get the cheaper deadline. Their calls to the store end by themselves.

@@ -173,7 +173,7 @@ class CellDispatcher implements Dispatcher, Hearing {
   #replaceOlder(cellId: CellId): void {
     const older = this.#links.get(cellId);
     if (older === undefined) return;
-    older.close(linkCodes.replaced, 'a newer link of this cell took over');
+    older.close(linkCodes.replaced, 'a newer link of this cell replaced this one');
     this.#streams.abandon(cellId);
   }
 

@@ -48,7 +48,7 @@ test("[diego 357] another authority's certificate counts for nothing, and its be
   const tls = { current: () => ({ ca: server.authorities.cluster.certificate, certificate, key }) };
   expect(await refusal(server.client(tls).call('status', {}, limits))).toMatchObject({
     code: 'Unauthenticated',
-    message: expect.stringContaining('not signed by the authority of this cluster'),
+    message: expect.stringContaining('not signed by the CA of this cluster'),
   });
 });
 

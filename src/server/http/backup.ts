@@ -13,7 +13,7 @@ import { type ApiOptions, starting } from './options.ts';
 const backupMime = 'application/x-skep-backup';
 
 export function serveBackup(app: FastifyInstance, options: ApiOptions): void {
-  // A backup contains everything, also the keys of the authorities.
+  // A backup contains everything, also the keys of the CAs.
   app.get(backupPath, { config: { right: 'admin' satisfies Right } }, async (_request, reply) => {
     const notReady = options.ready();
     if (notReady !== undefined) throw starting(options.server, notReady);

@@ -137,10 +137,10 @@ function refusalOf(
 const reasons: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: 'it has expired',
   CERT_NOT_YET_VALID: 'it is not valid yet: compare the clocks of both hosts',
-  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'it was not signed by the authority of this cluster',
-  UNABLE_TO_GET_ISSUER_CERT: 'it was not signed by the authority of this cluster',
-  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'it was not signed by the authority of this cluster',
-  SELF_SIGNED_CERT_IN_CHAIN: 'it was not signed by the authority of this cluster',
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'it was not signed by the CA of this cluster',
+  UNABLE_TO_GET_ISSUER_CERT: 'it was not signed by the CA of this cluster',
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'it was not signed by the CA of this cluster',
+  SELF_SIGNED_CERT_IN_CHAIN: 'it was not signed by the CA of this cluster',
   DEPTH_ZERO_SELF_SIGNED_CERT: 'it is signed only by itself',
 };
 
@@ -155,7 +155,7 @@ export function hasLapsed(state: ClusterState, socket: Socket, now: number): boo
 }
 
 /**
- * Whether the certificate of a connection comes from an authority that is no longer valid. It was still valid when the
+ * Whether the certificate of a connection comes from a CA that is no longer valid. It was still valid when the
  * connection began.
  */
 export function isOfDropped(socket: Socket, trusted: readonly X509Certificate[]): boolean {

@@ -3,7 +3,7 @@
  * ticket, and the user creates the file with the ticket in it. The owner of the file is the user.
  *
  * Nobody can fake this: a link to another user's file has the wrong content, and nobody can delete the files of others
- * in this folder.
+ * in this directory.
  */
 import {
   chmodSync,
@@ -34,7 +34,7 @@ const maxProved = 4_096;
 const ticketLength = 52;
 
 export interface TicketsOptions {
-  /** The folder is created beside the socket. */
+  /** The directory is created beside the socket. */
   readonly folder: string;
   /** The group that can open the socket. Undefined: only root. */
   readonly groupId: number | undefined;
@@ -44,7 +44,7 @@ export interface TicketsOptions {
   readonly log: Log;
 }
 
-/** Creates an empty folder. Throws `InvalidConfig` when it cannot. */
+/** Creates an empty directory. Throws `InvalidConfig` when it cannot. */
 export function localTickets(options: TicketsOptions): Tickets {
   const { folder, groupId, clock, rng, log } = options;
   const waiting = new Map<string, { readonly file: string; readonly until: number }>();
@@ -103,7 +103,7 @@ function prepare(folder: string, groupId: number | undefined): void {
   } catch (error) {
     throw new SkepError('InvalidConfig', `cannot prepare ${folder}: ${messageOf(error)}`, {
       field: 'socket',
-      hint: 'the folder of the socket must be writable for the agent, which runs as root',
+      hint: 'the directory of the socket must be writable for the agent, which runs as root',
       cause: error,
     });
   }

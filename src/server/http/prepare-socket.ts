@@ -229,7 +229,7 @@ async function prepareStream(
 /** The text for the journal. Undefined: this action changes nothing. */
 const upgradeMessages: Readonly<Record<UpgradeAction, string | undefined>> = {
   install: 'installs another release',
-  rollback: 'goes back to the release before',
+  rollback: 'rolls back to the release before',
   check: 'checks whether it could install another release',
   last: undefined,
 };

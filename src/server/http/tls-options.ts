@@ -30,7 +30,7 @@ export function tlsServerOptions(material: TlsMaterial): TlsOptions {
   };
 }
 
-/** Chooses the certificate. A client can name an authority that it trusts; all others get the usual certificate. */
+/** Chooses the certificate. A client can name a CA that it trusts; all others get the usual certificate. */
 export function answerServerName(source: TlsSource): NonNullable<TlsOptions['SNICallback']> {
   return (serverName, answer) => {
     const material = source.current();
@@ -48,7 +48,7 @@ const isNamed = (authority: string, serverName: string): boolean =>
     (one) => authorityName(Buffer.from(one.fingerprint256.replaceAll(':', ''), 'hex')) === serverName,
   );
 
-/** All certificates in a text with authorities. */
+/** All certificates in a text with CAs. */
 export function authoritiesIn(pem: string): X509Certificate[] {
   const blocks = pem.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
   return blocks.map((block) => new X509Certificate(block));
@@ -57,7 +57,7 @@ export function authoritiesIn(pem: string): X509Certificate[] {
 function contextOf({ ca }: TlsMaterial, shown: ShownCertificate | undefined): SecureContextOptions {
   return {
     ca,
-    // The authority is sent too, because a new host compares it with its join token.
+    // The CA is sent too, because a new host compares it with its join token.
     cert: `${shown?.certificate ?? ''}${shown?.authority ?? ''}`,
     key: shown?.key,
     minVersion: 'TLSv1.3',

@@ -45,7 +45,7 @@ export async function listenUnix(server: Server, path: string, options: UnixList
   } catch (error) {
     throw new SkepError('InvalidConfig', `cannot open the socket ${path}: ${messageOf(error)}`, {
       field: 'socketPath',
-      hint: 'its folder must exist and be writable for the agent, which runs as root',
+      hint: 'its directory must exist and be writable for the agent, which runs as root',
       cause: error,
     });
   }
@@ -64,7 +64,7 @@ async function removeStaleSocket(path: string, log: Log): Promise<void> {
   if (await answers(path)) {
     throw new SkepError('ResourceConflict', `another agent answers on ${path}`, {
       field: 'socketPath',
-      hint: 'stop it first (`systemctl stop skep`), or give this agent another socket and data folder',
+      hint: 'stop it first (`systemctl stop skep`), or give this agent another socket and data directory',
     });
   }
   unlinkSync(path);

@@ -181,7 +181,7 @@ async function refuseNeeded(
     );
 }
 
-/** Otherwise its tag would go on meaning a pushed image that no cell has. A newer push under that tag stays. */
+/** Otherwise its tag would keep meaning a pushed image that no cell has. A newer push under that tag stays. */
 async function forgetPush(context: ApiContext, call: Call, names: readonly string[]): Promise<void> {
   for (const pushed of await readPushed(context.bbs, names.filter(isExact), call.signal)) {
     if (pushed === undefined) continue;

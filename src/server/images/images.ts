@@ -40,7 +40,7 @@ const shortPatienceMs = 300;
 const heldDeadlineMs = 1_000;
 /** If all are so busy, a tag is pinned when one of them answers within this time. */
 const firstAnswerMs = 4_000;
-/** A question goes on when nobody waits any more. So the next user hears whether the registry answers again. */
+/** A question continues when nobody waits any more. So the next user hears whether the registry answers again. */
 const registryDeadlineMs = 6_000;
 /** Then other cells ask too. One of them may reach the registry, or have a login. */
 const nextCellMs = 1_000;
@@ -54,7 +54,10 @@ const forAll = new AbortController().signal;
 
 type Asking = Pick<ApiContext, 'clock' | 'dispatcher' | 'bbs' | 'vault'>;
 
-/** The digest to pin when somebody names an image. Undefined: the name is kept. || @param before what should run so far */
+/**
+ * The digest to pin when somebody names an image. Undefined: the name is kept.
+ * @param before what should run so far
+ */
 export async function pinImage(
   context: ApiContext,
   state: ClusterState,
@@ -138,7 +141,10 @@ export async function cellsWithout(
   return [...held].flatMap(([cellId, one]) => (one === undefined ? [cellId] : []));
 }
 
-/** What an update means for images and data. || @param after the definition that is to run, with its digest */
+/**
+ * What an update means for images and data.
+ * @param after the definition that is to run, with its digest
+ */
 export async function imageOutlook(
   context: ApiContext,
   state: ClusterState,

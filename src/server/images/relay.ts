@@ -14,7 +14,7 @@ export interface Receiver {
 /** A cell asks again when its engine wants all layers, when a layer was damaged, and when it has made room. */
 const roundsMax = 16;
 
-/** Throws when the sender fails. A receiver that fails gets its `error`, and the others go on. */
+/** Throws when the sender fails. A receiver that fails gets its `error`, and the others continue. */
 export async function relay(
   sender: ImageWire,
   image: ImageContent,

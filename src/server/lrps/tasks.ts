@@ -182,7 +182,10 @@ function refuseLostResult({ resultFile, tmpfs }: TaskSpec): void {
   const mount = tmpfs?.find(({ path }) => resultFile?.startsWith(`${path}/`));
   if (mount === undefined) return;
   const message = `the result file ${resultFile} would be lost: the tmpfs ${mount.path} ends with the task`;
-  throw new SkepError('InvalidRequest', message, { field: 'resultFile', hint: 'write it to another folder' });
+  throw new SkepError('InvalidRequest', message, {
+    field: 'resultFile',
+    hint: 'write it to another directory',
+  });
 }
 
 export const taskHandlers = { listTasks, getTask, desireTask, desireTaskLike, cancelTask, deleteTask };

@@ -59,7 +59,7 @@ async function ownFigures(
   signal: AbortSignal,
 ): Promise<Pick<StoreFigures, 'own' | 'problem'>> {
   if (etcdFigures === undefined)
-    return { problem: 'Skep does not run this etcd, so it has no figures about it' };
+    return { problem: 'Skep does not run this etcd, so it has no metrics about it' };
   const late = (): SkepError =>
     new SkepError('Timeout', `its etcd did not answer within ${deadlineMs / 1_000} s`);
   try {

@@ -1,5 +1,5 @@
 /**
- * Keeps the list of each host current, and keeps what edge hosts say about their visitors. A host names the list that it
+ * Keeps the list of each host current, and keeps what edge hosts say about their clients. A host names the list that it
  * has, so any server can see that it needs another one.
  */
 import { createHash } from 'node:crypto';
@@ -24,7 +24,7 @@ const reportLifeMs = 7_000;
 
 export interface EdgeReport {
   readonly rows: EdgeTraffic;
-  /** Why its proxy tells nothing. Then `rows` is empty, although there may be visitors. */
+  /** Why its proxy tells nothing. Then `rows` is empty, although there may be clients. */
   readonly problem?: string | undefined;
   /** Undefined: the host has a release that does not tell. */
   readonly gaps?: readonly EdgeGap[] | undefined;
@@ -72,7 +72,10 @@ export class EdgeFeed implements EdgeReports {
     });
   }
 
-  /** The first message of a connection asks for the list. || @param send the same for one connection; never rejects */
+  /**
+   * The first message of a connection asks for the list.
+   * @param send the same for one connection; never rejects
+   */
   take(cellId: CellId, said: TrafficMessage, send: Follower['send']): void {
     const known = this.#followers.get(cellId);
     const news = { said, at: this.#clock.monotonic() };

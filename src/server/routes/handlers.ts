@@ -119,7 +119,7 @@ function refuseOwned(route: Route, named: readonly { readonly guid: string }[]):
   const other = named.find(({ guid }) => !owners.includes(guid))?.guid;
   if (other === undefined) return;
   const set = `skep route set ${routeName(route)}`;
-  throw new SkepError('ResourceExists', `${routeName(route)} is taken: it leads to ${targetsText(route)}`, {
+  throw new SkepError('ResourceExists', `${routeName(route)} is taken: it routes to ${targetsText(route)}`, {
     field: 'name',
     hint: `to move it: \`${set} ${other}\`. To share it: \`${set} ${owners[0]}=90 ${other}=10\``,
   });
@@ -186,7 +186,7 @@ export async function saveRoute(
       before === undefined || targetsText(before) === targetsText(spec)
         ? ''
         : ` (before: ${targetsText(before)})`;
-    const message = [`leads to ${targetsText(spec)}${was}`, ...settings].join('; ');
+    const message = [`routes to ${targetsText(spec)}${was}`, ...settings].join('; ');
     const line = journal(context, call, { type: 'route.set', subject: name, message });
     return { puts: [put(routeKey(name), route), line], result: route };
   });
@@ -204,7 +204,7 @@ function notesOf(state: ClusterState, route: Route): string[] {
       https !== 'redirect' &&
       'Over plain HTTP, everybody on the way can read the passwords.',
     trustedProxies?.some((range) => range.endsWith('/0')) &&
-      'Every visitor counts as a trusted proxy, and may claim any address. So address lists and rate limits keep nobody out. Name only your proxies.',
+      'Every client counts as a trusted proxy, and may claim any address. So address lists and rate limits keep nobody out. Name only your proxies.',
     needsDns &&
       settings.dnsProvider === undefined &&
       'The certificate of a wildcard needs a proof over DNS. Unless the servers have acme.dnsCommand, an admin names the DNS provider: skep https dns PROVIDER < FILE',
@@ -216,7 +216,7 @@ export const removeRoute: Handler<'removeRoute'> = async (context, { query }, ca
   const { revision } = await write(context, call, [routeKey(name)], ([record]) => {
     const route = nounOf('route', record);
     if (route === undefined) throw noSuchRoute(context.replica.state, name);
-    const message = `it led to ${targetsText(route)}`;
+    const message = `it routed to ${targetsText(route)}`;
     const line = journal(context, call, { type: 'route.removed', subject: name, message });
     return { puts: [line], deletes: [routeKey(name)], result: undefined };
   });

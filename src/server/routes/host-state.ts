@@ -53,6 +53,6 @@ export function awayEdgeWarnings(state: ClusterState, guid: ProcessGuid): string
   const away = state.edge.routesTo.has(guid) ? edgeHosts(state).filter((one) => !state.cells.has(one)) : [];
   return away.map(
     (cellId) =>
-      `the agent of edge host ${cellId} is away. If that host still takes visitors, their open requests are cut, and they get 503 until the agent is back. Start it first, or keep visitors from that host`,
+      `the agent of edge host ${cellId} is away. If that host still takes clients, their open requests are cut, and they get 503 until the agent is back. Start it first, or keep clients from that host`,
   );
 }

@@ -11,7 +11,7 @@ import { containerPortsOf } from './ports.ts';
 const placeOf = (login: ForwardAuth | undefined): string =>
   login === undefined ? '' : `${withPort(login.guid, login.port)}${login.path}`;
 
-/** Whether every visitor can ask the login service already. */
+/** Whether every client can ask the login service already. */
 function isPublic({ edge }: ClusterState, { guid, port, path }: ForwardAuth): boolean {
   const leadsThere = (route: RouteSpec): boolean =>
     route.targets.some((one) => one.guid === guid && one.port === port && one.weight > 0) &&
@@ -24,7 +24,7 @@ function isPublic({ edge }: ClusterState, { guid, port, path }: ForwardAuth): bo
 }
 
 /**
- * Visitors see the answers of a login service. So a file may name only one that it can reach anyway: its own, one on a
+ * Clients see the answers of a login service. So a file may name only one that it can reach anyway: its own, one on a
  * network that it has joined, or one with an open route. What an operator has set by `skep route` stays.
  */
 export function refuseForeignLogins(state: ClusterState, spec: ApplicationSpec): void {

@@ -16,7 +16,7 @@ const wrong = (text: string, why: string, hint = forms): SkepError =>
     hint,
   });
 
-/** What a visitor asks for. Its path may be any. */
+/** What a client asks for. Its path may be any. */
 export function parseVisit(text: string): RoutePlace {
   const [, scheme, typed, port, path = ''] = parts.exec(text.trim()) ?? [];
   if (typed === undefined) throw wrong(text, 'is not the name of a route');

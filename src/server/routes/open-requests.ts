@@ -46,7 +46,7 @@ export async function requestsForCell(
 }
 
 /**
- * The LRPs whose requests may be at this one. In an application a request goes on from service to service. Those of
+ * The LRPs whose requests may be at this one. In an application a request continues from service to service. Those of
  * other services count only while another instance is ready, because a database must not be away for longer than needed.
  */
 function routedTo(state: ClusterState, guid: ProcessGuid): ReadonlySet<string> {

@@ -22,7 +22,7 @@ const traceRoute: Handler<'traceRoute'> = async (context, { query }, call) => {
   if (record === undefined) throw noSuchRoute(state, routeName(visit));
   const reports = context.dispatcher.edge?.reports();
   const [route, edge] = [routeViewer(state, context.clock.now(), reports)(record), edgeView(state, reports)];
-  const leads = [`the route ${route.name} leads to ${targetsText(route)}`, ...settingsOf(route)].join('; ');
+  const leads = [`${route.name} routes to ${targetsText(route)}`, ...settingsOf(route)].join('; ');
   const steps = await Promise.all([
     nameSteps(context, visit.host?.replace('*', 'any'), edge, record),
     Promise.resolve([
@@ -77,7 +77,7 @@ async function nameSteps(
 function certificateSteps({ certificate }: RouteView, now: number): TraceStep[] {
   if (certificate === undefined) return [];
   const ok = certificate.state === 'valid' || certificate.state === 'expiring';
-  const signer = certificate.source === 'internal' ? " from Skep's own authority" : '';
+  const signer = certificate.source === 'internal' ? " from Skep's own CA" : '';
   return [{ ok, text: `the certificate${signer} ${certificateText(certificate, now)}` }];
 }
 

@@ -41,7 +41,7 @@ function whyNoEdge(state: ClusterState): string | undefined {
   if (edgeHosts(state).length > 0) return undefined;
   const able = [...state.cells.keys()].find((cellId) => canBeEdge(state, cellId));
   if (able === undefined) return `no host can be an edge host, so no route answers. ${edgeNeeds}`;
-  return `no route answers, because ${chosenEdgeHosts(state).join(', ')} cannot take visitors. Choose other edge hosts: skep route edge ${able}`;
+  return `no route answers, because ${chosenEdgeHosts(state).join(', ')} cannot take clients. Choose other edge hosts: skep route edge ${able}`;
 }
 
 /** @param gaps of each edge host */

@@ -53,7 +53,7 @@ function pinned(state: ClusterState, use: KnownUse): SecretUse {
 }
 
 function refuseClash(work: Work): void {
-  const taken = new Map(work.env.map(({ name }) => [`$${name}`, 'a plain variable']));
+  const taken = new Map(work.env.map(({ name }) => [`$${name}`, 'a plain environment variable']));
   for (const use of usesOf(work)) {
     const place = placeOf(use);
     const other = taken.get(place);

@@ -41,7 +41,10 @@ async function run(secrets: SecretUse[] = [{ name: 'db' }], instances = 1): Prom
   if (instances > 0) await scene.seed({ actual: [buildActual({ state: 'RUNNING', cellId: 'c-1' })] });
 }
 
-/** One pass of a leader that knows nothing but the store. || @param volumes of the image; null: the cell is silent */
+/**
+ * One pass of a leader that knows nothing but the store.
+ * @param volumes of the image; null: the cell is silent
+ */
 function pass(volumes: string[] | null = []): Promise<void> {
   const { bbs, replica, signal } = scene.api;
   const held = {

@@ -1,6 +1,6 @@
 /**
  * Begins the update of each LRP that has not had the newest version of a secret or file. It runs on the leader, and
- * decides from records alone. So the next leader goes on where this one died.
+ * decides from records alone. So the next leader continues where this one died.
  */
 
 import { rolloutRoutes } from '../../api/updates/rollout-routes.ts';

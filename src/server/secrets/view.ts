@@ -45,7 +45,7 @@ function progressOf(
   return { state: 'behind', why: skipped ?? 'it runs an earlier definition' };
 }
 
-/** A `skep up` that goes on has brought the secret, and has yet to update this LRP. */
+/** A `skep up` in progress has brought the secret, and has yet to update this LRP. */
 function awaitsApply(state: ClusterState, { kind, name }: Secret, { domain, guid }: DesiredLrp): boolean {
   const application = state.applications.get(domain)?.value;
   if (application === undefined || !isGoing(application)) return false;

@@ -13,7 +13,10 @@ import { type Reached, refuseReached } from './service-refusals.ts';
 export const noAddresses =
   'no host has service addresses, so names, exposed ports and published ports do not answer. A host needs Docker and an IPv4 address other than 127.0.0.1. To see what it lacks, run there: skep doctor';
 
-/** Throws what speaks against them. Hosts are asked about new ports only. || @param before the LRP so far */
+/**
+ * Throws what speaks against them. Hosts are asked about new ports only.
+ * @param before the LRP so far
+ */
 export async function admitService(
   context: ApiContext,
   lrp: Reached,

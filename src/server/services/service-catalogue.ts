@@ -178,7 +178,7 @@ export class ServiceCatalogue {
       if (!state.cells.has(cell)) listed.push({ cell, address, lost: true });
     }
     const before = this.#cells;
-    // Hosts take connections only from listed ones, and a host without its agent still passes on its visitors.
+    // Hosts take connections only from listed ones, and a host without its agent still passes on its clients.
     const idle = [...before.values()].filter(
       ({ cell }) => !state.cells.has(cell) && !this.#hosts.has(cell) && isExpectedBack(state, cell),
     );

@@ -73,7 +73,7 @@ const plan: Handler<'plan'> = async (context, { body }, call) => {
   }
   if (seesValues(call.caller)) return planUpdate(context, state, body, call);
   if ((body.change?.env ?? body.change?.logging?.options) !== undefined) {
-    const what = body.change?.env === undefined ? 'log options' : 'variables';
+    const what = body.change?.env === undefined ? 'log options' : 'environment variables';
     const message = `a viewer may not plan a change of ${what}, because the plan would give their values away`;
     throw new SkepError('Unauthorized', message, { hint: `leave the ${what} out, or ask an operator` });
   }
@@ -159,7 +159,7 @@ function shapeDifferences(before: DesiredLrp, next: DesiredLrp): Difference[] {
 function historyWarnings(state: ClusterState, next: DesiredLrp, running: Rollout | undefined): string[] {
   const { guid, generation } = next;
   const failed = state.definitions.get(guid)?.get(generation)?.value.failed;
-  const took = running && `the ${running.kind} by ${running.by} goes on, and this one takes over from it`;
+  const took = running && `the ${running.kind} by ${running.by} is in progress, and this one replaces it`;
   return [
     ...(took === undefined ? [] : [took]),
     ...(failed === undefined ? [] : [`definition ${generation} has failed before: ${failed.text}`]),

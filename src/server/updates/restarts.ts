@@ -96,8 +96,8 @@ const stopRestart: Handler<'stopRestart'> = async (context, { params: { guid } }
   const { revision, result } = await write(context, call, [key], ([record]) => {
     const before = nounOf('rollout', record);
     if (before === undefined) {
-      throw new SkepError('ResourceNotFound', `no restart of "${guid}" goes on`, {
-        hint: '`skep status` shows what goes on',
+      throw new SkepError('ResourceNotFound', `no restart of "${guid}" is in progress`, {
+        hint: '`skep status` shows what is in progress',
       });
     }
     const counts = rolloutCounts(state, before);
@@ -115,7 +115,7 @@ const stopRestart: Handler<'stopRestart'> = async (context, { params: { guid } }
 
 /** An update that just ended would leave two definitions side by side. */
 function notARestart({ guid, kind }: Rollout): SkepError {
-  const message = `no restart of "${guid}" goes on, but ${kind === 'update' ? 'an' : 'a'} ${kind}`;
+  const message = `no restart of "${guid}" is in progress, but ${kind === 'update' ? 'an' : 'a'} ${kind}`;
   return new SkepError('InvalidStateTransition', message, {
     hint: `pause it: skep update --pause ${guid}. Return to the definition before: skep update --abort ${guid}`,
   });

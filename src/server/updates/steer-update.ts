@@ -1,4 +1,4 @@
-/** Pauses an update, lets it go on, or returns to the definition before. */
+/** Pauses an update, lets it continue, or returns to the definition before. */
 import { SkepError } from '../../base/core/errors.ts';
 import type { Rollout } from '../../model/rollout.ts';
 import { desiredKey, rolloutKey } from '../../store/core/keys.ts';
@@ -17,8 +17,8 @@ const steerUpdate: Handler<'steerUpdate'> = async (context, { params: { guid, or
     const rollout = goingOn(nounOf('rollout', rolloutRecord));
     const change = rollout?.change;
     if (rollout === undefined || change === undefined) {
-      throw new SkepError('ResourceNotFound', `no update of "${guid}" goes on`, {
-        hint: `to go back to an earlier definition: skep rollback ${guid}`,
+      throw new SkepError('ResourceNotFound', `no update of "${guid}" is in progress`, {
+        hint: `to roll back to an earlier definition: skep rollback ${guid}`,
       });
     }
     const { actor: by } = call;
@@ -33,7 +33,7 @@ const steerUpdate: Handler<'steerUpdate'> = async (context, { params: { guid, or
       pause: () => ({ next: pauseUpdate(rollout, change, { at: now, by }) }),
       continue: () => ({ next: continueUpdate(rollout, change) }),
       abort: () => {
-        const problem = { code: 'aborted', text: `${by} went back` };
+        const problem = { code: 'aborted', text: `${by} rolled back` };
         return returnUpdate(state, desired, { ...rollout, change }, { now, by, problem });
       },
     };
@@ -41,7 +41,7 @@ const steerUpdate: Handler<'steerUpdate'> = async (context, { params: { guid, or
     const what = `the ${rollout.kind} to definition ${change.to}`;
     const message = {
       pause: `${what} is paused`,
-      continue: `${what} goes on`,
+      continue: `${what} continues`,
       abort: `${what} is aborted: the LRP returns to definition ${change.from}`,
     }[order];
     const puts = [

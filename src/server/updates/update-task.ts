@@ -52,7 +52,7 @@ export function taskBefore(next: DesiredLrp, guid: TaskGuid, args: readonly stri
 }
 
 /**
- * The command of the update that goes on, if it has not ended. An update that takes over waits for it too, and must not
+ * The command of the update in progress, if it has not ended. An update that takes over waits for it too, and must not
  * start a second one beside it.
  */
 export function unfinishedTask(
@@ -64,7 +64,7 @@ export function unfinishedTask(
   const state = before === undefined ? undefined : tasks.get(before.task)?.value.state;
   if (before?.isDone === true || (state !== 'PENDING' && state !== 'RUNNING')) return undefined;
   if (!hasOwn) return before;
-  const message = `the command of the update that goes on has not ended: task ${before?.task}`;
+  const message = `the command of the update in progress has not ended: task ${before?.task}`;
   throw new SkepError('ResourceConflict', message, {
     field: 'before',
     hint: `wait for it, or end it: skep task cancel ${before?.task}`,

@@ -48,7 +48,7 @@ export interface Wished {
   readonly atOnce: number;
 }
 
-/** @param running the rollout of the LRP that goes on */
+/** @param running the rollout of the LRP that is in progress */
 export function wishedOf(
   state: ClusterState,
   desired: DesiredLrp,
@@ -84,7 +84,7 @@ export function wishedOf(
   };
 }
 
-/** Only an instance shows whether a definition works. Otherwise the next visitor would find out, with no way back. */
+/** Only an instance shows whether a definition works. Otherwise the next client would find out, with no way back. */
 const awake = (lrp: DesiredLrp, now: Millis): DesiredLrp =>
   isAsleep(lrp) ? updateLrp(lrp, { instances: 1 }, now) : lrp;
 
@@ -133,8 +133,10 @@ export function goesOn(state: ClusterState, running: Rollout): SkepError {
   const hint =
     change === undefined
       ? `wait until it has ended, or end it: \`skep restart --stop ${guid}\``
-      : `watch it: skep update --watch ${guid}. To go on from there with your own change, add --take-over`;
-  return new SkepError('ResourceConflict', `${what} goes on: ${done} of ${of} instances are new`, { hint });
+      : `watch it: skep update --watch ${guid}. To continue from there with your own change, add --take-over`;
+  return new SkepError('ResourceConflict', `${what} is in progress: ${done} of ${of} instances are new`, {
+    hint,
+  });
 }
 
 /** The rollout, unless it has ended. */
@@ -167,7 +169,10 @@ function targetOf(state: ClusterState, desired: DesiredLrp, wish: PinnedWish): T
   });
 }
 
-/** The definition that should run, with some fields replaced. || @param newDigest of the image in `change` */
+/**
+ * The definition that should run, with some fields replaced.
+ * @param newDigest of the image in `change`
+ */
 function changed(desired: DesiredLrp, change: UpdatedFields, newDigest: string | undefined): Defined {
   const { imageDigest: oldDigest, ...rest } = definedBy(desired);
   const given = Object.fromEntries(Object.entries(change).filter(([, value]) => value !== undefined));

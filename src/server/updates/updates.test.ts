@@ -190,7 +190,7 @@ describe('while one goes on', () => {
     const refused = {
       code: 'ResourceConflict',
       message: expect.stringMatching(
-        /^an update of "web" to definition 2 by .* goes on: 0 of 2 instances are new$/,
+        /^an update of "web" to definition 2 by .* continues: 0 of 2 instances are new$/,
       ),
       hint: expect.stringContaining('--take-over'),
     };
@@ -198,7 +198,7 @@ describe('while one goes on', () => {
     expect(await refusal(planned(third))).toMatchObject(refused);
     expect(await planned({ ...third, takeOver: true })).toMatchObject({
       warnings: expect.arrayContaining([
-        expect.stringMatching(/^the update by .* goes on, and this one takes over from it$/),
+        expect.stringMatching(/^the update by .* is in progress, and this one replaces it$/),
       ]),
     });
     expect(await begin({ ...third, takeOver: true })).toMatchObject({ definition: 3 });
@@ -221,7 +221,7 @@ describe('while one goes on', () => {
     await server.seed({ deletes: [rolloutKey(web)] });
     await restart();
     expect(await refusal(begin({ change: { image: 'web:3' } }))).toMatchObject({
-      message: expect.stringMatching(/^a restart of "web" by .* goes on/),
+      message: expect.stringMatching(/^a restart of "web" by .* continues/),
       hint: expect.stringContaining('skep restart --stop web'),
     });
   });
@@ -251,7 +251,7 @@ describe('while one goes on', () => {
   });
 
   test('operators pause it, continue it and go back. To ask twice changes nothing', async () => {
-    expect(await refusal(steer('pause'))).toMatchObject({ message: 'no update of "web" goes on' });
+    expect(await refusal(steer('pause'))).toMatchObject({ message: 'no update of "web" is in progress' });
     await begin(second);
     const phases: (string | undefined)[] = [];
     for (const order of ['pause', 'pause', 'continue', 'continue', 'abort', 'abort'] as const) {
@@ -265,7 +265,7 @@ describe('while one goes on', () => {
     ]);
     expect(messages().slice(1)).toEqual([
       'the update to definition 2 is paused',
-      'the update to definition 2 goes on',
+      'the update to definition 2 continues',
       'the update to definition 2 is aborted: the LRP returns to definition 1',
     ]);
     expect(await planned({ to: 2, takeOver: true })).toMatchObject({

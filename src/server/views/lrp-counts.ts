@@ -112,7 +112,10 @@ export class LrpTally {
     else indexes.add(index);
   }
 
-  /** The index that needs somebody most. || @param held all records of the LRP */
+  /**
+   * The index that needs somebody most.
+   * @param held all records of the LRP
+   */
   worst(held: ReadonlyMap<number, ActualSlots> | undefined, now: Millis): LrpSituation['worst'] {
     if (this.#troubled === undefined) return undefined;
     for (const trouble of troubles) {

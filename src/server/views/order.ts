@@ -98,7 +98,10 @@ export class Order {
     this.#list.remove(before);
   }
 
-  /** -1 when the row is not in the list. || @param ref undefined: there is no row with this key */
+  /**
+   * -1 when the row is not in the list.
+   * @param ref undefined: there is no row with this key
+   */
   placeOf(ref: Ref | undefined): number {
     if (ref === undefined) return -1;
     const entry = this.#members === undefined ? ref : this.#members.get(ref.key);

@@ -92,7 +92,7 @@ function refuseOtherWriter(state: ClusterState, volume: Volume): void {
       `volume ${volumeText(volume)} is the same storage as ${volumeText(other)}, and ${writer.guid} of the application ${other.domain} writes to it`,
       {
         field: 'mounts',
-        hint: 'only one application may write to a volume: mount it read-only, or use another folder',
+        hint: 'only one application may write to a volume: mount it read-only, or use another directory',
       },
     );
   }

@@ -58,7 +58,7 @@ function open(context: CellContext, volume: Volume | undefined, asked: Asked): C
   const later = state.restored && laterSet(found, volume);
   if (later !== undefined) {
     const what = `the store was restored, and cell ${later.cellId} has seen a later state of volume ${text}`;
-    throw notNow(`${what}. Choose the data that counts: skep volume use ${text}`);
+    throw notNow(`${what}. Choose the active copy: skep volume use ${text}`);
   }
   const writing = writingOf(state, cellId, asked);
   const { isNew, startsEmpty: _chosen, ...made } = volume;

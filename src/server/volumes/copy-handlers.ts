@@ -32,7 +32,7 @@ function homeOf(state: ClusterState, volume: Volume): CellId {
     throw refusal(`volume ${text} holds nothing yet`, 'try again when something has used it');
   if (hasSet(state, { cellId: home, id: data })) return home;
   const hint = standbyCopyOf(volume)
-    ? `to go on with its standby copy: skep volume takeover ${text}`
+    ? `to continue with its standby copy: skep volume takeover ${text}`
     : `see: skep volume show ${text}`;
   throw refusal(
     `the home of ${text}, ${home}, ${state.cells.has(home) ? 'does not find its data' : 'is away'}`,
@@ -101,7 +101,7 @@ const cancelVolumeJob: Handler<'cancelVolumeJob'> = async (context, { params }, 
       if (job.kind === 'move' && job.switched !== undefined)
         throw refusal(
           `volume ${text} is on ${job.to} already`,
-          `to go back: skep volume move ${text} ${job.from}`,
+          `to roll back: skep volume move ${text} ${job.from}`,
         );
       return job.cancelledBy === undefined ? { ...one, job: { ...job, cancelledBy: call.actor } } : one;
     },

@@ -20,7 +20,7 @@ export const entryOf = (entries: readonly ApplicationVolume[], name: string): Ap
   entries.find((one) => one.name === name) ??
   entries.filter((one) => name.startsWith(`${one.name}.`)).sort((a, b) => b.name.length - a.name.length)[0];
 
-/** With the suffix of its instance. Undefined: it has no name in Docker, as an unnamed volume or a folder. */
+/** With the suffix of its instance. Undefined: it has no name in Docker, as an unnamed volume or a directory. */
 export const nameByEntry = ({ adopt, name: stem }: ApplicationVolume, name: string): string | undefined =>
   adopt && `${adopt.replace(perInstance, '').replace(/^[._-]+/, '')}${name.slice(stem.length)}`;
 

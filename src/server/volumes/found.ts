@@ -8,7 +8,10 @@ import { volumeOf } from '../../store/core/volumes.ts';
 
 export type Found = FoundSet & { readonly cellId: CellId; readonly folder: string };
 
-/** Of the cells that are present, without what an operator has removed. || @param id absent: of all volumes */
+/**
+ * Of the cells that are present, without what an operator has removed.
+ * @param id absent: of all volumes
+ */
 export function foundSets(state: ClusterState, id?: VolumeId): Found[] {
   const { cells, volumes } = state;
   const all: Found[] = [];

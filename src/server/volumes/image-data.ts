@@ -64,7 +64,10 @@ export async function foldersWithData(
   );
 }
 
-/** For an LRP that has no container yet. || @param declared the `VOLUME`s of its image, if a cell has it */
+/**
+ * For an LRP that has no container yet.
+ * @param declared the `VOLUME`s of its image, if a cell has it
+ */
 export function newImageNotes(
   state: ClusterState,
   lrp: DesiredLrp,

@@ -1,6 +1,6 @@
 /**
  * Drives the jobs on volumes, and begins those that are due. It runs on the leader, and decides from records alone. So
- * the next leader goes on where this one died.
+ * the next leader continues where this one died.
  */
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
@@ -38,7 +38,7 @@ export interface JobKind<K extends Kind> {
 
 export type JobKinds = { readonly [K in Kind]?: JobKind<K> };
 
-/** A job that ends every leader must not go on for ever. */
+/** A job that ends every leader must not continue for ever. */
 const triesMax = 3;
 
 export const volumeJobs = (kinds: JobKinds): LeaderLoop =>

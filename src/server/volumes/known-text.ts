@@ -1,4 +1,4 @@
-/** Says which data a new volume would leave behind, and which commands go on from there. */
+/** Says which data a new volume would leave behind, and which commands continue from there. */
 
 import { sizeText } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -52,7 +52,7 @@ const bringCommands = ({ wanted, data }: Known): string[] => [
 
 const emptyCommand = ({ wanted }: Known): string => `skep volume create ${volumeText(wanted)} --empty`;
 
-/** For an instance that waits. It goes on by itself after either command. */
+/** For an instance that waits. It continues by itself after either command. */
 export const waysOn = (known: Known): string =>
   `to bring the data over: ${bringCommands(known).join(' && ')}; or to start empty: ${emptyCommand(known)}`;
 

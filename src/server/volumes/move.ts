@@ -124,7 +124,7 @@ async function stopUsers(move: Move, transfer: Transfer): Promise<{ awaySince: n
     const task = taskOf(replica.state, move);
     if (task !== undefined) {
       move.progress(`waiting for the task ${task.guid} to end`);
-      // The cells give up a copy that is silent for too long, so the passes go on now and then.
+      // The cells give up a copy that is silent for too long, so the passes continue now and then.
       await until(move, 300_000, (state) => taskOf(state, move) === undefined);
       if (clock.monotonic() < giveUpAt) continue;
       throw new SkepError('Timeout', `tasks such as ${task.guid} have used it for ${spanOf(taskWaitMs)}`);

@@ -32,7 +32,7 @@ function standingNotes(state: ClusterState, lrp: DesiredLrp): string[] {
     ),
     ...folders.map(
       (source) =>
-        `${source} is another folder on each cell, and an instance may start on any cell that allows it. --sticky keeps it on one; a volume can also move and have copies`,
+        `${source} is another directory on each cell, and an instance may start on any cell that allows it. --sticky keeps it on one; a volume can also move and have copies`,
     ),
   ];
 }

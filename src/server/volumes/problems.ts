@@ -23,7 +23,7 @@ import { changedByUpdate } from './undo-plan.ts';
 export const waysText = (volume: Volume, now: Millis): string =>
   waysWithoutHome(volume, (at) => `from ${calmSpan(now - at)} ago`).join('; or ');
 
-/** Whether no instance can reach the data that counts: its home is away, or has lost it. */
+/** Whether no instance can reach the active copy: its home is away, or has lost it. */
 export function isOutOfReach({ cells }: ClusterState, { home, data }: Volume): boolean {
   if (home === undefined) return false;
   return !cells.has(home) || cells.get(home)?.value.volumeDisk?.missing?.includes(data) === true;
@@ -66,9 +66,7 @@ function foundProblems(state: ClusterState, volume: Volume): VolumeProblem[] {
   const later = state.restored && laterSet(found, volume);
   if (later === undefined) return [];
   const text = `the store was restored, and ${later.cellId} has seen a later state of it, so nothing starts on it`;
-  return [
-    { severity: 'error', text, hint: `choose the data that counts: skep volume use ${volumeText(volume)}` },
-  ];
+  return [{ severity: 'error', text, hint: `choose the active copy: skep volume use ${volumeText(volume)}` }];
 }
 
 /** It lasts as long as the record of the update that has returned. */
@@ -149,7 +147,7 @@ const draftOf = (name: string, { severity, text, hint }: VolumeProblem): Draft =
   hint,
 });
 
-/** Data that is kept aside needs nobody at once, so `skep status` has it among its notes. */
+/** An old copy needs nobody at once, so `skep status` has it among its notes. */
 export function asideNotes({ volumes }: ClusterState): string[] {
   const aside = [...volumes.all.values()].flatMap(({ value: volume }) =>
     volume.sets
@@ -157,5 +155,5 @@ export function asideNotes({ volumes }: ClusterState): string[] {
       .map((set) => `${setName(volume, set)} on ${set.cellId}`),
   );
   if (aside.length === 0) return [];
-  return [`older data is kept aside until you remove it: ${someOf(aside, shownMax)}`];
+  return [`old copies stay until you remove them: ${someOf(aside, shownMax)}`];
 }

@@ -68,10 +68,10 @@ export function setRemoval(
   const text = volumeText(id);
   const set = volume?.sets.find((one) => one.id === setId);
   if (setId === volume?.data || set?.kind === 'standby' || volume?.spares?.some((one) => one.id === setId)) {
-    const what = setId === volume?.data ? 'the data that counts' : 'a part of the standby copy';
+    const what = setId === volume?.data ? 'the active copy' : 'a part of the standby copy';
     throw new SkepError('InvalidRequest', `${text}@${setId} is ${what}`, { hint: 'see skep volume --help' });
   }
-  // A job may be reading the set, or about to make it count. A standby copy does neither, so it goes on.
+  // A job may be reading the set, or about to make it count. A standby copy does neither, so it continues.
   if (volume !== undefined) withoutJob(volume);
   if (volume !== undefined && set !== undefined) {
     return {

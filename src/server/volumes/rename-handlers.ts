@@ -48,7 +48,7 @@ const renameVolume: Handler<'renameVolume'> = async (context, { params: from, bo
       journal(context, call, { type: 'volume.renamed', subject: newText, message: `was ${oldText}` }),
     ];
     if (taken?.home !== undefined) {
-      // Its home may have made the empty folder already.
+      // Its home may have made the empty directory already.
       const set = { cellId: taken.home, id: taken.data, volumeId: taken.id, isCopy: true };
       puts.push(put(discardKey(set.cellId, set.id), { v: 1, ...set, at: context.clock.now() }));
     }

@@ -46,7 +46,7 @@ export function refuseSource(state: ClusterState, volume: Volume): void {
   const application = state.applications.get(volume.domain)?.value;
   if (application !== undefined && isGoing(application) && application.apply.kind !== 'down')
     throw conflict(
-      `${volume.domain} is being applied, and a service that waits for its turn may mount volume ${text}`,
+      `${volume.domain} is being applied, and a service that is not applied yet may mount volume ${text}`,
       'try again when that has ended: skep apps',
     );
   refuseBusy(volume);

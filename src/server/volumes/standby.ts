@@ -105,7 +105,7 @@ function offer(state: ClusterState, volume: Volume) {
   const copy = standbyCopyOf(volume);
   const lostAt = home && lostAtOf(state, home);
   if (!standby || !copy || !lostAt || standby.offeredFor === lostAt || !hasSet(state, copy)) return undefined;
-  const message = `its home ${home} is lost. ${copy.cellId} has a copy made ${atText(copy.at)}. To go on with that copy: skep volume takeover ${volumeText(volume)}`;
+  const message = `its home ${home} is lost. ${copy.cellId} has a copy made ${atText(copy.at)}. To continue with that copy: skep volume takeover ${volumeText(volume)}`;
   return {
     volume: { ...volume, standby: { ...standby, offeredFor: lostAt } },
     line: { type: 'volume.offered', message } as const,
@@ -116,7 +116,7 @@ function returned(state: ClusterState, volume: Volume) {
   const set = volume.sets.find(({ isAwaited }) => isAwaited);
   if (set === undefined || !hasSet(state, set)) return undefined;
   const name = setName(volume, set);
-  const message = `its old home ${set.cellId} is back. ${name} there has the writes that the takeover left out. To go back to it: skep volume use ${volumeText(volume)}. To delete it: skep volume rm ${name}`;
+  const message = `its old home ${set.cellId} is back. ${name} there has the writes that the takeover left out. To return to it: skep volume use ${volumeText(volume)}. To delete it: skep volume rm ${name}`;
   return {
     volume: {
       ...volume,

@@ -79,7 +79,7 @@ function olderDataWarning(volume: Volume, copy: DataSet): string[] {
   if (copy.epoch === volume.epoch) return [];
   const text = volumeText(volume);
   return [
-    `The copy of ${text} is from before its last move, restore or undo. Newer data may be kept aside: skep volume show ${text}`,
+    `The copy of ${text} is from before its last move, restore or undo. Newer data may be in an old copy: skep volume show ${text}`,
   ];
 }
 
@@ -162,7 +162,7 @@ const takeOverVolume: Handler<'takeOverVolume'> = async (context, { params, body
       },
       line: (volume) => ({
         type: 'volume.takeover',
-        message: `${to} took over from ${from} with the copy made ${atText(copyOf(volume).at)}. Later writes are missing. What ${from} holds is kept aside as ${volumeText(volume)}@${volume.epoch}`,
+        message: `${to} took over from ${from} with the copy made ${atText(copyOf(volume).at)}. Later writes are missing. What ${from} holds is kept as the old copy ${volumeText(volume)}@${volume.epoch}`,
       }),
     },
   );

@@ -1,4 +1,4 @@
-/** Begins the undo of an update, and lets an operator choose the data that counts. */
+/** Begins the undo of an update, and lets an operator choose the active copy. */
 
 import type { SetRow } from '../../api/volumes/undo-routes.ts';
 import { withJob, withoutJob } from '../../api/volumes/volume-jobs.ts';
@@ -72,7 +72,7 @@ function setRows(state: ClusterState, id: VolumeId, now: number): SetRow[] {
   const found = foundSets(state, id);
   if (volume === undefined && found.length === 0) throw noSuchVolume(state, id);
   const { home, data = '', epoch = 1, isNew, sets = [] } = volume ?? {};
-  const current = { id: data, epoch, kind: 'current', text: `the data that counts, on ${home}` } as const;
+  const current = { id: data, epoch, kind: 'current', text: `the active copy, on ${home}` } as const;
   const named: SetRow[] = [
     ...(home === undefined || isNew === true ? [] : [{ ...current, cellId: home }]),
     ...sets.map((set) => ({
@@ -157,7 +157,7 @@ const useVolumeSet: Handler<'useVolumeSet'> = async (context, { params, body }, 
 function usableSet(state: ClusterState, id: VolumeId, setId: string, now: number): SetRow {
   const text = volumeText(id);
   const set = setRows(state, id, now).find((row) => row.id === setId);
-  const hint = `to see its sets: skep volume use ${text}`;
+  const hint = `to see its copies: skep volume use ${text}`;
   if (set === undefined)
     throw new SkepError('ResourceNotFound', `volume ${text} has no data ${setId}`, { field: 'set', hint });
   if (set.kind === 'current')

@@ -30,7 +30,7 @@ describe('which starts get a snapshot', () => {
     ['a restart', ['1', '1'], []],
     ['an update, once for all instances', ['1', '2 u1', '1 u1', '2 u1', '2'], ['1→2']],
     ['before the command, and not again', ['1', '2 u1 task', '1 u1', '2 u1'], ['1→2']],
-    ['not the way back', ['1', '2 u1', '1 u1 back', '1'], ['1→2']],
+    ['not the rollback', ['1', '2 u1', '1 u1 back', '1'], ['1→2']],
     ['a second try after a failed command', ['1', '2 u1 task', '2 u2 task'], ['1→2', '1→2']],
     ['an LRP that was updated while it was stopped', ['1', '3'], ['1→3']],
     ['not a volume that the update adds', ['2 u1 task', '2 u1'], []],

@@ -96,7 +96,7 @@ export function undoPlan(state: ClusterState, desired: DesiredLrp, wanted?: numb
   });
   for (const mount of desired.mounts ?? [])
     if (mount.kind === 'host' && mount.readOnly !== true)
-      warnings.push(`the host folder ${mount.source} does not return`);
+      warnings.push(`the host directory ${mount.source} does not return`);
   return { guid, from, to: before.from, volumes: rows, warnings };
 }
 

@@ -48,7 +48,7 @@ export const undoKind: JobKind<'undo'> = {
       );
       return { ...(set === undefined ? volume : switched(volume, set, stoppedAt)), writers };
     };
-    const text = `${lrp} has returned to definition ${to} with its data. The newer data is kept aside`;
+    const text = `${lrp} has returned to definition ${to} with its data. The newer data is kept as an old copy`;
     await undo.finish(change, text, 'volume.switched', returnOf(undo));
   },
 };
@@ -136,7 +136,7 @@ async function requireReady(
   }
 }
 
-/** What the undo writes about its LRP. The update that goes on ends, and crashed instances need not wait for their turn. */
+/** What the undo writes about its LRP. An update in progress ends, and crashed instances need not wait for their turn. */
 function returnOf({ context, job, signal }: RunningJob<'undo'>): Alongside {
   const { lrp: guid, lrpEpoch, from, to } = job;
   const slots = [...(context.replica.state.actual.get(guid)?.values() ?? [])];

@@ -3,7 +3,10 @@ import { SkepError } from '../../base/core/errors.ts';
 import { upAbove, withinRange } from '../../model/autoscale.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 
-/** Throws `InvalidRequest` when the policy cannot work. || @param lrp as it would be */
+/**
+ * Throws `InvalidRequest` when the policy cannot work.
+ * @param lrp as it would be
+ */
 export function refuseAutoscale({ guid, autoscale, everyCell, instances, cpuMilli }: DesiredLrp): void {
   if (autoscale === undefined) return;
   const { min, max, requests, cpuPercent } = autoscale;

@@ -46,7 +46,7 @@ export const runsOnce = (state: Known, lrp: Pick<ActualLrp, 'guid' | 'definition
   lrpOf(state, lrp)?.completes === 'must';
 
 /**
- * The number of the definition that an instance gets when it starts next. While an update goes on, only an instance that
+ * The number of the definition that an instance gets when it starts next. While an update is in progress, only an instance that
  * has its turn gets the new one. So a crash or a lost cell never spreads a definition that nobody has seen work.
  *
  * @param record the instance. Undefined: its index has none yet
@@ -86,7 +86,10 @@ export function historyOf(state: Known, desired: DesiredLrp): Definition[] {
   return all.toSorted((a, b) => b.number - a.number);
 }
 
-/** The definition that the LRP's own record holds, as a record of its own. || @param by who wrote it, if known */
+/**
+ * The definition that the LRP's own record holds, as a record of its own.
+ * @param by who wrote it, if known
+ */
 export function inlineDefinition(desired: DesiredLrp, by: string): Definition {
   const { guid, generation: number, epoch, createdAt: at } = desired;
   return { ...definedBy(desired), v: 1, guid, number, epoch, at, by, message: '' };

@@ -1,4 +1,4 @@
-/** Which hosts take visitors. Operators choose them: nothing that a cell says makes it one. */
+/** Which hosts take clients. Operators choose them: nothing that a cell says makes it one. */
 import { serviceAddresses } from '../../model/cell.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { ClusterState } from './state.ts';

@@ -20,7 +20,7 @@ export interface EdgeState {
   readonly addresses: Stored<PublicAddresses> | undefined;
   /** By `routeName`. */
   readonly routes: ReadonlyMap<string, Stored<Route>>;
-  /** The names of the routes that lead to each LRP. They stay when it is removed. */
+  /** The names of the routes to each LRP. They stay when it is removed. */
   readonly routesTo: ReadonlyMap<ProcessGuid, ReadonlySet<string>>;
   readonly certificates: ReadonlyMap<string, Stored<RouteCertificate>>;
   readonly https: Stored<HttpsSettings> | undefined;

@@ -7,12 +7,12 @@ import { defaults } from '../../model/defaults.ts';
 export interface EtcdMemberConfig {
   /** The server's name, which is etcd's `--name`. */
   readonly name: string;
-  /** Skep's folder for this member. etcd's own data are in `data/` below it. */
+  /** Skep's directory for this member. etcd's own data are in `data/` below it. */
   readonly dataDir: string;
   /** `http://address:port`, to listen on and to advertise. */
   readonly clientUrl: string;
   readonly peerUrl: string;
-  /** `name=peerUrl,…`. etcd reads it only while its data folder is empty. */
+  /** `name=peerUrl,…`. etcd reads it only while its data directory is empty. */
   readonly initialCluster: string;
   readonly initialClusterState: 'new' | 'existing';
   readonly clusterToken: string;
@@ -32,7 +32,7 @@ export interface EtcdTls {
   readonly crlFile?: string | undefined;
 }
 
-/** etcd's own folder. It is separate, because etcd warns about every file that it does not know. */
+/** etcd's own directory. It is separate, because etcd warns about every file that it does not know. */
 export const etcdDataFolder = (dataDir: string): string => `${dataDir}/data`;
 
 const mib = 1024 * 1024;
@@ -83,7 +83,7 @@ export function etcdArgs(config: EtcdMemberConfig): string[] {
  */
 const cipherOfNobody = 'TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256';
 
-/** On both ports, both sides show a certificate of the store's authority and speak TLS 1.3. */
+/** On both ports, both sides show a certificate of the store's CA and speak TLS 1.3. */
 function tlsArgs(tls: EtcdTls | undefined): string[] {
   if (tls === undefined) return [];
   const sides = ['', 'peer-'].flatMap((side) => [
@@ -96,7 +96,7 @@ function tlsArgs(tls: EtcdTls | undefined): string[] {
   return [...sides, `--cipher-suites=${cipherOfNobody}`];
 }
 
-/** etcd reads these options only when it creates its data folder. */
+/** etcd reads these options only when it creates its data directory. */
 const onlyAtBirth = ['--initial-cluster=', '--initial-cluster-state=', '--initial-cluster-token='];
 
 /** Releases up to 0.1.0 gave this option. It is the default, and etcd 3.6 no longer knows it. */

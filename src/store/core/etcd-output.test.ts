@@ -44,9 +44,9 @@ describe('etcd exit', () => {
     [
       'cannot access data directory: open x/.touch: permission denied',
       'InvalidConfig',
-      'not allowed to write to its data folder',
+      'not allowed to write to its data directory',
     ],
-    ['write x: no space left on device', 'Unavailable', 'disk of the data folder is full'],
+    ['write x: no space left on device', 'Unavailable', 'disk of the data directory is full'],
   ])('explains %s', (error, code, says) => {
     const reason = explainExit(fatal(error), exited);
     expect(reason.code).toBe(code);

@@ -34,7 +34,7 @@ interface Known {
 }
 
 const joinAgain =
-  'stop this agent, remove the member with its server name from the cluster, empty the data folder except for volumes/, and join again';
+  'stop this agent, remove the member with its server name from the cluster, empty the data directory except for volumes/, and join again';
 
 const known: readonly Known[] = [
   {
@@ -52,26 +52,26 @@ const known: readonly Known[] = [
   {
     pattern: /permission denied/i,
     code: 'InvalidConfig',
-    says: 'etcd is not allowed to write to its data folder',
-    hint: 'make the data folder writable for the user that runs the agent',
+    says: 'etcd is not allowed to write to its data directory',
+    hint: 'make the data directory writable for the user that runs the agent',
   },
   {
     pattern: /read-only file system|input\/output error/i,
     code: 'Unavailable',
-    says: 'the disk of the data folder cannot be written',
+    says: 'the disk of the data directory cannot be written',
     hint: 'look for disk errors in the kernel log (dmesg | tail); etcd starts again by itself',
   },
   {
     pattern: /no space left on device|disk quota exceeded/i,
     code: 'Unavailable',
-    says: 'the disk of the data folder is full',
+    says: 'the disk of the data directory is full',
     hint: 'free some space; etcd starts again by itself',
   },
   {
     pattern: /permanently removed from the cluster/,
     code: 'InvalidConfig',
     says: 'this server was removed from the cluster',
-    hint: 'to bring it back, empty the data folder and join again; or run it as a cell only (--server=false)',
+    hint: 'to bring it back, empty the data directory and join again; or run it as a cell only (--server=false)',
     isRemoved: true,
   },
   {
@@ -84,7 +84,7 @@ const known: readonly Known[] = [
     pattern:
       /cluster ID mismatch|has already been bootstrapped|member count is unequal|unmatched member|couldn't find local name|--initial-cluster|error validating peerURLs/i,
     code: 'InvalidConfig',
-    says: 'the data folder or the configuration belongs to another member or another cluster',
+    says: 'the data directory or the configuration belongs to another member or another cluster',
     hint: joinAgain,
   },
   {
@@ -106,7 +106,7 @@ export function explainExit(logTail: string, exit: EtcdExit): ExitReason {
       : `exit ${exit.code}`;
   const ended = how === '' ? 'etcd ended' : `etcd ended (${how})`;
   if (complaint === undefined) {
-    return { code: 'Unavailable', message: ended, hint: 'etcd.log in the data folder has the details' };
+    return { code: 'Unavailable', message: ended, hint: 'etcd.log in the data directory has the details' };
   }
   const match = known.find(({ pattern }) => pattern.test(complaint));
   if (match) {
@@ -121,7 +121,7 @@ export function explainExit(logTail: string, exit: EtcdExit): ExitReason {
   return {
     code: 'Unavailable',
     message: `${ended}: ${complaint}`,
-    hint: 'etcd.log in the data folder has the details',
+    hint: 'etcd.log in the data directory has the details',
   };
 }
 

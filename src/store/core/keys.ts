@@ -98,7 +98,7 @@ export const hostPrefix = `${root}auth/host/`;
 export const certificatePrefix = `${root}auth/certificate/`;
 export const revokedKey = (serial: string): string => keyOf('revoked', { serial });
 
-/** How far a change of the authorities is. Every server follows it. */
+/** How far a change of the CAs is. Every server follows it. */
 export const trustKey = keyOf('trust', {});
 /** What each host has confirmed of it, by name. */
 export const trustConfirmationPrefix = `${root}auth/confirmed/`;

@@ -69,7 +69,7 @@ export const recordKinds = {
     schema: actualLrpSchema,
     format: (instance: ActualLrp) => twoIf(instance.definition !== undefined),
   },
-  /** Restarts and updates that go on, and those that ended a short while ago. */
+  /** Restarts and updates in progress, and those that ended a short while ago. */
   rollout: { path: 'rollout/:guid', schema: rolloutSchema, state: 'rollouts' },
   /** The addresses of an LRP with ports. */
   service: { path: 'service/:guid', schema: serviceSchema, state: 'services' },

@@ -54,7 +54,10 @@ export class LrpWatch {
     this.#sort(guid, unwell, (after ?? before)?.updatedAt ?? 0);
   }
 
-  /** The records of one index have changed. || @param lrps asked only when something is different */
+  /**
+   * The records of one index have changed.
+   * @param lrps asked only when something is different
+   */
   index(
     guid: ProcessGuid,
     lrps: ReadonlyMap<ProcessGuid, Versioned<DesiredLrp>>,
@@ -112,7 +115,10 @@ export class LrpWatch {
     return fresh;
   }
 
-  /** Puts the LRP into the one group where it belongs. || @param at when it changed */
+  /**
+   * Puts the LRP into the one group where it belongs.
+   * @param at when it changed
+   */
   #sort(guid: ProcessGuid, { wanted, missing, count, recoveredAt }: Unwell, at: Millis): void {
     const startsSince = this.#starting.get(guid);
     this.#down.delete(guid);

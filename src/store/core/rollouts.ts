@@ -6,7 +6,7 @@ import { hasTurn, isOutdated, markOf, type Rollout, type RolloutCounts } from '.
 import { isOpen } from './claims.ts';
 import type { ClusterState } from './state.ts';
 
-/** The rollout that goes on for an LRP. */
+/** The rollout in progress for an LRP. */
 export function activeRollout(state: Pick<ClusterState, 'rollouts'>, guid: ProcessGuid): Rollout | undefined {
   const rollout = state.rollouts.get(guid)?.value;
   return rollout?.ended === undefined ? rollout : undefined;

@@ -1,7 +1,10 @@
 /** Sorted keys in chunks, so that adding, removing and reading a page stay fast with hundreds of thousands of keys. */
 
 export interface KeysInOrder<K extends string> {
-  /** The keys from `start` on, sorted by character code. || @param including whether `start` itself is returned */
+  /**
+   * The keys from `start` on, sorted by character code.
+   * @param including whether `start` itself is returned
+   */
   from(start: string | undefined, including?: boolean): IterableIterator<K>;
 }
 

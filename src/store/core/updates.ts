@@ -28,7 +28,7 @@ export function pauseUpdate(rollout: Rollout, change: RolloutChange, pause: Roll
   return { ...rollout, turns: [], change: { ...change, pause } };
 }
 
-/** It goes on after a pause. If a problem was the reason, what has crashed until now does not count any more. */
+/** It continues after a pause. If a problem was the reason, what has crashed until now does not count any more. */
 export function continueUpdate(rollout: Rollout, { pause, canary, ...rest }: RolloutChange): Rollout {
   const code = pause?.problem?.code;
   const isCanary = code === 'canary' || canary === undefined;

@@ -1,6 +1,6 @@
 /**
  * etcd 3.4 copies its buffer of recent writes for every extension of a lease, and large writes leave that buffer large.
- * With 1,250 cells, an idle etcd then needs five times as much processor time. It drops the buffer only after a write
+ * With 1,250 cells, an idle etcd then needs five times as much CPU time. It drops the buffer only after a write
  * that has no record, such as a new lease. So the server asks for a short lease after large writes.
  */
 import type { Clock, Timer } from '../../base/clock.ts';
@@ -15,7 +15,7 @@ export interface BufferReset {
   close(): void;
 }
 
-/** @param grantLease its failure is ignored, because etcd then only uses more processor time */
+/** @param grantLease its failure is ignored, because etcd then only uses more CPU time */
 export function bufferReset(clock: Pick<Clock, 'after'>, grantLease: () => Promise<unknown>): BufferReset {
   let timer: Timer | undefined;
   let isClosed = false;

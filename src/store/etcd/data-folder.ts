@@ -1,5 +1,5 @@
 /**
- * The folder with etcd's data on this host: it is prepared, checked for a disk that cannot be written, and moved away
+ * The directory with etcd's data on this host: it is prepared, checked for a disk that cannot be written, and moved away
  * when its data are of no use.
  */
 
@@ -16,7 +16,7 @@ import { logTail } from './hand-over.ts';
 const prefix = 'data.left-';
 
 /**
- * Moves etcd's data away, so that the next member begins without any. Keeps only the newest of such folders.
+ * Moves etcd's data away, so that the next member begins without any. Keeps only the newest of such directories.
  * @returns where the data are now; undefined when there were none
  */
 export function layDataAside(etcdFolder: string, now: number): string | undefined {
@@ -36,8 +36,8 @@ export function layDataAside(etcdFolder: string, now: number): string | undefine
 
 const markerOf = (dataDir: string): string => `${dataDir}/never-served`;
 
-const text = `etcd in this folder has not served yet. The agent takes this file away once it has.
-While it is here, an etcd that cannot get up is moved aside and begun anew.
+const text = `etcd in this directory has not served yet. The agent takes this file away once it has.
+While it is here, an etcd that cannot get up is renamed and begun anew.
 `;
 
 /** Marks the first member of a new cluster before its first start. Does nothing for other members. */
@@ -59,7 +59,7 @@ export async function isStillborn(config: EtcdMemberConfig, logStart: number): P
   return hasNoVoters(await logTail(config.dataDir, logStart));
 }
 
-/** Renames etcd's data folder, so that the next start creates a new one. Returns the new path. */
+/** Renames etcd's data directory, so that the next start creates a new one. Returns the new path. */
 export async function moveAside(dataDir: string, now: number): Promise<string> {
   const aside = `${dataDir}/data.never-served-${now}`;
   await renameDurably(etcdDataFolder(dataDir), aside);
@@ -114,7 +114,7 @@ export async function diskRefusal(dataDir: string): Promise<SkepError | undefine
 }
 
 /**
- * Creates the folders, with access only for the agent's user. Throws `InvalidConfig` when the agent is not allowed to
+ * Creates the directories, with access only for the agent's user. Throws `InvalidConfig` when the agent is not allowed to
  * write to them.
  */
 export async function prepareFolder(dataDir: string): Promise<void> {
@@ -125,10 +125,10 @@ export async function prepareFolder(dataDir: string): Promise<void> {
   } catch (cause) {
     throw new SkepError(
       isShortage(cause) ? 'Unavailable' : 'InvalidConfig',
-      `etcd's data folder ${dataDir} cannot be written: ${messageOf(cause)}`,
+      `etcd's data directory ${dataDir} cannot be written: ${messageOf(cause)}`,
       {
         field: 'dataDir',
-        hint: 'make it a folder that the user of the agent may write, on a file system that is not read-only',
+        hint: 'make it a directory that the user of the agent may write, on a file system that is not read-only',
         cause,
       },
     );

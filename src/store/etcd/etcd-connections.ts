@@ -1,5 +1,5 @@
 /**
- * Connections to the members of one etcd. The client stays with a member while it answers, and otherwise goes on to the
+ * Connections to the members of one etcd. The client stays with a member while it answers, and otherwise continues to the
  * next. It repeats a call only when the call was certainly not carried out, or when carrying it out twice does no harm.
  */
 import type { ChannelOptions } from '@grpc/grpc-js';
@@ -155,7 +155,7 @@ export class EtcdConnections {
     return this.#endpoints[this.#current] as Endpoint;
   }
 
-  /** Goes on to the next member, unless another call has done so already. */
+  /** Continues to the next member, unless another call has done so already. */
   leave(endpoint: Endpoint): void {
     if (endpoint === this.current) this.#current = (this.#current + 1) % this.#endpoints.length;
   }

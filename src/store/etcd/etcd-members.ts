@@ -252,13 +252,13 @@ const refusals: readonly Refusal[] = [
     pattern: /can only promote a learner member which is in sync/,
     code: 'Unavailable',
     says: 'it has not caught up with the leader yet',
-    hint: 'try again in a moment; if this goes on, look at etcd.log of that server',
+    hint: 'try again in a moment; if this persists, look at etcd.log of that server',
   },
   {
     pattern: /unhealthy cluster/,
     code: 'Unavailable',
     says: 'not every server has been connected for the last five seconds',
-    hint: 'try again in a few seconds; if this goes on, start the server that is down, or remove it',
+    hint: 'try again in a few seconds; if this persists, start the server that is down, or remove it',
   },
   {
     pattern: /not enough started members/,

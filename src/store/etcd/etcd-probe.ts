@@ -22,7 +22,7 @@ const deadlineMs = 3_000;
 export async function probeEtcd(options: EtcdProbeOptions): Promise<EtcdFigures> {
   const { clientUrl, credentials, clock, signal } = options;
   const client = memberClient(clientUrl, credentials);
-  const call = { clock, signal, deadlineMs, what: `figures of the etcd member at ${clientUrl}` };
+  const call = { clock, signal, deadlineMs, what: `metrics of the etcd member at ${clientUrl}` };
   try {
     const text = await callMember(call, () => metricsOf(options));
     // Only a quorum tells of alarms: a member that is cut off has its figures all the same.

@@ -47,7 +47,7 @@ function statOf(pid: number): ReturnType<typeof parseStat> {
 }
 
 /**
- * The running etcd of this data folder: the one in the pid file, otherwise any process that uses this folder. An agent
+ * The running etcd of this data directory: the one in the pid file, otherwise any process that uses this directory. An agent
  * may have been killed between starting etcd and writing the file.
  */
 export async function findEtcd(binary: string, dataDir: string): Promise<EtcdProcess | undefined> {
@@ -114,7 +114,7 @@ export async function spawnEtcd(
 /** Passes only what etcd needs, because ETCD_* variables of the agent would contradict the options. */
 function environment(): Record<string, string> {
   const path = process.env['PATH'] ?? '/usr/bin:/bin';
-  // On other processors than x86-64, etcd 3.4 needs this variable.
+  // On other CPUs than x86-64, etcd 3.4 needs this variable.
   return process.arch === 'x64' ? { PATH: path } : { PATH: path, ETCD_UNSUPPORTED_ARCH: process.arch };
 }
 

@@ -44,13 +44,13 @@ const common: ChannelOptions = {
 };
 
 /**
- * Every certificate of the store's authority contains localhost, and only servers have one. So the address of a member
+ * Every certificate of the store's CA contains localhost, and only servers have one. So the address of a member
  * need not be checked. (RFC 6066 does not allow an IP address as the server name.)
  */
 const anyAddress: ChannelOptions = { 'grpc.ssl_target_name_override': 'localhost' };
 
 /**
- * @param address `host:port`, or a URL; with `https:` and without material, the authorities that Node knows are trusted
+ * @param address `host:port`, or a URL; with `https:` and without material, the CAs that Node knows are trusted
  */
 export function dial(
   address: string,

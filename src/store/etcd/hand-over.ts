@@ -14,7 +14,7 @@ import { cluster, maintenance } from './messages.ts';
 
 const deadlineMs = 2_000;
 
-/** Logs a failure and goes on: etcd then hands over in its own way. */
+/** Logs a failure and continues: etcd then hands over in its own way. */
 export async function handOver(options: {
   readonly clientUrl: string;
   readonly credentials?: StoreCredentials | undefined;
@@ -54,11 +54,11 @@ export async function handOver(options: {
   }
 }
 
-// The log is `etcd.log` in the data folder, with one older file beside it.
+// The log is `etcd.log` in the data directory, with one older file beside it.
 
 export const etcdLogPath = (dataDir: string): string => `${dataDir}/etcd.log`;
 
-/** Calls `written` when etcd logs something. If the system cannot watch the folder, it only logs that. */
+/** Calls `written` when etcd logs something. If the system cannot watch the directory, it only logs that. */
 export function watchLog(dataDir: string, log: Log, written: () => void, signal: AbortSignal): void {
   const failed = (error: unknown): void => log.warn('etcd.log_not_watched', { reason: messageOf(error) });
   try {

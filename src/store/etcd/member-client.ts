@@ -83,10 +83,10 @@ function once<Request, Response>(
 
 const hints = {
   late: 'etcd answers when a majority of the servers runs: look at `skep status` and etcd.log',
-  failed: 'check that etcd runs there; if not, etcd.log in its data folder says why',
+  failed: 'check that etcd runs there; if not, etcd.log in its data directory says why',
 };
 
-// The status of one member. A call costs a millisecond of processor time, so a caller may accept an older answer.
+// The status of one member. A call costs a millisecond of CPU time, so a caller may accept an older answer.
 
 export interface MemberStatusReader {
   /**

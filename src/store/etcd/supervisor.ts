@@ -73,7 +73,7 @@ export interface EtcdSupervisor {
 
 /**
  * Starts etcd or takes over a running one, and supervises it. Throws when the first start fails: `InvalidConfig` for a
- * missing binary, a folder that cannot be written or a wrong address, `Unavailable` for a port in use. Later failures,
+ * missing binary, a directory that cannot be written or a wrong address, `Unavailable` for a port in use. Later failures,
  * and a temporary lack of disk or memory, are retried and shown as health.
  */
 export async function startEtcd(given: EtcdOptions): Promise<EtcdSupervisor> {
@@ -155,13 +155,13 @@ class Supervision implements EtcdSupervisor {
     const living = this.#process;
     if (living !== undefined && isAlive(living)) {
       this.#isRestarting = true;
-      this.#health = { state: 'starting', reason: 'etcd is restarting with other authorities' };
+      this.#health = { state: 'starting', reason: 'etcd is restarting with other CAs' };
       await handOver(this.#options);
       await endEtcd(living, this.#options.clock);
       // The last health of the old process must not count for the new one.
       if (this.#process === living) {
         this.#process = undefined;
-        this.#health = { state: 'starting', reason: 'etcd is restarting with other authorities' };
+        this.#health = { state: 'starting', reason: 'etcd is restarting with other CAs' };
       }
     }
     await this.ready(deadlineMs, signal);
@@ -194,7 +194,7 @@ class Supervision implements EtcdSupervisor {
     }
   }
 
-  /** Takes over the running etcd of this folder, or starts one. */
+  /** Takes over the running etcd of this directory, or starts one. */
   async #obtain(): Promise<EtcdProcess> {
     const { binary, dataDir, clientUrl, peerUrl, log, clock } = this.#options;
     await prepareFolder(dataDir);

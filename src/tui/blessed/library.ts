@@ -79,7 +79,7 @@ export const blessedWidth = (character: string): number => library.unicode.charW
 export interface BlessedScreenOptions {
   readonly input: NodeJS.EventEmitter;
   readonly output: NodeJS.EventEmitter & { readonly columns: number; readonly rows: number };
-  /** One of the descriptions in its own `usr` folder. */
+  /** One of the descriptions in its own `usr` directory. */
   readonly terminal: string;
   readonly unicode: boolean;
 }

@@ -50,7 +50,7 @@ const crashExit = 70;
 const resizeEveryMs = 50;
 /** Who was told that it ended and has not gone by then is made to. */
 const endMaxMs = 3_000;
-/** A stop that nobody could have undone did not happen: then it goes on. */
+/** A stop that nobody could have undone did not happen: then it continues. */
 const stopSettleMs = 100;
 
 /** Draws a line and asks where the cursor is. The answer from the first row would look like Shift-F3. */

@@ -103,7 +103,7 @@ const table = {
 
   // Tables.
   enter: { hint: 'open', help: 'Open what the row is about', keys: ['enter'], pages: scrolled },
-  mark: { hint: 'mark', help: 'Mark the row and go on to the next', keys: ['space'], pages: views },
+  mark: { hint: 'mark', help: 'Mark the row and move to the next', keys: ['space'], pages: views },
   fold: { hint: 'fold', help: 'Fold the branch, or unfold it', keys: ['space'], pages: ['tree'] },
   markRange: {
     hint: 'mark range',
@@ -215,7 +215,7 @@ const table = {
     keys: ['o'],
     pages: ['cells', ...instances, ...tasks, 'events'],
   },
-  routes: { hint: 'routes', help: 'Show the routes that lead to it', keys: ['o'], pages: lrps },
+  routes: { hint: 'routes', help: 'Show the routes to it', keys: ['o'], pages: lrps },
   logs: {
     hint: 'logs',
     help: 'Show its output; for an LRP that of all instances',

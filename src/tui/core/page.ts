@@ -122,7 +122,7 @@ export type Effect =
   | { readonly do: 'endConsole'; readonly id: string; readonly session: string }
   /** Opens the text in the operator's editor. The answer is the saved text, or `undefined` when nothing was changed. */
   | { readonly do: 'edit'; readonly id: string; readonly text: string; readonly suffix: string }
-  /** Writes a file into the folder of dumps. The answer is its path. */
+  /** Writes a file into the directory of dumps. The answer is its path. */
   | { readonly do: 'save'; readonly id: string; readonly name: string; readonly text: string }
   | { readonly do: 'setting'; readonly change: Partial<Settings> }
   /** Puts a command into the last line. The operator can change it before Enter runs it. */

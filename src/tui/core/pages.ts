@@ -42,7 +42,9 @@ export interface PageFactories {
   /** The same text about several subjects, one below the other. */
   several(what: 'describe' | 'raw' | 'why', subjects: readonly Subject[]): Page;
   /**
-   * The instances of a service, and where a connection to it ends. || @param to such as `db:5432` || @param from the
+   * The instances of a service, and where a connection to it ends.
+   * @param to such as `db:5432`
+   * @param from the
    * application of the program that connects
    */
   service(guid: string, to: string, from: string): Page;
@@ -50,7 +52,7 @@ export interface PageFactories {
   drainProgress(cell: string): Page;
 
   // Updates: updates/.
-  /** The update of an LRP that goes on, or the last one. */
+  /** The update of an LRP that is in progress, or the last one. */
   update(guid: string): Page;
   history(guid: string): Page;
   definition(guid: string, definition: DefinitionView, before: DefinitionView | undefined): Page;
@@ -93,7 +95,7 @@ export interface PageFactories {
   imageDialog(target: Target): Page;
   /** Updates an LRP to an earlier definition. */
   rollbackDialog(guid: string, to: number): Page;
-  /** Ends an update that goes on, and returns to the definition before. */
+  /** Ends an update in progress, and returns to the definition before. */
   abortDialog(guid: string, rollout: RolloutView): Page;
 }
 

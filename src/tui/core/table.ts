@@ -65,7 +65,7 @@ const reasonRowsMax = 4;
 
 /**
  * The end of a long reason is often what helps. So that of the cursor's row stands in the last lines, if its row cuts
- * it. There it covers other rows only in a high list that goes on below, and never the cursor.
+ * it. There it covers other rows only in a high list that continues below, and never the cursor.
  */
 function drawWholeReason(
   canvas: Canvas,

@@ -1,6 +1,6 @@
 /**
  * Draws the screen of an emulator on a canvas, marks what a search finds, and keeps the numbers of lines stable while
- * output goes on.
+ * output continues.
  */
 import type { IBuffer, IBufferCell, IBufferLine, IMarker, Terminal } from '@xterm/headless';
 import { type ColourDepth, ownColour, paletteColour, trueColour } from '../core/consoles/panes-terminal.ts';
@@ -47,7 +47,7 @@ function columnsOf(line: IBufferLine): number[] {
   return columns;
 }
 
-// Counts the lines that have left the scrollback for good, so that a line keeps its number while output goes on:
+// Counts the lines that have left the scrollback for good, so that a line keeps its number while output continues:
 // who reads in the scrollback is not moved. xterm does not tell; a marker that moves with the text does.
 
 export class ScrollCounter {

@@ -176,7 +176,7 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
     const said = await install(releases.make('0.1.1', writes('pki/host.json')), 9);
     expect(said).toContain('after 90 s: the agent does not answer "skep status" within 15 s');
     expect(said).toContain(
-      'Nothing was undone, because h3 has joined the cluster.\n  Its agent goes on trying.',
+      'Nothing was undone, because h3 has joined the cluster.\n  Its agent keeps trying.',
     );
     expect(said).toMatch(/skep server remove .*\n +skep cert revoke h3/);
     expect(text('var/lib/skep/pki/host.json')).toBe('key\n');

@@ -87,10 +87,10 @@ test('who is known is let in', async () => {
 });
 
 test.each([
-  ['another authority is believed', () => ({ caFile: file('other-ca.pem'), ...client() })],
+  ['another CA is believed', () => ({ caFile: file('other-ca.pem'), ...client() })],
   ['no certificate is shown', () => ({ caFile: file('ca.pem') })],
   [
-    'one of another authority is shown',
+    'one of another CA is shown',
     () => ({ caFile: file('ca.pem'), certFile: file('stranger.pem'), keyFile: file('stranger.key') }),
   ],
 ])(

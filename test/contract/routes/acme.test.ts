@@ -127,7 +127,7 @@ test('it issues, renews on request, and the next leader renews in time', async (
 
 test('refusals are explained, and the next leader keeps the wait', async () => {
   for (const host of ['blocked.test', 'closed.test']) await route(host);
-  expect(await reason('blocked.test')).toContain('the authority does not sign this name');
+  expect(await reason('blocked.test')).toContain('the CA does not sign this name');
   expect(await reason('closed.test')).toContain('Open it in the firewall');
   const before = record('blocked.test');
   lead();
@@ -166,7 +166,7 @@ test.each(
   [
     [`--directory https://${nobody}/dir`, 'does not answer (connection refused)'],
     [`--directory https://${pebble}/typo`, 'is no ACME directory'],
-    ['--no-ca', 'does not trust the authority'],
+    ['--no-ca', 'does not trust the CA'],
   ].map(([flags, words]) => ({ flags, words })),
 )('the old certificate serves on: $words', async ({ flags, words }) => {
   await route('shop.test');
@@ -298,7 +298,7 @@ test('a wrong token, a lost one and a refusal of the CA are explained, and the t
   expect(await reason('*.wrong.test')).toMatch(/lego failed with the provider httpreq: .*401.*no user/);
   expect(await stored()).not.toMatch(new RegExp(`WRONG|x7\\+q|${btoa('ann:WRONG')}`));
   await route('*.blocked.test');
-  expect(await reason('*.blocked.test')).toContain('the authority does not sign this name');
+  expect(await reason('*.blocked.test')).toContain('the CA does not sign this name');
   await scene.api.seed({ puts: [{ key: dnsProviderKey, value: 'lost' }] });
   for (const host of ['*.lost.test', 'plain.test']) await route(host);
   expect(await reason('*.lost.test')).toContain('If it is lost: skep https dns httpreq');

@@ -312,9 +312,9 @@ describe('a target', () => {
   });
 
   test.each([
-    ['elsewhere', 'only to folders below'],
-    ['backups', 'only to folders below'],
-    ['backups/link/x', 'only to folders below'],
+    ['elsewhere', 'only to directories below'],
+    ['backups', 'only to directories below'],
+    ['backups/link/x', 'only to directories below'],
     ['backups/full', 'holds other files'],
   ])('in the folder %s is refused', async (path, refusal) => {
     fs.symlinkSync(cell.data, join(cell.root, 'backups/link'));

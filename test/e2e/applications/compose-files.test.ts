@@ -75,7 +75,7 @@ test('a build that fails says so, and applies nothing', async () => {
   });
   expect([code, stderr]).toEqual([
     1,
-    expect.stringMatching(/gone[\s\S]*docker build for a ended with status 1/),
+    expect.stringMatching(/gone[\s\S]*docker build for a exited with status 1/),
   ]);
   expect((await skep(0, 'apps', '-o', 'name')).stdout).toBe('');
 }, 600_000);

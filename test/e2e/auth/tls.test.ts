@@ -88,7 +88,7 @@ test('a person with a context does what the role allows, on any server', async (
 test('the other server answers when the first one is gone', async () => {
   const first = cluster.agent('a');
   first.process?.kill('SIGKILL');
-  await eventually('the context goes on to the other server', 60_000, async () => {
+  await eventually('the context continues to the other server', 60_000, async () => {
     const { code, stdout, stderr } = await asPerson('vera', ['ps', 'web']);
     if (code !== 0 || !stdout.includes('running')) throw new Error(stdout + stderr);
   });
@@ -155,7 +155,7 @@ async function answered(ask: () => Promise<CliResult>): Promise<CliResult> {
 }
 
 async function untilPhase(phase: string, next: string): Promise<void> {
-  await eventually(`the change of the authorities is at ${phase}, next ${next}`, 90_000, async () => {
+  await eventually(`the change of the CAs is at ${phase}, next ${next}`, 90_000, async () => {
     const { stdout, stderr } = await rotate('status', ['-o', 'json']);
     const now = JSON.parse(stdout || '{}') as { phase?: string; next?: string };
     if (now.phase !== phase || now.next !== next) throw new Error(stdout + stderr);
@@ -196,7 +196,7 @@ test('the authorities are changed: nobody in order is refused, no container rest
   expect((await asPerson('vera', ['ps', 'web'])).code).not.toBe(0);
   const held = { cert: oldCell.cluster.certificate, key: oldCell.cluster.key };
   expect(await knock(ports.api, held, { path: '/v1/status' })).toContain(
-    'not signed by the authority of this cluster',
+    'not signed by the CA of this cluster',
   );
   for (const port of [ports.etcdClient, ports.etcdPeer]) {
     expect(await knock(port, { cert: oldStore, key: oldStore })).toMatch(/UNKNOWN_CA|BAD_CERTIFICATE/);

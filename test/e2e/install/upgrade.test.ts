@@ -154,7 +154,7 @@ describe.skipIf(because(noRoot))('skep upgrade', () => {
     const forged = releases.tiny('forged.run', { key: generateKeyPairSync('ed25519').privateKey });
     const result = await server.skep('upgrade', forged, '--yes');
     expect(result.code).toBe(4);
-    expect(result.stderr).toMatch(/install\.sh on (one|two|three) ended with status 5/);
+    expect(result.stderr).toMatch(/install\.sh on (one|two|three) exited with status 5/);
     expect(result.stderr).toContain('was not made with the expected key');
     expect(result.stderr).toContain('the other hosts stay as they are');
     expect(await hosts()).toEqual(['one 0.1.1', 'three 0.1.1', 'two 0.1.1']);

@@ -83,7 +83,7 @@ const rotation = async (): Promise<Rotation> =>
   JSON.parse((await asked(['cert', 'rotate-ca', 'status', '-o', 'json'])).stdout) as Rotation;
 
 async function untilRotation(wanted: Partial<Rotation>): Promise<void> {
-  await eventually(`the change of the authorities is at ${JSON.stringify(wanted)}`, 150_000, async () => {
+  await eventually(`the change of the CAs is at ${JSON.stringify(wanted)}`, 150_000, async () => {
     expect(await rotation()).toMatchObject(wanted);
   });
 }
@@ -158,7 +158,7 @@ longTest(
     await untilRotation({ phase: 'steady', next: 'nothing' });
     await untilThree();
     for (const agent of cluster.agents) {
-      await eventually(`${agent.name} knows the new authority, and no other`, 60_000, async () => {
+      await eventually(`${agent.name} knows the new CA, and no other`, 60_000, async () => {
         const { cluster: held, store } = cluster.host(agent);
         expect(authoritiesOf(held.ca)).toBe(1);
         expect(held.ca).not.toBe(old);

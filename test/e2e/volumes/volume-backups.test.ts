@@ -67,7 +67,7 @@ test('a volume is backed up, fails loudly, and comes back: also into an older im
   await skep(`update db --image ${olderImage} -e VERSION=1 --healthy-for 0s --watch-for 0s --yes`);
   const said = await skep('volume restore data --yes', { code: 1 });
   expect(said).toMatch(
-    /All writes since .* set aside on cell-2.*Warning: The backup was written by skep-test\/busybox:1/s,
+    /All writes since .* kept as an old copy on cell-2.*Warning: The backup was written by skep-test\/busybox:1/s,
   );
   expect(said).toMatch(
     /db crashes on it.*was restored from backup.*skep update db --image skep-test\/busybox:1/s,

@@ -34,7 +34,7 @@ async function rowsOn(host: string, set: string): Promise<string[]> {
 
 /** Waits until the ledger has grown beyond these rows, at its home. */
 const goesOn = (host: string, before: readonly string[]) =>
-  eventually(`the ledger goes on at ${host}`, 180_000, async () => {
+  eventually(`the ledger continues at ${host}`, 180_000, async () => {
     const { home, data } = await volume();
     expect(home).toBe(host);
     const rows = await rowsOn(host, data);

@@ -193,7 +193,10 @@ export class LrpPlay {
     return this;
   }
 
-  /** The cells start and stop everything that they were told. || @param bad a definition that crashes at once */
+  /**
+   * The cells start and stop everything that they were told.
+   * @param bad a definition that crashes at once
+   */
   work(bad?: number): this {
     for (const { value } of this.records) {
       if (value.presence !== 'ORDINARY' || value.state !== 'CLAIMED' || value.retire !== undefined) continue;

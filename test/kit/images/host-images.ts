@@ -4,7 +4,10 @@ import { eventually } from '../e2e-cluster.ts';
 import type { Rig } from '../rig.ts';
 import { users } from './docker-registry.ts';
 
-/** Makes an image with one more layer. || @param command prints the file `/NAME` of that layer */
+/**
+ * Makes an image with one more layer.
+ * @param command prints the file `/NAME` of that layer
+ */
 export async function addLayer(
   rig: Rig,
   host: string,

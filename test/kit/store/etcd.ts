@@ -72,7 +72,7 @@ async function answers(url: string, child: ChildProcess): Promise<void> {
   const untilMs = Date.now() + startDeadlineMs;
   while (Date.now() < untilMs) {
     if (failed !== undefined) throw failed;
-    if (child.exitCode !== null) throw new Error(`it ended with status ${child.exitCode}`);
+    if (child.exitCode !== null) throw new Error(`it exited with status ${child.exitCode}`);
     if (await healthy(url)) return;
     await new Promise((resolve) => setTimeout(resolve, 50));
   }

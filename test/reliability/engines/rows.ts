@@ -61,7 +61,7 @@ export async function playEngine({ id, fault, engine }: EngineRow): Promise<Play
     const [status] = (await once(child, 'exit')) as [number | null];
     const figures = existsSync(file) ? figuresOf(JSON.parse(readFileSync(file, 'utf8')) as Report) : [];
     const isExplained = status === 0 || figures.some(({ isMet }) => !isMet);
-    const failure = isExplained ? undefined : `the engine or its tests ended with status ${status}`;
+    const failure = isExplained ? undefined : `the engine or its tests exited with status ${status}`;
     return {
       id,
       fault,

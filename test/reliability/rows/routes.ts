@@ -63,7 +63,7 @@ async function reloadProxies(row: Row): Promise<void> {
 
 export const routesMove: RowDefinition = {
   id: 37,
-  fault: 'a web service and its edge hosts scale, move and restart while visitors ask at the public address',
+  fault: 'a web service and its edge hosts scale, move and restart while clients ask at the public address',
   hasLoad: false,
   play: (row) =>
     withVisitors(row, { instances: 2 }, (web, visitors) => {
@@ -144,7 +144,7 @@ export const loginMoves: RowDefinition = {
       };
       await playSteps(row, steps, async () => [await visitors.stop()]);
       await askAt('/missing');
-      await answers('the visitor gets the refusal of the login service', '404');
+      await answers('the client gets the refusal of the login service', '404');
       await askAt('/');
       await row.scales(login, 0);
       await row.untilRunning(login, 0, 60_000);

@@ -50,7 +50,7 @@ export const leaderKilled: RowDefinition = {
 
 export const leaderPaused: RowDefinition = {
   id: 2,
-  fault: 'the leader is stopped (SIGSTOP) past its lease and goes on: the agent alone, then with its etcd',
+  fault: 'the leader is stopped (SIGSTOP) past its lease and continues: the agent alone, then with its etcd',
   async play(row) {
     const steady = await row.runs('steady', 10);
     for (const etcdToo of [false, true]) {

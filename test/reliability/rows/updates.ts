@@ -38,7 +38,10 @@ async function serve(row: Row, name: string): Promise<Service> {
   return { guid, load: startHttpLoad(async () => readyOf(await row.instances(guid))) };
 }
 
-/** Waits until the update or restart has ended and each index has one container. || @returns why it went back */
+/**
+ * Waits until the update or restart has ended and each index has one container.
+ * @returns why it went back
+ */
 async function settled(row: Row, { guid }: Service, withinMs: number): Promise<string | undefined> {
   let problem: string | undefined;
   await row.took('it has ended', Date.now(), withinMs, async () => {
@@ -116,7 +119,7 @@ const bad: readonly { readonly name: string; readonly change: UpdatedFields; rea
     says: /missing/,
   },
   {
-    name: 'has an image for another processor',
+    name: 'has an image for another CPU architecture',
     change: { image: foreign, action: { kind: 'run', args: ['/run'] } },
     says: /exec format error|processor/,
   },

@@ -18,7 +18,7 @@ async function type(command: string, status = 0): Promise<string> {
 }
 
 async function goBack(output: string): Promise<void> {
-  const commands = output.slice(output.lastIndexOf('To go back:')).trim().split('\n').slice(1);
+  const commands = output.slice(output.lastIndexOf('To roll back:')).trim().split('\n').slice(1);
   for (const command of commands) await type(command.trim());
 }
 

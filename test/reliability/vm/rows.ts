@@ -45,7 +45,7 @@ const listFiles = `set -- /etc/skep /usr/local/bin/skep /opt/skep /var/lib/skep-
 
 async function keepsFiles(notes: Notes, installer: string): Promise<Status> {
   await must(installer);
-  notes.say('it has ended with status 0');
+  notes.say('it has exited with status 0');
   const before = (await must(listFiles)).split('\n');
   const status = await cutPower(notes);
   const after = new Set((await saidBy(listFiles)).split('\n'));
@@ -123,7 +123,7 @@ const hog = 'a=x; while :; do a=$a$a; done';
 
 const limits: VmRow = {
   id: 58,
-  fault: 'containers use too much memory, and compete for the processor, under cgroup v2',
+  fault: 'containers use too much memory, and compete for the CPU, under cgroup v2',
   async play(notes, { folder }) {
     await must(await imageFile('hog', folder));
     const task = (name: string, script: string): Promise<string> =>

@@ -52,7 +52,7 @@ export async function requireRoom({ cell }: Work, bytes: number): Promise<void> 
   if (bytes * 1.1 < freeBytes) return;
   const message = `a copy of the data needs ${mb(bytes * 1.1)} MiB on the cell, but ${mb(freeBytes)} MiB are free`;
   throw new SkepError('InsufficientResources', message, {
-    hint: '`skep volume show` lists old sets that you can remove',
+    hint: '`skep volume show` lists old copies that you can remove',
   });
 }
 
@@ -66,7 +66,7 @@ export function importVolume(work: Work, socket: Socket, { set }: AskOf<'import'
   });
 }
 
-/** Nobody knows how large an archive is, and tar would go on after it has filled the disk. */
+/** Nobody knows how large an archive is, and tar would continue after it has filled the disk. */
 async function whileThereIsRoom(
   { cell, signal }: Work,
   fill: (signal: AbortSignal) => Promise<void>,

@@ -6,7 +6,7 @@ export interface PassOptions {
   readonly notes: Notes;
   /** Files that look as they did in this snapshot are not read. Absent: all are read. */
   readonly parent: string | undefined;
-  /** `live`: files may vanish. `copy`: the folder is a fresh copy from this time, so only times and sizes compare. */
+  /** `live`: files may vanish. `copy`: the directory is a fresh copy from this time, so only times and sizes compare. */
   readonly of: 'live' | 'paused' | { readonly copy: number };
   onProgress(percent: number): void;
   readonly signal: AbortSignal;
@@ -24,7 +24,7 @@ export interface OpenRepository {
   isLocal(): Promise<boolean>;
   snapshots(): Promise<Snapshot[]>;
   create(): Promise<void>;
-  /** Writes an unfinished snapshot of the folder. */
+  /** Writes an unfinished snapshot of the directory. */
   pass(folder: string, options: PassOptions): Promise<Pass>;
   /** Makes a backup of it. Its id changes. */
   finish(pass: Pass): Promise<void>;
@@ -32,7 +32,7 @@ export interface OpenRepository {
   thin(volume: string, keep: Retention, unfinished: readonly string[]): Promise<void>;
   /** Deletes data that no snapshot needs. Then it checks the structure, and reads a part of the data. */
   verify(percent: number): Promise<void>;
-  /** Fills an empty folder, and reads it again. Throws unless it then holds what the backup does. */
+  /** Fills an empty directory, and reads it again. Throws unless it then holds what the backup does. */
   restore(id: string, folder: string): Promise<void>;
 }
 
@@ -54,9 +54,9 @@ export interface VolumeFiles {
   hidesChanges(folder: string, since: number, signal: AbortSignal): Promise<boolean>;
   /** Each call of the result makes `to` the same as `from`. It compares by content what has changed since the last one. */
   mirror(from: string, to: string): (isLive: boolean, signal: AbortSignal) => Promise<void>;
-  /** Writes the folder as a tar. */
+  /** Writes the directory as a tar. */
   pack(folder: string, write: (chunk: Uint8Array) => Promise<void>, signal: AbortSignal): Promise<void>;
-  /** Fills an empty folder from a tar or tar.gz, and reads it again. Throws when the archive is damaged, or a file differs. */
+  /** Fills an empty directory from a tar or tar.gz, and reads it again. Throws when the archive is damaged, or a file differs. */
   unpack(folder: string, archive: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<void>;
 }
 

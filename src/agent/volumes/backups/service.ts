@@ -1,4 +1,4 @@
-/** Serves the asks about backups, exports and imports. Work on one repository waits for its turn. */
+/** Serves the asks about backups, exports and imports. Work on one repository runs one job at a time. */
 
 import { packFrame } from '../../../api/cells/stream-frames.ts';
 import { type AskOf, type BackupAsk, heartbeatMs, type Listing } from '../../../api/volumes/backup-asks.ts';
@@ -34,7 +34,7 @@ export class BackupService implements StreamService<BackupAsk> {
 
   async serve(socket: Socket, ask: BackupAsk, signal: AbortSignal): Promise<void> {
     if (this.#tools === undefined) throw new SkepError('InvalidConfig', 'this cell makes no backups');
-    let doing = 'waits for its turn';
+    let doing = 'is queued';
     const say = () => socket.send(packFrame('stderr', Buffer.from(doing))).catch(() => undefined);
     const tell = (text: string): void => {
       if (text === doing) return;

@@ -1,5 +1,5 @@
 /**
- * The proof of a folder is a hash of its names, kinds, owners, modes, links, and the times and content of its files. Both
+ * The proof of a directory is a hash of its names, kinds, owners, modes, links, and the times and content of its files. Both
  * ends of a copy make one from their own disks. A digest is kept while the inode and ctime of its file stay the same, so
  * a proof reads only what has changed.
  */
@@ -30,12 +30,12 @@ export interface UnreadFile {
 
 const folderKey = (path: string, inode: string): number => textHash(`d ${inode} ${path}`);
 
-/** Whether this very folder was at this path in every proof since that time. */
+/** Whether this very directory was at this path in every proof since that time. */
 export const wasThere = (memory: NumberTable, since: number, path: string, inode: string): boolean =>
   (memory.get(folderKey(path, inode)) ?? Infinity) <= since;
 
 export class Proof {
-  /** For the next proof: the digest of each file, and since when each folder is at its path. */
+  /** For the next proof: the digest of each file, and since when each directory is at its path. */
   readonly memory = new NumberTable();
   readonly #before: NumberTable;
   readonly #options: ProofOptions;
@@ -80,7 +80,7 @@ export class Proof {
 
   get text(): string {
     let all = this.#sum;
-    // The other names of a file may lie outside the folder.
+    // The other names of a file may lie outside the directory.
     for (const { names, sum } of this.#linked.values()) if (names > 1) all = withText(all, `linked ${sum}`);
     return `${this.#entries}-${all}`;
   }

@@ -11,9 +11,9 @@ export const coarseTickMs = 1_000;
 export interface SurveyOptions {
   /** The target has every change before this time, in ms since 1970. 0: nothing is known about the target. */
   readonly since: number;
-  /** The inode of each folder at the last pass. Absent: there was none. */
+  /** The inode of each directory at the last pass. Absent: there was none. */
   readonly known?: ReadonlyMap<string, string> | undefined;
-  /** For the first pass: whether the target has this very folder at this path. Absent: that is not known. */
+  /** For the first pass: whether the target has this very directory at this path. Absent: that is not known. */
   readonly wasThere?: ((path: string, inode: string) => boolean) | undefined;
   /** Inodes of files that a process has mapped for writing. */
   readonly mapped?: ReadonlySet<string> | undefined;
@@ -28,7 +28,7 @@ export interface Survey {
   readonly bytes: number;
   /** The newest ctime, in ms since 1970. */
   readonly changedAt: number;
-  /** The same for folders with the same names, kinds, sizes and mtimes. Older releases compare nothing else. */
+  /** The same for directories with the same names, kinds, sizes and mtimes. Older releases compare nothing else. */
   readonly fingerprint: string;
   /** Some file has several names. */
   readonly hasLinks: boolean;
@@ -41,7 +41,7 @@ export interface Survey {
 
 /** One run of the copying program. */
 export interface CopyRun {
-  /** Files, and folders without what their subfolders hold. Absent: everything. */
+  /** Files, and directories without what their subfolders hold. Absent: everything. */
   readonly paths?: readonly string[] | undefined;
   /** `false`: a file with the same size and mtime is skipped. */
   readonly byContent: boolean;
@@ -66,7 +66,7 @@ export class Surveyor {
   readonly #folders = new Map<string, string>();
   #files: string[] | undefined;
   #changedFolders: string[] | undefined;
-  /** The outermost folder around the current entry that is new or was renamed. Its files keep their old ctimes. */
+  /** The outermost directory around the current entry that is new or was renamed. Its files keep their old ctimes. */
   #moved: string | undefined;
   #entries = 0;
   #bytes = 0;
@@ -80,7 +80,7 @@ export class Surveyor {
     this.#changedFolders = options.known && [];
   }
 
-  /** Takes one entry in `entryFormat`. A folder comes right before all that it holds. */
+  /** Takes one entry in `entryFormat`. A directory comes right before all that it holds. */
   add(entry: string): void {
     const [, kind, inode = '', links, size, blocks, mtime, ctime, path = ''] = entryPattern.exec(entry) ?? [];
     const { since, known, wasThere, mapped } = this.#options;
@@ -147,7 +147,7 @@ export const recentFormat = '%y %T@ %P\\0';
 
 /**
  * Takes the entries that changed in a period. Returns true for one that sizes and mtimes may not show: a file whose mtime
- * lies outside the period, or a folder that may have been renamed, which also changes the folder above it.
+ * lies outside the period, or a directory that may have been renamed, which also changes the directory above it.
  */
 export function hiddenChanges(from: number, to: number): (entry: string) => boolean {
   const folders = new Set<string>();

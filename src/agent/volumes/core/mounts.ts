@@ -5,10 +5,10 @@ import { instanceName } from '../../../model/ids.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import type { Container, ContainerIdentity, MountedSet } from '../../core/container.ts';
 
-/** With other types the local driver mounts disks and folders of the host itself. */
+/** With other types the local driver mounts disks and directories of the host itself. */
 const sharedTypes = ['nfs', 'nfs4', 'cifs', 'smb3', 'ceph', 'tmpfs'];
 
-/** Throws `InvalidRequest` for what the cell does not allow. A volume with `o=bind` is a host folder and never comes here. */
+/** Throws `InvalidRequest` for what the cell does not allow. A volume with `o=bind` is a host directory and never comes here. */
 export function driverOf(record: ToldVolume, allowPrivileged: boolean) {
   const { name: driver = '', options = {} } = record.driver ?? {};
   const { type } = options;

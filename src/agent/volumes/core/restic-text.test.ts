@@ -32,10 +32,10 @@ test.each([
   ['Stat(<config/0000000000>)', 'Stat: dial tcp: connection refused', 'connection refused'],
   ['Save(<data/12>)', 'The request signature we calculated does not match', 'T refuses the access key'],
   ['Save(<data/12>)', 'write /x: no space left on device', 'no space left'],
-  ['Save(<data/12>)', 'dial tcp: connection refused', 'it goes on'],
+  ['Save(<data/12>)', 'dial tcp: connection refused', 'it continues'],
 ])('restic repeats %s after: %s', (request, reason, meaning) => {
   const line = `${request} returned error, retrying after 1.2s: ${reason}`;
-  expect(lastingFailure('T', line, () => '')?.message ?? 'it goes on').toContain(meaning);
+  expect(lastingFailure('T', line, () => '')?.message ?? 'it continues').toContain(meaning);
 });
 
 test('a target on S3 never runs on the keys of the host', () => {

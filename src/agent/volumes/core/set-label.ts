@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { drawnIdSchema } from '../../../model/volume.ts';
 
 export const setLabelSchema = z.object({
-  /** The name of the set's folder. */
+  /** The name of the set's directory. */
   id: drawnIdSchema,
   volumeId: drawnIdSchema,
   domain: z.string(),

@@ -49,7 +49,7 @@ function epochFor(label: SetLabel, record: ToldVolume, cellId: string): Stamp | 
  * Why no container may start on a volume of which this cell is the home. Undefined: the record and the disk agree, or
  * the volume is new.
  *
- * @param path of the set that counts
+ * @param path of the active copy
  */
 export function disagreement(
   record: ToldVolume,
@@ -61,7 +61,7 @@ export function disagreement(
   const kept = labels.filter((label) => !isDiscarded(told, label));
   const ahead = kept.find((label) => isAhead(label, record));
   if (ahead !== undefined) {
-    return `the store has epoch ${record.epoch} of volume ${text}, but the disk has seen a later state (epoch ${latestEpoch(ahead)}). If the store was restored, choose the data that counts: skep volume use ${text}`;
+    return `the store has epoch ${record.epoch} of volume ${text}, but the disk has seen a later state (epoch ${latestEpoch(ahead)}). If the store was restored, choose the active copy: skep volume use ${text}`;
   }
   if (record.isNew === true) {
     // The label of a volume that was just renamed still has the name.
@@ -70,7 +70,7 @@ export function disagreement(
       isSameVolume(label, record) &&
       !told.records.some(({ volumeId }) => volumeId === label.volumeId);
     if (record.startsEmpty === true || !kept.some(isNamesake)) return undefined;
-    return `volume ${text} is new to the store, but the disk has data of that name. Choose the data that counts: skep volume use ${text}; or to start empty: skep volume create ${text} --empty`;
+    return `volume ${text} is new to the store, but the disk has data of that name. Choose the active copy: skep volume use ${text}; or to start empty: skep volume create ${text} --empty`;
   }
   const own = kept.find(({ id }) => id === record.data);
   if (own?.volumeId === record.volumeId && own.isComplete) return undefined;
@@ -87,7 +87,7 @@ export function isCutOff(mounted: MountedSet, told: ToldVolumes): boolean {
   );
 }
 
-/** An incomplete set that no job will go on with. */
+/** An incomplete set that no job will continue with. */
 export function isAbandoned(label: SetLabel, { records }: ToldVolumes): boolean {
   if (label.isComplete || label.hasCounted === true) return false;
   const record = records.find(({ volumeId }) => volumeId === label.volumeId);
@@ -97,7 +97,10 @@ export function isAbandoned(label: SetLabel, { records }: ToldVolumes): boolean 
 const names = ({ data, sets, spares }: ToldVolume, id: string): boolean =>
   data === id || spares.includes(id) || sets.some((set) => set.id === id);
 
-/** What an operator must hear about the disk. || @param now in ms since 1970 */
+/**
+ * What an operator must hear about the disk.
+ * @param now in ms since 1970
+ */
 export function notesOn(
   labels: readonly SetLabel[],
   told: ToldVolumes,

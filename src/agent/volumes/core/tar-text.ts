@@ -9,7 +9,7 @@ export function programFailure(
 ): SkepError {
   const lines = said.split('\n').filter((line) => line !== '' && !line.includes('Removing leading'));
   const full = lines.find((line) => /No space left|quota exceeded|Wrote only/i.test(line));
-  const reason = full ?? lines[0] ?? `${program} has ended with status ${status}`;
+  const reason = full ?? lines[0] ?? `${program} has exited with status ${status}`;
   return new SkepError(full === undefined ? 'Unavailable' : 'InsufficientResources', reason.slice(0, 500));
 }
 

@@ -1,4 +1,4 @@
-/** What the doctor says about the folder of the volumes. */
+/** What the doctor says about the directory of the volumes. */
 import { type Check, check, type Found } from '../../../api/status/doctor-shapes.ts';
 import { formatMb } from '../../../base/core/text.ts';
 

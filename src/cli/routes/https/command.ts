@@ -1,4 +1,4 @@
-/** `skep https`: the certificates that visitors of routes see. */
+/** `skep https`: the certificates that clients of routes see. */
 
 import { Command } from 'commander';
 import { certificateText, type RouteCertificateView } from '../../../api/routes/certificate-view.ts';
@@ -52,7 +52,7 @@ export function httpsCommand(host: Host): Command {
     .action((name: string) => runCli(host, rm, (cli) => remove(cli, name)));
   const command = new Command('https')
     .summary('manage the certificates of routes')
-    .description('Manages the certificates that visitors of routes see.')
+    .description('Manages the certificates that clients of routes see.')
     .usage('COMMAND [OPTIONS]')
     .addHelpText('after', manual);
   for (const each of [ls, add, renew, rm]) command.addCommand(withGlobals(each));

@@ -11,9 +11,9 @@ import { readAcmeJson, type StoredCertificate } from './acme-json.ts';
 
 export function importCommand(host: Host): Command {
   const command: Command = new Command('import')
-    .summary("take over Traefik's certificates")
+    .summary("import Traefik's certificates")
     .description(
-      'Saves the certificates of an acme.json, so that HTTPS works before the DNS leads to Skep. Skep renews them. A newer certificate stays.',
+      'Saves the certificates of an acme.json, so that HTTPS works before the DNS points to Skep. Skep renews them. A newer certificate stays.',
     )
     .argument('<file>', 'the acme.json of Traefik 1, 2 or 3')
     .action((path: string) => runCli(host, command, (cli) => importFile(cli, path)));
@@ -34,7 +34,7 @@ async function importFile(cli: Cli, path: string): Promise<number> {
   if (isData(cli)) await printData(cli, { rows });
   if (rows.every(({ reason }) => reason !== undefined))
     throw new SkepError('InvalidRequest', `${path} holds no certificate that Skep can use`, {
-      hint: 'Skep gets a certificate for each route as soon as its name leads to an edge host',
+      hint: 'Skep gets a certificate for each route as soon as its name points to an edge host',
     });
   cli.note('Routes for these hosts use them, and Skep renews them: skep https ls');
   return await edgeInForce(cli, { certificates: rows.flatMap(({ imported }) => imported) });

@@ -1,4 +1,4 @@
-/** Reads certificates and keys as authorities and Windows hand them out. */
+/** Reads certificates and keys as CAs and Windows hand them out. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';

@@ -24,17 +24,17 @@ export function setCommand(host: Host): Command {
     .description(
       'Changes the settings that you name, and shows all. Repeat an option for a list; it replaces the old list.',
     )
-    .option('--email <address>', 'where the authority can reach you')
+    .option('--email <address>', 'where the CA can reach you')
     .option('--no-email', 'give it no address')
-    .option('--directory <url>', 'the ACME directory of another authority')
+    .option('--directory <url>', 'the ACME directory of another CA')
     .option('--no-directory', "use Let's Encrypt")
     .option('--ca <file>', 'trust this private CA too when talking to the directory')
     .option('--no-ca', 'trust the public ones only')
     .option('--acme-for <domain>', 'ask the directory for this internal domain too', more)
     .option('--no-acme-for', 'for none')
-    .option('--internal-for <domain>', "let Skep's authority sign this public domain", more)
+    .option('--internal-for <domain>', "let Skep's CA sign this public domain", more)
     .option('--no-internal-for', 'for none')
-    .option('--nat-address <address>', 'it leads to edge hosts, but only from outside', more)
+    .option('--nat-address <address>', 'it forwards to edge hosts, but only from outside', more)
     .option('--no-nat-address', 'none does')
     .action((flags: Flags) => runCli(host, command, (cli) => set(cli, flags)));
   return withGlobals(command);
@@ -81,8 +81,8 @@ const settingLines = ({
 export function rootCommand(host: Host): Command {
   const command = new Command('root')
     .summary('print the root certificate for internal names')
-    .description("Prints the certificate of Skep's authority for internal names. Browsers must trust it.")
-    .option('--replace', 'make a new authority, because the key of this one is lost or stolen')
+    .description("Prints the certificate of Skep's CA for internal names. Browsers must trust it.")
+    .option('--replace', 'make a new CA, because the key of this one is lost or stolen')
     .action(({ replace }: { replace?: boolean }) => runCli(host, command, replace ? replaceRoot : printRoot));
   return withGlobals(command);
 }
@@ -90,7 +90,7 @@ export function rootCommand(host: Host): Command {
 async function printRoot(cli: Cli): Promise<undefined> {
   const { root } = await cli.client.call('getHttpsSettings', {}, { signal: cli.signal });
   if (root === undefined) {
-    throw new SkepError('ResourceNotFound', 'the cluster has no authority for internal names yet', {
+    throw new SkepError('ResourceNotFound', 'the cluster has no CA for internal names yet', {
       hint: 'Skep makes it for the first such route: skep route add wiki.internal LRP',
     });
   }

@@ -10,7 +10,7 @@ import { routeId, serviceServer, type Target } from './haproxy-targets.ts';
 import { type Line, page, quoted, section } from './haproxy-text.ts';
 import { addressAcl, trustRules } from './haproxy-trust.ts';
 
-/** Each target has a cookie of its own, so the cookie also keeps a visitor with the target. */
+/** Each target has a cookie of its own, so the cookie also keeps a client with the target. */
 export function cookieName({ backend }: Target): string {
   let hash = 0x811c9dc5;
   for (const sign of backend) hash = Math.imul(hash ^ sign.charCodeAt(0), 0x01000193);
@@ -128,7 +128,7 @@ function passing({
   const path = barePath(pattern);
   const strips = stripPath === true && path !== '';
   return [
-    // A request whose visitor has given up is not delivered later.
+    // A request whose client has given up is not delivered later.
     'option abortonclose',
     (strips || rewrite !== undefined) && tidyPath,
     strips && `http-request replace-path '^.{${path.length}}/?(.*)' '/\\1'`,
@@ -159,7 +159,7 @@ function cookie(target: Target): Line[] {
   return [
     `cookie ${name} insert indirect nocache httponly dynamic attr SameSite=Lax`,
     `dynamic-cookie-key ${name}`,
-    // A visitor who has waited must not stay with the address of the service, which leads to any instance.
+    // A client who has waited must not stay with the address of the service, which leads to any instance.
     `http-after-response replace-header set-cookie '^${name}=${serviceServer}(.*)' '${name}=none\\1'`,
   ];
 }

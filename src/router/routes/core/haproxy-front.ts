@@ -1,5 +1,5 @@
 /**
- * HAProxy in front of an old proxy, which keeps the ports 80 and 443. The kernel leads their visitors to two other
+ * HAProxy in front of an old proxy, which keeps the ports 80 and 443. The kernel leads their clients to two other
  * ports. There HAProxy serves the host names of routes, and passes all others on.
  */
 import type { EdgeList } from '../../../api/routes/edge-shapes.ts';
@@ -14,10 +14,10 @@ export const noteAddress = 'tcp-request connection set-var(sess.asked) dst';
 export const restoreAddress = 'tcp-request session set-dst var(sess.asked)';
 
 /**
- * Each connection goes to the address that its visitor asked for, so the old proxy gets only what it got before.
+ * Each connection goes to the address that its client asked for, so the old proxy gets only what it got before.
  *
  * @param source an address of this host that no list of allowed addresses has. The host's own address might be on one,
- * and then every visitor would get in.
+ * and then every client would get in.
  */
 export function oldProxySections({ front }: EdgeList, source: string): string[] {
   const told = front?.proxyProtocol === true ? ' send-proxy-v2' : '';

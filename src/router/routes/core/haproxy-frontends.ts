@@ -181,7 +181,7 @@ const forwarded = (scheme: string): Line[] => [
   'http-request del-header forwarded',
   'http-request del-header x-real-ip',
   'http-request del-header x_real_ip',
-  // A proxy behind the edge would drop the headers that a visitor names here.
+  // A proxy behind the edge would drop the headers that a client names here.
   'http-request set-header connection upgrade if { req.hdr(connection) -i upgrade }',
   'http-request del-header connection unless { req.hdr(connection) -i upgrade }',
   'http-request add-header X-Forwarded-For %[src]',

@@ -30,7 +30,7 @@ export const streamSilenceMs = 3_600_000;
 /** For what never ends by itself. Updates know it by this limit, and do not wait for it. */
 const endlessSilence = '24h';
 
-/** HAProxy 2.6 has one limit for all visitors of a port, so the most patient route counts. */
+/** HAProxy 2.6 has one limit for all clients of a port, so the most patient route counts. */
 export function silenceDefaults(routes: readonly RouteSpec[]): Line[] {
   const own = routes.map(({ protocol, timeoutMs = 0 }) => (protocol === 'http' ? timeoutMs : 0));
   return [

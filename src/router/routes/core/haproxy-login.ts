@@ -58,7 +58,7 @@ export function loginRules(route: RouteSpec): Line[] {
     `http-request deny status 400 ${page('This host name can be read in more than one way.')} unless { req.fhdr(host) -m reg '^([\\w.-]+|\\[[\\da-fA-F:]+\\])(:\\d+)?$' }`,
     refuseDotSegments,
     `http-request lua.login ${words.map(quoted).join(' ')}`,
-    // After an error in the script HAProxy goes on to the next rule.
+    // After an error in the script HAProxy continues to the next rule.
     `http-request deny status 502 ${page(`${routeName(route)} is closed: its login service gave no valid answer.`)} unless { var(req.logged_in) -m found }`,
     ...names.flatMap((name, at) => [
       removal(name),
@@ -67,7 +67,7 @@ export function loginRules(route: RouteSpec): Line[] {
   ];
 }
 
-/** An LRP that believes these headers does so on its open routes too. Its own credentials are still the visitor's to send. */
+/** An LRP that believes these headers does so on its open routes too. Its own credentials are still the client's to send. */
 export function loginHeaderRemovals({ route, guid }: Target, routes: readonly RouteSpec[]): Line[] {
   const named = (one: RouteSpec): string[] =>
     one.forwardAuth?.headers?.map((name) => name.toLowerCase()) ?? [];

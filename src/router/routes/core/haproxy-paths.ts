@@ -70,5 +70,5 @@ function passesBy({ site, path, backend }: GuardedPath): string {
   return `{ var(req.site) -m str ${site} } { var(req.whole) -m sub ${segment} } !{ var(txn.route) -m str -- ${backend} }`;
 }
 
-/** For a route that changes the path. If the visitor has spelled the route's own part in another way, that is tidied first. */
+/** For a route that changes the path. If the client has spelled the route's own part in another way, that is tidied first. */
 export const tidyPath = 'http-request set-path %[var(txn.tidy)] if { var(txn.tidy) -m found }';

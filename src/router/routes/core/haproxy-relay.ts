@@ -1,7 +1,7 @@
 /**
  * Keeps clients from sending a write twice.
  *
- * When an instance closes without an answer, HAProxy says 502 only to the first request of a visitor's connection. For a
+ * When an instance closes without an answer, HAProxy says 502 only to the first request of a client's connection. For a
  * later one it closes too, or says REFUSED_STREAM over HTTP/2, where every request counts as a later one. Clients take
  * both to mean that nothing has arrived, and send the request again. No option changes that.
  *

@@ -1,4 +1,4 @@
-/** Routes behind a proxy or a CDN: what these say of the visitor counts, and what others say does not. */
+/** Routes behind a proxy or a CDN: what these say of the client counts, and what others say does not. */
 import { networkRange } from '../../../model/ip.ts';
 import type { RouteSpec } from '../../../model/route.ts';
 import { type Line, page } from './haproxy-text.ts';
@@ -15,14 +15,14 @@ export const addressAcl = (name: string, ranges: readonly string[]): string[] =>
     ? [`acl ${name} always_false`]
     : ranges.map((range) => `acl ${name} src ${exactRange(range)}`);
 
-/** Entries of X-Forwarded-For, from its end. Each proxy adds one there, so the first ones may be the visitor's lies. */
+/** Entries of X-Forwarded-For, from its end. Each proxy adds one there, so the first ones may be the client's lies. */
 const hops = [1, 2, 3, 4, 5];
 
 /** For a frontend, before it removes these headers. It does not know the route yet. */
 export const noteForwarded = (routes: readonly RouteSpec[]): Line[] =>
   routes.some(({ trustedProxies }) => trustedProxies !== undefined)
     ? [
-        // HAProxy does not split at a comma after a quote, so a visitor could hide the entries of the proxies.
+        // HAProxy does not split at a comma after a quote, so a client could hide the entries of the proxies.
         `http-request replace-header x-forwarded-for '^.*"(.*)' 'x\\1'`,
         'http-request set-var(req.hops) req.hdr_cnt(x-forwarded-for)',
         ...hops.map((hop) => `http-request set-var(req.hop${hop}) req.hdr_ip(x-forwarded-for,-${hop})`),
@@ -37,7 +37,7 @@ const unknownVisitorRules = (): Line[] =>
       `http-request deny status 403 ${page('The proxy in front does not tell your address.')} if trusted { var(req.hops) -m int ge ${hop} } !{ var(req.hop${hop}) -m found }`,
   );
 
-/** From here on `src` is the visitor, for this request only: the last address that is no trusted proxy. */
+/** From here on `src` is the client, for this request only: the last address that is no trusted proxy. */
 export function trustRules({ trustedProxies, allowFrom }: RouteSpec): Line[] {
   if (trustedProxies === undefined) return [];
   // An entry that is no address ends the chain.
@@ -51,7 +51,7 @@ export function trustRules({ trustedProxies, allowFrom }: RouteSpec): Line[] {
     'http-request set-header X-Forwarded-Proto https if trusted { var(req.scheme) -m str https wss }',
     'http-request set-header X-Forwarded-Proto http if trusted { var(req.scheme) -m str http ws }',
     ...hops.map((hop) => `http-request set-src var(req.hop${hop}) if trusted ${unbroken(hop)}`),
-    // The address of a proxy must not let in a visitor whose own address is unknown.
+    // The address of a proxy must not let in a client whose own address is unknown.
     ...(allowFrom === undefined ? [] : unknownVisitorRules()),
     'http-request set-header X-Forwarded-For %[src]',
     'http-request set-header X-Real-IP %[src]',

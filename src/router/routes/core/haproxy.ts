@@ -14,7 +14,7 @@ import { quoted, section } from './haproxy-text.ts';
 
 /** A certificate that is on this host. */
 export interface HeldCertificate {
-  /** From the folder of the configuration. */
+  /** From the directory of the configuration. */
   readonly file: string;
   readonly serial: string;
   readonly hosts: readonly string[];
@@ -106,7 +106,7 @@ function global({ folder, list }: ProxyFacts, script: string | undefined): strin
     'user haproxy',
     'group haproxy',
     `stats socket ${quoted(`${folder}/worker.sock`)} mode 600 level admin`,
-    // Otherwise another HAProxy could share a port with this one, and get half of the visitors.
+    // Otherwise another HAProxy could share a port with this one, and get half of the clients.
     'noreuseport',
     ...poolKeyword,
     'fd-hard-limit 131072',
@@ -162,7 +162,7 @@ export function blamedRoute(
 }
 
 /**
- * Rules for nft, which skep-proxy.service loads while HAProxy restarts. A visitor whose first packet is dropped sends it
+ * Rules for nft, which skep-proxy.service loads while HAProxy restarts. A client whose first packet is dropped sends it
  * again, but one who is refused gives up.
  */
 export const pauseRules = (ports: readonly number[]): string => `table inet skep-proxy

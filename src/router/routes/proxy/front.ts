@@ -1,4 +1,4 @@
-/** The rules that lead visitors of an old proxy to HAProxy. Their file tells the next agent and the next boot of them. */
+/** The rules that lead clients of an old proxy to HAProxy. Their file tells the next agent and the next boot of them. */
 
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';

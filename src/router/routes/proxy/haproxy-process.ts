@@ -1,6 +1,6 @@
 /**
  * HAProxy as a process. systemd has a unit for it. Without systemd the agent starts it, and it outlives the agent.
- * Its sockets are in our folder, so nothing here can reach another HAProxy of the host.
+ * Its sockets are in our directory, so nothing here can reach another HAProxy of the host.
  */
 
 import { execFile } from 'node:child_process';

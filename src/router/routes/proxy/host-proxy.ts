@@ -270,7 +270,7 @@ export class HostProxy implements Edge, ProxyState {
     return takenPorts(missing, this.#options.kernel, this.#options.signal);
   }
 
-  /** The old proxy gets all visitors again when HAProxy is down, so its sites stay up. */
+  /** The old proxy gets all clients again when HAProxy is down, so its sites stay up. */
   async #keepFront(list: EdgeList | undefined, known: KnownServices | undefined): Promise<void> {
     if (list === undefined || known === undefined || (list.front === undefined && !this.#front.isOn)) return;
     const listens = (await this.#haproxy.stats()).has(frontendName(frontPorts[443]));

@@ -110,7 +110,7 @@ export class ProxyFolder {
     const path = join(this.#folder, name);
     if ((await readFile(path, 'utf8').catch(() => undefined)) === text) return await check?.(path);
     await mkdir(dirname(path), { recursive: true, mode: 0o700 });
-    // The workers are no root, and connect to a socket here. The data folder is open for the name servers already.
+    // The workers are no root, and connect to a socket here. The data directory is open for the name servers already.
     await chmod(this.#folder, 0o711);
     let complaint: string | undefined;
     await writeDurably(path, text, {

@@ -28,7 +28,10 @@ export function orderBatch(work: readonly Work[]): Work[] {
 /** Work in one step: a few milliseconds of one core. */
 const workPerStep = 4_000;
 
-/** The same in short steps. || @param isDistinct nothing is listed twice, so it need not look for duplicates */
+/**
+ * The same in short steps.
+ * @param isDistinct nothing is listed twice, so it need not look for duplicates
+ */
 export function* orderBatchSteps(work: readonly Work[], isDistinct = false): Generator<void, Work[]> {
   const seen = new Set<string>();
   let taken = 0;

@@ -186,7 +186,7 @@ export function refusedFor(
 
 function lacksText({ seat, obstacles }: Near, work: Work): string {
   const lacks = obstacles.failed.map((filter) => filter.lack(seat, work).lacks);
-  const starts = obstacles.startsTooMany ? ['a turn: it starts as many containers as it may'] : [];
+  const starts = obstacles.startsTooMany ? ['a free start: it starts as many containers as it may'] : [];
   return [...lacks, ...obstacles.shortage.map(amountText), ...starts].join(', ');
 }
 

@@ -85,7 +85,10 @@ export class KeptUsage {
     return grew;
   }
 
-  /** Takes the room of a claim that is about to be written. || @param key of the record */
+  /**
+   * Takes the room of a claim that is about to be written.
+   * @param key of the record
+   */
   claim(cellId: CellId, key: string, work: Work): void {
     const claim = claimOf(work);
     if (this.#tentative.size === 0) this.#isRedefined = false;

@@ -86,7 +86,10 @@ function lackingAt(pool: Pool, position: number, returning: Resources, need: Res
   }));
 }
 
-/** The same for devices. || @param chosen instances that this auction stops */
+/**
+ * The same for devices.
+ * @param chosen instances that this auction stops
+ */
 function devicesLackingAt(
   pool: Pool,
   position: number,

@@ -29,7 +29,10 @@ export function settledOptions(state: ClusterState): AuctionOptions {
   return auctionOptions({ ...settings, maxStarting: 0, maxStartingPerCell: 0 });
 }
 
-/** The cell with this work on it. || @param starting how many of its containers are starting */
+/**
+ * The cell with this work on it.
+ * @param starting how many of its containers are starting
+ */
 export function withWork(cell: AuctionCell, work: readonly Work[], starting: number): AuctionCell {
   const instancesByProcess = new Map(cell.instancesByProcess);
   const fixedPorts = new Set(cell.fixedPorts);

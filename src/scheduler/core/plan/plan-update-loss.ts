@@ -1,4 +1,4 @@
-/** Whether an LRP goes on when a cell is lost during its update. */
+/** Whether an LRP keeps running when a cell is lost during its update. */
 import type { LrpWork } from '../../../model/auction.ts';
 import { isWanted } from '../../../model/desired-lrp.ts';
 import type { CellId } from '../../../model/ids.ts';
@@ -40,12 +40,12 @@ export function* survivalOf(
   }
   const unplaced = yield* unplacedWithout(state, question, { lost: fullestOf(after).cellId, after, played });
   if (unplaced > 0) {
-    const text = `if ${fullestOf(after).cellId} is lost meanwhile, ${guid} goes on, but ${unplaced} of its instances find no other place`;
+    const text = `if ${fullestOf(after).cellId} is lost meanwhile, ${guid} keeps running, but ${unplaced} of its instances find no other place`;
     return { cell: false, text };
   }
   return {
     cell: true,
-    text: `any one cell may be lost meanwhile: at least ${left} of ${before.size} instances of ${guid} go on`,
+    text: `any one cell may be lost meanwhile: at least ${left} of ${before.size} instances of ${guid} keep running`,
   };
 }
 

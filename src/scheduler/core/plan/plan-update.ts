@@ -187,7 +187,10 @@ const writes = { code: 'mounts', reason: 'two instances must not write to the sa
 const sticky = { code: 'sticky', reason: 'its data is on this cell' };
 const isBound = { code: 'every-cell', reason: 'each cell has one instance' };
 
-/** The old instances leave before their replacements have a place. || @param isStuck nothing else makes room */
+/**
+ * The old instances leave before their replacements have a place.
+ * @param isStuck nothing else makes room
+ */
 function* placeInstead(play: Play, waiting: readonly Waiting[], isStuck: boolean): Generator<void, void> {
   const going: Old[] = [];
   for (const { old, refusal } of waiting) {

@@ -24,7 +24,10 @@ export function isReady(state: ClusterState, lrp: ActualLrp): boolean {
 /** `pulling`: a slow pull takes its time. `crashed`: it waits for its next start. `nowhere`: no cell can take it. */
 export type Progress = 'ready' | 'starting' | 'pulling' | 'crashed' | 'nowhere';
 
-/** How far a replacement is. || @param lrp undefined: its record is not made yet */
+/**
+ * How far a replacement is.
+ * @param lrp undefined: its record is not made yet
+ */
 export function progressOf(state: ClusterState, lrp: ActualLrp | undefined): Progress {
   if (lrp === undefined) return 'starting';
   if (isReady(state, lrp)) return 'ready';

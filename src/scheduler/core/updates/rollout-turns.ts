@@ -41,7 +41,7 @@ interface Next {
   readonly dueAt?: Millis | undefined;
 }
 
-/** A turn that goes on. */
+/** A turn in progress. */
 interface Going {
   readonly turn: Turn;
   readonly fate: Exclude<Fate, { kind: 'over' | 'failed' }>;
@@ -177,7 +177,7 @@ function stuckOf(work: Work, going: readonly Going[]): RolloutProblem | undefine
   return undefined;
 }
 
-/** The turns that begin now, beside those that go on. */
+/** The turns that begin now, beside those in progress. */
 function chosenOf(work: Work, going: readonly Turn[]): Turn[] {
   const { state, now, rollout } = work;
   const { watched, outdated } = candidatesOf(work);
@@ -206,7 +206,7 @@ function settled(work: Work, change: RolloutChange): Next {
   if (change.pause !== undefined) return waits;
   if (wantedInstances(desired) === 0) return { turns: [] };
   if (isUnfinished(work)) {
-    const text = `${change.canary === 1 ? '1 instance is' : `${change.canary} instances are`} new. Look, then continue or go back`;
+    const text = `${change.canary === 1 ? '1 instance is' : `${change.canary} instances are`} new. Look, then continue or roll back`;
     return { ...waits, change: { ...change, pause: { at: now, problem: problemOf('canary', text) } } };
   }
   const watchMs = change.back === undefined ? change.watchMs : change.backPace?.watchMs;
@@ -257,7 +257,7 @@ function isWatched({ state, rollout }: Work, { ordinary }: ActualSlots): boolean
   if (lrp === undefined) return false;
   // A restart has nothing to replace where nothing runs.
   if (rollout.change === undefined) return lrp.state === 'CLAIMED';
-  // What did not run before the update may go on so when the LRP returns.
+  // What did not run before the update may stay so when the LRP returns.
   if (rollout.change.back !== undefined && lrp.rollout !== markOf(rollout)) return false;
   return !isReady(state, lrp) && !hasNoPlace(rollout, lrp);
 }

@@ -1,6 +1,6 @@
 /**
  * Replaces the instances of an LRP, a few at a time. `stepRollout` gives turns to instances, and judges the
- * replacements. `renewal` begins the replacement of an instance that has its turn. Then the usual rules go on: leaving.ts
+ * replacements. `renewal` begins the replacement of an instance that has its turn. Then the usual rules apply: leaving.ts
  * stops the old instance when the new one is ready, or keeps it when the turn ends without one.
  *
  * The engine does not know why instances are replaced. It asks `isOutdated` and follows the policy in the record.
@@ -134,7 +134,7 @@ function failed(
   const { change } = rollout;
   if (change === undefined || wouldRepeatFailure(work, change.from))
     return decided(state, record, { next: end(work, problem) });
-  // An older leader would undo every step, also the way back.
+  // An older leader would undo every step, also the rollback.
   if (problem.code === 'older-server') {
     return decided(state, record, { next: pauseUpdate(rollout, change, { at: now, problem }) });
   }
@@ -146,7 +146,7 @@ function failed(
   );
 }
 
-/** Its only instance had failed with `noRestart` before the update. The way back would run that script once more. */
+/** Its only instance had failed with `noRestart` before the update. The rollback would run that script once more. */
 function wouldRepeatFailure({ state, rollout, desired }: Work, from: number): boolean {
   const hadNone = desired.instances === 1 && rollout.turns.some((turn) => turn.hadNone === true);
   return hadNone && rollout.change?.back === undefined && lrpAt(state, desired, from)?.noRestart === true;

@@ -73,7 +73,7 @@ function verdictOf(
   }
   if (presence === 'SUSPECT') return hasMoved ? { decision: { kind: 'delete', record, because } } : undefined;
   if (because === undefined || retire !== undefined) return undefined;
-  // Clients can turn away only if other instances go on.
+  // Clients can turn away only if other instances keep running.
   const hasOthers = !hasMoved && desired.instances > 1 && uses.every(({ mount }) => mount.each === true);
   return hasOthers ? stopGently(moment, record, because) : { decision: { kind: 'retire', record, because } };
 }

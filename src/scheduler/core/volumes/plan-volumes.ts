@@ -9,7 +9,10 @@ import { auctionSteps } from '../auction/auction.ts';
 import { settledOptions, withoutPreemption } from '../plan/plan-cells.ts';
 import type { PlannedVolume } from '../plan/plan-text.ts';
 
-/** @param cells with the drained ones unusable || @param work the instances of the drained cells */
+/**
+ * @param cells with the drained ones unusable
+ * @param work the instances of the drained cells
+ */
 export function* volumeMoves(
   state: ClusterState,
   drained: ReadonlySet<CellId>,

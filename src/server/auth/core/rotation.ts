@@ -1,5 +1,5 @@
 /**
- * How the authorities of a cluster are replaced while everything runs: the order of the steps, and which hosts each
+ * How the CAs of a cluster are replaced while everything runs: the order of the steps, and which hosts each
  * step waits for. Each step is one transaction, so after a crash any server can continue.
  */
 import { SkepError } from '../../../base/core/errors.ts';
@@ -10,7 +10,7 @@ export interface AuthorityPair {
   readonly store: AuthorityKeys;
 }
 
-/** What one step writes: the authorities with their keys, and what every server follows. */
+/** What one step writes: the CAs with their keys, and what every server follows. */
 export interface TrustStep {
   readonly authorities: Authorities;
   readonly trust: Trust;
@@ -24,14 +24,14 @@ export interface Asked {
 
 export const epochOf = (authorities: Pick<Authorities, 'trust'>): number => authorities.trust ?? 0;
 
-/** All valid authorities as PEM. The one that signs comes first. */
+/** All valid CAs as PEM. The one that signs comes first. */
 export function trustedText(authorities: Authorities, which: 'cluster' | 'store'): string {
   const { other } = authorities;
   const second = other === undefined ? '' : other[which].certificate;
   return authorities[which].certificate + second;
 }
 
-/** Adds new authorities beside the old ones. Throws `ResourceConflict` while another change goes on. */
+/** Adds new CAs beside the old ones. Throws `ResourceConflict` while another change is in progress. */
 export function beginRotation(
   authorities: Authorities,
   trust: Trust | undefined,
@@ -39,7 +39,7 @@ export function beginRotation(
   { by, now }: Asked,
 ): TrustStep {
   if (trust !== undefined && trust.phase !== 'steady') {
-    throw new SkepError('ResourceConflict', `the authorities are being changed already: ${trust.phase}`, {
+    throw new SkepError('ResourceConflict', `the CAs are being changed already: ${trust.phase}`, {
       hint: '`skep cert rotate-ca status` says what it waits for; `finish` or `abort` ends it',
     });
   }
@@ -50,20 +50,20 @@ export function beginRotation(
   };
 }
 
-/** From now on the new authorities sign. The old ones stay valid. Undefined when this is not the next step. */
+/** From now on the new CAs sign. The old ones stay valid. Undefined when this is not the next step. */
 export function beginReissue(authorities: Authorities, trust: Trust, now: number): TrustStep | undefined {
   if (trust.phase !== 'spread' || authorities.other === undefined) return undefined;
   return swap(authorities, trust, { phase: 'reissue', otherIsOlder: true, isBack: false }, now);
 }
 
-/** Makes the other authorities invalid. Undefined when this is not the next step. */
+/** Makes the other CAs invalid. Undefined when this is not the next step. */
 export function beginRetire(authorities: Authorities, trust: Trust, now: number): TrustStep | undefined {
   if (trust.phase !== 'reissue') return undefined;
   return dropOther(authorities, trust, now);
 }
 
 /**
- * Goes back to the old authorities. If the new ones have signed nothing yet, this is done at once. Otherwise the old
+ * Rolls back to the old CAs. If the new ones have signed nothing yet, this is done at once. Otherwise the old
  * ones sign everything again, and `finish` removes the new ones. Throws `ResourceConflict` when there is nothing to
  * cancel.
  */
@@ -71,16 +71,14 @@ export function abortRotation(authorities: Authorities, trust: Trust | undefined
   const { other } = authorities;
   if (trust === undefined || other === undefined || trust.isBack) {
     const why =
-      trust?.isBack === true
-        ? 'the change is being cancelled already'
-        : 'the authorities are not being changed';
+      trust?.isBack === true ? 'the change is being cancelled already' : 'the CAs are not being changed';
     throw new SkepError('ResourceConflict', why, { hint: '`skep cert rotate-ca status` says how far it is' });
   }
   if (trust.phase === 'spread') return dropOther(authorities, { ...trust, isBack: true }, now);
   return swap(authorities, trust, { phase: 'reissue', otherIsOlder: false, isBack: true }, now);
 }
 
-/** Every server has forgotten the removed authorities. Undefined when this is not the next step. */
+/** Every server has forgotten the removed CAs. Undefined when this is not the next step. */
 export function endRotation(trust: Trust, now: number): Trust | undefined {
   return trust.phase === 'retire' ? { ...trust, phase: 'steady', at: now } : undefined;
 }
@@ -138,7 +136,7 @@ export interface TrustHost {
 export const lacking = (hosts: readonly TrustHost[], epoch: number): readonly TrustHost[] =>
   hosts.filter((host) => (host.isServer || host.isAlive) && host.epoch < epoch);
 
-/** Cells that are away and have not confirmed. When the old authorities are removed, they must join again. */
+/** Cells that are away and have not confirmed. When the old CAs are removed, they must join again. */
 export const left = (hosts: readonly TrustHost[], epoch: number): readonly TrustHost[] =>
   hosts.filter((host) => !host.isServer && !host.isAlive && host.epoch < epoch);
 

@@ -47,7 +47,7 @@ test('of two targets, the one that needs more instances counts', () => {
 test.each<[string, Moment]>([
   ['an edge host is silent', { silentEdges: ['h2'] }],
   ['it has no route', { routes: [] }],
-  ['an update goes on', { isReplacing: true }],
+  ['an update continues', { isReplacing: true }],
   ['the instances that would stay are broken', { readyBelow: 0 }],
   ['WebSockets are open', { open: 1_000 }],
   ['the leader is new', { isNewLeader: true }],

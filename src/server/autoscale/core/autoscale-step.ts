@@ -27,7 +27,7 @@ export interface Situation {
   /** 0: it sleeps. */
   readonly instances: number;
   readonly load: Load;
-  /** Names of the routes that lead to it. */
+  /** Names of the routes to it. */
   readonly routes: readonly string[];
   /** A route that had a request since the last look, or has an open one. */
   readonly usedRoute: string | undefined;
@@ -38,7 +38,7 @@ export interface Situation {
   /** All indexes below this one are ready. */
   readonly readyBelow: number;
   readonly unplaced: number;
-  /** An update or a restart goes on. */
+  /** An update or a restart is in progress. */
   readonly isReplacing: boolean;
 }
 

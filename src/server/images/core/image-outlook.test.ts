@@ -65,12 +65,12 @@ test.each<[string, Partial<OutlookFacts>, string[]]>([
     [],
   ],
   [
-    'no cell has its processor',
+    'no cell has its CPU',
     { after: pinned, found: { digest: imageDigest, platforms: [arm64] } },
     ['image web:2 is made for linux/arm64, but the cells have linux/x64'],
   ],
   [
-    'no cell has the processor of what was loaded',
+    'no cell has the CPU of what was loaded',
     { held: held({ a: has('1', { platform: arm64 }) }) },
     ['image web:2 is made for linux/arm64, but the cells have linux/x64'],
   ],

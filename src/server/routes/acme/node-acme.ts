@@ -21,7 +21,7 @@ const renewalInfoMs = 30_000;
 
 export const nodeAcme = ({ clock, log, nameServers, httpPort, ...lego }: Options): Acme => ({
   async addresses(host) {
-    // Not the lookup of the system, because the authority does not see /etc/hosts.
+    // Not the lookup of the system, because the CA does not see /etc/hosts.
     const resolver = new Resolver({ timeout: 3_000, tries: 2 });
     if (nameServers.length > 0) resolver.setServers(nameServers);
     const answers = await Promise.allSettled([resolver.resolve4(host), resolver.resolve6(host)]);

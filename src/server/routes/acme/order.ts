@@ -1,4 +1,4 @@
-/** One order at an ACME authority, from the account to the chain. */
+/** One order at an ACME CA, from the account to the chain. */
 
 import acme from 'acme-client';
 import { z } from 'zod';
@@ -127,7 +127,7 @@ class Talk {
     this.#waitMs = Number(after) * 1_000 || Date.parse(after) - this.#around.clock.now() || 0;
     if (status < 500) this.#stage = 'order';
     throw new Error(
-      refusal ? refusalText(refusal, false) : `the authority answers with status ${status}. Skep tries again`,
+      refusal ? refusalText(refusal, false) : `the CA answers with status ${status}. Skep tries again`,
     );
   }
 
@@ -137,8 +137,7 @@ class Talk {
     if (proof === undefined || proof.status === 'valid') return;
     const type = dnsCommand === undefined ? 'http-01' : 'dns-01';
     const challenge = proof.challenges.find((each) => each.type === type);
-    if (challenge === undefined)
-      throw new Error(`the authority does not offer the challenge ${type} for ${host}`);
+    if (challenge === undefined) throw new Error(`the CA does not offer the challenge ${type} for ${host}`);
     const complete = async (): Promise<void> => {
       if (challenge.status === 'pending') await this.#client.completeChallenge(challenge);
       await this.#until('ready', order);
@@ -171,13 +170,13 @@ class Talk {
       const error = proof?.challenges.find((each) => each.error !== undefined)?.error ?? order.error;
       throw new Error(refusalText(refusalSchema.safeParse(error).data ?? { type: 'no reason' }, true));
     }
-    throw new Error(`the authority did not decide within ${decisionMs / 1_000} s. Skep tries again`);
+    throw new Error(`the CA did not decide within ${decisionMs / 1_000} s. Skep tries again`);
   }
 }
 
 function contactText(host: string, error: unknown): string {
   const { code = messageOf(error) } = error as NodeJS.ErrnoException;
   if (/CERT|SIGNATURE/.test(code))
-    return `Skep does not trust the authority at ${host} (${code}). If it has a private CA: skep https set --ca FILE`;
-  return `the authority at ${host} does not answer (${connectionWords(code)}). Check that the servers can reach it`;
+    return `Skep does not trust the CA at ${host} (${code}). If it has a private CA: skep https set --ca FILE`;
+  return `the CA at ${host} does not answer (${connectionWords(code)}). Check that the servers can reach it`;
 }

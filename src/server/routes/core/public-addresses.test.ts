@@ -51,7 +51,7 @@ test.each([3, 64, 100])('%i hosts have different priorities', (count) => {
 test('anything but one holder is a problem', () => {
   expect(problems(host('a', holds), host('b'))).toBe('');
   expect(problems(host('a', holds), host('b', holds))).toContain('IP protocol 112');
-  expect(problems(host('a'))).toContain('visitors get no answer');
+  expect(problems(host('a'))).toContain('clients get no answer');
   expect(problems(host('a'), host('b', {}, { reports: undefined }))).toContain('It may be on b');
 });
 

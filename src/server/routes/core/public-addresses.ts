@@ -23,7 +23,10 @@ const standings = (hosts: readonly AddressHost[], address: string): Standing[] =
 
 const stays = ({ isEdge, isDrained }: AddressHost): boolean => isEdge && !isDrained;
 
-/** Undefined: the host has nothing to do with the address. || @param hosts in the same order on every server */
+/**
+ * Undefined: the host has nothing to do with the address.
+ * @param hosts in the same order on every server
+ */
 export function dutyOf(
   { address, interface: name, routerId }: PublicAddress,
   hosts: readonly AddressHost[],
@@ -69,7 +72,7 @@ function holderProblems(address: string, all: readonly Standing[]): string[] {
   const [holder] = holders;
   if (holder === undefined) {
     const away = all.filter(({ reports }) => reports === undefined);
-    if (away.length === 0) return [`no host holds the address ${address}, so visitors get no answer there`];
+    if (away.length === 0) return [`no host holds the address ${address}, so clients get no answer there`];
     return [
       `no host says that it holds the address ${address}. It may be on ${namesOf(away)}, where no agent answers`,
     ];
@@ -92,7 +95,10 @@ const reserved = {
   '240.0.0.0/4': 'is reserved',
 };
 
-/** Why this can never be a public address. || @param owners the hosts by their addresses */
+/**
+ * Why this can never be a public address.
+ * @param owners the hosts by their addresses
+ */
 export function addressRefusal(
   address: string,
   serviceRange: string,

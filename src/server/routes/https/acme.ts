@@ -29,7 +29,7 @@ export interface RenewalWindow {
 export interface Acme {
   /** The A and AAAA records. Throws when the name server gives no answer. */
   addresses(host: string): Promise<string[]>;
-  /** Asks an address as the authority would. */
+  /** Asks an address as the CA would. */
   knock(address: string, host: string, thumbprint: string, signal: AbortSignal): Promise<Knock>;
   /** Undefined: the CA gives no such advice. Throws when it gives no valid answer. */
   renewalWindow(

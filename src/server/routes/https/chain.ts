@@ -68,7 +68,7 @@ export function readChain(pair: KeyPair, source: string, now: number): Chain {
   const keyText = String(key.export({ type: 'pkcs8', format: 'pem' }));
   try {
     // As strict as HAProxy on Debian.
-    // Without `ca`, Node would load all public authorities and keep them in memory.
+    // Without `ca`, Node would load all public CAs and keep them in memory.
     createSecureContext({ ca: [], cert, key: keyText, ciphers: 'DEFAULT:@SECLEVEL=2' });
   } catch (error) {
     throw refusal(

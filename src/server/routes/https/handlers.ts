@@ -138,7 +138,7 @@ const setHttpsSettings: Handler<'setHttpsSettings'> = async (context, input, cal
     );
     if (reserved !== undefined && next.directory === letsEncrypt)
       throw new SkepError('InvalidRequest', `Let's Encrypt signs no names below ${reserved}`, {
-        hint: 'name your own authority with --directory, or add --no-acme-for',
+        hint: 'name your own CA with --directory, or add --no-acme-for',
       });
     return {
       puts: [put(httpsSettingsKey, next), ...sealed, changed(context, call, 'https', told.join('; '))],

@@ -1,6 +1,6 @@
 /**
  * Gets and renews the certificates of routes, and warns before one expires. It runs on the leader, and decides from
- * records alone. So the next leader goes on where this one died, and keeps its waits.
+ * records alone. So the next leader continues where this one died, and keeps its waits.
  */
 
 import {
@@ -69,7 +69,7 @@ class Keeper {
   async pass(): Promise<Millis> {
     const { replica, clock } = this.#context;
     const { state } = replica;
-    // The defaults would send private names to a public authority.
+    // The defaults would send private names to a public CA.
     if (state.corrupt.has(httpsSettingsKey)) return Infinity;
     let nextAt = Infinity;
     for (const [name, { hosts }] of certificateUses(state)) {
@@ -103,7 +103,7 @@ class Keeper {
     const { replica, log } = this.#context;
     if (sourceFor(name, httpsSettingsOf(replica.state)) === 'internal') return await job.obtain();
     if (this.#orders.size >= ordersMax) return;
-    // In the background, so that a slow authority holds up nothing else.
+    // In the background, so that a slow CA holds up nothing else.
     this.#orders.add(domainOf(name));
     void job.obtain().then(
       () => {
@@ -218,7 +218,7 @@ class Job {
     }
   }
 
-  /** Waits for a store that is away, because authorities sign one name only a few times a week. */
+  /** Waits for a store that is away, because CAs sign one name only a few times a week. */
   async #keep({ held, pem }: Chain, settings: HttpsSettings): Promise<void> {
     const { clock } = this.#context;
     // With a wrong clock the new one is due at once. The wait then stays, or Skep would order without end.

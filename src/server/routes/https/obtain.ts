@@ -1,4 +1,4 @@
-/** Gets one certificate: from Skep's authority for internal names, or over ACME. */
+/** Gets one certificate: from Skep's CA for internal names, or over ACME. */
 
 import { createHash, createPublicKey, randomBytes } from 'node:crypto';
 import { nameProblem } from '../../../api/routes/acme-text.ts';
@@ -45,7 +45,7 @@ async function storeOnce(
   });
 }
 
-/** Makes the authority for internal names, if there is none. */
+/** Makes the CA for internal names, if there is none. */
 export async function prepareRoot(context: Issuing, call: Call, settings: HttpsSettings): Promise<void> {
   if (settings.root !== undefined) return;
   const name = `Skep internal names ${randomBytes(4).toString('hex')}`;
@@ -74,7 +74,7 @@ export async function signInternal(
   const rootKey = await openSealed(context, sealedKeys.root, signal);
   if (root === undefined || rootKey === undefined)
     throw new Error(
-      `server ${context.server} cannot decrypt the key of the internal authority: skep doctor. If it is lost: skep https root --replace`,
+      `server ${context.server} cannot decrypt the key of the internal CA: skep doctor. If it is lost: skep https root --replace`,
     );
   const name = host.slice(-64);
   const { key, request } = await context.maker.request(name);
@@ -121,7 +121,7 @@ export async function planOrder(
     return { ...order, dns };
   }
   const problem = await checkName(context, host, settings, signal).catch(messageOf);
-  // The authority may not reach what this server reaches, so the two proofs take turns.
+  // The CA may not reach what this server reaches, so the two proofs take turns.
   if (!(dns instanceof Error) && (problem !== undefined || (attempt?.orders ?? 0) % 2 === 1))
     return { ...order, dns };
   // The check can be wrong. It must never be the reason why a certificate expires.

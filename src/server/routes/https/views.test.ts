@@ -32,6 +32,6 @@ test('a name whose own order fails says that the wildcard serves it, while that 
     });
   const reasonAt = (now: number) =>
     certificateViews(replica.state, now).find(({ name }) => name === 'y.a.test')?.reason;
-  expect(reasonAt(dayMs)).toBe('visitors get that of *.a.test meanwhile; no answer');
+  expect(reasonAt(dayMs)).toBe('clients get that of *.a.test meanwhile; no answer');
   expect(reasonAt(91 * dayMs)).toBe('no answer');
 });

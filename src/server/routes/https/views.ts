@@ -13,7 +13,7 @@ function withWildcard({ edge }: ClusterState, view: RouteCertificateView, now: n
   const [, name = ''] = namesFor(view.name);
   const { held, isKeyLost } = edge.certificates.get(name)?.value ?? {};
   const isShown = held !== undefined && held.notAfter > now && !isKeyLost && edge.routes.has(name);
-  return isShown ? { ...view, reason: `visitors get that of ${name} meanwhile; ${view.reason}` } : view;
+  return isShown ? { ...view, reason: `clients get that of ${name} meanwhile; ${view.reason}` } : view;
 }
 
 /** The worst come first. Each host of a route with HTTPS is in the `hosts` of exactly one. */

@@ -97,7 +97,7 @@ test.each<[string, string, Partial<TraceFacts>, RegExp]>([
     'hosts without service addresses',
     'db:99',
     { withoutAddresses: new Set(['host-0', 'host-1'] as CellId[]) },
-    /^no nothing leads to shop-db\/0: its host host-0 has no service addresses/,
+    /^no nothing routes to shop-db\/0: its host host-0 has no service addresses/,
   ],
   [
     'a host that is late',

@@ -33,7 +33,7 @@ export interface TraceFacts {
   /** Applications whose services the caller's application may reach. */
   readonly mayReach: ReadonlySet<string>;
   readonly lateCells: readonly CellId[];
-  /** Cells whose hosts have no service addresses. Nothing leads to their instances. */
+  /** Cells whose hosts have no service addresses. Nothing routes to their instances. */
   readonly withoutAddresses: ReadonlySet<CellId>;
   /** Hosts that do not answer their neighbours, each with those that say so. Undefined: all hosts avoid it. */
   readonly unreached?: ReadonlyMap<CellId, readonly CellId[] | undefined> | undefined;
@@ -189,7 +189,7 @@ export function instanceSteps(
   }
   const [first] = asked;
   if (first !== undefined && asked.every((one) => withoutAddresses.has(one.cell))) {
-    const text = `nothing leads to ${instanceName(guid, first.index)}: its host ${first.cell} has no service addresses`;
+    const text = `nothing routes to ${instanceName(guid, first.index)}: its host ${first.cell} has no service addresses`;
     return [{ ok: false, text, hint: 'see what the host lacks, and run there: skep doctor' }];
   }
   if (serving.length === 0) {

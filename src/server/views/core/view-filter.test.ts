@@ -173,11 +173,11 @@ test('columns by id, by title, or by how one begins; the whole name first', () =
 const released: Readonly<Partial<Record<ViewKind, string>>> = {
   cells:
     'cell=CELL state=STATE zone=ZONE instances=INST tasks=TASKS evacuating=LEAVING memoryPercent=MEM% memoryUsedMb=MEM memoryMb=MEM-CAP diskPercent=DISK% containersPercent=SLOTS% address=ADDRESS engine=ENGINE version=VERSION platform=PLATFORM labels=LABELS reason=REASON since=AGE',
-  lrps: 'lrp=LRP state=STATE running=RUN desired=WANT ready=READY claimed=STARTING unclaimed=UNPLACED crashed=CRASHED suspect=SUSPECT leaving=LEAVING memoryMb=MEM image=IMAGE domain=DOMAIN labels=LABELS since=AGE',
+  lrps: 'lrp=LRP state=STATE running=RUN desired=WANT ready=READY claimed=STARTING unclaimed=UNPLACED crashed=CRASHED suspect=SUSPECT leaving=LEAVING memoryMb=MEM image=IMAGE domain=APP labels=LABELS since=AGE',
   instances:
-    'instance=INSTANCE state=STATE ready=READY cell=CELL crashes=CRASHES ports=PORTS reason=REASON zone=ZONE domain=DOMAIN instanceGuid=GUID since=AGE',
+    'instance=INSTANCE state=STATE ready=READY cell=CELL crashes=CRASHES ports=PORTS reason=REASON zone=ZONE domain=APP instanceGuid=GUID since=AGE',
   tasks:
-    'task=TASK state=STATE result=RESULT cell=CELL memoryMb=MEM image=IMAGE reason=REASON domain=DOMAIN since=AGE',
+    'task=TASK state=STATE result=RESULT cell=CELL memoryMb=MEM image=IMAGE reason=REASON domain=APP since=AGE',
   routes: 'route=ROUTE lrp=LRP port=PORT ready=BACKENDS desired=WANT',
   events: 'at=AGE type=TYPE subject=SUBJECT message=MESSAGE cell=CELL actor=WHO',
 };

@@ -97,9 +97,9 @@ test.each<[string, Volume, string | undefined]>([
 });
 
 test.each<[string, Volume, string | undefined]>([
-  ['a folder of the home', volumeWith({ localTo: a }), 'its own host host-a'],
+  ['a directory of the home', volumeWith({ localTo: a }), 'its own host host-a'],
   ['a network disk', volumeWith({}), undefined],
-  ['a folder that a move left behind', volumeWith({ localTo: b }), 'a folder of host-b'],
+  ['a directory that a move left behind', volumeWith({ localTo: b }), 'a directory of host-b'],
   ['a server that the volume has moved to', volumeWith({ target: 'sftp:u@10.0.0.1:/b' }), 'its own host'],
   ['a server that the volume has left', volumeWith({ target: 's3:nas/b', localTo: b }), undefined],
 ])('the warning about %s', (_, volume, text) => {
@@ -118,7 +118,9 @@ test('the newest backup of the volume itself comes before that of another', () =
 
 test('the question names the period, a home that may still write, and another image', () => {
   const text = asideText({ ...volumeWith({}), homeState: 'away' }, backup);
-  expect(text).toMatch(/writes since 2026-03-02T10:20.* set aside on host-a.* may still be writing/);
+  expect(text).toMatch(
+    /writes since 2026-03-02T10:20.* kept as an old copy on host-a.* may still be writing/,
+  );
   expect(imageWarnings(backup, [writer('postgres:17')])).toEqual([]);
   expect(imageWarnings(backup, [writer('postgres:15', 'renamed')])).toEqual([
     expect.stringMatching(/postgres:17.*postgres:15/),

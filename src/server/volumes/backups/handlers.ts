@@ -225,7 +225,7 @@ async function backupsFor(
   const volume = from === undefined ? existingVolume(state, params) : volumeOrNew(context, params);
   if (from === undefined) settingsOf(volume);
   else refuseWrongKeys(from);
-  // Whoever has the password of a repository can read it anyway. But the cell dials for the caller, or opens its folders.
+  // Whoever has the password of a repository can read it anyway. But the cell dials for the caller, or opens its directories.
   if (from !== undefined && call.caller) authorize(call.caller, 'console');
   const cell = receivingCell(state, volume, body.cell);
   const repository = from ?? (await storedRepository(context, 'backup', volume, call.signal));

@@ -103,7 +103,10 @@ export function refuseUnlessNew(volume: Volume): void {
     throw new SkepError('ResourceExists', `volume ${volumeText(volume)} holds data already`);
 }
 
-/** Creates the record if there is none. || @param seen the volume as the operator was asked about it */
+/**
+ * Creates the record if there is none.
+ * @param seen the volume as the operator was asked about it
+ */
 export async function beginNewData(
   context: ApiContext,
   call: Call,
@@ -120,7 +123,7 @@ export async function beginNewData(
         `volume ${subject} got other data meanwhile: nothing was changed`,
       );
     if (job.kind === 'import' && job.ifNew === true) refuseUnlessNew(volume);
-    // Nothing may begin on an empty folder while the real data is on its way.
+    // Nothing may begin on an empty directory while the real data is on its way.
     const hold = volume.isNew === true ? { hold: { text: holdText(job), since: at } } : {};
     const next = { ...withJob(volume, job), ...hold };
     const discards = copiesGivenUp(volume, next).map((set) =>
@@ -205,7 +208,7 @@ async function makeItCount(running: Running, set: string): Promise<void> {
   const warning =
     lacks.length === 0
       ? ''
-      : `. Warning: it has nothing in ${clipReason(lacks.join(', '))}, a VOLUME of the image, so the program starts empty there. To go back: skep volume use ${volumeText(volume)}`;
+      : `. Warning: it has nothing in ${clipReason(lacks.join(', '))}, a VOLUME of the image, so the program starts empty there. To roll back: skep volume use ${volumeText(volume)}`;
   await running.finish(
     change,
     `${sourceText(job)} counts now on ${job.to}${kept}${warning}`,

@@ -13,7 +13,7 @@ export interface Writing {
   readonly lrpEpoch: string;
   readonly definition: number;
   readonly isTask: boolean;
-  /** The update that goes on. */
+  /** The update in progress. */
   readonly rollout: Pick<Rollout, 'id' | 'change'> | undefined;
 }
 
@@ -26,7 +26,7 @@ export const writerOf = (
 const lagsBehind = ({ rollout, definition }: Writing): boolean =>
   rollout?.change !== undefined && rollout.change.back === undefined && definition !== rollout.change.to;
 
-/** What the snapshot would be for. Undefined: none is due. One update gets one, and its way back gets none. */
+/** What the snapshot would be for. Undefined: none is due. One update gets one, and its rollback gets none. */
 export function snapshotDue(volume: Volume, writing: Writing): DataSet['before'] {
   const last = writerOf(volume, writing);
   const { lrp, lrpEpoch, definition, rollout } = writing;
@@ -47,7 +47,7 @@ export function withWriter(volume: Volume, writing: Writing, exists: (writer: Wr
   const last = writerOf(volume, writing);
   const { lrp, lrpEpoch, isTask, rollout } = writing;
   if (last === undefined ? isTask : lagsBehind(writing)) return volume;
-  // After the command the old instances go on, so the data is still theirs.
+  // After the command the old instances keep running, so the data is still theirs.
   const definition = isTask && last !== undefined ? last.definition : writing.definition;
   const isNew = rollout?.change?.to === writing.definition;
   const update = isNew ? rollout.id : last?.update;

@@ -65,7 +65,7 @@ function listCommand(
   const hasCell = kind === 'instances' || kind === 'tasks';
   return {
     names,
-    takes: `${scopeWord === 'domain' ? '[DOMAIN]' : '[NAME]'} ${hasCell ? '[cell=ID] ' : ''}[domain=NAME] [/filter]`,
+    takes: `${scopeWord === 'domain' ? '[APP]' : '[NAME]'} ${hasCell ? '[cell=ID] ' : ''}[domain=NAME] [/filter]`,
     help: `The list of ${kind === 'lrps' ? 'LRPs' : kind}`,
     run: ({ words, filter, model, pages }) => {
       const scope: Record<string, string> = {};

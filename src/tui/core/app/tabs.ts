@@ -80,7 +80,7 @@ function asidesOf(model: AppModel): readonly Aside[] {
   return asides;
 }
 
-/** The oldest change that goes on, and how many more there are. Else the newest update that nobody has seen end. */
+/** The oldest change in progress, and how many more there are. Else the newest update that nobody has seen end. */
 function changes({ status, ended = [] }: AppModel): readonly Aside[] {
   const [first, ...more] = (status?.changes ?? []).filter((change) => !isResult(change));
   const shown = first ?? ended.findLast(({ isSeen }) => !isSeen);

@@ -135,10 +135,10 @@ export function editApplicationDialog(name: string, pages: PageFactories): Page 
 
 export function revisionDialog(name: string, { number, text }: RevisionFacts, pages: PageFactories): Page {
   const notes = (): Line[] => [
-    ...say(`${name} goes back to revision ${number}. Its volumes keep their data`),
+    ...say(`${name} rolls back to revision ${number}. Its volumes keep their data`),
     ...(text === undefined ? [] : [warn(`It failed before: ${text}`)]),
   ];
-  const title = `Go back to revision ${number} of ${name}`;
+  const title = `Roll back to revision ${number} of ${name}`;
   return askFirst(
     planning(
       { name, title, wish: { to: number }, command: `skep rollback --app ${name} ${number}`, notes },

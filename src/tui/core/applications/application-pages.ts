@@ -213,7 +213,7 @@ function volumeRows(view: ApplicationView, pages: PageFactories): Row[] {
 
 const stepsShown = 5;
 
-/** The steps that have failed or go on, and then those that wait. */
+/** The steps that have failed or are in progress, and then those that wait. */
 function stepLines({ state, apply: { steps } }: ApplicationView, context: PageContext): TextLine[] {
   if (state === 'up' || state === 'down') return [];
   const open = (['failed', 'going', 'waiting', 'skipped'] as const).flatMap((one) =>

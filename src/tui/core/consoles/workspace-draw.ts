@@ -161,7 +161,7 @@ function drawFoot(workspace: Workspace, canvas: Canvas, parts: WorkspaceParts): 
         'key',
       );
     case 'resize':
-      return say('H J K L move the border; any other key goes on', 'key');
+      return say('H J K L move the border; any other key continues', 'key');
     case 'help':
       return say('up and down; any other key closes', 'key');
     case 'scroll':

@@ -60,7 +60,7 @@ export type WorkspaceEffect =
   | { readonly do: 'paste'; readonly panes: readonly PaneId[]; readonly text: string }
   | { readonly do: 'reconnect'; readonly pane: PaneId }
   | { readonly do: 'savePane'; readonly pane: PaneId }
-  /** Ends the session, then removes the pane. When a pane is only removed, its session goes on. */
+  /** Ends the session, then removes the pane. When a pane is only removed, its session continues. */
   | { readonly do: 'end'; readonly pane: PaneId }
   | { readonly do: 'flash'; readonly level: 'info' | 'warn' | 'error'; readonly text: string };
 

@@ -90,7 +90,7 @@ function full(workspace: Workspace): Workspace {
   return { ...workspace, mode: { kind: 'notice', text } };
 }
 
-/** Removes the pane from the screen. Its session goes on. */
+/** Removes the pane from the screen. Its session continues. */
 export function closePane(workspace: Workspace, pane: PaneId): Workspace {
   if (!workspace.panes.some(({ id }) => id === pane)) return workspace;
   const at = workspace.tabs.findIndex(({ layout }) => panesOf(layout).includes(pane));

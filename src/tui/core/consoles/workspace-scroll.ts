@@ -84,7 +84,7 @@ function found(workspace: Workspace, mode: ScrollMode, screen: PaneScreen, step:
   const top = Math.max(screen.firstLine, Math.min(screen.topLine, line));
   const turn = only(workspace, { ...mode, top });
   return next === undefined
-    ? { ...turn, effects: [{ do: 'flash', level: 'info', text: 'the search went on from the other end' }] }
+    ? { ...turn, effects: [{ do: 'flash', level: 'info', text: 'the search continued from the other end' }] }
     : turn;
 }
 

@@ -127,7 +127,7 @@ function workloadLines(work: DesiredLrp | Task): readonly (TextLine | undefined)
       key: 'command',
       text: action.args.map(shellWord).join(' ') || (work.entrypoint?.length ? 'none' : "the image's own"),
     },
-    fact('folder', action.dir),
+    fact('directory', action.dir),
     fact('user', action.user),
     { key: 'memory', text: amount(memoryMb) },
     { key: 'disk', text: amount(diskMb) },

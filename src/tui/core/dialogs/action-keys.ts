@@ -98,7 +98,7 @@ function leave({ back }: ActionSpec, state: ActionState): KeyTurn {
     effects.push({
       do: 'flash',
       level: 'warn',
-      text: 'what was started goes on; the rest stays as it is',
+      text: 'what was started continues; the rest stays as it is',
     });
   return { state, effects };
 }

@@ -11,7 +11,7 @@ export interface Field {
   readonly id: string;
   readonly label: string;
   readonly initial: string;
-  /** Typing goes on behind the initial text. Absent: the first typed character replaces it. */
+  /** Typing continues behind the initial text. Absent: the first typed character replaces it. */
   readonly isKept?: true;
   /** Why the text is wrong; undefined when it is right. */
   problem(text: string, seen: Seen): string | undefined;
@@ -88,7 +88,7 @@ export interface ActionState {
   readonly work?: Work | undefined;
 }
 
-/** What goes on after the operator has pressed the button. */
+/** What happens after the operator has pressed the button. */
 export interface Work {
   readonly calls: readonly CallEffect[];
   readonly started: number;

@@ -71,7 +71,7 @@ function pageOf(state: State): Page {
 function turnOf(state: State, event: PageEvent): Turn {
   const { open, moves, jobs, isDraining } = state;
   if (isEscape(event)) {
-    const text = isDraining ? 'the drain may have begun' : 'the moves go on, but the drain has not begun';
+    const text = isDraining ? 'the drain may have begun' : 'the moves continue, but the drain has not begun';
     return { page: pageOf(state), effects: [{ do: 'close' }, { do: 'flash', level: 'warn', text }] };
   }
   if (open === undefined) {
@@ -110,7 +110,7 @@ const asked = (state: State, calls: readonly CallEffect[]): Turn => ({
 const failed = ({ title, isDraining }: State, reason: string): Turn => ({
   page: refusalPage(
     title,
-    `${isDraining ? 'The volumes have moved, but a drain failed' : 'The drain has not begun, and other moves go on'}: ${reason}`,
+    `${isDraining ? 'The volumes have moved, but a drain failed' : 'The drain has not begun, and other moves continue'}: ${reason}`,
   ),
 });
 

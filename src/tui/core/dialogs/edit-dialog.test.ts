@@ -185,7 +185,7 @@ test('an editor that was left by :cq is not opened again', () => {
   const { driver } = begin();
   const error = {
     code: 'Cancelled',
-    message: 'the editor ended with status 1: nothing was changed',
+    message: 'the editor exited with status 1: nothing was changed',
   } as const;
   expect(driver.send({ kind: 'failed', id: 'edit', error })).toMatchObject([
     { do: 'close' },

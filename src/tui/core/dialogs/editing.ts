@@ -13,7 +13,7 @@ export interface Editing {
   readonly command: string;
   readonly original: string;
   /**
-   * The problems of the text, or else the page that goes on with it. Undefined: it changes nothing.
+   * The problems of the text, or else the page that continues with it. Undefined: it changes nothing.
    * @param back returns to the text, with a reason
    */
   read(text: string, back: (said?: string) => Page): readonly EditProblem[] | Turn | undefined;
@@ -23,7 +23,7 @@ interface State {
   readonly editing: Editing;
   /** The text that was last in the editor. */
   readonly text: string;
-  /** Why the operator is asked whether to go on. */
+  /** Why the operator is asked whether to continue. */
   readonly said: string;
   /** The last problem with the text. The same problem a second time does not open the editor by itself. */
   readonly problem: string;

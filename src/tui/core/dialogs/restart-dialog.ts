@@ -83,7 +83,7 @@ function replacedLines(total: number | undefined): readonly Line[] {
     total === undefined ? 'all instances' : total === 1 ? 'one instance' : `${grouped(total)} instances`;
   return say(
     `${what}. A new one starts first, if there is room for both`,
-    'Skep goes on when this terminal closes, and stops when a new one does not run',
+    'Skep continues when this terminal closes, and stops when a new one does not run',
   );
 }
 

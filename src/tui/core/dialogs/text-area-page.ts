@@ -9,14 +9,14 @@ import { pastedInArea, type TextArea, textArea, textOf, typedInArea } from './te
 interface TextAreaSpec {
   readonly title: string;
   readonly text: string;
-  /** The operator wants to go on with this text. */
+  /** The operator wants to continue with this text. */
   saved(text: string): Turn;
   /** The operator wants none of it. */
   left(): Turn;
 }
 
 const ownKeys = [
-  ['^S', 'go on with this text'],
+  ['^S', 'continue with this text'],
   ['Esc', 'leave'],
 ] as const;
 
@@ -54,7 +54,7 @@ function turnOf(
   if (name === 'escape') {
     if (isLeaving || textOf(area) === spec.text) return spec.left();
     const text = 'the text has changed';
-    const hint = 'Esc again drops it, Ctrl-S goes on with it';
+    const hint = 'Esc again drops it, Ctrl-S continues with it';
     return { page: pageOf(spec, area, true), effects: [{ do: 'flash', level: 'warn', text, hint }] };
   }
   if (name === 'ctrl-s') return spec.saved(textOf(area));

@@ -135,7 +135,7 @@ test('an earlier definition is planned at once', () => {
 
 test('an update that goes on ends, and Cancel has the focus', () => {
   const driver = drivePage(abortDialog('shop-api', rollout));
-  expect(driver.screen()).toContain('Go back to definition 3 of shop-api on test?');
+  expect(driver.screen()).toContain('Roll back to definition 3 of shop-api on test?');
   expect(driver.press('enter')).toEqual([{ do: 'close' }]);
   driver.press('right');
   expect(driver.press('enter')).toMatchObject([

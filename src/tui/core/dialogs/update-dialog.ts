@@ -31,7 +31,7 @@ export function updateSpec(words: UpdateWords): ActionSpec {
   const { guid, pages, wish, ...more } = words;
   const bodyOf = (values: Values, { rollouts }: Seen) => ({
     ...wish(values),
-    // The operator has seen that the plan goes on from there.
+    // The operator has seen that the plan continues from there.
     ...(isGoingOn(rollouts?.[guid]) ? { takeOver: true } : {}),
   });
   return {
@@ -69,7 +69,7 @@ const onlyIfShown = ({ plan }: Seen) =>
 function takenOver(rollout: RolloutView | undefined): readonly Line[] {
   if (!isGoingOn(rollout)) return [];
   const { kind, to, by, done, of } = rollout;
-  const text = `the ${kind} to definition ${to} by ${personOf(by)} ends: ${done} of ${of} instances are new. This one goes on from there`;
+  const text = `the ${kind} to definition ${to} by ${personOf(by)} ends: ${done} of ${of} instances are new. This one continues from there`;
   return [{ text, role: 'warn' }];
 }
 
@@ -146,8 +146,8 @@ export function rollbackDialog(name: string, to: number, pages: PageFactories): 
     updateSpec({
       guid,
       pages,
-      title: `Go back to definition ${to} of ${guid}`,
-      verb: 'Go back',
+      title: `Roll back to definition ${to} of ${guid}`,
+      verb: 'Roll back',
       fields: [],
       wish: () => ({ to }),
       command: () => `skep rollback ${guid} ${to}`,
@@ -155,13 +155,13 @@ export function rollbackDialog(name: string, to: number, pages: PageFactories): 
   );
 }
 
-/** Ends an update that goes on, and returns to the definition before. */
+/** Ends an update in progress, and returns to the definition before. */
 export function abortDialog(name: string, rollout: RolloutView): Page {
   const guid = name as ProcessGuid;
   const { from, to, done, of } = rollout;
   return actionDialog({
-    title: `Go back to definition ${from} of ${guid}`,
-    verb: 'Go back',
+    title: `Roll back to definition ${from} of ${guid}`,
+    verb: 'Roll back',
     danger: false,
     fields: [],
     parts: (_, { status }) => ({
@@ -173,6 +173,6 @@ export function abortDialog(name: string, rollout: RolloutView): Page {
     }),
     act: () => [call('abort', 'steerUpdate', { params: { guid, order: 'abort' } }, true)],
     command: () => `skep update --abort ${guid}`,
-    done: () => `${guid} goes back to definition ${from}`,
+    done: () => `${guid} rolls back to definition ${from}`,
   });
 }

@@ -197,7 +197,7 @@ export function titleOf({ kind, scope = {} }: ListRequest): string {
   if (scope.guid !== undefined) return `${plural} of ${scope.guid}`;
   if (scope.cell !== undefined) return kind === 'cells' ? `cell ${scope.cell}` : `${plural} on ${scope.cell}`;
   if (scope.subject !== undefined) return `${plural} of ${scope.subject}`;
-  return scope.domain === undefined ? plural : `${plural} of domain ${scope.domain}`;
+  return scope.domain === undefined ? plural : `${plural} of application ${scope.domain}`;
 }
 
 /** The short form that identifies the page: `instances(web)`. */

@@ -113,7 +113,7 @@ function withData(state: LogsState, data: Data): LogsState {
   return withSources({ ...state, resume, buffer: appendLines(state.buffer, lines), problem: '' }, lines);
 }
 
-/** Removes the lines but keeps counting them, so that a paused page goes on from the right line. */
+/** Removes the lines but keeps counting them, so that a paused page continues from the right line. */
 function cleared(state: LogsState): LogsState {
   const { next } = state.buffer;
   return {

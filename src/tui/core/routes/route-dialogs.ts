@@ -1,4 +1,4 @@
-/** Adds a route, moves its visitors to other LRPs, or removes it. */
+/** Adds a route, moves its clients to other LRPs, or removes it. */
 import type { RouteView } from '../../../api/routes/edge-routes.ts';
 import { parseRouteTarget, settingsOf, targetsText, typedName } from '../../../api/routes/route-text.ts';
 import { withPort } from '../../../model/address.ts';
@@ -45,7 +45,7 @@ export const addRouteDialog = (guids: readonly string[]): Page =>
       call('add', 'addRoute', { body: { name, targets: targetsOf(to) } }, true),
     ],
     command: ({ name, to }) => `skep route add ${typedName(name || 'ROUTE')} ${to || 'LRP'}`,
-    done: ({ name, to }) => `${name} leads to ${to}`,
+    done: ({ name, to }) => `${name} routes to ${to}`,
   });
 
 export function targetsDialog(route: RouteView): Page {
@@ -62,7 +62,7 @@ export function targetsDialog(route: RouteView): Page {
     }),
     act: ({ to = '' }) => [call('change', 'changeRoute', { body: { name, targets: targetsOf(to) } }, true)],
     command: ({ to }) => `skep route set ${typedName(name)} ${to}`,
-    done: ({ to }) => `${name} leads to ${to}`,
+    done: ({ to }) => `${name} routes to ${to}`,
   });
 }
 
@@ -75,7 +75,7 @@ export function removeRouteDialog(route: RouteView): Page {
     danger: true,
     fields: [],
     parts: () => ({
-      changes: say(`${name} no longer leads to ${targetsText(route)}`),
+      changes: say(`${name} no longer routes to ${targetsText(route)}`),
       keeps: say('all instances'),
       undo: say(
         `skep route add ${typedName(name)} ${asTyped(route)}${options && `, with its options: ${options}`}`,

@@ -1,4 +1,4 @@
-/** One route: where a request ends, and the figures of each LRP and instance. */
+/** One route: where a request ends, and the metrics of each LRP and instance. */
 import type { EdgeView } from '../../../api/routes/edge-routes.ts';
 import { edgeLines, type Part, partColumns, partsOf, typedName } from '../../../api/routes/route-text.ts';
 import { answerOf, gap, heading, problemLines, tableLines } from '../details/lines.ts';

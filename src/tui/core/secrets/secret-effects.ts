@@ -43,7 +43,7 @@ function returnDialog(secret: SecretView, from: number): Page {
   const lrps = users.filter(({ state }) => state !== 'task');
   return actionDialog({
     title: `Return ${secretText(secret)} to version ${from}`,
-    verb: 'Go back',
+    verb: 'Roll back',
     danger: false,
     fields: [],
     parts: () => ({

@@ -13,14 +13,14 @@ const endedMax = 20;
 const isUpdate = ({ kind }: Pick<RunningChange, 'kind'>): boolean => kind === 'update' || kind === 'rollback';
 const isOver = ({ phase }: RunningChange): boolean => phase === 'ended';
 
-/** The updates that go on now, the oldest first. */
+/** The updates in progress now, the oldest first. */
 export const updatesOf = (status: Status | undefined): readonly RunningChange[] =>
   (status?.changes ?? []).filter((change) => isUpdate(change) && !isOver(change));
 
 export const updateOf = (status: Status | undefined, guid: string): RunningChange | undefined =>
   updatesOf(status).find(({ name }) => name === guid);
 
-/** Whether the change is shown as the result of an update, and not as something that goes on. */
+/** Whether the change is shown as the result of an update, and not as something in progress. */
 export const isResult = (change: RunningChange): boolean => isUpdate(change) && isOver(change);
 
 /**
@@ -57,14 +57,14 @@ export function changeText({ kind, name, done, of, problem, phase }: RunningChan
   const count = `${done}/${of}`;
   switch (phase) {
     case 'returning':
-      return `${name} goes back ${count}`;
+      return `${name} rolls back ${count}`;
     case 'paused':
       return `${what} paused ${count}`;
     case 'canary':
       return `${what} waits ${count}`;
     default:
       if (isUpdate({ kind }) && phase === 'ended')
-        return `${what} ${problem === undefined ? 'done' : 'went back'}`;
+        return `${what} ${problem === undefined ? 'done' : 'rolled back'}`;
       return `${what} ${problem === undefined ? '' : 'stopped at '}${count}`;
   }
 }

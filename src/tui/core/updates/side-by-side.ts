@@ -1,6 +1,7 @@
 /** Two definitions side by side: what differs, in two columns of the same width. */
 
 import type { Difference } from '../../../api/status/plan-shapes.ts';
+import { fieldText } from '../../../api/updates/definition-diff.ts';
 import { fit, widthOf } from '../screen/text.ts';
 import type { TextLine } from '../text-line.ts';
 
@@ -36,7 +37,7 @@ export const titleLine = (left: string, right: string, sides: Sides): TextLine =
 export function differenceLines(differences: readonly Difference[], sides: Sides): readonly TextLine[] {
   return differences.map(({ field, before = '', after = '' }) => {
     const [left, right] = cutAlike(before, after, sides.side - signColumns - 1);
-    return { text: sideLine(field, indented(left), indented(right), sides), table: true };
+    return { text: sideLine(fieldText(field), indented(left), indented(right), sides), table: true };
   });
 }
 

@@ -7,7 +7,7 @@ import { updatesOf } from './running.ts';
 
 const open = (page: Page): readonly Effect[] => [{ do: 'open', page }];
 
-/** The update that goes on, the oldest first. Else the newest that has ended while the UI was open. */
+/** The update in progress, the oldest first. Else the newest that has ended while the UI was open. */
 function latestUpdate({ status, ended = [] }: AppModel): string | undefined {
   return (updatesOf(status)[0] ?? ended.findLast(({ isSeen }) => !isSeen) ?? ended.at(-1))?.name;
 }
@@ -18,12 +18,17 @@ export const updateCommands: readonly Command[] = [
   {
     names: ['updates'],
     takes: '[NAME]',
-    help: 'The update that goes on, or the last one: old and new side by side',
+    help: 'The update in progress, or the last one: old and new side by side',
     run: ({ words: [name], model, pages }) => {
       const guid = name === undefined ? latestUpdate(model) : guidOf(name);
       if (guid !== undefined) return open(pages.update(guid));
       return [
-        { do: 'flash', level: 'info', text: 'no update goes on', hint: ':history NAME shows earlier ones' },
+        {
+          do: 'flash',
+          level: 'info',
+          text: 'no update is in progress',
+          hint: ':history NAME shows earlier ones',
+        },
       ];
     },
   },

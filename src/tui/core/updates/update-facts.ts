@@ -31,7 +31,7 @@ export const updateWants = (guid: string): readonly Want[] => [
 ];
 
 export interface UpdateFacts {
-  /** The update that goes on, or that ended a short while ago. */
+  /** The update that is in progress, or that ended a short while ago. */
   readonly rollout: RolloutView | undefined;
   readonly before: DefinitionView | undefined;
   /** The definition of the update. Without an update, the one that runs. */
@@ -52,7 +52,7 @@ export function updateFacts(facts: Facts): UpdateFacts {
   return { rollout, before, after: numbered(to), rows: rowsOf(facts, 'instances') };
 }
 
-/** An update or a rollback that goes on. A restart has no other definition to go back to. */
+/** An update or a rollback in progress. A restart has no other definition to go back to. */
 export function isGoingOn(rollout: RolloutView | undefined): rollout is RolloutView {
   return rollout?.to !== undefined && rollout.phase !== 'ended';
 }

@@ -46,7 +46,7 @@ function lastResult(guid: string, failed: string | undefined, context: PageConte
   const last = context.ended?.findLast(({ name }) => name === guid);
   const result =
     last === undefined
-      ? 'No update goes on'
+      ? 'No update is in progress'
       : `The last update has ended: ${last.done} of ${last.of} instances were replaced`;
   const problem = failed ?? last?.problem;
   return [
@@ -77,7 +77,7 @@ function stateOf(rollout: RolloutView, { settings }: PageContext): State {
         role: 'text',
       };
     case 'returning':
-      return { text: `The LRP goes back to definition ${from}${why}`, role: 'warn' };
+      return { text: `The LRP rolls back to definition ${from}${why}`, role: 'warn' };
     case 'ended': {
       const ended = `Ended at ${formatClock(endedAt, settings.times)}`;
       if (problem === undefined) return { text: ended, role: 'ok' };
@@ -88,7 +88,7 @@ function stateOf(rollout: RolloutView, { settings }: PageContext): State {
     }
     default:
       if (to === undefined) return { text: why.slice(2), role: 'bad' };
-      return { text: `If a new instance fails, all go back to definition ${from}`, role: 'text' };
+      return { text: `If a new instance fails, all roll back to definition ${from}`, role: 'text' };
   }
 }
 

@@ -53,7 +53,7 @@ describe('the update', () => {
       'The update waits for you: look at it',
     ],
     [{ phase: 'watching', until: clusterNow + 60_000 }, 'Skep watches them until 22:13'],
-    [{ phase: 'returning', problem }, `goes back to definition 3: ${problem.text}`],
+    [{ phase: 'returning', problem }, `rolls back to definition 3: ${problem.text}`],
     [{ phase: 'ended', endedAt: clusterNow }, 'Ended at 22:12'],
     [{ phase: 'ended', endedAt: clusterNow, problem }, `back at definition 3: ${problem.text}`],
   ])('%j', (change, said) => {
@@ -69,7 +69,7 @@ describe('the update', () => {
   });
 
   test('says why the server refused that', () => {
-    const error = { code: 'ResourceNotFound', message: 'no update of "shop-api" goes on' } as const;
+    const error = { code: 'ResourceNotFound', message: 'no update of "shop-api" is in progress' } as const;
     const effects = open().driver.send({ kind: 'failed', id: 'steer', error });
     expect(effects).toMatchObject([{ do: 'flash', level: 'error', text: error.message }]);
   });
@@ -83,7 +83,7 @@ describe('the update', () => {
   test('leads to the output of the new instances, and to the next update', () => {
     const [logs = ''] = leadsTo(open().act('logs'));
     expect(logs).toContain('{"lrp":"shop-api"},"definition":4');
-    expect(open().act('nextUpdate')).toMatchObject([{ text: 'no other update goes on' }]);
+    expect(open().act('nextUpdate')).toMatchObject([{ text: 'no other update is in progress' }]);
     const status = updatingStatus();
     const [first] = status.changes ?? [];
     const two = { ...status, changes: first === undefined ? [] : [first, { ...first, name: 'web' }] };

@@ -60,15 +60,15 @@ const hintsOf = (known: UpdateFacts): Page['hintWords'] => ({
 const info = (text: string, hint?: string): readonly Effect[] => [{ do: 'flash', level: 'info', text, hint }];
 
 function steered(guid: string, known: UpdateFacts): readonly Effect[] {
-  if (!isGoingOn(known.rollout)) return info(`no update of ${guid} goes on`);
+  if (!isGoingOn(known.rollout)) return info(`no update of ${guid} is in progress`);
   const order = isHeld(known) ? 'continue' : 'pause';
   return [call('steer', 'steerUpdate', { params: { guid: guid as ProcessGuid, order } }, true)];
 }
 
-/** While the update goes on, it returns. After its end, another update leads back to the old definition. */
+/** While the update is in progress, it returns. After its end, another update leads back to the old definition. */
 function wentBack(guid: string, { rollout, before }: UpdateFacts, pages: PageFactories): readonly Effect[] {
   if (isGoingOn(rollout)) {
-    if (rollout.phase === 'returning') return info(`${guid} goes back already`);
+    if (rollout.phase === 'returning') return info(`${guid} rolls back already`);
     return [{ do: 'dialog', dialog: pages.abortDialog(guid, rollout) }];
   }
   if (before === undefined) return info(`${guid} has no old definition here`, 'press H for its history');
@@ -80,6 +80,6 @@ const tail = 200;
 function next(guid: string, { status }: PageContext, pages: PageFactories): readonly Effect[] {
   const names = updatesOf(status).map(({ name }) => name);
   const other = names[(names.indexOf(guid) + 1) % Math.max(1, names.length)];
-  if (other === undefined || other === guid) return info('no other update goes on');
+  if (other === undefined || other === guid) return info('no other update is in progress');
   return [{ do: 'replace', page: pages.update(other) }];
 }

@@ -10,8 +10,8 @@ const change = (key: string, hint: string, help: string): Action => ({
 });
 
 export const volumeActions = {
-  takeOver: change('t', 'take over', 'Go on with the standby copy, because the home is lost; asks first'),
-  cancelJob: change('x', 'cancel', 'End the move, copy, backup or restore that goes on'),
+  takeOver: change('t', 'take over', 'Continue with the standby copy, because the home is lost; asks first'),
+  cancelJob: change('x', 'cancel', 'End the move, copy, backup or restore in progress'),
   moveVolume: change('m', 'move', 'Move the volume and its instances to another cell'),
   standbyOn: change('s', 'standby', 'Keep a standby copy on another cell, or change how often and where'),
   standbyOff: change('S', 'standby off', 'Keep no standby copy, and delete the one that exists'),

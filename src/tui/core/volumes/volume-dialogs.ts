@@ -312,7 +312,7 @@ export function removeDialog(volume: VolumeView, now: Millis, set?: DataSet): Pa
 /** Returns an LRP to an earlier definition, and its volumes to the data of that time. */
 export function undoDialog(name: string, to: number): Page {
   const params = { guid: name as ProcessGuid };
-  const title = `Go back to definition ${to} of ${name} with its data`;
+  const title = `Roll back to definition ${to} of ${name} with its data`;
   return askFirst({
     title,
     route: 'planUndo',
@@ -321,12 +321,12 @@ export function undoDialog(name: string, to: number): Page {
       const snapshots = plan.volumes.flatMap(({ snapshot }) => snapshot?.id ?? []);
       const page = question({
         title,
-        verb: 'Go back',
+        verb: 'Roll back',
         danger: true,
         parts: { changes: say(...undoLines(plan, clusterNow(context))) },
         call: call('undo', 'startUndo', { params, body: { from: plan.from, to, snapshots } }, true),
         command: `skep rollback --data ${name} ${to}`,
-        done: `${name} goes back with its data; :volumes shows how far it is`,
+        done: `${name} rolls back with its data; :volumes shows how far it is`,
       });
       return { page };
     },

@@ -206,7 +206,7 @@ function setRow(volume: VolumeView, set: DataSet, context: PageContext): Row {
   };
   const ofCopy: Keys = {
     delete: asks(() => standbyOffDialog(volume)),
-    restore: 'a standby copy counts only after a takeover',
+    restore: 'a standby copy becomes active only after a takeover',
   };
   return {
     key: set.id,
@@ -257,7 +257,7 @@ export function volumePage({ domain, name }: VolumeId, pages: PageFactories): Pa
     detailRows: 0,
     content(volume, context) {
       const { backups, note } = backupsOf(volume, context);
-      const what = `the data that counts${volume.folder ? `, in ${volume.folder}` : ''}`;
+      const what = `the active copy${volume.folder ? `, in ${volume.folder}` : ''}`;
       return {
         above: [...factLines(volume, context), ...(note ? [{ text: note, role: 'dim' as const }] : [])],
         columns: dataColumns,
