@@ -141,7 +141,7 @@ check_folders() {
     at=$folder
     while [ ! -e "$at" ]; do at=$(dirname "$at"); done
     if [ ! -d "$at" ]; then
-      problem "$at is not a folder" "move it away: $folder must be made there"
+      problem "$at is not a directory" "move it away: $folder must be made there"
     elif ! can_make_folder "$at"; then
       problem "$at cannot be written" "mount it writable: $folder must be made there"
     fi

@@ -189,7 +189,7 @@ describe.skipIf(because(noRoot))('skep upgrade', () => {
       expect(result.stderr).toMatch(new RegExp(`^step 3: ${last}$`, 'm'));
       expectAllRanOn(result, 3);
       expect(await hosts()).toEqual(['one 0.1.1', 'three 0.1.1', 'two 0.1.1']);
-      expect(result.stdout).toBe('Went back: 3 hosts.\n');
+      expect(result.stdout).toBe('Rolled back: 3 hosts.\n');
       expect(await containers(6)).toEqual(before);
     },
     600_000,

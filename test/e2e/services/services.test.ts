@@ -277,7 +277,7 @@ hostTest('applications on a shared network reach each other there, and nothing e
     notes.push(...((await net.api().call('desireLrp', { body }, limits)).notes ?? []));
     await runs(body.guid, body.instances ?? 1);
   }
-  expect(notes).toEqual([expect.stringContaining('"app" leads to blog_app, which is older')]);
+  expect(notes).toEqual([expect.stringContaining('"app" points to blog_app, which is older')]);
   const gate = { host: 'h1', in: 'gate_in' };
   const full = 'blog_app._proxy_net.skep.internal';
   await eventually('the names answer', 20_000, async () => {

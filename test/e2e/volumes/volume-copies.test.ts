@@ -92,7 +92,7 @@ test.skipIf(because(reason))(
     await eventually('the journal tells of the old data', 120_000, async () =>
       expect(await skep('events data')).toContain('h2 is back. data@2 there'),
     );
-    expect(await skep('volume show data')).toMatch(/data@2 .* kept aside, on h2/);
+    expect(await skep('volume show data')).toMatch(/data@2 .* old copy, on h2/);
     const kept = await rowsOn('h2', second.data);
     expect(kept.length).toBeGreaterThan(copied.length);
     await eventually('h2 runs nothing', 120_000, async () =>

@@ -115,7 +115,7 @@ test('a task gets an allowed host folder, but not what a link in it leads to', a
     await skep(`task run reads ${testImage} -v ${on('shared')}:/in:ro`, 'cat /in/note; touch /in/x || true'),
   ).toMatch(/from the host[^]*Read-only|Read-only[^]*from the host/);
   expect(await skep(`task run escapes ${testImage} -v ${on('shared', 'link')}:/in`, 'true', 1)).toContain(
-    `leads to ${on('private')}, and cell cell-1 does not allow`,
+    `resolves to ${on('private')}, and cell cell-1 does not allow`,
   );
 }, 600_000);
 

@@ -51,7 +51,7 @@ export function steer(play: LrpPlay, order: 'pause' | 'continue' | 'abort'): Lrp
       returnUpdate(play.state, play.desired, rollout, {
         now,
         by,
-        problem: { code: 'aborted', text: 'ann went back' },
+        problem: { code: 'aborted', text: 'ann rolled back' },
       }),
   };
   const { next, lrp } = steps[order]();

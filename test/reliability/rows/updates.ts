@@ -121,7 +121,7 @@ const bad: readonly { readonly name: string; readonly change: UpdatedFields; rea
   {
     name: 'has an image for another CPU architecture',
     change: { image: foreign, action: { kind: 'run', args: ['/run'] } },
-    says: /exec format error|processor/,
+    says: /exec format error|CPU architecture/,
   },
 ];
 
