@@ -101,7 +101,7 @@ it('does one at a time, and only what the journal says', async () => {
   installer.release();
   await first;
   await expect(ask(upgrades, 'last', order)).rejects.toThrow(
-    'the client asked for install, but the journal says last',
+    'the client asked for install, but the audit log says last',
   );
 });
 

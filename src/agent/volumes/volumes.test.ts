@@ -213,7 +213,7 @@ describe('what reaches the engine', () => {
       { source: '/etc/localtime', isReadOnly: true, isAlone: true },
     ],
     ['a link within the directory', host('/srv/in'), undefined, { source: '/srv/real' }],
-    ['a link out of the directory', host('/srv/out'), undefined, '/srv/out leads to /root'],
+    ['a link out of the directory', host('/srv/out'), undefined, '/srv/out resolves to /root'],
     ['a link to the socket', host('/srv/sock', true), undefined, 'cell.allowDockerSocket'],
   ];
   test.each(cases)('%s', async (_name, mounts, driver, expected) => {

@@ -25,7 +25,7 @@ test.each<[Partial<RolloutView>, string | undefined, string]>([
   [
     {},
     undefined,
-    'the update to definition 3 continues: 1 of 3 instances are new. To watch it: skep update --watch web',
+    'the update to definition 3 is in progress: 1 of 3 instances are new. To watch it: skep update --watch web',
   ],
   [
     { phase: 'preparing', before: 'web-before-3' },
@@ -67,7 +67,7 @@ test.each<[Partial<RolloutView>, string | undefined, string]>([
 test('a restart has no definitions', () => {
   const { from: _from, to: _to, ...restart } = { ...view, kind: 'restart' };
   expect(rolloutText('web', restart)).toBe(
-    'the restart continues: 1 of 3 instances are new. To end it: skep restart --stop web',
+    'the restart is in progress: 1 of 3 instances are new. To end it: skep restart --stop web',
   );
   expect(rolloutText('web', { ...restart, phase: 'ended', problem: crashed })).toBe(
     'the restart has stopped, because web/0 crashed: 1 of 3 instances are new',

@@ -53,7 +53,7 @@ test('a stack finds what the stack of Traefik defines', async () => {
 test('--check shows the routes that the labels become, and none of a refused file', async () => {
   const { code, said } = await up('--check', proxy + shop.replace('services:\n', ''));
   expect(code).toBe(0);
-  expect(said).toMatch(/^route shop.test\/admin\* leads to \w+_web:80; password for ann$/m);
-  expect(said).toMatch(/^route db.test:5432 leads to \w+_web:99; TCP/m);
-  expect((await up('--check', shop)).said).not.toContain('leads to');
+  expect(said).toMatch(/^shop.test\/admin\* routes to \w+_web:80; password for ann$/m);
+  expect(said).toMatch(/^db.test:5432 routes to \w+_web:99; TCP/m);
+  expect((await up('--check', shop)).said).not.toContain('routes to');
 });

@@ -59,7 +59,7 @@ describe('--env-file', () => {
   test.each([
     ['A=1\noops secret\n', /^f:2: there is no "=" in this line/],
     ['=secret', /^f:1: there is no name before the "="/],
-    ['a secret=secret', /^f:1: the name of the variable has a space/],
+    ['a secret=secret', /^f:1: the name of the environment variable has a space/],
     ['export FOO=secret', /^f:1: "export" does not belong here\nwrite FOO=VALUE/],
     ['X=1\nKEY="-----BEGIN\nsecret==\n-----END-----"\n', /^f:2: the value of KEY continues .*-e KEY$/s],
     ["KEY='secret\nsecret'", /^f:1: the value of KEY continues/],

@@ -87,7 +87,7 @@ test.each([
   ['https://shop.test:443//Api/v1/?page=2#top', 'shop.test/Api/v1'],
   ['DB.test:443', 'db.test:443'],
 ])('%s is the route %s', async (typed, name) => {
-  expect(await skep(`route add ${typed} blue`)).toContain(`done: ${name} leads to blue:80`);
+  expect(await skep(`route add ${typed} blue`)).toContain(`done: ${name} routes to blue:80`);
   expect(await skep(`route add ${name} green`)).toContain('is taken: it routes to blue:80');
   await skep(`route rm ${typed} -y`);
   expect(told()).toEqual([]);
@@ -239,7 +239,7 @@ test('skep run creates nothing when the route is impossible, and exposes its por
   expect(await skep('run web web:1 -p 80 --route a.test')).toContain('is taken');
   expect(await skep('run web web:1 --route b.test -d')).toContain('--route-port 80');
   expect(await skep('run web web:1 --route b.test --route-port 3000 -d')).toContain(
-    'b.test leads to web:3000',
+    'b.test routes to web:3000',
   );
 });
 
@@ -250,7 +250,7 @@ test('the port of an image is the default', async () => {
       runningPut('none', 0, { netInfo: { address: '10.0.0.1', instanceAddress: '', ports: [], exposed } }),
     ],
   });
-  expect(await skep('route add a.test none')).toContain('leads to none:2368');
+  expect(await skep('route add a.test none')).toContain('routes to none:2368');
 });
 
 test('figures are those of all edge hosts, and latencies count by their requests', async () => {

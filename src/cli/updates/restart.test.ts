@@ -98,7 +98,7 @@ test('a second restart is refused and told of the first', async () => {
   const asked = await begun();
   const second = await scene.skep(['restart', 'web/1']);
   expect(second.code).toBe(4);
-  expect(second.err).toMatch(/a restart of "web" by .* continues: 0 of 2[\s\S]*skep restart --stop web/);
+  expect(second.err).toMatch(/a restart of "web" by .* is in progress: 0 of 2[\s\S]*skep restart --stop web/);
   await end(asked, 2, 2);
   expect(await first.code).toBe(0);
 });

@@ -161,7 +161,7 @@ describe('an update', () => {
     const { id } = await begun();
     await until(() => expect(scene.api.replica.state.rollouts.size).toBe(1));
     const second = await skep(['update', 'web', '-m', '65', '-y']);
-    expect(second).toMatchObject({ code: 4, err: expect.stringMatching(/continues[\s\S]*--take-over/) });
+    expect(second).toMatchObject({ code: 4, err: expect.stringMatching(/is in progress[\s\S]*--take-over/) });
     const third = await skep(['update', 'web', '-m', '65', '-yd', '--take-over']);
     expect([third.code, rollout()?.id === id]).toEqual([0, false]);
     expect(await first.code).toBe(4);

@@ -277,7 +277,7 @@ test('version 1: segments, paths that are removed, lists and headers', () => {
 test('the port is the lowest one, and no host name or port is made up', () => {
   expect(web(rule).routes).toMatchObject([{ targets: [{ port: 80 }] }]);
   expect(web(rule, 'enable=false').names).toEqual([]);
-  expect(web('enable=true')).toMatchObject({ names: [], said: expect.stringMatching(/No router leads/) });
+  expect(web('enable=true')).toMatchObject({ names: [], said: expect.stringMatching(/No router points/) });
   expect(routing(service('web', [rule], 'tty: true'))).toMatchObject({
     names: [],
     said: expect.stringMatching(/no label names the port/),

@@ -65,7 +65,7 @@ test('it says what differs, where instances go, and what does not fit beside the
       - service old
           stops: shop_old/0 on a
       + route shop.example.com
-          leads to: shop_web:80
+          routes to: shop_web:80
       + volume data
       ~ secret shop_key changed
       unchanged: same"

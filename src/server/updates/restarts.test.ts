@@ -79,7 +79,7 @@ test('either all begin, one after the other, or none', async () => {
   expect(second).toMatchObject({ after: { guid: 'db', id: restarts[0]?.id }, indexes: [1] });
   expect(await refusal(begin({ guid: web }))).toMatchObject({
     code: 'ResourceConflict',
-    message: expect.stringMatching(/^a restart of "web" by .* continues: 0 of 1 instances are new$/),
+    message: expect.stringMatching(/^a restart of "web" by .* is in progress: 0 of 1 instances are new$/),
   });
 });
 

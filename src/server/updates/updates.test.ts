@@ -190,7 +190,7 @@ describe('while one goes on', () => {
     const refused = {
       code: 'ResourceConflict',
       message: expect.stringMatching(
-        /^an update of "web" to definition 2 by .* continues: 0 of 2 instances are new$/,
+        /^an update of "web" to definition 2 by .* is in progress: 0 of 2 instances are new$/,
       ),
       hint: expect.stringContaining('--take-over'),
     };
@@ -221,7 +221,7 @@ describe('while one goes on', () => {
     await server.seed({ deletes: [rolloutKey(web)] });
     await restart();
     expect(await refusal(begin({ change: { image: 'web:3' } }))).toMatchObject({
-      message: expect.stringMatching(/^a restart of "web" by .* continues/),
+      message: expect.stringMatching(/^a restart of "web" by .* is in progress/),
       hint: expect.stringContaining('skep restart --stop web'),
     });
   });
@@ -260,7 +260,7 @@ describe('while one goes on', () => {
     expect(phases).toEqual(['paused', 'paused', 'replacing', 'replacing', 'returning', 'returning']);
     expect(wanted()).toMatchObject({ generation: 1, image: 'web:1' });
     expect(await history()).toMatchObject([
-      { number: 2, failed: { text: expect.stringMatching(/ went back$/) } },
+      { number: 2, failed: { text: expect.stringMatching(/ rolled back$/) } },
       {},
     ]);
     expect(messages().slice(1)).toEqual([

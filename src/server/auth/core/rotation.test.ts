@@ -86,7 +86,7 @@ test('given up later, everything is signed by the old ones again before the new 
   const retire = must(beginRetire(back.authorities, back.trust, 8));
   expect([trusts(retire.authorities), signer(retire.authorities)]).toEqual([['old'], 'old']);
   expect(() => abortRotation(retire.authorities, retire.trust, 9)).toThrow();
-  expect(() => abortRotation(founded, undefined, 9)).toThrow(/authorities are not being changed/);
+  expect(() => abortRotation(founded, undefined, 9)).toThrow(/CAs are not being changed/);
 });
 
 const at = (phase: Trust['phase'], epoch = 2): Trust => ({
