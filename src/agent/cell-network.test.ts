@@ -340,7 +340,7 @@ test('a fixed port among the exposed ones is never shared', async () => {
   servers.desire({ guid: 'late', image: 'app', fixedPorts: [{ containerPort: 80, hostPort: taken }] });
   servers.claim('late', 0);
   await until(() =>
-    JSON.stringify(servers.actual('late')).includes(`host port ${taken} leads to first/0 here`),
+    JSON.stringify(servers.actual('late')).includes(`host port ${taken} routes to first/0 here`),
   );
   await stopAgent();
 });

@@ -44,6 +44,7 @@ test('all that `skep ps` needs is one part', () => {
   const needed = [
     'src/cli/lrps/ps.ts',
     'src/client/client.ts',
+    'src/cli/access-verbs.ts',
     'src/cli/verbs.ts',
     'src/base/core/errors.ts',
   ];

@@ -270,7 +270,7 @@ describe('while one goes on', () => {
     ]);
     expect(await planned({ to: 2, takeOver: true })).toMatchObject({
       warnings: expect.arrayContaining([
-        expect.stringMatching(/^definition 2 has failed before: .* went back$/),
+        expect.stringMatching(/^definition 2 has failed before: .* rolled back$/),
       ]),
     });
   });

@@ -1,0 +1,54 @@
+/** The group "Access" of the commands in verbs.ts. */
+
+const access = 'Access:';
+
+export const accessVerbs = [
+  {
+    name: 'ctx',
+    summary: 'choose between clusters',
+    group: access,
+    commands: ['ls', 'use', 'add', 'rename', 'rm', 'show'],
+    reads: ['ls', 'show'],
+    load: async () => (await import('./auth/ctx.ts')).ctxCommand,
+  },
+  {
+    name: 'user',
+    summary: 'add, list and revoke users',
+    group: access,
+    commands: ['add', 'ls', 'revoke'],
+    reads: ['ls'],
+    load: async () => (await import('./auth/user.ts')).userCommand,
+  },
+  {
+    name: 'token',
+    summary: 'let new hosts join: make, list and revoke tokens',
+    group: access,
+    commands: ['create', 'ls', 'revoke'],
+    reads: ['ls'],
+    load: async () => (await import('./auth/token.ts')).tokenCommand,
+  },
+  {
+    name: 'registry',
+    summary: 'log in to registries, for all cells',
+    group: access,
+    commands: ['login', 'ls', 'set', 'logout'],
+    reads: ['ls'],
+    load: async () => (await import('./images/registry.ts')).registryCommand,
+  },
+  {
+    name: 'https',
+    summary: 'manage the certificates of routes',
+    group: access,
+    commands: ['ls', 'add', 'renew', 'rm', 'import', 'set', 'dns', 'root'],
+    reads: ['ls'],
+    load: async () => (await import('./routes/https/command.ts')).httpsCommand,
+  },
+  {
+    name: 'cert',
+    summary: 'list and revoke certificates',
+    group: access,
+    commands: ['ls', 'revoke', 'rotate-ca'],
+    reads: ['ls'],
+    load: async () => (await import('./auth/cert.ts')).certCommand,
+  },
+] as const;
