@@ -121,7 +121,7 @@ export class PkiFolder {
     this.#write('secrets-key.json', `${JSON.stringify(keys)}\n`);
   }
 
-  forget(name: 'founding.json' | 'joining.json' | 'secrets-key.json'): void {
+  forget(name: 'founding.json' | 'joining.json' | 'secrets-key.json' | 'alerts.json'): void {
     rmSync(join(this.path, name), { force: true });
     if (existsSync(this.path)) syncFolderSync(this.path);
   }

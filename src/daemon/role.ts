@@ -204,7 +204,10 @@ class Role implements HostRole {
   /** Makes this host only a cell again. If it runs no cell, nothing is left, and the agent ends. */
   async #standDown(handle: RunningServer, ending: AbortController, reason: string): Promise<void> {
     const { config, certificates, clock, log } = this.#context;
-    const forgetKeys = async (): Promise<void> => new PkiFolder(config.dataDir).forget('secrets-key.json');
+    const forgetKeys = async (): Promise<void> => {
+      for (const file of ['secrets-key.json', 'alerts.json'] as const)
+        new PkiFolder(config.dataDir).forget(file);
+    };
     // First, so that a crash cannot leave the keys on a host that is only a cell.
     await persist(this.#context, this.#signal, forgetKeys);
     if (!config.cell.enabled) throw noServerHere(config, reason);

@@ -20,6 +20,8 @@ import {
   type ServerOrders,
 } from '../scheduler/quorum-keeper.ts';
 import { createSurvivalWatch } from '../scheduler/survival-watch.ts';
+import { nodeSender } from '../server/alerts/channels/node/node-sender.ts';
+import { watchMajority } from '../server/alerts/majority.ts';
 import { leavingOf } from '../server/auth/leave.ts';
 import type { ApiContext } from '../server/context.ts';
 import { createDispatcher } from '../server/dispatcher/dispatcher.ts';
@@ -39,6 +41,7 @@ import type { Bbs } from '../store/bbs.ts';
 import type { LeaderTerm } from '../store/election.ts';
 import { createReplica } from '../store/follow-replica.ts';
 import type { Replica } from '../store/replica.ts';
+import { alertCopyFile } from './alert-copy.ts';
 import { startBackups } from './backups.ts';
 import { renewServer, settleTrust } from './certificates.ts';
 import { agreeClusterId, announceServer, persist } from './cluster-records.ts';
@@ -195,6 +198,12 @@ class Server implements RunningServer {
     for (const loop of leaderLoops) void this.#guard(loop.run(context, this.#campaign.signal));
   }
 
+  #watchMajority(api: ApiContext): void {
+    const file = alertCopyFile(this.#context.config.dataDir);
+    const done = this.#guard(watchMajority(api, file, this.#campaign.signal));
+    this.#closers.push(() => done);
+  }
+
   #keepVault(bbs: Bbs, replica: Replica): ServerVault {
     const { config, clock, rng, log } = this.#context;
     const vault = new ServerVault({ bbs, server: config.name, dataDir: config.dataDir });
@@ -251,12 +260,14 @@ class Server implements RunningServer {
       members,
       memberStatuses,
       reach: tcpProblem,
+      alertSender: nodeSender(clock),
       ready,
       ...this.#acmeForHandlers(),
       accept: meteredAccept(wsAccept, metrics),
     };
     const api = createApi(options);
     this.#runLeaderLoops(options);
+    this.#watchMajority(options);
     serveMetrics(api, { metrics, log });
     readServer(metrics, { replica, dispatcher, health: () => store.health(), memberStatuses, clock });
     this.#closers.push(async () => dispatcher.close());

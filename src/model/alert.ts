@@ -60,8 +60,8 @@ const alertSchema = alertFactsSchema.extend({
   isEvent: z.boolean(),
   /** It is over. The record stays for a while, to show whether it flaps. */
   isOver: z.boolean(),
-  /** How often it has come back. */
-  returns: z.number(),
+  /** It is over when it has been away for so long. This grows when it flaps. */
+  calmMs: z.number(),
   /** By the id of a channel. `due`: it waits for the message. `ending`: it waits for the message that resolves it. */
   channels: z.record(z.string(), z.enum(['due', 'sent', 'ending'])),
 });

@@ -1,5 +1,6 @@
 /** Only the leader's writes count. A new loop needs a row in `work`. */
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { FakeSender } from '../../test/kit/alerts/fake-sender.ts';
 import { buildService, buildShop, knowingCell } from '../../test/kit/applications/application-world.ts';
 import { buildDesired } from '../../test/kit/builders.ts';
 import { CellRequests } from '../../test/kit/cells/cell-requests.ts';
@@ -52,6 +53,11 @@ const work: Record<string, (context: ApiContext, call: Call) => Promise<unknown>
     const lrp = { ...buildDesired(), instances: 0, autoscale, autoscaled: { at: 0, text: 'sleeps' } };
     return seed(context, call, desiredKey(lrp.guid), lrp);
   },
+  // Its first heartbeat arrives, and that is stored.
+  alerts: (context, call) => {
+    const body = routes.addAlertChannel.body.parse({ url: 'https://ping.test/a', kind: 'heartbeat' });
+    return operations.addAlertChannel(context, { body }, call);
+  },
   async 'secret-updates'(context, call) {
     const secret = { params: { name: 'db' }, query: { kind: 'secret' } } as const;
     const set = (value: string) =>
@@ -79,7 +85,7 @@ async function lead(loop: (typeof leaderLoops)[number], successor?: string) {
   const dispatcher = { isConnected: () => false, lateCells: () => [] };
   const tools = { clock, rng: seededRng(1), log: silentLog, vault: testVault(), maker: x509Maker };
   const parts = { bbs, replica, dispatcher, planner: createPlanner(), server: 'host-a' };
-  const context = { ...tools, ...parts } as unknown as Issuing;
+  const context = { ...tools, ...parts, alertSender: new FakeSender(clock) } as unknown as Issuing;
   const prepared = work[loop.name]?.(context, { actor: 'ann', signal: life.signal });
   await Promise.all([prepared, clock.advance(1_000)]);
 

@@ -1,4 +1,5 @@
 /** What the leader does beside the brain. The daemon and the simulation run every loop of this list. */
+import { alerter } from './alerts/loop.ts';
 import { applier } from './applications/applier.ts';
 import { autoscaler } from './autoscale/loop.ts';
 import type { LeaderLoop } from './leader-loop.ts';
@@ -14,4 +15,5 @@ export const leaderLoops: readonly LeaderLoop<Issuing>[] = [
   certificateKeeper,
   autoscaler,
   secretUpdater,
+  alerter,
 ];

@@ -42,6 +42,8 @@ export const newerRecordsSchema = z.object({
   volumes: names,
   settings: names,
   https: names,
+  /** The channels of alerts. */
+  alerts: names,
 });
 export type NewerRecords = z.infer<typeof newerRecordsSchema>;
 

@@ -157,6 +157,16 @@ const kinds = {
     warning: 'certificates need a look',
     means: 'the certificate of a route has expired (error), will expire soon, or is missing',
   },
+  'alert.channel': {
+    subject: 'channel',
+    error: 'alert channels fail',
+    means: 'three messages in a row, or its last test, have not arrived',
+  },
+  'alert.server': {
+    subject: 'server',
+    warning: 'servers send no alerts',
+    means: 'it runs an older release, so no alert is sent while it leads',
+  },
   'state.stale': {
     subject: 'server',
     coveredBy: withoutMajority,

@@ -31,6 +31,7 @@ const kinds: readonly (readonly [keyof NewerRecords, title: string, ...text: str
     'All settings of the cluster would be unreadable. Set the default again: skep settings requestWaitSeconds=60',
   ],
   ['https', 'HTTPS', 'No certificate would be renewed. Remove the provider: skep https dns --off'],
+  ['alerts', 'Alert channels', 'They would get no alerts and no heartbeats. Remove them: skep alert rm NAME'],
 ];
 
 const linesOf = (records: NewerRecords): string[] =>

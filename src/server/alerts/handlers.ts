@@ -11,10 +11,12 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
 import { readCertificates } from '../routes/https/chain.ts';
 import { sealedPut } from '../routes/https/sealed.ts';
+import { findProblems } from '../status/problems.ts';
 import { latestState, nounOf, put, write } from '../write.ts';
 import { type AlertTarget, SendError } from './channels/sender.ts';
 import { withHealth } from './core/health.ts';
 import { ownMessage } from './core/messages.ts';
+import { type Incident, incidentsOf } from './incidents/incidents.ts';
 import { auditEvents, isApplication, muteHandlers } from './mutes.ts';
 import {
   alertStateIn,
@@ -35,6 +37,17 @@ const notFound = (name: string): SkepError =>
     hint: '`skep alert ls` lists the channels',
   });
 
+/** It asks no other server, so it lacks the incidents of servers. */
+function currentIncidents(context: ApiContext, state: ClusterState): Incident[] {
+  const now = context.clock.now();
+  if (alertStateOf(state).alerts.length === 0) return [];
+  return incidentsOf(
+    state,
+    findProblems(context, state, { servers: [], statuses: undefined, reason: '' }, now),
+    now,
+  );
+}
+
 const listAlerts: Handler<'listAlerts'> = async (context, _input, call) => {
   const state = await currentState(context, call.signal);
   const [alerts, channels, mutes] = [
@@ -44,7 +57,7 @@ const listAlerts: Handler<'listAlerts'> = async (context, _input, call) => {
   ];
   return {
     channels: channels.map((channel) => channelView(channel, alerts)),
-    firing: firingViews(alerts, channels, mutes),
+    firing: firingViews(alerts, channels, mutes, currentIncidents(context, state)),
     mutes,
   };
 };

@@ -56,6 +56,7 @@ function* keysOf(state: ClusterState): Generator<string> {
     state.strays,
     state.strayEnds,
     state.applications,
+    state.alertChannels,
     state.volumes.all,
     ...state.volumes.discards.values(),
   ]) {
@@ -74,6 +75,7 @@ function* keysOf(state: ClusterState): Generator<string> {
   if (state.restored !== undefined) yield restoredKey;
   if (state.quorum !== undefined) yield quorumKey;
   if (state.trust !== undefined) yield trustKey;
+  for (const record of [state.alertMutes, state.alertState]) if (record !== undefined) yield record.key;
 }
 
 function valueAt(state: ClusterState, text: string): unknown {
@@ -105,6 +107,11 @@ function recordAt(
       return state.domains.get(key.name);
     case 'application':
       return state.applications.get(key.name);
+    case 'alertChannel':
+      return state.alertChannels.get(key.name);
+    case 'alertMutes':
+    case 'alertState':
+      return state[key.kind];
     case 'discard':
       return state.volumes.discards.get(key.cellId)?.get(key.id);
     case 'server':

@@ -3,6 +3,7 @@ import { engineProblems, recordProblems, serverProblems } from '../../api/status
 import type { FoundProblem } from '../../api/status/problem.ts';
 import type { Millis } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { alertProblems } from '../alerts/problems.ts';
 import { diskProblems, hostProblems } from '../cells/core/host-problems.ts';
 import { drainProblems, lostCellProblems, reachProblems, zoneProblems } from '../cells/problems.ts';
 import type { ApiContext } from '../context.ts';
@@ -58,5 +59,6 @@ export function findProblems(
     ...loginProblems(state),
     ...certificateProblems(state, now),
     ...allVolumeProblems(state, now),
+    ...alertProblems(state),
   ];
 }

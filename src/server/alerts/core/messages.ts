@@ -1,12 +1,22 @@
-/** Makes the messages of alerts. */
+/** Chooses the next message of a channel, and notes what a channel has got. */
 import type { AlertMessage } from '../../../api/alerts/alert-message.ts';
+import { type Alert, type AlertChannel, type AlertState, alertFactsSchema } from '../../../model/alert.ts';
 import type { Millis } from '../../../model/ids.ts';
+import { factsOf, type Situation } from './decide.ts';
+import { presentIn } from './history.ts';
 
 export interface Origin {
   readonly clusterId: string;
   readonly server: string;
   readonly now: Millis;
 }
+
+/** A channel may get so many messages at once, and then one for each `refillMs`. */
+export const burstMax = 10;
+export const refillMs = 60_000;
+/** Only new errors may use the last of them, so that a storm of warnings delays no outage. */
+const reservedForErrors = 3;
+const listedMax = 20;
 
 const headOf = ({ clusterId, server, now }: Origin) => ({
   cluster: clusterId,
@@ -27,3 +37,92 @@ export const ownMessage = (origin: Origin, id: string, text: string): AlertMessa
   text,
   affected: [],
 });
+
+const endId = ({ id }: Alert): string => `${id}-resolved`;
+
+export interface Outgoing {
+  readonly message: AlertMessage;
+  /** The ids of the messages that it stands for. */
+  readonly ids: readonly string[];
+  /** Of the incident whose log belongs to it. */
+  readonly key?: string;
+}
+
+function dueMessage(
+  alert: Alert,
+  step: string | undefined,
+  situation: Situation,
+  origin: Origin,
+): Outgoing[] {
+  if (step === 'ending') {
+    const id = endId(alert);
+    return [
+      { message: { ...headOf(origin), ...alertFactsSchema.parse(alert), id, state: 'resolved' }, ids: [id] },
+    ];
+  }
+  const incident = presentIn(situation.history, alert.key);
+  // A retry must not announce what has stopped meanwhile.
+  if (step !== 'due' || situation.isMuted(alert) || (incident === undefined && !alert.isEvent)) return [];
+  const { id, key, since, severity } = alert;
+  const facts = incident?.severity === severity ? factsOf(incident, since) : alertFactsSchema.parse(alert);
+  return [{ message: { ...headOf(origin), ...facts, id, state: 'firing' }, ids: [id], key }];
+}
+
+const rankOf = ({ message: { state, severity } }: Outgoing): number =>
+  state === 'resolved' ? 2 : severity === 'error' ? 0 : 1;
+
+function summary(first: Outgoing, all: readonly Outgoing[], origin: Origin): Outgoing {
+  const messages = all.map(({ message }) => message);
+  const { id, state } = first.message;
+  const message: AlertMessage = {
+    ...headOf(origin),
+    id: `${id}-and-${all.length - 1}`,
+    state,
+    code: 'alert.many',
+    severity: messages.some(({ severity }) => severity === 'error') ? 'error' : 'warning',
+    applications: [...new Set(messages.flatMap(({ applications }) => applications))],
+    title: `${all.length} problems`,
+    text: `So many problems have ${state === 'firing' ? 'begun' : 'ended'} that they share one message.`,
+    hint: 'skep alert ls',
+    affected: messages.slice(0, listedMax).map(({ title }) => title),
+    ...(all.length > listedMax && { more: all.length - listedMax }),
+  };
+  return { message, ids: all.flatMap(({ ids }) => ids) };
+}
+
+export interface Allowance {
+  /** How many messages the channel may get now. */
+  readonly tokens: number;
+  /** The id of the message that has just failed. It goes last, in case the receiver refuses only this one. */
+  readonly failedId: string | undefined;
+}
+
+/** New errors go first. When the channel may not get all that is due, they share a message. */
+export function nextMessage(
+  state: AlertState,
+  channel: AlertChannel,
+  situation: Situation,
+  { tokens, failedId }: Allowance,
+  origin: Origin,
+): Outgoing | undefined {
+  const roomFor = (one: Outgoing): number => Math.floor(tokens) - (rankOf(one) === 0 ? 0 : reservedForErrors);
+  const due = state.alerts
+    .flatMap((alert) => dueMessage(alert, alert.channels[channel.id], situation, origin))
+    .sort((a, b) => rankOf(a) - rankOf(b));
+  const allowed = due.filter((one) => roomFor(one) > 0);
+  const first = allowed.find(({ message }) => message.id !== failedId) ?? allowed[0];
+  if (first === undefined) return undefined;
+  const alike = due.filter(({ message }) => message.state === first.message.state);
+  return alike.length > roomFor(first) ? summary(first, alike, origin) : first;
+}
+
+/** A message about an earlier step of an alert changes nothing. */
+export function withDelivery(state: AlertState, channelId: string, ids: readonly string[]): AlertState {
+  const alerts = state.alerts.map((alert): Alert => {
+    const { [channelId]: step, ...others } = alert.channels;
+    if (step === 'due' && ids.includes(alert.id))
+      return { ...alert, channels: { ...others, [channelId]: 'sent' } };
+    return step === 'ending' && ids.includes(endId(alert)) ? { ...alert, channels: others } : alert;
+  });
+  return { ...state, alerts };
+}

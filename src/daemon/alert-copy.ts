@@ -1,0 +1,21 @@
+/** `pki/alerts.json`: a server's encrypted copy of the channels of alerts. */
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { errnoOf } from '../base/core/errno.ts';
+import { writeDurably } from '../base/durable.ts';
+import type { CopyFile } from '../server/alerts/copy.ts';
+import { PkiFolder } from './pki-files.ts';
+
+export function alertCopyFile(dataDir: string): CopyFile {
+  const folder = new PkiFolder(dataDir);
+  const path = join(folder.path, 'alerts.json');
+  return {
+    read: () =>
+      readFile(path, 'utf8').catch((error: unknown) => {
+        if (errnoOf(error) === 'ENOENT') return undefined;
+        throw error;
+      }),
+    write: async (text) =>
+      text === undefined ? folder.forget('alerts.json') : await writeDurably(path, text),
+  };
+}

@@ -1,0 +1,202 @@
+import { expect, test } from 'vitest';
+import { seededRng } from '../../../base/core/rng.ts';
+import { type AlertChannel, alertStateSchema, noAlerts } from '../../../model/alert.ts';
+import { isMuted, mutesInForce } from './audience.ts';
+import { decide, firingMax } from './decide.ts';
+import { type History, type Observed, observe } from './history.ts';
+import { nextMessage, withDelivery } from './messages.ts';
+
+const incident = (subject: string, more: Partial<Observed> = {}): Observed => ({
+  key: subject,
+  code: 'lrp.unhealthy',
+  subject,
+  severity: 'error',
+  applications: ['shop'],
+  title: subject,
+  text: 'why',
+  affected: [],
+  covers: [],
+  afterMs: 20_000,
+  isEvent: false,
+  ...more,
+});
+const web = incident('web');
+const weak = incident('web', { severity: 'warning', afterMs: 120_000 });
+const host = incident('h1', { code: 'cell.lost', covers: ['web'] });
+
+const channel = (id: string, more: Partial<AlertChannel> = {}): AlertChannel => ({
+  v: 1,
+  name: id,
+  id,
+  kind: 'webhook',
+  shown: '',
+  applications: [],
+  severity: 'warning',
+  addedAt: 0,
+  addedBy: 'ann',
+  ...more,
+});
+
+/** A leader whose channels take everything at once. */
+class Play {
+  state = noAlerts;
+  history: History | undefined;
+  mutes: { target?: string }[] = [];
+  now = 1e12;
+  tokens = 10;
+  readonly got: Record<string, string[]> = {};
+  readonly #rng = seededRng(1);
+  readonly #channels: AlertChannel[];
+
+  constructor(channels = [channel('all')]) {
+    this.#channels = channels;
+    for (const { id } of channels) this.got[id] = [];
+  }
+
+  for(seconds: number, ...incidents: Observed[]): this {
+    for (let left = seconds; left > 0; left -= 5) this.#look(incidents);
+    return this;
+  }
+
+  #look(incidents: Observed[]): void {
+    this.now += 5_000;
+    const { now } = this;
+    const isUnknown = (key: string) => incidents.some(({ covers }) => covers.includes(key));
+    const look = { incidents, alerts: this.state.alerts, isUnknown, stepMs: this.history && 5_000, now };
+    this.history = observe(this.history ?? new Map(), look);
+    const situation = {
+      history: this.history,
+      channels: this.#channels,
+      mayResolve: true,
+      isMuted: isMuted.bind(undefined, this.mutes),
+    };
+    this.state = alertStateSchema.parse(decide(this.state, situation, this.#rng));
+    for (const one of this.#channels) {
+      const allowance = { tokens: this.tokens, failedId: undefined };
+      const next = nextMessage(this.state, one, situation, allowance, { clusterId: 'c', server: 's', now });
+      if (next === undefined) continue;
+      const { state, severity, title } = next.message;
+      this.got[one.id]?.push(`${state === 'firing' ? severity : state} ${title}`);
+      this.state = withDelivery(this.state, one.id, next.ids);
+    }
+  }
+}
+
+const once = ['error web', 'resolved web'];
+
+test('what does not last is not sent, however often it comes', () => {
+  const play = new Play();
+  for (let n = 0; n < 10; n++) play.for(15, web).for(90);
+  expect(play.got['all']).toEqual([]);
+});
+
+test.each([
+  [10, 10],
+  [40, 40],
+  [300, 55],
+])('what is there for %i s and away for %i s is sent once', (there, away) => {
+  const play = new Play();
+  for (let n = 0; n < 30; n++) play.for(there, web).for(away);
+  expect(play.got['all']).toEqual(['error web']);
+  expect(play.for(200).got['all']).toEqual(once);
+});
+
+test('what returns after it was resolved is sent again, and then stays open while it flaps', () => {
+  const play = new Play();
+  for (let n = 0; n < 30; n++) play.for(60, web).for(240);
+  expect(play.for(900).got['all']).toEqual([...once, ...once]);
+  expect(play.for(1_000).state.alerts).toEqual([]);
+  expect(play.for(30, web).for(70).got['all']).toHaveLength(6);
+});
+
+test('a warning that becomes an error is sent again, and a channel for errors hears only of that', () => {
+  const play = new Play([channel('all'), channel('pager', { severity: 'error' })]);
+  play.for(130, weak).for(10, web).for(100, weak);
+  expect(play.got).toEqual({ all: ['warning web'], pager: [] });
+  play.for(30, web).for(600, weak);
+  expect(play.got).toEqual({ all: ['warning web', 'error web'], pager: once });
+  expect(play.for(900).got).toEqual({ all: ['warning web', ...once], pager: once });
+});
+
+test('what changes between error and warning is sent once', () => {
+  const play = new Play();
+  for (let n = 0; n < 30; n++) play.for(25, web).for(40, weak);
+  expect(play.got['all']).toEqual(['error web']);
+});
+
+test('a channel of an application gets its alerts, also one that reaches it later', () => {
+  const play = new Play([
+    channel('shop', { applications: ['shop'] }),
+    channel('blog', { applications: ['blog'] }),
+  ]);
+  play.for(60, host, incident('cluster', { applications: [] }));
+  expect(play.got).toEqual({ shop: ['error h1'], blog: [] });
+  play.for(10, { ...host, applications: ['blog'] }).for(70);
+  expect(play.got).toEqual({ shop: ['error h1', 'resolved h1'], blog: ['error h1', 'resolved h1'] });
+});
+
+test('an effect stays silent under its cause and for a minute after it, and is sent if it outlasts that', () => {
+  const cause = ['error h1', 'resolved h1'];
+  expect(new Play().for(600, host, web).for(50, web).for(100).got['all']).toEqual(cause);
+  expect(new Play().for(600, host).for(80, web).got['all']).toEqual(['error h1', 'error web', 'resolved h1']);
+});
+
+test('an alert is not resolved because a cause covers it now', () => {
+  expect(new Play().for(60, web).for(600, host).for(100, web).got['all']).toEqual([
+    'error web',
+    'error h1',
+    'resolved h1',
+  ]);
+});
+
+test('an event has no end', () => {
+  const event = incident('web', { isEvent: true, afterMs: 0 });
+  expect(new Play().for(600, event).for(600).got['all']).toEqual(['error web']);
+});
+
+test('leaders that last fifteen seconds still send an old incident', () => {
+  const play = new Play();
+  const old = { ...weak, since: play.now };
+  for (let term = 0; term < 12; term++) {
+    play.history = undefined;
+    play.for(15, old);
+  }
+  expect(play.got['all']).toEqual(['warning web']);
+});
+
+test('a mute hides what begins and ends in it, but not the end of what was sent', () => {
+  const play = new Play().for(30, web);
+  play.mutes = [{}];
+  expect(play.for(100, web, incident('db')).for(100).got['all']).toEqual(once);
+  play.mutes = [];
+  expect(play.for(100).got['all']).toEqual(once);
+});
+
+test.each<[string, Observed, boolean]>([
+  ['web', web, true],
+  ['we', web, false],
+  ['shop', web, true],
+  ['lrp.unhealthy', web, true],
+  ['shop', incident('web', { applications: ['shop', 'blog'] }), false],
+  ['shop', host, false],
+  ['h1', incident('h1:/data', { code: 'disk.full' }), true],
+  ['h1', incident('h10', { code: 'cell.lost' }), false],
+])('a mute of %s: case %#', (target, about, expected) => {
+  expect(isMuted([{ target }], about)).toBe(expected);
+});
+
+test('a mute that a clock of the future has set does not count', () => {
+  expect(mutesInForce([{ at: 2e12, until: 2e12 + 1, by: 'ann' }], 1e12)).toEqual([]);
+});
+
+test('thousands of warnings and events keep the record small, and delay no error', () => {
+  const long = { text: 'x'.repeat(1e5), affected: Array<string>(500).fill('y'.repeat(30)), afterMs: 0 };
+  const many = Array.from({ length: 2_000 }, (_, n) =>
+    incident(`w${n}`, { ...long, ...(n % 2 === 0 ? { severity: 'warning' } : { isEvent: true }) }),
+  );
+  const play = new Play().for(10, ...many);
+  expect(play.state.alerts).toHaveLength(2 * firingMax);
+  expect(JSON.stringify(play.state).length).toBeLessThan(250_000);
+  play.tokens = 1;
+  expect(play.for(25, ...many, web).got['all']).toEqual(['error 200 problems', 'error web']);
+});

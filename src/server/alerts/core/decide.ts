@@ -1,0 +1,150 @@
+/** Decides which incidents become alerts, when an alert is over, and which channel must hear of it. */
+import { type Rng, randomName } from '../../../base/core/rng.ts';
+import { andMore } from '../../../base/core/text.ts';
+import {
+  type Alert,
+  type AlertChannel,
+  type AlertFacts,
+  type AlertState,
+  alertFactsSchema,
+} from '../../../model/alert.ts';
+import type { Millis } from '../../../model/ids.ts';
+import { wants } from './audience.ts';
+import { calmMaxMs, calmMinMs, type History, type Observed, type Track } from './history.ts';
+
+export interface Situation<T extends Observed = Observed> {
+  readonly history: History<T>;
+  readonly channels: readonly AlertChannel[];
+  readonly isMuted: (alert: AlertFacts) => boolean;
+  /** False while this server may not have heard enough to call anything over. */
+  readonly mayResolve: boolean;
+}
+
+/** For errors, warnings and events each, so that none crowds out the others. More incidents wait until there is room. */
+export const firingMax = 100;
+const overMax = 200;
+/** For so long a channel that fails may still get the end of an alert. */
+const keptMs = 86_400_000;
+const affectedMax = 5;
+
+const clip = (text: string, max: number): string =>
+  text.length <= max ? text : `${text.slice(0, max - 1)}…`;
+
+export const factsOf = (incident: Observed, since: Millis): AlertFacts =>
+  alertFactsSchema.parse({ ...incident, since });
+
+/** All alerts share one record, so it has less than a message about an incident that is still there. */
+function shortened({ title, text, hint, affected, ...facts }: AlertFacts): AlertFacts {
+  const rest = affected.length > affectedMax ? [andMore(affected.length - affectedMax).trim()] : [];
+  return {
+    ...facts,
+    title: clip(title, 200),
+    text: clip(text, 500),
+    ...(hint !== undefined && { hint: clip(hint, 300) }),
+    affected: [...affected.slice(0, affectedMax).map((one) => clip(one, 80)), ...rest],
+  };
+}
+
+/** What came back after a gap must stay away three times as long. Whole minutes keep the writes few. */
+function calmOf({ any, error }: Track, beforeMs = calmMinMs): number {
+  const wantedMs = Math.ceil((3 * Math.max(any.gapMs, error.gapMs)) / 60_000) * 60_000;
+  return Math.min(calmMaxMs, Math.max(beforeMs, wantedMs));
+}
+
+/** The incident, once it has lasted long enough with the severity that it has now. */
+function lasting({ incident, any, error }: Track): Observed | undefined {
+  if (incident === undefined) return undefined;
+  const { isPresent, lastedMs = 0 } = incident.severity === 'error' ? error : any;
+  return isPresent && lastedMs >= incident.afterMs ? incident : undefined;
+}
+
+/** The effects of a cause get a minute to end after it. */
+function coveredKeys(alerts: readonly Alert[], history: History): Set<string> {
+  const firing = new Set(alerts.flatMap(({ key, isOver }) => (isOver ? [] : key)));
+  return new Set(
+    [...history].flatMap(([key, { incident, any }]) =>
+      any.isPresent || (firing.has(key) && any.absentMs < calmMinMs)
+        ? (incident?.covers.filter((other) => other !== key) ?? [])
+        : [],
+    ),
+  );
+}
+
+function raised(incident: Observed, track: Track, rng: Rng, before?: Alert): Alert {
+  const since = before?.isOver === false ? before.since : (incident.since ?? track.seenAt);
+  return {
+    ...shortened(factsOf(incident, since)),
+    key: incident.key,
+    id: randomName(rng, 20),
+    isEvent: incident.isEvent,
+    isOver: false,
+    calmMs: calmOf(track, before?.isOver ? 3 * before.calmMs : before?.calmMs),
+    // Each channel that has heard of it, or still waits, gets the new message or the end.
+    channels: Object.fromEntries(Object.keys(before?.channels ?? {}).map((id) => [id, 'due'])),
+  };
+}
+
+function followed(alert: Alert, track: Track, situation: Situation, isCovered: boolean, rng: Rng): Alert {
+  const incident = isCovered ? undefined : lasting(track);
+  const isWorse = incident?.severity === 'error' && alert.severity === 'warning' && !situation.isMuted(alert);
+  if (incident !== undefined && (alert.isOver || isWorse)) return raised(incident, track, rng, alert);
+  if (alert.isOver) return alert;
+  const calmMs = calmOf(track, alert.calmMs);
+  if (situation.mayResolve && track.any.absentMs >= calmMs) return { ...alert, isOver: true };
+  const isBetter = situation.mayResolve && track.any.isPresent && track.error.absentMs >= calmMs;
+  const applications = [...new Set([...alert.applications, ...(track.incident?.applications ?? [])])];
+  return { ...alert, calmMs, applications, severity: isBetter ? 'warning' : alert.severity };
+}
+
+type Step = Alert['channels'][string] | undefined;
+
+function stepOf(alert: Alert, channel: AlertChannel, isMuted: boolean): Step {
+  const step = alert.channels[channel.id];
+  if (!alert.isOver && wants(channel, alert)) {
+    return step === 'due' || step === 'sent' ? step : isMuted ? undefined : 'due';
+  }
+  if (step === undefined || (step === 'due' && isMuted)) return undefined;
+  if (alert.isEvent) return step === 'due' ? step : undefined;
+  // A channel that has missed the alert gets only its end, which has the same facts and wakes nobody.
+  return 'ending';
+}
+
+function addressed(alert: Alert, { channels, isMuted }: Situation): Alert {
+  const steps = channels.map((channel) => [channel.id, stepOf(alert, channel, isMuted(alert))] as const);
+  return {
+    ...alert,
+    channels: Object.fromEntries(steps.flatMap(([id, step]) => (step ? [[id, step]] : []))),
+  };
+}
+
+function isKept({ key, isOver, channels }: Alert, history: History): boolean {
+  const absentMs = history.get(key)?.any.absentMs ?? 0;
+  return !isOver || absentMs < (Object.keys(channels).length > 0 ? keptMs : calmMaxMs);
+}
+
+const groupOf = ({ isEvent, severity }: Alert | Observed) => (isEvent ? 'event' : severity);
+
+export function decide(state: AlertState, situation: Situation, rng: Rng): AlertState {
+  const { history, channels } = situation;
+  const covered = coveredKeys(state.alerts, history);
+  const alerts = state.alerts.map((alert) => {
+    const track = history.get(alert.key);
+    return track === undefined ? alert : followed(alert, track, situation, covered.has(alert.key), rng);
+  });
+  const known = new Set(alerts.map(({ key }) => key));
+  const room = { error: firingMax, warning: firingMax, event: firingMax };
+  for (const alert of alerts) if (!alert.isOver) room[groupOf(alert)] -= 1;
+  for (const [key, track] of history) {
+    const incident = known.has(key) || covered.has(key) ? undefined : lasting(track);
+    if (incident !== undefined && room[groupOf(incident)]-- > 0) alerts.push(raised(incident, track, rng));
+  }
+  const kept = alerts.map((alert) => addressed(alert, situation)).filter((alert) => isKept(alert, history));
+  const dropped = new Set(kept.filter(({ isOver }) => isOver).slice(0, -overMax));
+  return {
+    v: 1,
+    alerts: kept.filter((alert) => !dropped.has(alert)),
+    health: Object.fromEntries(
+      Object.entries(state.health).filter(([id]) => channels.some((one) => one.id === id)),
+    ),
+  };
+}

@@ -1,0 +1,213 @@
+import { expect, test } from 'vitest';
+import { AlertWorld, fullDisk, urlOf } from '../../../test/kit/alerts/alert-world.ts';
+import { operations } from '../http/operations.ts';
+import { alertStateKey } from './records.ts';
+
+const both = ['firing disk.full', 'resolved disk.full'];
+
+async function withChannel(): Promise<AlertWorld> {
+  const world = await AlertWorld.start();
+  await world.add('ops');
+  await world.seconds(130);
+  return world;
+}
+
+test('a problem is sent once within a minute, and once when it is over', async () => {
+  const world = await withChannel();
+  world.troubles = [fullDisk()];
+  await world.seconds(10);
+  expect(world.got('ops')).toEqual([]);
+  await world.seconds(50);
+  expect(world.messages('ops')).toMatchObject([
+    { state: 'firing', subject: 'a:/data', severity: 'error', server: 's1' },
+  ]);
+  expect((await world.list()).firing).toMatchObject([{ code: 'disk.full', sentTo: ['ops'], waitsFor: [] }]);
+  await world.seconds(600);
+  world.troubles = [];
+  await world.seconds(1_000);
+  expect(world.got('ops')).toEqual(both);
+  expect(world.context.replica.state.alertState?.value.alerts).toEqual([]);
+  const events = [...world.context.replica.state.events.values()].filter(({ type }) => type === 'alert.sent');
+  expect(events.map(({ message }) => message)).toEqual([
+    'sent: error: a disk full',
+    'sent: resolved: a disk full',
+  ]);
+});
+
+test('nothing is written while all is well, while a problem stays, or for heartbeats', async () => {
+  const world = await withChannel();
+  await world.add('ping', { kind: 'heartbeat' });
+  const writesIn = async (seconds: number): Promise<number> => {
+    const before = world.bbs.store.revision;
+    await world.seconds(seconds);
+    return world.bbs.store.revision - before;
+  };
+  await world.seconds(10);
+  expect(await writesIn(600)).toBe(0);
+  world.troubles = [fullDisk()];
+  expect(await writesIn(60)).toBe(2);
+  expect(await writesIn(600)).toBe(0);
+});
+
+test('a new leader repeats nothing, and sends the end', async () => {
+  const world = await withChannel();
+  world.troubles = [fullDisk()];
+  await world.seconds(60);
+  world.stopServer('s1');
+  world.elect('s2');
+  await world.seconds(300);
+  world.troubles = [];
+  await world.seconds(90);
+  expect(world.got('ops')).toEqual(both);
+  expect(world.messages('ops').map(({ server }) => server)).toEqual(['s1', 's2']);
+});
+
+test('a new leader sends what the old one could not, under the same id', async () => {
+  const world = await withChannel();
+  world.sender.behave(urlOf('ops'), { does: 'refuse' });
+  world.troubles = [fullDisk()];
+  await world.seconds(60);
+  world.sender.behave(urlOf('ops'), { does: 'accept' });
+  world.elect('s2');
+  await world.seconds(10);
+  expect(world.got('ops')).toEqual(['firing disk.full']);
+  expect(new Set(world.sender.attempts.map(({ message }) => message.id)).size).toBe(1);
+});
+
+test('a new leader that has not heard from the cells yet calls nothing over', async () => {
+  const world = await withChannel();
+  world.troubles = [fullDisk()];
+  await world.seconds(60);
+  world.elect('s2');
+  world.troubles = [];
+  await world.seconds(100);
+  world.troubles = [fullDisk()];
+  await world.seconds(600);
+  expect(world.got('ops')).toEqual(['firing disk.full']);
+});
+
+test.each([-1, 1])('a clock that jumps by %i years changes nothing', async (years) => {
+  const world = await withChannel();
+  const jump = async (expected: string[]): Promise<void> => {
+    await world.seconds(6);
+    world.clock.set(years * 365 * 86_400_000);
+    await world.seconds(6);
+    expect(world.got('ops')).toEqual(expected);
+    await world.seconds(60);
+  };
+  world.troubles = [fullDisk()];
+  await jump([]);
+  world.troubles = [];
+  await jump(['firing disk.full']);
+  expect(world.got('ops')).toEqual(both);
+});
+
+test.each(['hang', 'refuse', 'redirect'] as const)(
+  'a channel that does %s delays no other, is reported to them, and gets the alert when it works',
+  async (does) => {
+    const world = await withChannel();
+    await world.add('dead');
+    world.sender.behave(urlOf('dead'), { does });
+    world.troubles = [fullDisk()];
+    await world.seconds(30);
+    expect(world.got('ops')).toEqual(['firing disk.full']);
+    await world.seconds(900);
+    expect(world.messages('ops').slice(1)).toMatchObject([{ code: 'alert.channel', subject: 'dead' }]);
+    expect((await world.list()).channels).toMatchObject([
+      { health: 'failing', waiting: 1 },
+      { health: 'ok' },
+    ]);
+    expect(world.sender.attempts.length).toBeLessThan(20);
+    world.sender.behave(urlOf('dead'), { does: 'accept' });
+    await world.seconds(240);
+    expect(world.got('dead')).toEqual(['firing disk.full']);
+    expect(world.got('ops').slice(2)).toEqual(['resolved alert.channel']);
+  },
+);
+
+test('one lost message is no failing channel, and Retry-After counts', async () => {
+  const world = await withChannel();
+  world.sender.behave(urlOf('ops'), { does: 'refuse', retryAfterMs: 200_000 });
+  world.troubles = [fullDisk()];
+  await world.seconds(200);
+  expect(world.sender.attempts).toHaveLength(1);
+  expect((await world.list()).channels).toMatchObject([{ health: 'unused' }]);
+});
+
+test('a channel that was down during a whole problem gets only its end', async () => {
+  const world = await withChannel();
+  world.sender.behave(urlOf('ops'), { does: 'refuse' });
+  world.troubles = [fullDisk()];
+  await world.seconds(30);
+  world.troubles = [];
+  await world.seconds(5);
+  world.sender.behave(urlOf('ops'), { does: 'accept' });
+  await world.seconds(300);
+  expect(world.got('ops')).toEqual(['resolved disk.full']);
+});
+
+test('a hundred problems at once are one message, and so is their end', async () => {
+  const world = await withChannel();
+  world.troubles = Array.from({ length: 100 }, (_, n) => fullDisk(`/d${n}`));
+  await world.seconds(600);
+  world.troubles = [];
+  await world.seconds(600);
+  expect(world.got('ops')).toEqual(['firing alert.many', 'resolved alert.many']);
+  expect(world.messages('ops')[0]).toMatchObject({
+    title: '100 problems',
+    more: 80,
+    affected: { length: 20 },
+  });
+});
+
+test('a new problem every five seconds sends ten messages, and then one a minute, which leave none out', async () => {
+  const world = await withChannel();
+  for (let n = 0; n < 96; n++) {
+    world.troubles = [...world.troubles, fullDisk(`/d${n}`)];
+    await world.seconds(5);
+  }
+  await world.seconds(120);
+  const messages = world.messages('ops');
+  expect(messages.length).toBeLessThanOrEqual(10 + 10);
+  const counts = messages.map(({ code, title }) => (code === 'alert.many' ? Number.parseInt(title, 10) : 1));
+  expect(counts.reduce((sum, count) => sum + count)).toBe(96);
+});
+
+test('a mute holds an alert back until it ends', async () => {
+  const world = await withChannel();
+  await world.done(
+    operations.muteAlerts(world.context, { body: { target: 'a', forMs: 600_000 } }, world.call),
+  );
+  world.troubles = [fullDisk()];
+  await world.seconds(590);
+  expect(world.got('ops')).toEqual([]);
+  expect((await world.list()).firing).toMatchObject([{ isMuted: true, sentTo: [] }]);
+  await world.seconds(20);
+  expect(world.got('ops')).toEqual(['firing disk.full']);
+  expect((await world.list()).mutes).toEqual([]);
+});
+
+test('a heartbeat is called every minute, gets no alert, and stops without a majority', async () => {
+  const world = await AlertWorld.start();
+  await world.add('ping', { kind: 'heartbeat' });
+  world.troubles = [fullDisk()];
+  await world.seconds(600);
+  const times = world.sender.delivered.map(({ at }) => at);
+  const gaps = times.slice(1).map((at, n) => at - (times[n] ?? 0));
+  expect(gaps.length).toBeGreaterThanOrEqual(9);
+  expect(gaps.filter((ms) => ms < 55_000 || ms > 61_000)).toEqual([]);
+  world.bbs.setAvailable(false);
+  await world.seconds(600);
+  expect(world.sender.attempts).toHaveLength(times.length);
+  world.bbs.setAvailable(true);
+  await world.seconds(20);
+  expect(world.sender.attempts).toHaveLength(times.length + 1);
+});
+
+test('a damaged record of what was sent does not silence alerts', async () => {
+  const world = await withChannel();
+  world.store({ key: alertStateKey, value: '{' });
+  world.troubles = [fullDisk()];
+  await world.seconds(60);
+  expect(world.got('ops')).toContain('firing disk.full');
+});

@@ -1,0 +1,94 @@
+/** The leader's loop: it finds incidents, stores what must be sent, and only then sends it. */
+import { isDeepStrictEqual } from 'node:util';
+import type { AlertState } from '../../model/alert.ts';
+import type { ApiContext, Call } from '../context.ts';
+import { leaderLoop, type Pass, type Term } from '../leader-loop.ts';
+import { serverHealth } from '../quorum/server-health.ts';
+import { findProblems } from '../status/problems.ts';
+import { put, write } from '../write.ts';
+import { isMuted } from './core/audience.ts';
+import { decide, type Situation } from './core/decide.ts';
+import { type History, observe } from './core/history.ts';
+import { type Incident, incidentsOf, mayLast } from './incidents/incidents.ts';
+import { lastLinesOf } from './incidents/last-lines.ts';
+import { auditEvents } from './mutes.ts';
+import { Outbox, type Result, withResults } from './outbox.ts';
+import { alertStateIn, alertStateKey, alertStateOf, channelsOf, mutesOf, readTarget } from './records.ts';
+
+/** A server that has just started lacks the reports of cells, and the trends that it makes of them. */
+const warmUpMs = 120_000;
+
+export const alerter = leaderLoop({
+  name: 'alerts',
+  everyMs: 5_000,
+  debounceMs: 20,
+  maxDelayMs: 100,
+  isNeeded: ({ alertChannels }) => alertChannels.size > 0,
+  wakesOn: ({ alerts }) => alerts,
+  begin,
+});
+
+function begin(context: ApiContext, { call, wake }: Term): Pass {
+  const { replica, clock, alertSender: sender } = context;
+  if (sender === undefined) return async () => undefined;
+  const { signal } = call;
+  const outbox = new Outbox({
+    ...context,
+    sender,
+    signal,
+    wake,
+    targetOf: ({ name }) => readTarget(context, name, signal),
+    linesOf: (incident) => lastLinesOf(context, incident, signal),
+  });
+  const began = clock.monotonic();
+  let history: History<Incident> = new Map();
+  let lookedAt: number | undefined;
+  let writtenAt = 0;
+  return async ({ sweep }) => {
+    const isLook = sweep || lookedAt === undefined;
+    const health = isLook ? await serverHealth(context, replica.state, signal) : undefined;
+    await replica.untilCurrent();
+    const { state } = replica;
+    // Without a majority another server may lead already. majority.ts speaks then.
+    if (replica.staleReason !== '' || state.revision < writtenAt || signal.aborted) return;
+    const [now, at] = [clock.now(), clock.monotonic()];
+    if (health !== undefined) {
+      // A copy that is current proves a majority, even if the members answer late.
+      const problems = findProblems(context, state, health, now).filter(({ code }) => code !== 'quorum.lost');
+      const incidents = incidentsOf(state, problems, now);
+      const isUnknown = (key: string): boolean =>
+        mayLast(state, incidents, key) || (health.reason !== '' && key.startsWith('server.'));
+      const stepMs = lookedAt === undefined ? undefined : at - lookedAt;
+      history = observe(history, { incidents, alerts: alertStateOf(state).alerts, isUnknown, stepMs, now });
+      lookedAt = at;
+    }
+    const mutes = mutesOf(state, now);
+    const situation: Situation<Incident> = {
+      history,
+      channels: channelsOf(state),
+      isMuted: (alert) => isMuted(mutes, alert),
+      mayResolve: at - began >= warmUpMs,
+    };
+    const { results } = outbox;
+    const { revision, result } = await store(context, call, situation, results);
+    writtenAt = revision;
+    outbox.send(result, situation, results);
+  };
+}
+
+async function store(context: ApiContext, call: Call, situation: Situation, results: readonly Result[]) {
+  const nextOf = (state: AlertState): AlertState =>
+    decide(withResults(state, results), situation, context.rng);
+  const known = alertStateOf(context.replica.state);
+  if (isDeepStrictEqual(nextOf(known), known)) return { revision: 0, result: known };
+  const events = results.flatMap(({ channel, outgoing: { message, ids }, failure }) => {
+    const text = `sent: ${message.state === 'resolved' ? 'resolved' : message.severity}: ${message.title}`;
+    return failure === undefined && ids.length > 0
+      ? auditEvents(context, call, channel.name, text, 'alert.sent')
+      : [];
+  });
+  return await write(context, call, [alertStateKey], ([record]) => {
+    const next = nextOf(alertStateIn(record));
+    return { puts: [put(alertStateKey, next), ...events], result: next };
+  });
+}

@@ -1,0 +1,133 @@
+import { expect, test } from 'vitest';
+import { AlertWorld, urlOf } from '../../../test/kit/alerts/alert-world.ts';
+import { openValue, randomKey, sealValue } from '../../base/node/sealing.ts';
+import type { MemberStatus } from '../../store/members.ts';
+import type { ApiContext } from '../context.ts';
+import { operations } from '../http/operations.ts';
+import { targetKey } from './records.ts';
+
+const [lost, back] = ['firing quorum.lost', 'resolved quorum.lost'];
+
+/** `s2` remains. */
+async function withoutMajority(
+  more: Partial<ApiContext> = {},
+  before?: (world: AlertWorld) => Promise<unknown>,
+) {
+  const world = await AlertWorld.start(more);
+  await world.add('ops');
+  await before?.(world);
+  await world.seconds(2);
+  world.stopServer('s1');
+  world.bbs.setAvailable(false);
+  return world;
+}
+
+async function returns(world: AlertWorld): Promise<void> {
+  world.bbs.setAvailable(true);
+  world.elect('s2');
+  await world.seconds(300);
+}
+
+test('the server that remains says once that the majority is lost, and once that it is back', async () => {
+  const world = await withoutMajority();
+  await world.seconds(45);
+  expect(world.messages('ops')).toMatchObject([{ code: 'quorum.lost', server: 's2', severity: 'error' }]);
+  await world.seconds(3_600);
+  await returns(world);
+  expect(world.got('ops')).toEqual([lost, back]);
+});
+
+test('a loss of twenty seconds sends nothing', async () => {
+  const world = await withoutMajority();
+  await world.seconds(20);
+  await returns(world);
+  expect(world.got('ops')).toEqual([]);
+});
+
+test('an agent that starts without a majority sends from its disk, and further restarts repeat nothing', async () => {
+  const world = await withoutMajority();
+  expect(world.files.get('s2')).not.toMatch(/s3cret|ops/);
+  for (let start = 0; start < 4; start++) {
+    world.stopServer('s2');
+    world.startServer('s2');
+    await world.seconds(50);
+    expect(world.got('ops')).toEqual([lost]);
+  }
+  world.stopServer('s2');
+  world.startServer('s2');
+  await returns(world);
+  expect(world.got('ops')).toEqual([lost, back]);
+});
+
+test('a full disk does not stop the message', async () => {
+  const world = await withoutMajority();
+  world.isDiskFull = true;
+  await world.seconds(600);
+  expect(world.got('ops')).toEqual([lost]);
+});
+
+test('a server whose own etcd is down leaves the message to the leader', async () => {
+  const memberStatuses = async () => new Map([['m1', { leaderId: 'm1', keepsUp: true } as MemberStatus]]);
+  const world = await withoutMajority({ memberStatuses });
+  await world.seconds(600);
+  expect(world.got('ops')).toEqual([]);
+});
+
+test.each([
+  ['the others had a leader', false, []],
+  ['nobody led', true, [back]],
+])('after a time without any network in which %s', async (_how, isElected, expected) => {
+  const world = await withoutMajority();
+  world.sender.behave(urlOf('ops'), { does: 'hang' });
+  await world.seconds(300);
+  world.bbs.setAvailable(true);
+  if (isElected) world.elect('s2');
+  await world.seconds(10);
+  world.sender.behave(urlOf('ops'), { does: 'accept' });
+  await world.seconds(600);
+  expect(world.got('ops')).toEqual(expected);
+});
+
+test('a mute counts without a majority too', async () => {
+  const world = await withoutMajority({}, (it) =>
+    it.done(operations.muteAlerts(it.context, { body: { forMs: 600_000 } }, it.call)),
+  );
+  await world.seconds(580);
+  expect(world.got('ops')).toEqual([]);
+  await world.seconds(30);
+  expect(world.got('ops')).toEqual([lost]);
+});
+
+test('a new server gets a copy, a damaged one is replaced, and all go with the last channel', async () => {
+  const world = await AlertWorld.start();
+  await world.add('ops');
+  world.files.set('s4', '{"v":1,');
+  for (const server of ['s3', 's4']) world.startServer(server);
+  await world.seconds(10);
+  expect([...world.files.values()].map((text) => JSON.parse(text ?? '').sealed.length > 100)).toEqual(
+    Array(4).fill(true),
+  );
+  await world.done(operations.removeAlertChannel(world.context, { params: { name: 'ops' } }, world.call));
+  await world.seconds(2);
+  expect([...world.files.values()]).toEqual(Array(4).fill(undefined));
+});
+
+test('a new key of the secrets encrypts the copy again', async () => {
+  let key = randomKey();
+  const vault = {
+    seal: async (at: string, value: Uint8Array) => sealValue(key, at, value),
+    open: async (at: string, sealed: string) =>
+      openValue(key, at, sealed) ?? Promise.reject(new Error('no key')),
+  };
+  const world = await withoutMajority({ vault }, async (it) => {
+    await it.seconds(2);
+    const value = await vault.open(targetKey('ops'), it.bbs.store.get(targetKey('ops'))?.value ?? '');
+    key = randomKey();
+    it.store({ key: targetKey('ops'), value: await vault.seal(targetKey('ops'), value) });
+    await it.seconds(61);
+  });
+  world.stopServer('s2');
+  world.startServer('s2', { vault });
+  await world.seconds(50);
+  expect(world.got('ops')).toEqual([lost]);
+});

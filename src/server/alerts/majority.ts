@@ -1,0 +1,149 @@
+/**
+ * What every server does for alerts. Without a majority nobody leads, so each server that remains says so itself, once.
+ * It decides as the leader does, but keeps the channels and what it has sent on its own disk.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { withDeadline, within } from '../../base/clock.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { someOf } from '../../base/core/text.ts';
+import { startLoop } from '../../base/loop.ts';
+import type { AlertFacts } from '../../model/alert.ts';
+import type { ApiContext } from '../context.ts';
+import { type AlertSender, SendError } from './channels/sender.ts';
+import { ChannelCopy, type CopyFile } from './copy.ts';
+import { isMuted, mutesInForce } from './core/audience.ts';
+import { decide, type Situation } from './core/decide.ts';
+import { type History, observe } from './core/history.ts';
+import type { Incident } from './incidents/incidents.ts';
+import { Outbox, withResults } from './outbox.ts';
+
+/** Longer than an election, or than the restart of a server. */
+const lostAfterMs = 30_000;
+const askDeadlineMs = 2_000;
+const saveDeadlineMs = 2_000;
+const refreshDeadlineMs = 20_000;
+
+const late = (): SkepError => new SkepError('Timeout', 'no answer in time');
+
+/** Resolves when the signal has aborted, and the last write of the file has ended. */
+export async function watchMajority(context: ApiContext, file: CopyFile, signal: AbortSignal): Promise<void> {
+  const { replica, clock, alertSender } = context;
+  if (alertSender === undefined) return;
+  const copy = new ChannelCopy(context, file);
+  await copy.load(signal);
+  const pace = { ...context, signal, debounceMs: 20, maxDelayMs: 100 };
+  let isBehind = true;
+  const refresh = startLoop({
+    ...pace,
+    name: 'alert-copy',
+    everyMs: 60_000,
+    async pass() {
+      isBehind = replica.staleReason !== '';
+      if (!isBehind)
+        await withDeadline(clock, refreshDeadlineMs, signal, late, (inner) => copy.refresh(inner));
+    },
+  });
+  const look = looking({ context, copy, sender: alertSender, signal, wake: () => watch.wake() });
+  const watch = startLoop({
+    ...pace,
+    name: 'majority',
+    everyMs: 4_000,
+    isOnBeat: true,
+    async pass() {
+      if (isBehind && replica.staleReason === '') refresh.wake();
+      if (copy.content !== undefined) await look();
+    },
+  });
+  const unsubscribe = replica.subscribe(({ all, alerts, servers }) => {
+    if (all || alerts || servers) refresh.wake();
+  });
+  await Promise.all([refresh.done, watch.done]);
+  unsubscribe();
+}
+
+interface Watch {
+  readonly context: ApiContext;
+  readonly copy: ChannelCopy;
+  readonly sender: AlertSender;
+  readonly signal: AbortSignal;
+  readonly wake: () => void;
+}
+
+function looking(watch: Watch): () => Promise<void> {
+  const { context, copy } = watch;
+  const { clock, replica, rng, log } = context;
+  const outbox = new Outbox({
+    ...context,
+    ...watch,
+    async targetOf({ id }) {
+      const target = copy.content?.channels.find(({ channel }) => channel.id === id)?.target;
+      if (target === undefined) throw new SendError('the channel was removed');
+      return target;
+    },
+    linesOf: async () => [],
+  });
+  let history: History<Incident> = new Map();
+  let lookedAt = clock.monotonic();
+  return async () => {
+    const incidents = await lostMajority(watch);
+    const [now, at] = [clock.now(), clock.monotonic()];
+    const { alerts } = copy.state;
+    history = observe(history, { incidents, alerts, isUnknown: () => false, stepMs: at - lookedAt, now });
+    lookedAt = at;
+    const mutes = mutesInForce(copy.content?.mutes ?? [], now);
+    // The others had a leader meanwhile, so only this server was cut off. That leader has reported it.
+    const wasAlone = ({ since }: AlertFacts): boolean =>
+      replica.staleReason === '' && (replica.state.leader?.value.since ?? Infinity) < since + lostAfterMs;
+    const situation: Situation<Incident> = {
+      history,
+      channels: copy.content?.channels.map(({ channel }) => channel) ?? [],
+      isMuted: (alert) => isMuted(mutes, alert) || wasAlone(alert),
+      mayResolve: true,
+    };
+    const { results } = outbox;
+    const next = decide(withResults(copy.state, results), situation, rng);
+    if (!isDeepStrictEqual(next, copy.state)) {
+      copy.state = next;
+      // A full disk may be why the majority is lost, so the message must leave anyway.
+      await within(clock, saveDeadlineMs, late, copy.save()).catch((error: unknown) =>
+        log.warn('alert.copy_not_saved', { reason: messageOf(error) }),
+      );
+    }
+    outbox.send(next, situation, results);
+  };
+}
+
+async function lostMajority({ context, copy, signal }: Watch): Promise<Incident[]> {
+  const { replica, clock, server, memberStatuses: ask } = context;
+  await replica.untilCurrent();
+  if (replica.staleReason === '') return [];
+  const asked =
+    ask &&
+    withDeadline(clock, askDeadlineMs, signal, late, (inner) => ask({ signal: inner, checksVotes: true }));
+  const statuses = await asked?.catch(() => undefined);
+  // Then only this server is in trouble, and the leader reports that.
+  if ([...(statuses?.values() ?? [])].some(({ keepsUp }) => keepsUp === true)) return [];
+  const all = copy.content?.servers ?? [];
+  const silent = all.flatMap((one) => (statuses?.has(one.memberId) === false ? one.server : []));
+  const reason =
+    silent.length > 0
+      ? `etcd does not answer on ${someOf(silent, 7)} (${silent.length} of ${all.length} servers)`
+      : `the store does not answer server ${server}`;
+  const incident: Incident = {
+    key: 'quorum.lost',
+    code: 'quorum.lost',
+    severity: 'error',
+    applications: [],
+    title: `server ${server} reaches no majority of the servers`,
+    text: `${reason}. Containers continue. Without a majority nothing is changed or replaced, and no other alert is sent`,
+    hint:
+      ask === undefined
+        ? 'look at your etcd'
+        : 'on each silent server: systemctl start skep. If a majority is gone for good: skep server recover',
+    affected: [],
+    covers: [],
+    afterMs: lostAfterMs,
+    isEvent: false,
+  };
+  return [incident];
+}

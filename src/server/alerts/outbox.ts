@@ -1,0 +1,155 @@
+/** Sends what is due. Each channel has one message on its way and its own back-off, so no channel waits for another. */
+import { backoffMs } from '../../base/core/backoff.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { AlertChannel, AlertState } from '../../model/alert.ts';
+import type { Millis } from '../../model/ids.ts';
+import type { ApiContext } from '../context.ts';
+import { type AlertSender, type AlertTarget, SendError } from './channels/sender.ts';
+import type { Situation } from './core/decide.ts';
+import { withHealth } from './core/health.ts';
+import { presentIn } from './core/history.ts';
+import { burstMax, nextMessage, type Outgoing, ownMessage, refillMs, withDelivery } from './core/messages.ts';
+import type { Incident } from './incidents/incidents.ts';
+
+const retries = { firstMs: 5_000, maxMs: 120_000 };
+const retryAfterMaxMs = 600_000;
+/** One lost message is no failing channel. */
+const failingAfter = 3;
+/** The next look may come 5 s later. */
+const heartbeatMs = 55_000;
+
+export interface Result {
+  readonly channel: AlertChannel;
+  readonly outgoing: Outgoing;
+  readonly at: Millis;
+  /** Undefined: the message has arrived. */
+  readonly failure: string | undefined;
+}
+
+export const withResults = (state: AlertState, results: readonly Result[]): AlertState =>
+  results.reduce((before, { channel, outgoing, at, failure }) => {
+    const next = failure === undefined ? withDelivery(before, channel.id, outgoing.ids) : before;
+    return withHealth(next, channel, at, failure);
+  }, state);
+
+/** Times are monotonic. */
+interface Lane {
+  /** Of the channel. One that was replaced starts without a back-off. */
+  addedAt: Millis;
+  isSending: boolean;
+  failures: number;
+  failedId: string | undefined;
+  notBefore: number;
+  tokens: number;
+  filledAt: number;
+}
+
+interface Options extends Pick<ApiContext, 'clock' | 'rng' | 'log' | 'clusterId' | 'server'> {
+  readonly sender: AlertSender;
+  readonly signal: AbortSignal;
+  /** Called when there is a new result. */
+  readonly wake: () => void;
+  readonly targetOf: (channel: AlertChannel) => Promise<AlertTarget>;
+  readonly linesOf: (incident: Incident) => Promise<string[]>;
+}
+
+export class Outbox {
+  readonly #options: Options;
+  readonly #lanes = new Map<string, Lane>();
+  /** By the id of an alert. All channels and retries share one question to the cell. */
+  readonly #lines = new Map<string, Promise<string[]>>();
+  #results: readonly Result[] = [];
+
+  constructor(options: Options) {
+    this.#options = options;
+  }
+
+  /** What has happened, and is not stored yet. Its channel gets nothing more until then. */
+  get results(): readonly Result[] {
+    return this.#results;
+  }
+
+  /** @param stored the results that `state` shows */
+  send(state: AlertState, situation: Situation<Incident>, stored: readonly Result[]): void {
+    const { clock, clusterId, server } = this.#options;
+    this.#results = this.#results.filter((result) => !stored.includes(result));
+    keepOnly(this.#lines, state.alerts);
+    keepOnly(this.#lanes, situation.channels);
+    const origin = { clusterId, server, now: clock.now() };
+    for (const channel of situation.channels) {
+      const lane = this.#laneOf(channel);
+      const isBusy = lane.isSending || this.#results.some((result) => result.channel.id === channel.id);
+      if (isBusy || clock.monotonic() < lane.notBefore) continue;
+      const outgoing =
+        channel.kind === 'heartbeat'
+          ? { message: ownMessage(origin, 'heartbeat', ''), ids: [] }
+          : nextMessage(state, channel, situation, lane, origin);
+      if (outgoing === undefined) continue;
+      lane.isSending = true;
+      void this.#deliver(channel, lane, outgoing, presentIn(situation.history, outgoing.key ?? ''));
+    }
+  }
+
+  #laneOf({ id, addedAt }: AlertChannel): Lane {
+    const now = this.#options.clock.monotonic();
+    const fresh = { addedAt, failures: 0, failedId: undefined, notBefore: now };
+    const lane = this.#lanes.get(id) ?? { ...fresh, isSending: false, tokens: burstMax, filledAt: now };
+    if (lane.addedAt !== addedAt) Object.assign(lane, fresh);
+    lane.tokens = Math.min(burstMax, lane.tokens + (now - lane.filledAt) / refillMs);
+    lane.filledAt = now;
+    this.#lanes.set(id, lane);
+    return lane;
+  }
+
+  #linesOf(id: string, incident: Incident | undefined): Promise<string[]> {
+    if (incident === undefined) return Promise.resolve([]);
+    const lines = this.#lines.get(id) ?? this.#options.linesOf(incident);
+    this.#lines.set(id, lines);
+    return lines;
+  }
+
+  async #deliver(channel: AlertChannel, lane: Lane, outgoing: Outgoing, incident?: Incident): Promise<void> {
+    const { clock, log, sender, signal, targetOf, wake } = this.#options;
+    const { message } = outgoing;
+    const began = clock.monotonic();
+    let failure: string | undefined;
+    try {
+      const [target, lastLines] = await Promise.all([targetOf(channel), this.#linesOf(message.id, incident)]);
+      await sender.send(target, { ...message, lastLines }, signal);
+      Object.assign(lane, { failures: 0, failedId: undefined, tokens: Math.max(0, lane.tokens - 1) });
+      if (channel.kind === 'heartbeat') lane.notBefore = began + heartbeatMs;
+      else log.info('alert.sent', { channel: channel.name, state: message.state, title: message.title });
+    } catch (error) {
+      if (signal.aborted) return;
+      failure = this.#failed(channel, lane, message.id, error);
+      if (lane.failures < failingAfter) return;
+    } finally {
+      lane.isSending = false;
+    }
+    this.#results = [...this.#results, { channel, outgoing, at: clock.now(), failure }];
+    wake();
+  }
+
+  /** Returns the reason. */
+  #failed({ name, kind }: AlertChannel, lane: Lane, id: string, error: unknown): string {
+    const { clock, log, rng } = this.#options;
+    // The text of any other error could hold the URL.
+    const isSafe = error instanceof SendError || error instanceof SkepError;
+    const reason = isSafe ? error.message : 'an error of Skep';
+    const askedMs = error instanceof SendError ? (error.retryAfterMs ?? 0) : 0;
+    lane.failures += 1;
+    lane.failedId = id;
+    const ownMs = Math.min(
+      backoffMs(retries, lane.failures, rng),
+      kind === 'heartbeat' ? heartbeatMs : Infinity,
+    );
+    const waitMs = Math.max(ownMs, Math.min(askedMs, retryAfterMaxMs));
+    lane.notBefore = clock.monotonic() + waitMs;
+    log.warn('alert.not_sent', { channel: name, reason, waitMs });
+    return reason;
+  }
+}
+
+function keepOnly(map: Map<string, unknown>, wanted: readonly { readonly id: string }[]): void {
+  for (const id of map.keys()) if (!wanted.some((one) => one.id === id)) map.delete(id);
+}

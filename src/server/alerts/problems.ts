@@ -1,0 +1,27 @@
+/** The problems of alerts themselves. */
+import { type FoundProblem, problem } from '../../api/status/problem.ts';
+import { capabilities } from '../../model/capabilities.ts';
+import { olderServer } from '../../store/core/older-hosts.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { alertStateOf, channelsOf } from './records.ts';
+
+export function alertProblems(state: ClusterState): FoundProblem[] {
+  const channels = channelsOf(state);
+  const { health } = alertStateOf(state);
+  const failing = channels.flatMap(({ id, name, shown }) => {
+    const failure = health[id]?.failure;
+    if (failure === undefined) return [];
+    return problem('alert.channel', {
+      subject: name,
+      since: failure.since,
+      short: `alert channel ${name} fails`,
+      text: `the alert channel ${name} (${shown}) fails: ${failure.reason}`,
+      hint: `skep alert test ${name}`,
+    });
+  });
+  const older = channels.length === 0 ? undefined : olderServer(state, capabilities.alerts);
+  if (older === undefined) return failing;
+  const text = `server ${older} runs an older release, so no alert is sent while it leads`;
+  const draft = { subject: older, short: `server ${older} sends no alerts`, text, hint: 'skep upgrade' };
+  return [...failing, problem('alert.server', draft)];
+}
