@@ -12,6 +12,7 @@ import type { Resources } from '../../src/model/resources.ts';
 import { encode } from '../../src/store/core/codec.ts';
 import { serverKey } from '../../src/store/core/keys.ts';
 import { MemoryStore } from '../../src/store/memory/memory-store.ts';
+import { SimAlerts } from './alerts.ts';
 import { ContainerChecker } from './container-checker.ts';
 import { SimDisk } from './disk.ts';
 import type { EventLog } from './event-log.ts';
@@ -56,6 +57,8 @@ export class Cluster {
   /** Absent without volumes. */
   readonly ledger: Ledger | undefined;
   readonly hasApplications: boolean;
+  /** Absent without applications. */
+  readonly alerts: SimAlerts | undefined;
   readonly servers: readonly SimServer[];
   readonly hosts: readonly SimHost[];
   readonly fail: (message: string) => void;
@@ -88,6 +91,7 @@ export class Cluster {
     this.checker = new StoreChecker({ store: this.store, log, capacities, overheadsMb, now, fail });
     this.ledger = options.hasVolumes === true ? new Ledger(this) : undefined;
     this.containers = new ContainerChecker({ store: this.checker, ledger: this.ledger, log, fail });
+    this.alerts = this.hasApplications ? new SimAlerts(this, rng) : undefined;
     this.servers = names.map((name) => this.#server(name, options.lostAnswers));
     this.#alike = options.alike ?? false;
     const cells: readonly (CellPresence | undefined)[] = dump?.cells ?? Array.from({ length: options.cells });
@@ -171,6 +175,7 @@ export class Cluster {
         return this.hasApplications ? ambush(this, name, sent) : 0;
       },
       hasApplications: this.hasApplications,
+      senderOf: (process) => this.alerts?.senderOf(process),
     });
     server.faults.lostAnswers = lostAnswers;
     return server;

@@ -6,6 +6,8 @@
 import { intBetween, seededRng } from '../../src/base/core/rng.ts';
 import { type Brain, createBrain } from '../../src/scheduler/brain.ts';
 import { createExplainer, createPlanner } from '../../src/scheduler/planner.ts';
+import type { AlertSender } from '../../src/server/alerts/channels/sender.ts';
+import { watchMajority } from '../../src/server/alerts/majority.ts';
 import type { ApiContext } from '../../src/server/context.ts';
 import { createDispatcher } from '../../src/server/dispatcher/dispatcher.ts';
 import { Figures } from '../../src/server/figures.ts';
@@ -47,6 +49,8 @@ export interface ServerOptions {
   holdUp(loop: string): number;
   /** It asks cells for metrics and images, as autoscaling and plans need it. */
   readonly hasApplications: boolean;
+  /** Undefined: nobody receives alerts. */
+  senderOf(process: SimProcess): AlertSender | undefined;
 }
 
 export class SimServer {
@@ -59,6 +63,8 @@ export class SimServer {
     watchDelayMs: 0,
     lostAnswers: 0,
   };
+  /** Its copy of the channels, which is on its disk. */
+  alertCopy: string | undefined;
   readonly #options: ServerOptions;
   #running: Running | undefined;
   #runs = 0;
@@ -134,6 +140,7 @@ export class SimServer {
       planner: createPlanner(),
       explainer: createExplainer(),
       version: '0.0.0',
+      alertSender: this.#options.senderOf(process),
     };
     const api = { ...parts, images: hasApplications ? new AskingDesk(parts) : undefined };
     for (const { name: loop, run } of leaderLoops) {
@@ -145,9 +152,17 @@ export class SimServer {
       });
       void run({ ...api, bbs, maker: instantMaker, acme: noAcme, dnsCommand: undefined }, stop.signal);
     }
+    this.#watchMajority(api, process, stop.signal);
     const ended = Promise.all([following, campaign]).then(() => undefined);
     stop.signal.addEventListener('abort', () => dispatcher.close());
     this.#running = { process, view, api, brain, election, stop, ended };
+  }
+
+  #watchMajority(api: ApiContext, process: SimProcess, signal: AbortSignal): void {
+    const write = async (text: string | undefined): Promise<void> => {
+      if (process.isAlive) this.alertCopy = text;
+    };
+    void watchMajority(api, { read: async () => this.alertCopy, write }, signal);
   }
 
   /** Writes that have reached the store so far. */

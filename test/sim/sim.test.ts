@@ -49,6 +49,7 @@ describe('the simulation', () => {
       [],
     );
     expect(told).toContain('is deposed, and its write is refused');
+    for (const sign of ['is owed', 'to steady: firing', 'to moody: resolved']) expect(told).toContain(sign);
   });
 
   test('does what it is for: instances are placed, fail and return, calls are answered', async () => {

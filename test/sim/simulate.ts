@@ -4,6 +4,7 @@
  * everything must be as wanted and stay so. The same seed gives the same run, line by line.
  */
 import { intBetween, seededRng } from '../../src/base/core/rng.ts';
+import { longOutage } from './alerts.ts';
 import { ApplicationWorkload } from './application-workload.ts';
 import { type CallStats, Client } from './client.ts';
 import { type Fault, type FaultKind, faultKinds, faultScript, strike, tellFault } from './faults.ts';
@@ -55,6 +56,8 @@ const healMaxMs = 240_000;
 /** How long the brain and a cell take at most to give a place to what waited for what a task has just freed. */
 const reactMs = 3_000;
 const calmMs = 65_000;
+/** An instance counts as unwell for some minutes after a crash, and what has flapped needs up to 15 more. */
+const alertsMaxMs = 30 * 60_000;
 const lookEveryMs = 1_000;
 const onItsWayMs = 50;
 
@@ -76,11 +79,14 @@ class Run {
     const rng = seededRng(options.seed);
     this.#options = options;
     this.#faultMs = Math.round(options.minutes * 60_000);
-    this.#script = faultScript({ rng, untilMs: this.#faultMs, kinds: options.faults ?? faultKinds });
+    const script = faultScript({ rng, untilMs: this.#faultMs, kinds: options.faults ?? faultKinds });
     this.#meanMs = intBetween(rng, 500, 6_000);
     const [servers, cells] = [intBetween(rng, 1, 3), intBetween(rng, 2, 5)];
     const sometimes = (value: number): number => (rng.next() < 0.5 ? value : 0);
     const hasApplications = options.seed >= firstApplicationSeed && options.dump === undefined;
+    const long =
+      hasApplications && options.faults === undefined ? longOutage(options.seed, this.#faultMs) : [];
+    this.#script = [...script, ...long].sort((a, b) => a.atMs - b.atMs);
     const hasVolumes = options.seed >= firstVolumeSeed && options.dump === undefined && !hasApplications;
     this.#stage = new Stage({
       rng: seededRng(intBetween(rng, 1, 2 ** 31)),
@@ -104,7 +110,7 @@ class Run {
     let failure: SimulationResult['failure'];
     try {
       await this.#withFaults();
-      const message = await this.#withoutFaults();
+      const message = (await this.#withoutFaults()) ?? (await this.#untilAlertsEnd());
       if (message !== undefined) failure = { phase: 'liveness', message };
     } catch (error) {
       if (!(error instanceof SafetyError)) throw error;
@@ -132,6 +138,7 @@ class Run {
     await this.#stage.cluster.preload();
     this.#stage.cluster.start();
     const { cluster } = this.#stage;
+    cluster.alerts?.start(new Client(cluster, seededRng(this.#options.seed)));
     if (cluster.ledger) strikeVolumes(cluster, cluster.ledger, this.#faultMs);
     const working = this.#workload.run(this.#meanMs, quiet.signal);
     await this.#stage.advance(this.#faultMs);
@@ -171,6 +178,17 @@ class Run {
     if (situation(this.#stage.cluster).problems.length > 0) await this.#stage.advance(onItsWayMs);
     const { problems } = situation(this.#stage.cluster);
     return problems.length === 0 ? this.#unrest(asWantedAt) : `not any more: ${problems.join('; ')}`;
+  }
+
+  /** What receivers of alerts still lack when they should not. */
+  async #untilAlertsEnd(): Promise<string | undefined> {
+    const until = this.#stage.now + alertsMaxMs;
+    for (;;) {
+      const missing = this.#stage.cluster.alerts?.missing ?? [];
+      if (missing.length === 0) return undefined;
+      if (this.#stage.now > until) return missing.join('; ');
+      await this.#stage.advance(5 * lookEveryMs);
+    }
   }
 
   /** Ended tasks are deleted; nothing else has a reason to change, once a place that was just freed is taken. */

@@ -127,7 +127,15 @@ test('ls shows what fires and what is muted, until it is unmuted', async () => {
     title: 'web \u001b[2J is down',
   } as const;
   const lists = { applications: [], affected: [], channels: {} };
-  const rest = { text: '', since: Date.now(), key: 'k', id: 'i', isEvent: false, isOver: false, returns: 0 };
+  const rest = {
+    text: '',
+    since: Date.now(),
+    key: 'k',
+    id: 'i',
+    isEvent: false,
+    isOver: false,
+    calmMs: 60_000,
+  };
   await scene.api.seed({
     puts: [put(alertStateKey, { v: 1, alerts: [{ ...facts, ...lists, ...rest }], health: {} })],
   });
