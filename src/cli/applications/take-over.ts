@@ -4,6 +4,7 @@
  */
 
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
+import type { RouteList } from '../../api/routes/edge-routes.ts';
 import { pause } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Old } from '../../compose/take-over/old.ts';
@@ -28,6 +29,7 @@ import { routeName } from '../../model/route.ts';
 import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
+import { follow, whenChanged } from '../follow.ts';
 import { settleEdge } from '../in-force.ts';
 import { logs } from '../logs/command.ts';
 import { planAndApply, type Wish } from './apply.ts';
@@ -95,6 +97,23 @@ export async function takeOver(cli: Cli, move: Move): Promise<number> {
 /** Standard output has the result of the first apply. */
 const asideOf = (cli: Cli): Cli => ({ ...cli, format: 'table', print: cli.note });
 
+/** Nobody has the ports meanwhile, so only a lost server is worth the patience of `follow`. */
+function refusalOf(error: unknown): SkepError {
+  if (error instanceof SkepError && error.code !== 'Unavailable') return error;
+  throw error;
+}
+
+/** Why Skep cannot serve the routes of these names yet. Empty: it can. */
+function obstacleOf(names: readonly string[], { rows, edge }: RouteList): string {
+  const host = edge.hosts.find(({ address, problem }) => address !== undefined && problem !== undefined);
+  if (edge.front === undefined && host === undefined) return '';
+  const bare = rows.find(
+    ({ name, certificate }) => names.includes(name) && certificate && certificate.notAfter === undefined,
+  );
+  if (bare !== undefined) return `${bare.name} has no certificate yet: skep https ls`;
+  return host === undefined ? '' : `edge host ${host.cellId}: ${host.problem}`;
+}
+
 class TakeOver {
   hasBegun = false;
   readonly #cli: Cli;
@@ -118,7 +137,7 @@ class TakeOver {
   async all(): Promise<number> {
     const code = await this.#startNew();
     if (code !== exitCodes.done || this.#move.flags.plan === true) return code;
-    if (!(await this.#hasVisitors())) return exitCodes.partial;
+    if (!(await this.#servesClients())) return exitCodes.partial;
     const withPorts = await this.#handOverPorts();
     if (withPorts !== exitCodes.done) return withPorts;
     const rest = this.#up('volume', 'last');
@@ -208,46 +227,44 @@ class TakeOver {
   }
 
   /** Plans until the cluster no longer refuses the ports of these stopped services. */
-  async #untilFree(body: Wish, stopped: readonly Old[], { client, io, signal } = this.#cli): Promise<void> {
-    const params = { name: this.#spec.name };
-    const until = io.clock.monotonic() + portMs;
-    while (stopped.some(({ ports }) => ports.length > 0)) {
-      try {
-        return void (await client.call(
-          'planApplication',
-          { params, body },
-          { signal, deadlineMs: surveyDeadlineMs },
-        ));
-      } catch (error) {
-        if (!(error instanceof SkepError) || error.code !== 'ResourceExists' || io.clock.monotonic() > until)
-          throw error;
-        await io.clock.sleep(lookEveryMs, signal);
-      }
-    }
+  async #untilFree(body: Wish, stopped: readonly Old[], cli = this.#cli): Promise<void> {
+    if (stopped.every(({ ports }) => ports.length === 0)) return;
+    const request = { params: { name: this.#spec.name }, body };
+    const limits = { signal: cli.signal, deadlineMs: surveyDeadlineMs };
+    await follow(cli, {
+      what: 'the stop of the old services',
+      howToWatch: 'docker ps',
+      everyMs: lookEveryMs,
+      ask: () => cli.client.call('planApplication', request, limits).then(() => undefined, refusalOf),
+      isDone(refusal, waitedMs) {
+        if (refusal === undefined) return true;
+        if (refusal.code !== 'ResourceExists' || waitedMs > portMs) throw refusal;
+        return false;
+      },
+    });
   }
 
   /** The old proxy serves HTTPS for a name until Skep has its certificate. */
-  async #hasVisitors(): Promise<boolean> {
+  async #servesClients(): Promise<boolean> {
     const cli = this.#cli;
     const names = this.#spec.routes.map(routeName);
-    const until = cli.io.clock.monotonic() + certificateMs;
-    for (
-      let said = '';
-      names.length > 0 && this.#up('port', 'last').length > 0;
-      await cli.io.clock.sleep(1_000, cli.signal)
-    ) {
-      const { rows, edge } = await settleEdge(cli, () => ({}));
-      const bare = rows.find(
-        ({ name, certificate }) => names.includes(name) && certificate && certificate.notAfter === undefined,
-      );
-      const host = edge.hosts.find(({ address, problem }) => address !== undefined && problem !== undefined);
-      const why = bare
-        ? `${bare.name} has no certificate yet: skep https ls`
-        : host && `edge host ${host.cellId}: ${host.problem}`;
-      if (why === undefined || (edge.front === undefined && host === undefined)) break;
-      if (why !== said) cli.warn(escapeText(`The old services run on, because ${(said = why)}`));
-      if (cli.io.clock.monotonic() > until) return false;
-    }
+    if (names.length === 0 || this.#up('port', 'last').length === 0) return true;
+    if (obstacleOf(names, await settleEdge(cli, () => ({}))) === '') return true;
+    const obstacle = await follow(
+      { ...cli, note: cli.warn },
+      {
+        what: 'the set-up of the routes',
+        howToWatch: 'skep routes',
+        everyMs: 1_000,
+        ask: async () =>
+          obstacleOf(names, await cli.client.call('listRoutes', { query: {} }, { signal: cli.signal })),
+        isDone: (why, waitedMs) => why === '' || waitedMs > certificateMs,
+        news: whenChanged((why: string) => why && escapeText(`The old services run on, because ${why}`)),
+      },
+    );
+    if (obstacle !== '') return false;
+    // The servers have the certificate before the edge hosts do.
+    await settleEdge(cli, () => ({}));
     return true;
   }
 

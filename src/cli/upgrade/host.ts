@@ -15,6 +15,7 @@ import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
+import { follow } from '../follow.ts';
 import { allPages } from '../lookup.ts';
 import type { HostAction } from './release-file.ts';
 import { chunksOf, type ReleaseFile } from './release-file.ts';
@@ -45,7 +46,7 @@ export interface HostTask {
 }
 
 /**
- * @throws SkepError when the host refused, went back by itself, did not return, is not well, or did not keep its
+ * @throws SkepError when the host refused, rolled back by itself, did not return, is not well, or did not keep its
  *   instances running
  */
 export async function upgradeHost(cli: Cli, task: HostTask): Promise<HostOutcome> {
@@ -57,7 +58,7 @@ export async function upgradeHost(cli: Cli, task: HostTask): Promise<HostOutcome
   const report = (await send(cli, task)) ?? (await reportAfterRestart(cli, name, before));
   if (report.code !== 0) throw failed(report, name);
   if (action === 'check') return { name, ranOn: ran.length, instances: ran.length };
-  const fate = await until(cli, settleDeadlineMs, `${name} is not well`, async () => {
+  const fate = await until(cli, { name, late: 'is not well', deadlineMs: settleDeadlineMs }, async () => {
     const cell = await wellCell(cli, name);
     if ((cell.presence.version === version) !== (action === 'install'))
       throw unwell(`it runs ${cell.presence.version}`);
@@ -108,8 +109,8 @@ async function firstReport(socket: Socket): Promise<UpgradeReport> {
 
 /** Waits for the new agent of the host, and asks it how the installation ended. */
 async function reportAfterRestart(cli: Cli, name: CellId, before: CellView): Promise<UpgradeReport> {
-  const late = `${name} has not come back after ${returnDeadlineMs / 1_000} s`;
-  return await until(cli, returnDeadlineMs, late, async () => {
+  const late = `has not come back after ${returnDeadlineMs / 1_000} s`;
+  return await until(cli, { name, late, deadlineMs: returnDeadlineMs }, async () => {
     const now = await cellOf(cli, name);
     if (now.presence.bootId === before.presence.bootId)
       throw new SkepError('Unavailable', 'its agent has not restarted');
@@ -199,25 +200,30 @@ function failed({ code, lines }: UpgradeReport, name: string): SkepError {
   });
 }
 
-/** Tries until it works. At the deadline it throws the last error. */
-async function until<T>(cli: Cli, deadlineMs: number, late: string, look: () => Promise<T>): Promise<T> {
-  const { clock } = cli.io;
-  let last: unknown;
-  const tooLate = (): SkepError =>
-    new SkepError('Timeout', `${late}: ${escapeText(messageOf(last ?? 'nothing answered'))}`, {
-      hint: 'see skep cells, skep status and the log of its agent',
-    });
-  return await withDeadline(clock, deadlineMs, cli.signal, tooLate, async (signal) => {
-    for (;;) {
-      try {
-        return await look();
-      } catch (error) {
-        signal.throwIfAborted();
-        last = error;
-      }
-      await clock.sleep(pollMs, signal);
-    }
+/** Any error only means "not yet", because servers restart too. At the deadline it throws the last one. */
+async function until<T>(
+  cli: Cli,
+  { name, late, deadlineMs }: { name: CellId; late: string; deadlineMs: number },
+  look: () => Promise<T>,
+): Promise<T> {
+  const silent = (): SkepError => unwell('nothing answered');
+  const { found } = await follow<{ found?: T; error?: unknown }>(cli, {
+    what: `the change on ${name}`,
+    howToWatch: `skep cell show ${name}`,
+    everyMs: pollMs,
+    ask: () =>
+      withDeadline(cli.io.clock, deadlineMs, cli.signal, silent, look).then(
+        (value) => ({ found: value }),
+        (error: unknown) => ({ error }),
+      ),
+    isDone(answer, waitedMs) {
+      if ('found' in answer || waitedMs < deadlineMs) return 'found' in answer;
+      throw new SkepError('Timeout', `${name} ${late}: ${escapeText(messageOf(answer.error))}`, {
+        hint: 'see skep cells, skep status and the log of its agent',
+      });
+    },
   });
+  return found as T;
 }
 
 function cellOf(cli: Cli, id: CellId): Promise<CellView> {

@@ -1,0 +1,76 @@
+/** The wait for a host whose agent restarts during its upgrade. */
+import { expect, test } from 'vitest';
+import { socketPair } from '../../../test/kit/socket-pair.ts';
+import { virtualClock } from '../../../test/kit/virtual-clock.ts';
+import { sendData } from '../../agent/links/send.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { CellId } from '../../model/ids.ts';
+import type { Cli } from '../cli.ts';
+import { upgradeHost } from './host.ts';
+
+/** The agent ends at the order. After its restart it reports success. */
+function scene() {
+  const clock = virtualClock();
+  const interrupt = new AbortController();
+  const host = { bootId: 'old', version: '0.2.0', engine: { ok: true, reason: 'it hangs' } };
+  const server = { isAway: false };
+  const said: string[] = [];
+  const client = {
+    call: (name: string) =>
+      server.isAway
+        ? Promise.reject(new SkepError('Unavailable', 'no server answers'))
+        : Promise.resolve(
+            { getCell: { presence: { ...host } }, status: { leader: {}, servers: [] } }[name] ?? { rows: [] },
+          ),
+    async openStream() {
+      const { near, far } = socketPair();
+      if (host.bootId === 'old') far.close(1001, 'the agent ends');
+      else await sendData(far, { code: 0, lines: [] });
+      return near;
+    },
+  };
+  const say = (line: string): void => void said.push(line);
+  const io = { clock, env: {}, stderr: { write: say } };
+  const cli = { client, io, flags: {}, signal: interrupt.signal, note: say, warn: say } as unknown as Cli;
+  const task = { name: 'h1' as CellId, action: 'rollback', file: undefined, version: '0.2.0' } as const;
+  const end = upgradeHost(cli, task).catch((error: unknown) => error);
+  return { clock, interrupt, host, server, said, end };
+}
+
+const restarted = { bootId: 'new', version: '0.1.0' };
+
+test('it waits without a word while no server answers for over a minute', async () => {
+  const s = scene();
+  await s.clock.advance(1_000);
+  s.server.isAway = true;
+  await s.clock.advance(90_000);
+  s.server.isAway = false;
+  Object.assign(s.host, restarted);
+  await s.clock.advance(1_000);
+  expect(await s.end).toEqual({ name: 'h1', ranOn: 0, instances: 0 });
+  expect(s.said).toEqual([]);
+  expect(s.clock.pendingTimers).toBe(0);
+});
+
+test.each([
+  [{}, 'h1 has not come back after 180 s: its agent has not restarted'],
+  [
+    { ...restarted, engine: { ok: false, reason: 'it hangs' } },
+    'h1 is not well: its container engine: it hangs',
+  ],
+])('at the deadline it names the last reason: %j', async (change, message) => {
+  const s = scene();
+  await s.clock.advance(1_000);
+  Object.assign(s.host, change);
+  await s.clock.advance(181_000);
+  expect(await s.end).toMatchObject({ code: 'Timeout', message });
+});
+
+test('after Ctrl-C it says that the host continues, and how to watch it', async () => {
+  const s = scene();
+  await s.clock.advance(1_000);
+  const reason = new SkepError('Cancelled', 'interrupted');
+  s.interrupt.abort(reason);
+  expect(await s.end).toBe(reason);
+  expect(s.said).toEqual(['This command stopped watching; the change on h1 continues: skep cell show h1']);
+});
