@@ -23,7 +23,7 @@ function scene() {
             { getCell: { presence: { ...host } }, status: { leader: {}, servers: [] } }[name] ?? { rows: [] },
           ),
     async openStream() {
-      const { near, far } = socketPair();
+      const { left: near, right: far } = socketPair();
       if (host.bootId === 'old') far.close(1001, 'the agent ends');
       else await sendData(far, { code: 0, lines: [] });
       return near;

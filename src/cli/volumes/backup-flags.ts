@@ -14,8 +14,9 @@ export const targetHelp = `
 Targets:
   /var/backups/skep/data       a directory of the cell, below one of its cell.backupFolders
   sftp:USER@HOST:/PATH         with --ssh-key and --host-key; or sftp://USER@HOST:PORT//PATH
-  s3:HOST/BUCKET/PATH          with the environment variables AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY
-                               and perhaps AWS_DEFAULT_REGION; or s3:http://HOST:PORT/BUCKET`;
+  s3:HOST/BUCKET/PATH          with the environment variables AWS_ACCESS_KEY_ID,
+                               AWS_SECRET_ACCESS_KEY and perhaps AWS_DEFAULT_REGION;
+                               or s3:http://HOST:PORT/BUCKET`;
 
 export interface KeyFlags {
   readonly sshKey?: string;

@@ -143,8 +143,8 @@ export async function thenKeepStandby(cli: Cli, guid: string, update: Promise<nu
 
 const takeoverManual = `
 The writes since the last refresh of the copy are missing afterwards. Skep says which period
-that is, and asks. If the old home returns, Skep stops its instance and keeps its data as an old copy;
-'skep volume use' makes that copy active again.
+that is, and asks. If the old home returns, Skep stops its instance and keeps its data as an
+old copy. 'skep volume use' makes that copy active again.
 
 Example:
   $ skep volume takeover data`;

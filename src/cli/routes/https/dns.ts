@@ -9,7 +9,8 @@ import { confirm, mayAsk, readPassword } from '../../prompt.ts';
 
 const manual = `
 Every server needs lego: apt-get install lego. 'lego dnshelp' lists the providers, and
-'lego dnshelp -c PROVIDER' their environment variables. Skep keeps the values encrypted, and never shows them.
+'lego dnshelp -c PROVIDER' their environment variables. Skep keeps the values encrypted,
+and never shows them.
 
 Examples:
   $ skep https dns hetzner < hetzner.env     # HETZNER_API_KEY=…
