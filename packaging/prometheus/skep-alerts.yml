@@ -44,20 +44,6 @@ groups:
         annotations:
           summary: Passes of the brain take {{ $value | humanizeDuration }}
           description: Skep places and replaces instances late by the same time. The store or the leader's host is slow.
-      - alert: SkepInstancesWait
-        expr: max by (cluster) (skep_brain_waiting) > 0
-        for: 10m
-        labels: { severity: warning }
-        annotations:
-          summary: "{{ $value }} instances or tasks have had no place for ten minutes"
-          description: To see which, type skep ps. For the reason and a remedy, type skep why NAME.
-      - alert: SkepStorm
-        expr: max by (cluster) (skep_brain_storm_cells) > 0
-        for: 1m
-        labels: { severity: critical }
-        annotations:
-          summary: "{{ $value }} cells were lost at once, and nothing replaces them"
-          description: If these hosts are dead and not only cut off, type skep brain confirm-loss. Skep then replaces their instances.
       - alert: SkepServerStale
         expr: skep_server_replica_stale == 1
         for: 2m
@@ -86,13 +72,6 @@ groups:
         annotations:
           summary: The server at {{ $labels.instance }} has made no backup for three hours
           description: For the reason, look for backup.failed in skep events. To try again now, type skep backup save. If your servers make backups less often than every hour, raise the limit.
-      - alert: SkepRecordsUnreadable
-        expr: max by (cluster) (skep_server_records{kind="unreadable"}) > 0
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: "{{ $value }} records cannot be read, and Skep does not touch what they describe"
-          description: To see which, type skep events. Usually a newer server wrote them, and this one is older.
       - alert: SkepApiFails
         expr: sum by (instance) (increase(skep_server_requests_total{status=~"5.."}[5m])) > 10
         for: 5m
@@ -100,27 +79,6 @@ groups:
         annotations:
           summary: The API at {{ $labels.instance }} answers with errors
           description: The metric skep_server_requests_total shows which routes fail. The agent's log has the reasons.
-      - alert: SkepVolumeStandbyStale
-        expr: max by (cluster, volume) (skep_volume_standby_stale) == 1
-        for: 15m
-        labels: { severity: warning }
-        annotations:
-          summary: The standby copy of volume {{ $labels.volume }} is old or missing
-          description: A takeover would lose more writes than planned. To see why, type skep volume show NAME.
-      - alert: SkepVolumeBackupFailed
-        expr: max by (cluster, volume) (skep_volume_backup_failed) == 1
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: The last backup of volume {{ $labels.volume }} has failed
-          description: To see why, type skep volume show NAME. With a schedule, Skep tries again within an hour.
-      - alert: SkepEngineDown
-        expr: skep_cell_engine_up == 0
-        for: 1m
-        labels: { severity: critical }
-        annotations:
-          summary: The container engine at {{ $labels.instance }} does not answer
-          description: The cell gets no new work, and nothing there is restarted. Type docker info on that host.
       - alert: SkepEngineFails
         expr: sum by (instance, call) (increase(skep_cell_engine_failures_total[10m])) > 20
         labels: { severity: warning }
@@ -134,12 +92,6 @@ groups:
         annotations:
           summary: The cell at {{ $labels.instance }} reaches no server
           description: Its containers run on, and the cell restarts those that crash. Meanwhile the cluster starts replacements on other cells.
-      - alert: SkepCrashes
-        expr: sum by (instance) (increase(skep_cell_crashes_total[15m])) > 30
-        labels: { severity: warning }
-        annotations:
-          summary: Instances at {{ $labels.instance }} crash often
-          description: To see which, type skep ps. For their last output, type skep logs --previous NAME/INDEX. If many crash on one host only, the reason is that host.
       - alert: SkepUnclaimed
         expr: skep_cell_instances{state="unclaimed"} > 0
         for: 10m
@@ -147,3 +99,113 @@ groups:
         annotations:
           summary: The cell at {{ $labels.instance }} has {{ $value }} containers that the cluster does not know
           description: They run until a server that has a majority tells the cell to stop them.
+  # The conditions of Skep's own alerts (docs/reference/problems.md). Every server reports them, and max makes one alert of that.
+  - name: skep-problems
+    interval: 10s
+    rules:
+      - alert: SkepServiceDown
+        expr: max by (cluster, code, subject) (skep_problems{code="lrp.unhealthy", severity="error"})
+        for: 20s
+        labels: { severity: critical }
+        annotations:
+          summary: Service {{ $labels.subject }} is down or keeps crashing
+          description: For the reason, type skep why NAME. For the last output, type skep logs --previous NAME/INDEX.
+      - alert: SkepServiceDegraded
+        expr: max by (cluster, code, subject) (skep_problems{code="lrp.unhealthy", severity="warning"})
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: Service {{ $labels.subject }} has too few ready instances
+          description: For the reason, type skep why NAME.
+      - alert: SkepUpdateFailed
+        expr: max by (cluster, code, subject) (skep_problems{code="update.failed"})
+        for: 10s
+        labels: { severity: warning }
+        annotations:
+          summary: The update of {{ $labels.subject }} has failed
+          description: For the reason, and whether its data returned too, type skep why NAME.
+      - alert: SkepHostLost
+        expr: max by (cluster, code, subject) (skep_problems{code="cell.lost"})
+        for: 20s
+        labels: { severity: critical }
+        annotations:
+          summary: Host {{ $labels.subject }} is lost
+          description: Start that host, or fix its network. To see which services still wait for it, type skep status.
+      - alert: SkepStorm
+        expr: max by (cluster, code, subject) (skep_problems{code="zone.lost"})
+        for: 20s
+        labels: { severity: critical }
+        annotations:
+          summary: Most cells of zone {{ $labels.subject }} were lost at once, and nothing replaces them
+          description: If these hosts are dead and not only cut off, type skep brain confirm-loss. Skep then replaces their instances.
+      - alert: SkepEngineDown
+        expr: max by (cluster, code, subject) (skep_problems{code="engine.down"})
+        for: 20s
+        labels: { severity: critical }
+        annotations:
+          summary: The container engine of {{ $labels.subject }} does not answer
+          description: The cell gets no new work, and nothing there is restarted. Type docker info on that host.
+      - alert: SkepTaskFailed
+        expr: max by (cluster, code, subject) (skep_problems{code="task.failed"})
+        for: 10s
+        labels: { severity: critical }
+        annotations:
+          summary: Task {{ $labels.subject }} has failed
+          description: For its output, type skep task logs NAME.
+      - alert: SkepVolumeBackupFailed
+        expr: max by (cluster, code, subject) (skep_problems{code="volume.backup"})
+        for: 20s
+        labels: { severity: critical }
+        annotations:
+          summary: The last backup of volume {{ $labels.subject }} has failed
+          description: To see why, type skep volume show NAME. With a schedule, Skep tries again within an hour.
+      - alert: SkepVolumeBackupLate
+        expr: max by (cluster, code, subject) (skep_problems{code="volume.backup-late"})
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: The backup of volume {{ $labels.subject }} is late
+          description: To see what it waits for, type skep volume show NAME.
+      - alert: SkepVolumeStandbyStale
+        expr: max by (cluster, code, subject) (skep_problems{code="volume.standby"})
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The standby copy of volume {{ $labels.subject }} is old or missing
+          description: A takeover would lose more writes than planned. To see why, type skep volume show NAME.
+      - alert: SkepCertificateExpires
+        expr: max by (cluster, code, subject) (skep_problems{code=~"certificate.unhealthy|certificate.authority|certificate.host", severity="warning"})
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: A certificate is missing or will expire ({{ $labels.code }} {{ $labels.subject }})
+          description: To see when and why, type skep status.
+      - alert: SkepDiskFilling
+        expr: max by (cluster, code, subject) (skep_problems{code=~"disk.filling|disk.usage", severity="warning"})
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: A disk of {{ $labels.subject }} will be full soon
+          description: To see when, type skep status. To see what grows, type df -h on that host.
+      - alert: SkepRouteErrors
+        expr: max by (cluster, code, subject) (skep_problems{code="route.errors"})
+        for: 20s
+        labels: { severity: critical }
+        annotations:
+          summary: Route {{ $labels.subject }} answers with errors
+          description: To see how many, type skep routes. For the reason, type skep why ROUTE.
+      # All other problems, also those of later releases. The group above has its own alerts for the last three codes.
+      - alert: SkepError
+        expr: max by (cluster, code, subject) (skep_problems{severity="error", code!~"lrp.unhealthy|update.failed|cell.lost|zone.lost|engine.down|task.failed|volume.backup|route.errors|leader.none|state.stale|server.agent"})
+        for: 20s
+        labels: { severity: critical }
+        annotations:
+          summary: Skep reports the error {{ $labels.code }} {{ $labels.subject }}
+          description: For the reason and the next command, type skep status.
+      - alert: SkepWarning
+        expr: max by (cluster, code, subject) (skep_problems{severity="warning", code!~"lrp.unhealthy|update.failed|volume.backup-late|volume.standby|certificate.unhealthy|certificate.authority|certificate.host|disk.filling|disk.usage|leader.none|state.stale|server.agent"})
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: Skep reports the warning {{ $labels.code }} {{ $labels.subject }}
+          description: For the reason and the next command, type skep status.

@@ -5,7 +5,7 @@
 import { networkInterfaces } from 'node:os';
 import type { TlsMaterial } from '../base/certificates.ts';
 import { SkepError } from '../base/core/errors.ts';
-import { certificateFacts } from '../base/node/x509-facts.ts';
+import { certificateFacts, certificatesIn } from '../base/node/x509-facts.ts';
 import { isDue } from '../model/auth.ts';
 import type { RenewedTls } from '../server/http/tls-options.ts';
 import type { StoreCredentials, StoreMaterial } from '../store/etcd/grpc.ts';
@@ -145,6 +145,11 @@ export class HostCertificates implements RenewedTls {
   /** When the first certificate expires, in milliseconds since 1970. */
   get endsAt(): number {
     return Math.min(...this.#leaves().map(({ notAfter }) => notAfter));
+  }
+
+  /** When the cluster's CA expires. While it is being replaced, the newer one counts. */
+  get authorityEndsAt(): number {
+    return Math.max(...certificatesIn(this.#host.cluster.ca).map(({ validToDate }) => validToDate.getTime()));
   }
 
   #leaves() {

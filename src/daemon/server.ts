@@ -37,6 +37,8 @@ import { leaderLoops } from '../server/leader-loops.ts';
 import { readServer } from '../server/quorum/server-metrics.ts';
 import { serverOrders } from '../server/quorum/server-orders.ts';
 import { nodeAcme } from '../server/routes/acme/node-acme.ts';
+import { Monitor, type MonitorOptions } from '../server/status/monitor.ts';
+import { readProblems } from '../server/status/problem-metrics.ts';
 import type { Bbs } from '../store/bbs.ts';
 import type { LeaderTerm } from '../store/election.ts';
 import { createReplica } from '../store/follow-replica.ts';
@@ -256,6 +258,7 @@ class Server implements RunningServer {
       identify: identifier({ ...common, isOpen, tickets, socketRoles: config.socketRoles }),
       dispatcher,
       troubledHosts: () => hosts.list(),
+      monitor: this.#monitor({ ...common, dispatcher }),
       version,
       members,
       memberStatuses,
@@ -269,7 +272,7 @@ class Server implements RunningServer {
     this.#runLeaderLoops(options);
     this.#watchMajority(options);
     serveMetrics(api, { metrics, log });
-    readServer(metrics, { replica, dispatcher, health: () => store.health(), memberStatuses, clock });
+    this.#readMetrics(options, store);
     this.#closers.push(async () => dispatcher.close());
     const listening = await listenApi(api, {
       socketPath: config.socket,
@@ -284,6 +287,19 @@ class Server implements RunningServer {
       ? undefined
       : { leaving: (name, how) => leavingOf(common, name, how) };
     this.#stand({ store, replica, orders: serverOrders(options), leaving, ear: dispatcher });
+  }
+
+  #monitor(options: Omit<MonitorOptions, 'authorityEndsAt'>): Monitor {
+    const authorityEndsAt = () => this.#context.certificates?.authorityEndsAt;
+    const monitor = new Monitor({ ...options, authorityEndsAt });
+    void this.#guard(this.ready.then(() => monitor.run(this.#signal)));
+    return monitor;
+  }
+
+  #readMetrics(api: ApiContext, store: StoreAccess): void {
+    const { metrics } = this.#context;
+    readServer(metrics, { ...api, health: () => store.health(), memberStatuses: store.memberStatuses });
+    readProblems(metrics, api, this.#signal);
   }
 
   #planning(replica: Replica) {

@@ -142,6 +142,14 @@ export const lifeMs = {
   replaced: dayMs,
 } as const;
 
+/** With less time left than this, a certificate needs an operator. */
+export const certificateLateMs = {
+  /** One year is enough to replace a CA without haste. */
+  authority: 365 * dayMs,
+  /** A host renews when ten of its thirty days are left. At eight days the renewal has failed for two. */
+  host: 8 * dayMs,
+} as const;
+
 /** A certificate is renewed after two thirds of its life. */
 export function isDue(notBefore: number, notAfter: number, now: number): boolean {
   return now >= notBefore + ((notAfter - notBefore) * 2) / 3;

@@ -7,6 +7,7 @@ import type { RouteName, RouteOutput, routes } from '../api/endpoints.ts';
 import type { DnsProvider } from '../api/routes/dns-provider.ts';
 import type { Doctor } from '../api/status/doctor-shapes.ts';
 import type { Plan, PlanRequest, Survives } from '../api/status/plan-shapes.ts';
+import type { FoundProblem } from '../api/status/problem.ts';
 import type { Shortfall } from '../api/status/shortfall.ts';
 import type { Standing } from '../api/status/standing.ts';
 import { lackOf, type TroubledHost } from '../api/status/status-text.ts';
@@ -182,6 +183,8 @@ export interface ApiContext {
   readonly dispatcher: Dispatcher;
   /** What containers and hosts use now. Absent: no cell is asked for it. */
   readonly figures?: Figures | undefined;
+  /** The problems that need a history, such as a disk that fills up. */
+  readonly monitor?: { problems(state: ClusterState, now: Millis): FoundProblem[] } | undefined;
   /** Makes plans. Absent: nothing is checked before a drain. */
   readonly planner?: Planner | undefined;
   /** Which losses the cluster would survive. Undefined until it is worked out. */

@@ -76,6 +76,13 @@ const kinds = {
     warning: 'disks nearly full',
     means: 'its fullest disk is at 85 %, or at 95 % (error)',
   },
+  'disk.filling': {
+    subject: 'host',
+    list: 'cells',
+    coveredBy: ['disk.full'],
+    warning: 'disks will be full soon',
+    means: 'a disk is at 70 % or more, and at its steady rate it will be full within a week',
+  },
   'disk.full': { ...disk, means: 'the disk has no room, or very little' },
   'disk.files': { ...disk, means: 'the disk has no room for another file' },
   'disk.readonly': { ...disk, means: 'the disk is read-only' },
@@ -137,6 +144,10 @@ const kinds = {
   },
   'volume.conflict': { ...volumeError, means: 'a cell has other data of it, so nothing starts on it' },
   'volume.backup': { ...volumeError, means: 'its last backup failed' },
+  'volume.backup-late': {
+    ...volumeWarning,
+    means: 'its backup is an hour late, or six hours if it has begun',
+  },
   'volume.backup-target': { ...volumeWarning, means: 'its backups lie on its own host, or out of its reach' },
   'volume.standby': { ...volumeWarning, means: 'its standby copy is late, missing or out of reach' },
   'volume.incomplete': { ...volumeWarning, means: 'its backups and copies lack a `VOLUME` of the image' },
@@ -150,6 +161,27 @@ const kinds = {
     subject: 'route',
     error: 'routes have no login service',
     means: 'its login service has no ready instance, so nobody gets in',
+  },
+  'route.errors': {
+    subject: 'route',
+    error: 'routes answer with errors',
+    means: '10 % of its requests fail in a minute (at least 10), or half in 15 minutes (at least 5)',
+  },
+  'certificate.authority': {
+    error: '',
+    warning: '',
+    means: "the cluster's CA expires within a year, or within three months (error)",
+  },
+  'certificate.host': {
+    subject: 'host',
+    error: 'hosts are about to lose their certificate',
+    warning: 'hosts have not renewed their certificate',
+    means: 'its certificate expires within eight days, or within two (error)',
+  },
+  'store.backup': {
+    subject: 'server',
+    warning: 'servers cannot back up the store',
+    means: 'its last backup of the store failed',
   },
   'certificate.unhealthy': {
     subject: 'certificate',

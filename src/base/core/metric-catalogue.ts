@@ -181,6 +181,12 @@ export const metricCatalogue = {
     labels: [],
     help: 'Cells that are connected to this server.',
   },
+  skep_problems: {
+    part: 'server',
+    type: 'gauge',
+    labels: ['code', 'subject', 'severity'],
+    help: '1 for each problem that is worth an alert. Effects of another problem and planned changes are left out. After 100 subjects of a code and severity, the subject * stands for the rest.',
+  },
   skep_volume_bytes: {
     part: 'server',
     type: 'gauge',

@@ -5,13 +5,9 @@
 
 import { type Check, check } from '../../api/status/doctor-shapes.ts';
 import { spanOf } from '../../base/core/words.ts';
-import type { Trust } from '../../model/auth.ts';
+import { certificateLateMs, type Trust } from '../../model/auth.ts';
 
 const dayMs = 24 * 60 * 60 * 1_000;
-/** Certificates are renewed when ten of their thirty days are left. At eight days the renewal has failed for two. */
-const lateMs = 8 * dayMs;
-/** A CA lives for ten years. One year is enough to replace it without haste. */
-const authorityLateMs = 365 * dayMs;
 /** A change of the CAs that takes longer was probably forgotten. */
 const rotationLateMs = 7 * dayMs;
 
@@ -58,7 +54,7 @@ function endCheck({ what, isAuthority, notAfter }: CertificateFact, now: number)
     return check(id, 'bad', `expired ${spanOf(-leftMs)} ago`, remedy);
   }
   const value = `good for ${spanOf(leftMs)}`;
-  const late = isAuthority ? authorityLateMs : lateMs;
+  const late = certificateLateMs[isAuthority ? 'authority' : 'host'];
   const why = 'journalctl -u skep | grep certificate_not_renewed; can a server be reached?';
   return leftMs < late ? check(id, 'warn', value, isAuthority ? rotate : why) : check(id, 'ok', value);
 }
@@ -118,5 +114,5 @@ export function contextChecks(
   if (endsAt <= now)
     return [check('context', 'bad', `your certificate expired ${spanOf(now - endsAt)} ago`, again)];
   const value = `your certificate is good for ${spanOf(endsAt - now)}${renews ? ' and renews itself' : ''}`;
-  return [check('context', !renews && endsAt - now < lateMs ? 'warn' : 'ok', value, again)];
+  return [check('context', !renews && endsAt - now < certificateLateMs.host ? 'warn' : 'ok', value, again)];
 }

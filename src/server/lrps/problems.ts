@@ -15,33 +15,29 @@ import { wantedInstances } from '../../model/desired-lrp.ts';
 import { instanceName, type Millis, type ProcessGuid } from '../../model/ids.ts';
 import { hasFailedLately, type Task } from '../../model/task.ts';
 import { parseKey } from '../../store/core/keys.ts';
-import type { LrpsNow } from '../../store/core/lrp-watch.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { Figures } from '../figures.ts';
+import { crashTimes, crashWords, firstCrashAt, reasonOf, unwellInstances } from './unwell.ts';
 
-export function lrpProblems(state: ClusterState, { down, shaken }: LrpsNow): FoundProblem[] {
+export function lrpProblems(state: ClusterState, now: Millis): FoundProblem[] {
+  const { down, shaken } = state.lrpWatch.at(now);
   const [downs, shakens] = [firstFew(down.all).sort(), firstFew(shaken.all).sort()];
+  let crashes: ReturnType<typeof crashTimes> | undefined;
+  const explain = (found: FoundProblem) =>
+    explained(state, found, now, () => (crashes ??= crashTimes(state)));
   const isDown = (guid: ProcessGuid) =>
     withCommand(`${guid} is down, no instance is ready`, `skep why ${guid}`);
   const several = withCommand(
     `${down.count} LRPs are down (${someNames(downs, down.count)})`,
     'skep why NAME',
   );
-  const weak = shakens.map((guid) => shakenProblem(state, guid));
+  const weak = shakens.map((guid) => explain(shakenProblem(state, guid)));
   return [
-    ...downs.map((guid) =>
-      problem(
-        'lrp.unhealthy',
-        {
-          subject: guid,
-          severity: 'error',
-          since: downSince(state, guid),
-          short: `${guid} is down`,
-          ...isDown(guid),
-        },
-        down.count === 1 ? undefined : [lineOf(several)],
-      ),
-    ),
+    ...downs.map((guid) => {
+      const about = { subject: guid, severity: 'error', since: downSince(state, guid) } as const;
+      const draft = { ...about, short: `${guid} is down`, ...isDown(guid) };
+      return explain(problem('lrp.unhealthy', draft, down.count === 1 ? undefined : [lineOf(several)]));
+    }),
     ...unlisted('lrp.unhealthy', 'error', down.count - downs.length),
     ...withFewLines(
       weak.filter(({ lines }) => lines.length > 0),
@@ -51,6 +47,26 @@ export function lrpProblems(state: ClusterState, { down, shaken }: LrpsNow): Fou
     ...weak.filter(({ lines }) => lines.length === 0),
     ...unlisted('lrp.unhealthy', 'warning', shaken.count - shakens.length),
   ];
+}
+
+/** Adds why the worst instance is unwell. A crash loop began with its first crash. */
+function explained(
+  state: ClusterState,
+  found: FoundProblem,
+  now: Millis,
+  journal: Parameters<typeof firstCrashAt>[1],
+): FoundProblem {
+  const guid = found.subject as ProcessGuid;
+  const unwell = unwellInstances(state, guid, now);
+  const [worst] = unwell;
+  if (worst === undefined) return found;
+  const starts = unwell.flatMap(({ isLooping, ordinary }) =>
+    isLooping && ordinary !== undefined ? (firstCrashAt(ordinary, journal) ?? []) : [],
+  );
+  const since = starts.length > 0 ? Math.min(...starts) : found.since;
+  const isReady = state.lrpWatch.missing(guid) === 0;
+  const text = `${isReady ? `${guid} is ready now, but keeps crashing` : found.text}: ${reasonOf(guid, worst)}`;
+  return { ...found, text, ...(since !== undefined && { since }) };
 }
 
 function wantedOf({ desired }: ClusterState, guid: ProcessGuid): number {
@@ -180,9 +196,10 @@ export const failedLately = ({ counts, tasks }: ClusterState, now: Millis): Task
     .filter((task) => hasFailedLately(task, now));
 
 export function taskProblems(state: ClusterState, now: Millis): FoundProblem[] {
-  return sharingLine(
+  const failed = failedLately(state, now).filter(({ seenAt }) => seenAt === undefined);
+  const problems = sharingLine(
     'task.failed',
-    failedLately(state, now).filter(({ seenAt }) => seenAt === undefined),
+    failed,
     ({ guid, firstCompletedAt }) => ({
       subject: guid,
       since: firstCompletedAt,
@@ -196,4 +213,11 @@ export function taskProblems(state: ClusterState, now: Millis): FoundProblem[] {
             'skep task logs NAME',
           ),
   );
+  return problems.map((one, at) => ({ ...one, text: `${one.text}${failureWords(failed[at])}` }));
+}
+
+function failureWords({ cause, crashCause, failureReason }: Partial<Task> = {}): string {
+  // Skep ended it, so the reason holds no output.
+  if (cause !== undefined && crashCause === undefined) return `: ${failureReason}`;
+  return `: ${crashWords({ crashCause, crashReason: failureReason })}`;
 }

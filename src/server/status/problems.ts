@@ -14,6 +14,7 @@ import {
   placementProblems,
   taskProblems,
 } from '../lrps/problems.ts';
+import { storeBackupProblems } from '../quorum/problems.ts';
 import { followedLeader, isLeaderless, type ServerHealth } from '../quorum/server-health.ts';
 import { addressProblems, certificateProblems, loginProblems } from '../routes/problems.ts';
 import { loopbackProblems } from '../services/service-lacks.ts';
@@ -22,7 +23,7 @@ import { allVolumeProblems } from '../volumes/problems.ts';
 
 /** Causes come before their effects. It asks nobody, so it also works without a majority. */
 export function findProblems(
-  { server, replica, figures, dispatcher, troubledHosts }: ApiContext,
+  { server, replica, figures, dispatcher, troubledHosts, monitor }: ApiContext,
   state: ClusterState,
   { servers, statuses, reason }: ServerHealth,
   now: Millis,
@@ -52,7 +53,7 @@ export function findProblems(
     ...updateProblems(state),
     ...drainProblems(state),
     ...instanceProblems(state),
-    ...lrpProblems(state, state.lrpWatch.at(now)),
+    ...lrpProblems(state, now),
     ...memoryProblems(state, figures),
     ...taskProblems(state, now),
     ...recordProblems([...state.corrupt.keys()]),
@@ -60,5 +61,7 @@ export function findProblems(
     ...certificateProblems(state, now),
     ...allVolumeProblems(state, now),
     ...alertProblems(state),
+    ...storeBackupProblems(state),
+    ...(monitor?.problems(state, now) ?? []),
   ];
 }

@@ -14,11 +14,17 @@ export function updateProblems(state: ClusterState): FoundProblem[] {
       subject: guid,
       text: `${guid}: ${rolloutText(guid, view)}`,
       hint: `skep why ${guid}`,
-      tail: '',
     };
     const [waits, failed] = [`${kind} of ${guid} waits for you`, `${kind} of ${guid} has failed`];
+    // The PROBLEM line leaves the data out, because each volume has a line of its own.
+    const text = view.data === undefined ? draft.text : `${draft.text}. Check ${view.data}`;
+    const lines = [draft.text];
     return need === 'waits'
-      ? problem('update.waiting', { ...draft, short: waits, since: change?.pause?.at })
-      : problem('update.failed', { ...draft, short: failed, since: change?.back?.at ?? ended?.at });
+      ? problem('update.waiting', { ...draft, text, short: waits, since: change?.pause?.at }, lines)
+      : problem(
+          'update.failed',
+          { ...draft, text, short: failed, since: change?.back?.at ?? ended?.at },
+          lines,
+        );
   });
 }

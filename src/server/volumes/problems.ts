@@ -2,7 +2,7 @@
 
 import { type Draft, type FoundProblem, problem, withFewLines } from '../../api/status/problem.ts';
 import type { ProblemCode } from '../../api/status/problem-codes.ts';
-import { backupProblems } from '../../api/volumes/backup-text.ts';
+import { backupProblems, hasFailedBackup } from '../../api/volumes/backup-text.ts';
 import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import type { VolumeProblem } from '../../api/volumes/volume-routes.ts';
 import { setName } from '../../api/volumes/volume-text.ts';
@@ -14,6 +14,7 @@ import { isFull } from '../../model/volume-disk.ts';
 import { volumeText, waysWithoutHome } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf } from '../../store/core/volumes.ts';
+import { backupDueAt } from './backups/schedule.ts';
 import { earlierData, type Found, foundNoun, foundSets, laterSet } from './found.ts';
 import { outsideProblems } from './image-data.ts';
 import { waysOn } from './known-text.ts';
@@ -78,6 +79,22 @@ function returnProblems(state: ClusterState, volume: Volume): VolumeProblem[] {
   });
 }
 
+/** A backup that has begun may wait for its turn, or be large. */
+const backupLateMs = { waiting: 3_600_000, begun: 6 * 3_600_000 };
+
+function lateBackupProblems(volume: Volume, now: Millis): VolumeProblem[] {
+  const { backup, job } = volume;
+  const dueAt = hasFailedBackup(volume) ? undefined : backupDueAt(volume);
+  if (dueAt === undefined || now - dueAt < backupLateMs[job?.kind === 'backup' ? 'begun' : 'waiting'])
+    return [];
+  const last =
+    backup?.last === undefined ? 'it has none yet' : `the last one is ${calmSpan(now - backup.last.at)} old`;
+  const text = `its backup is ${calmSpan(now - dueAt)} late, and ${last}`;
+  return [
+    { severity: 'warning', text, hint: `see what it waits for: skep volume show ${volumeText(volume)}` },
+  ];
+}
+
 /** The worst first. */
 function codedProblems(
   state: ClusterState,
@@ -92,6 +109,7 @@ function codedProblems(
     ...coded('volume.changed', returnProblems(state, volume)),
     ...coded('volume.incomplete', outsideProblems(state, volume)),
     ...coded('volume.standby', standbyProblems(state, volume, now)),
+    ...coded('volume.backup-late', lateBackupProblems(volume, now)),
     ...backupProblems(volume, address).map(
       (one) => [one.severity === 'error' ? 'volume.backup' : 'volume.backup-target', one] as const,
     ),

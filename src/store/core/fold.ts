@@ -73,6 +73,10 @@ export class MutableState extends SimpleRecords implements ClusterState {
     return this.#journal.events;
   }
 
+  get lastBackups(): ReadonlyMap<string, JournalEvent> {
+    return this.#journal.lastBackups;
+  }
+
   get claimsByCell(): ReadonlyMap<CellId, ReadonlyMap<string, ActualRef>> {
     return this.#claims.byCell;
   }

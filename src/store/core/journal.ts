@@ -11,6 +11,8 @@ export class Journal {
   readonly #max: number;
   /** Whether the map is sorted like the ids. */
   #inOrder = true;
+  /** The newest event about each server's backups of the store. It stays when newer events push it out. */
+  readonly lastBackups = new Map<string, JournalEvent>();
 
   /** @param max how many events are kept; the oldest go first */
   constructor(max: number) {
@@ -25,6 +27,9 @@ export class Journal {
 
   /** Adds or replaces an event. False when it is older than all others and there is no room. */
   put(id: string, event: JournalEvent): boolean {
+    const isBackup = event.type === 'backup.saved' || event.type === 'backup.failed';
+    if (isBackup && event.at >= (this.lastBackups.get(event.subject)?.at ?? 0))
+      this.lastBackups.set(event.subject, event);
     if (!this.#events.has(id)) this.#insert(id);
     this.#events.set(id, event);
     while (this.#ids.length > this.#max) this.#events.delete(this.#ids.shift() ?? '');

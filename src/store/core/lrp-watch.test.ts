@@ -49,6 +49,9 @@ describe('an LRP', () => {
     ['crashed everywhere', [{ state: 'CRASHED', crashCount: 3 }], 0, 'down web'],
     ['crashed once', [running, { state: 'CRASHED', crashCount: 3 }], 0, 'shaken web'],
     ['runs again', [{ ...running, crashCount: 1 }], 0, 'shaken web'],
+    ['is not ready yet after a crash', [{ ...running, routable: false, crashCount: 3 }], 0, 'down web'],
+    ['runs again, and another one starts', [{ ...running, crashCount: 3 }, claimed], 0, 'shaken web'],
+    ['has run for long, and is no longer ready', [{ ...running, routable: false, since: 0 }], 0, 'down web'],
     ['ran again long ago', [{ ...running, crashCount: 1 }], defaults.crashResetAfterMs, ''],
   ])('%s', (_what, records, after, group) => expect(groupOf(records, after)).toBe(group));
 });

@@ -3,6 +3,7 @@
  * record costs one step, however many instances there are.
  */
 
+import { hasCrashedOften } from '../../model/crash-loop.ts';
 import { defaults } from '../../model/defaults.ts';
 import { type DesiredLrp, wantedInstances } from '../../model/desired-lrp.ts';
 import type { Millis, ProcessGuid } from '../../model/ids.ts';
@@ -13,10 +14,20 @@ interface Unwell {
   wanted: number;
   /** Wanted instances that do not serve. Below 0 while some stop. */
   missing: number;
-  /** How many indexes have each trouble. `hard` are all but these three. */
+  /** How many indexes have each trouble. `hard` are all but `unready` and `moving`. `recovered`: it has a `recoveredAt`. */
   readonly count: { hard: number; unready: number; recovered: number; moving: number };
   /** When the last one of `recovered` began to run again. */
   recoveredAt: Millis;
+  /** Made when the first index needs it. */
+  troubled?: Set<number>;
+  crashedOften?: Set<number>;
+}
+
+/** Where to look for the reason of a problem. */
+interface UnwellIndexes {
+  /** Without those that only start, or run again after a crash. */
+  readonly troubled: Iterable<number>;
+  readonly crashedOften: Iterable<number>;
 }
 
 /** Some LRPs. Reading only the first of `all` costs nothing for the others. */
@@ -66,14 +77,32 @@ export class LrpWatch {
   ): void {
     const was = conditionOf(before);
     const is = conditionOf(after);
-    if (was.trouble === is.trouble && was.isServing === is.isServing) return;
+    if (was.trouble === is.trouble && was.isServing === is.isServing && was.recoveredAt === is.recoveredAt)
+      return;
     const unwell = this.#of(guid, wantedOf(lrps.get(guid)?.value));
     unwell.missing += Number(was.isServing) - Number(is.isServing);
-    tally(unwell, was.trouble, -1);
-    tally(unwell, is.trouble, 1);
-    const record = (after.ordinary ?? after.suspect ?? after.evacuating ?? before?.ordinary)?.value;
-    if (is.trouble === 'recovered') unwell.recoveredAt = record?.since ?? 0;
-    this.#sort(guid, unwell, record?.updatedAt ?? 0);
+    tally(unwell, was, -1);
+    tally(unwell, is, 1);
+    unwell.recoveredAt = Math.max(unwell.recoveredAt, is.recoveredAt ?? 0);
+    const record = (after.ordinary ?? after.suspect ?? after.evacuating)?.value;
+    const last = record ?? (before?.ordinary ?? before?.suspect ?? before?.evacuating)?.value;
+    if (last !== undefined)
+      note(unwell, last.index, is.trouble, record !== undefined && hasCrashedOften(record));
+    this.#sort(guid, unwell, last?.updatedAt ?? 0);
+    // An instance that has run for long and then fails its readiness check is not starting.
+    const startsSince = this.#starting.get(guid);
+    if (is.trouble === 'unready' && startsSince !== undefined && record?.turnedAwayAt === undefined)
+      this.#starting.set(guid, Math.min(startsSince, record?.since ?? startsSince));
+  }
+
+  /** Since when some of its instances have been starting, without a break. */
+  startingSince(guid: ProcessGuid): Millis | undefined {
+    return this.#starting.get(guid);
+  }
+
+  indexes(guid: ProcessGuid): UnwellIndexes {
+    const { troubled = [], crashedOften = [] } = this.#unwell.get(guid) ?? {};
+    return { troubled, crashedOften };
   }
 
   /** How many instances of an LRP do not serve. */
@@ -86,8 +115,13 @@ export class LrpWatch {
     const down: ProcessGuid[] = [];
     const shaken: ProcessGuid[] = [];
     for (const [guid, since] of this.#starting) {
-      if (now - since < defaults.startLateMs) continue;
       const unwell = this.#unwell.get(guid);
+      // A start soon after a crash is part of the problem, or a crash loop would leave the list at each start.
+      const hasCrashed =
+        unwell !== undefined &&
+        unwell.count.recovered > 0 &&
+        now - unwell.recoveredAt < defaults.crashResetAfterMs;
+      if (now - since < defaults.startLateMs && !hasCrashed) continue;
       const isDown = unwell !== undefined && unwell.missing >= unwell.wanted;
       (isDown ? down : shaken).push(guid);
     }
@@ -140,6 +174,8 @@ const wantedOf = (lrp: DesiredLrp | undefined): number => (lrp === undefined ? 0
 interface Condition {
   readonly trouble: Trouble | undefined;
   readonly isServing: boolean;
+  /** When it was started again after a crash. */
+  readonly recoveredAt?: Millis | undefined;
 }
 
 const nothing: Condition = { trouble: undefined, isServing: false };
@@ -148,13 +184,26 @@ function conditionOf(slots: ActualSlots | undefined): Condition {
   if (slots === undefined) return nothing;
   const { ordinary, suspect, evacuating } = slots;
   const records = { ordinary: ordinary?.value, suspect: suspect?.value, evacuating: evacuating?.value };
-  return { trouble: troubleOf(records), isServing: serves(records) };
+  const trouble = troubleOf(records);
+  const isBack = trouble === 'recovered' || trouble === 'unready' || trouble === 'moving';
+  const recoveredAt = isBack && records.ordinary?.crashCount ? records.ordinary.since : undefined;
+  return { trouble, isServing: serves(records), recoveredAt };
 }
 
 /** A start counts as missing only. A move is no trouble while the old instance serves. */
-function tally({ count }: Unwell, trouble: Trouble | undefined, sign: 1 | -1): void {
-  if (trouble === undefined || trouble === 'starting') return;
-  count[trouble === 'unready' || trouble === 'recovered' || trouble === 'moving' ? trouble : 'hard'] += sign;
+function tally({ count }: Unwell, { trouble, recoveredAt }: Condition, sign: 1 | -1): void {
+  if (recoveredAt !== undefined) count.recovered += sign;
+  if (isTroubled(trouble)) count[trouble === 'unready' || trouble === 'moving' ? trouble : 'hard'] += sign;
+}
+
+const isTroubled = (trouble: Trouble | undefined): boolean =>
+  trouble !== undefined && trouble !== 'starting' && trouble !== 'recovered';
+
+function note(unwell: Unwell, index: number, trouble: Trouble | undefined, crashesOften: boolean): void {
+  if (isTroubled(trouble)) unwell.troubled = (unwell.troubled ?? new Set()).add(index);
+  else unwell.troubled?.delete(index);
+  if (crashesOften) unwell.crashedOften = (unwell.crashedOften ?? new Set()).add(index);
+  else unwell.crashedOften?.delete(index);
 }
 
 const groupOf = (set: ReadonlySet<ProcessGuid>, more: readonly ProcessGuid[]): LrpGroup => ({

@@ -53,6 +53,8 @@ export interface ClusterState extends SimpleState {
   readonly cells: ReadonlyMap<CellId, Versioned<CellPresence>>;
   /** The journal, oldest first, by event id. */
   readonly events: ReadonlyMap<string, JournalEvent>;
+  /** By server: the newest event about its backups of the store. */
+  readonly lastBackups: ReadonlyMap<string, JournalEvent>;
   /** Records that cannot be read, and why. Skep does not touch what they describe. */
   readonly corrupt: ReadonlyMap<string, string>;
   /** The CLAIMED and RUNNING records of each cell, in all slots: `cellId` → key → ref. */

@@ -25,8 +25,10 @@ export interface Incident {
   readonly afterMs: number;
   /** It has no end that is worth a message, such as a rollback. */
   readonly isEvent: boolean;
-  /** Whose log `lastLinesOf` reads. */
-  readonly logOf?: { readonly lrp: string } | { readonly task: string };
+  /** Whose log `lastLinesOf` reads. Without `which`: that of the LRP's worst instance. */
+  readonly logOf?:
+    | { readonly lrp: string; readonly which?: 'serving' | 'update' }
+    | { readonly task: string };
 }
 
 export const incidentKey = (code: string, subject: string): string => `${code} ${subject}`.trim();

@@ -1,45 +1,166 @@
-/** Decides which problems are worth a message. */
-import type { FoundProblem } from '../../../api/status/problem.ts';
-import type { Millis } from '../../../model/ids.ts';
+/** Decides which problems are worth a message. One cause is one incident, and what somebody asked for is none. */
+import { type FoundProblem, listedMax } from '../../../api/status/problem.ts';
+import { wantedInstances } from '../../../model/desired-lrp.ts';
+import type { CellId, Millis, ProcessGuid } from '../../../model/ids.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import { haveTimeToReturn } from '../../away-cells.ts';
+import { Causes, type Scene } from './causes.ts';
+import { failingInstances, isExpected } from './expected.ts';
 import { type Incident, incidentKey } from './incident.ts';
+import { eventNewsMs, patienceMs, policyOf } from './policy.ts';
+import { applicationsOf, lrpOf, taskOf } from './subjects.ts';
 
 export type { Incident } from './incident.ts';
+export { mayLast } from './may-last.ts';
 
-/** @param problems as `findProblems` returns them */
-export function incidentsOf(
-  _state: ClusterState,
-  problems: readonly FoundProblem[],
-  _now: Millis,
-): Incident[] {
-  const all = problems
-    .filter(({ code }) => !['cell.draining', 'instances.crashed', 'instances.unplaced'].includes(code))
-    .map(({ code, subject, severity, short, text, hint, since }) => ({
-      key: incidentKey(code, subject),
-      code,
-      ...(subject !== '' && { subject }),
-      severity,
-      applications: [],
-      title: short,
-      text,
-      hint,
-      affected: [],
-      covers: [],
-      ...(since !== undefined && { since }),
-      afterMs: severity === 'error' ? 20_000 : 120_000,
-      ...(code === 'lrp.unhealthy' && { logOf: { lrp: subject } }),
-      isEvent: code === 'update.failed' || code === 'task.failed',
-    }));
-  return [...new Map(all.map((one) => [one.key, one])).values()];
+const affectedMax = 20;
+
+/** @param found as `findProblems` returns them */
+export function incidentsOf(state: ClusterState, found: readonly FoundProblem[], now: Millis): Incident[] {
+  const failing = new Map(
+    found
+      .filter(({ code, count }) => code === 'lrp.unhealthy' && count === undefined)
+      .map((one) => [one, failingInstances(state, one.subject as ProcessGuid, now)]),
+  );
+  const scene: Scene = { state, now, failing, ranOn: lostWork(state) };
+  const problems = worthSending(scene, found);
+  const causes = new Causes(scene, problems);
+  const effects = new Map<FoundProblem, FoundProblem[]>();
+  for (const one of problems) {
+    for (const root of causes.rootsOf(one)) {
+      const known = effects.get(root) ?? [];
+      effects.set(root, known);
+      if (root !== one) known.push(one);
+    }
+  }
+  return [...effects].map(([root, ofRoot]) => incidentOf(scene, root, ofRoot));
 }
 
-/**
- * Whether an incident that is missing from the list may still last, so that nobody should call it resolved. Another
- * incident covers it, or the list has no room for it.
- */
-export function mayLast(_state: ClusterState, incidents: readonly Incident[], key: string): boolean {
-  return incidents.some(
-    ({ code, subject, covers }) =>
-      covers.includes(key) || (subject?.startsWith('*:') && key.startsWith(`${code} `)),
+/** The time tells two events of one name apart, such as two runs of a task. */
+function keyOf({ code, subject, severity, since }: FoundProblem): string {
+  const key = incidentKey(code, subject);
+  return policyOf(code, severity).isEvent && since !== undefined ? `${key} ${since}` : key;
+}
+
+function worthSending({ state, now, failing }: Scene, found: readonly FoundProblem[]): FoundProblem[] {
+  const unique = new Map<string, FoundProblem>();
+  for (const one of found) {
+    const { isSummary, isEvent } = policyOf(one.code, one.severity);
+    const isOld = isEvent && now - (one.since ?? now) >= eventNewsMs;
+    if (isSummary || isOld || failing.get(one)?.length === 0 || isExpected(state, one, now)) continue;
+    if (!unique.has(keyOf(one))) unique.set(keyOf(one), one);
+  }
+  const all = [...unique.values()];
+  // The list has the worst first. So when most listed ones are expected, the unlisted ones are too.
+  const groups = Map.groupBy(all, ({ code, severity }) => `${code} ${severity}`);
+  return all.filter(
+    ({ code, severity, count }) =>
+      count === undefined || (groups.get(`${code} ${severity}`)?.length ?? 0) > listedMax / 2,
   );
+}
+
+/** The journal still names the LRPs of a lost host when they run elsewhere. It is read only while a host is lost. */
+function lostWork({ events, roster, desired }: ClusterState): Scene['ranOn'] {
+  let byHost: Map<string, Set<ProcessGuid>> | undefined;
+  const read = () => {
+    const all = new Map<string, Set<ProcessGuid>>();
+    for (const { type, subject, cellId, at } of events.values()) {
+      if (type !== 'instance.suspect' || cellId === undefined) continue;
+      const guid = subject.split('/')[0] as ProcessGuid;
+      // The brain may write the roster a moment after the instances.
+      const isOfThisLoss = at >= (roster?.value.cells[cellId as CellId]?.lostAt ?? Infinity) - 10_000;
+      if (isOfThisLoss && desired.has(guid)) all.set(cellId, (all.get(cellId) ?? new Set()).add(guid));
+    }
+    return all;
+  };
+  return (host) => {
+    byHost ??= read();
+    return byHost.get(host) ?? new Set();
+  };
+}
+
+function incidentOf(scene: Scene, root: FoundProblem, effects: readonly FoundProblem[]): Incident {
+  const { state, now } = scene;
+  const { code, subject, text, hint, since } = root;
+  const all = [root, ...effects];
+  const isLoop = scene.failing.get(root)?.some(({ isLooping }) => isLooping) === true;
+  const isOutage = (one: FoundProblem) => one.severity === 'error' || isLoopOfAll(scene, one);
+  const severity = all.some(isOutage) ? 'error' : 'warning';
+  const policy = policyOf(code, severity);
+  // After a restore, all hosts are away until they have found the new store.
+  const isAwaited = code === 'cell.lost' && haveTimeToReturn(state, [subject as CellId], now);
+  const unwell = new Set(effects.filter((one) => one.code === 'lrp.unhealthy').map((one) => one.subject));
+  const ran = new Set(all.flatMap((one) => (one.code === 'cell.lost' ? [...scene.ranOn(one.subject)] : [])));
+  const moved = [...ran].filter((guid) => !unwell.has(guid)).sort();
+  const applications = [
+    ...all.flatMap((one) => applicationsOf(state, one)),
+    ...moved.flatMap((guid) => state.desired.get(guid)?.value.domain ?? []),
+  ];
+  const logOf = logOfProblem(state, root);
+  return {
+    key: keyOf(root),
+    code,
+    ...(subject !== '' && { subject }),
+    severity,
+    applications: [...new Set(applications)].sort(),
+    title: isLoop ? `${subject} keeps crashing` : code === 'cell.lost' ? `host ${subject} is lost` : root.short,
+    text,
+    hint,
+    affected: affectedBy(state, root, effects, moved),
+    covers: effects.map(keyOf),
+    ...(since !== undefined && { since }),
+    afterMs: isAwaited ? patienceMs.start : policy.afterMs,
+    isEvent: policy.isEvent,
+    ...(logOf && { logOf }),
+  };
+}
+
+/** Its problem is an error in each pause and a warning in each run. The incident must not change with that. */
+function isLoopOfAll({ state, failing }: Scene, one: FoundProblem): boolean {
+  const [instances = [], lrp] = [failing.get(one), state.desired.get(one.subject as ProcessGuid)?.value];
+  return lrp !== undefined && instances.length > 0 && instances.length >= wantedInstances(lrp);
+}
+
+/** Services that are down come first, because a phone shows only the first lines. */
+function affectedBy(
+  state: ClusterState,
+  root: FoundProblem,
+  effects: readonly FoundProblem[],
+  moved: readonly ProcessGuid[],
+): string[] {
+  const rank = ({ code, severity }: FoundProblem) =>
+    (severity === 'error' ? 0 : 2) + (code === 'lrp.unhealthy' ? 0 : 1);
+  const routesOf = ({ code, severity, subject }: FoundProblem) =>
+    code === 'lrp.unhealthy' && severity === 'error'
+      ? [...(state.edge.routesTo.get(subject as ProcessGuid) ?? [])]
+      : [];
+  const routes = new Set([root, ...effects].flatMap(routesOf));
+  const named = effects
+    .filter(({ code, subject }) => code !== 'route.errors' || !routes.has(subject))
+    .sort((a, b) => rank(a) - rank(b))
+    // These wait for a decision, and their hint has the command.
+    .map(({ code, short, text, hint }) =>
+      code === 'volume.takeover' ? `${short}: ${hint}` : code === 'update.waiting' ? text : short,
+    );
+  const lines = [
+    ...new Set(named),
+    ...[...routes].map((name) => `route ${name} has no instance`),
+    ...moved.map(
+      (guid) =>
+        `${guid} ran there, and ${state.lrpWatch.missing(guid) === 0 ? 'is ready again' : 'is not ready yet'}`,
+    ),
+  ];
+  if (lines.length <= affectedMax) return lines;
+  return [...lines.slice(0, affectedMax - 1), `and ${lines.length - affectedMax + 1} more`];
+}
+
+function logOfProblem(state: ClusterState, one: FoundProblem): Incident['logOf'] {
+  const [task, lrp] = [taskOf(one), lrpOf(one)];
+  if (task !== undefined) return { task };
+  if (lrp === undefined) return undefined;
+  if (one.code === 'lrp.unhealthy') return { lrp };
+  if (one.code === 'route.errors') return { lrp, which: 'serving' };
+  if (one.code !== 'update.failed' && one.code !== 'update.waiting') return undefined;
+  const { before, back } = state.rollouts.get(lrp)?.value.change ?? {};
+  return before && back?.problem.code === 'before' ? { task: before.task } : { lrp, which: 'update' };
 }

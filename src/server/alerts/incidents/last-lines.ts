@@ -1,11 +1,11 @@
 /** The last lines of the container that an incident is about. The cell hides secrets, as it does for `skep logs`. */
-import { lineText, logFrameSchema, unpackFrame } from '../../../api/cells/stream-frames.ts';
+import { controlSchema, lineText, logFrameSchema, unpackFrame } from '../../../api/cells/stream-frames.ts';
 import { withDeadline } from '../../../base/clock.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import type { Socket } from '../../../base/socket.ts';
 import type { Asking } from '../../ask-cell.ts';
 import type { ApiContext } from '../../context.ts';
-import { failedContainerOf } from './failed-container.ts';
+import { type FailedContainer, failedContainerOf } from './failed-container.ts';
 import type { Incident } from './incident.ts';
 
 const linesMax = 10;
@@ -14,46 +14,66 @@ const lineMaxChars = 300;
 const bytesMax = 2_000;
 const deadlineMs = 3_000;
 
-/** Never throws. Empty: there is no such container, or its cell did not answer in time. */
+type Context = Asking & Pick<ApiContext, 'replica'>;
+
+/** Never throws. When the cell does not answer in time, it returns the lines that the record has. */
 export async function lastLinesOf(
-  { replica, dispatcher, clock }: Asking & Pick<ApiContext, 'replica'>,
+  context: Context,
   { logOf }: Pick<Incident, 'logOf'>,
   signal: AbortSignal,
 ): Promise<string[]> {
-  const target = logOf && failedContainerOf(replica.state, logOf, clock.now());
-  if (target === undefined) return [];
-  const { cellId, ...container } = target;
-  const late = () => new SkepError('Timeout', `cell ${cellId} did not send the log in time`);
-  try {
-    return await withDeadline(clock, deadlineMs, signal, late, async (within) => {
-      const request = { kind: 'logs', follow: false, tail: linesMax, ...container } as const;
-      const socket = await dispatcher.openStream(cellId, request, { signal: within });
-      const stop = (): void => socket.close(1000, 'nobody waits any more');
-      if (within.aborted) stop();
-      within.addEventListener('abort', stop, { once: true });
-      try {
-        return await linesOn(socket);
-      } finally {
-        stop();
-      }
-    });
-  } catch {
-    // The message must leave, with or without the log.
-    return [];
-  }
+  const container = logOf && failedContainerOf(context.replica.state, logOf, context.clock.now());
+  if (container === undefined) return [];
+  const lines = await readLog(context, container, signal).catch(() => []);
+  return lines.length > 0 ? lines : (container.recorded?.split('\n') ?? []).reduce(withLine, []);
 }
 
-async function linesOn(socket: Socket): Promise<string[]> {
-  const lines: string[] = [];
+async function readLog(
+  { replica, dispatcher, clock }: Context,
+  { cellId, request, hadSecrets }: FailedContainer,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const cell = cellId && replica.state.cells.get(cellId)?.value;
+  if (cell === undefined) return [];
+  const late = () => new SkepError('Timeout', `cell ${cellId} did not send the log in time`);
+  return await withDeadline(clock, deadlineMs, signal, late, async (within) => {
+    const logs = { kind: 'logs', follow: false, tail: linesMax, ...request } as const;
+    const socket = await dispatcher.openStream(cell.cellId, logs, { signal: within });
+    const stop = (): void => socket.close(1000, 'nobody waits any more');
+    if (within.aborted) stop();
+    within.addEventListener('abort', stop, { once: true });
+    try {
+      const { lines, startedAt } = await logOn(socket);
+      // A host that restarts forgets the secrets of ended containers, so it cannot hide them any more.
+      return hadSecrets === true && startedAt < cell.registeredAt ? [] : lines;
+    } finally {
+      within.removeEventListener('abort', stop);
+      stop();
+    }
+  });
+}
+
+async function logOn(socket: Socket): Promise<{ lines: string[]; startedAt: number }> {
+  let lines: string[] = [];
+  let startedAt = 0;
   for await (const data of socket.messages) {
     const frame = typeof data === 'string' ? undefined : unpackFrame(data);
-    if (frame === undefined || frame.channel === 'control') continue;
-    const line = logFrameSchema.parse(JSON.parse(new TextDecoder().decode(frame.payload)));
-    lines.push(clipped(lineText(line)));
-    while (lines.length > linesMax || Buffer.byteLength(lines.join('\n')) > bytesMax) lines.shift();
+    if (frame === undefined) continue;
+    const json: unknown = JSON.parse(new TextDecoder().decode(frame.payload));
+    if (frame.channel !== 'control') lines = withLine(lines, lineText(logFrameSchema.parse(json)));
+    else {
+      const control = controlSchema.parse(json);
+      if (control.kind !== 'opened') break;
+      startedAt = control.startedAt ?? 0;
+    }
   }
-  return lines;
+  return { lines, startedAt };
 }
 
-const clipped = (line: string): string =>
-  line.length <= lineMaxChars ? line : `${line.slice(0, lineMaxChars).toWellFormed()}…`;
+/** Adds a line, and drops the oldest ones that no longer fit. */
+function withLine(before: string[], line: string): string[] {
+  const clipped = line.length <= lineMaxChars ? line : `${line.slice(0, lineMaxChars).toWellFormed()}…`;
+  const lines = [...before, clipped].slice(-linesMax);
+  while (Buffer.byteLength(lines.join('\n')) > bytesMax) lines.shift();
+  return lines;
+}

@@ -1,0 +1,77 @@
+/** What somebody asked for is no incident, until it takes too long. */
+import type { FoundProblem } from '../../../api/status/problem.ts';
+import type { DesiredLrp } from '../../../model/desired-lrp.ts';
+import type { CellId, Millis, ProcessGuid } from '../../../model/ids.ts';
+import { isTurn, serves } from '../../../model/trouble.ts';
+import { activeRollout } from '../../../store/core/rollouts.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
+import { volumesOn } from '../../../store/core/volumes.ts';
+import { type UnwellInstance, unwellInstances } from '../../lrps/unwell.ts';
+import { patienceMs } from './policy.ts';
+
+/** The instances of an LRP that should serve by now, and do not. */
+export function failingInstances(state: ClusterState, guid: ProcessGuid, now: Millis): UnwellInstance[] {
+  const desired = state.desired.get(guid)?.value;
+  if (desired === undefined) return [];
+  return unwellInstances(state, guid, now).filter((one) => now >= expectedUntil(state, desired, one));
+}
+
+function expectedUntil(state: ClusterState, desired: DesiredLrp, instance: UnwellInstance): Millis {
+  const { ordinary, suspect, trouble, isLooping } = instance;
+  if (suspect !== undefined) return 0;
+  const change = changeUntil(state, desired, instance);
+  if (trouble === 'crashed' || isLooping) return change;
+  if (ordinary === undefined) return Math.max(change, desired.updatedAt + patienceMs.start);
+  const { since, placementError, turnedAwayAt, retire } = ordinary;
+  // One that does not stop is a problem of its own.
+  if (retire !== undefined) return Infinity;
+  if (placementError !== undefined && !isTurn(placementError)) {
+    const { code, said } = placementError.cause ?? {};
+    if (code === 'volume-held') return since + patienceMs.volumeHold;
+    return code === 'volume-in-use' && said === undefined ? since + patienceMs.start : change;
+  }
+  if (ordinary.state === 'RUNNING') return Math.max(change, (turnedAwayAt ?? since) + patienceMs.start);
+  // The brain moves a start that hangs, and each move changes `since`.
+  const begunAt = Math.min(since, state.lrpWatch.startingSince(desired.guid) ?? since);
+  return Math.max(change, begunAt + Math.max(patienceMs.pull, desired.startTimeoutMs));
+}
+
+/** An update, a restart and the first `skep up` of a service judge their instances themselves. */
+function changeUntil(state: ClusterState, { guid, domain }: DesiredLrp, instance: UnwellInstance): Millis {
+  const rollout = activeRollout(state, guid);
+  const turn = rollout?.turns.find(({ index }) => index === instance.index);
+  if (turn !== undefined && rollout?.change?.pause === undefined) return turn.since + patienceMs.change;
+  const { apply, services = [] } = state.applications.get(domain)?.value ?? {};
+  const service = services.find((one) => one.guid === guid)?.name;
+  const step = apply?.steps.find(
+    ({ kind, name, action }) => kind === 'service' && name === service && action === 'create',
+  );
+  if (step?.state === 'going') return (step.since ?? 0) + patienceMs.change;
+  // It crashed until the services that it needs were up, and has not crashed since.
+  const crashedAt = instance.ordinary?.crashes?.at(-1)?.at ?? Infinity;
+  return step?.state === 'done' && serves(instance) && crashedAt <= (apply?.endedAt ?? Infinity)
+    ? Infinity
+    : 0;
+}
+
+/** For all problems but that of an LRP's instances. */
+export function isExpected(
+  state: ClusterState,
+  { code, subject, since }: FoundProblem,
+  now: Millis,
+): boolean {
+  const lastsLess = (ms: number, from = since): boolean => from !== undefined && now - from < ms;
+  if (code === 'cell.draining') {
+    const isMoving = volumesOn(state, subject as CellId).some(({ job }) => job?.kind === 'move');
+    return lastsLess(isMoving ? patienceMs.drainWithVolumes : patienceMs.drain);
+  }
+  if (code === 'update.waiting') {
+    const { by, problem } = activeRollout(state, subject as ProcessGuid)?.change?.pause ?? {};
+    return (by !== undefined || problem?.code === 'canary') && lastsLess(patienceMs.decision);
+  }
+  if (code === 'server.silent' || code === 'server.agent') {
+    const drain = state.cellSpecs.get(subject as CellId)?.value.drain;
+    return drain !== undefined && lastsLess(patienceMs.maintenance, since ?? drain.doneAt ?? drain.at);
+  }
+  return false;
+}

@@ -1,0 +1,48 @@
+/** An incident can leave the list although its cause lasts. Then nobody should read that it is resolved. */
+import { type ProblemCode, problemKinds } from '../../../api/status/problem-codes.ts';
+import type { CellId, Millis, ProcessGuid } from '../../../model/ids.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
+import { diskSampleMs, longestViewMs } from '../../cells/core/disk-trend.ts';
+import { unwellInstances } from '../../lrps/unwell.ts';
+import { errorHistoryMs } from '../../routes/core/error-share.ts';
+import type { Incident } from './incident.ts';
+import { hostOf, volumeIn } from './subjects.ts';
+
+/** These are in the memory of each server. After its start, it needs so long to find them again. */
+const relearnMs: Readonly<Partial<Record<ProblemCode, number>>> = {
+  'disk.usage': 60_000,
+  'lrp.memory': 60_000,
+  'disk.filling': longestViewMs + diskSampleMs,
+  'route.errors': errorHistoryMs,
+  'certificate.host': 2 * diskSampleMs,
+};
+
+/** @param key of an incident that is not among `incidents` */
+export function mayLast(
+  state: ClusterState,
+  incidents: readonly Incident[],
+  key: string,
+  now: Millis,
+): boolean {
+  if (incidents.some(({ covers }) => covers.includes(key))) return true;
+  const [word = '', ...rest] = key.split(' ');
+  // A newer server may have sent a code that this one does not know.
+  if (!Object.hasOwn(problemKinds, word)) return false;
+  const one = { code: word as ProblemCode, subject: rest.join(' ') };
+  const { code, subject } = one;
+  if (subject.startsWith('*:')) return false;
+  // The records know it, also for an LRP beyond the limit of the list, or one that starts again.
+  if (code === 'lrp.unhealthy') {
+    const guid = subject as ProcessGuid;
+    return state.lrpWatch.missing(guid) > 0 || unwellInstances(state, guid, now).length > 0;
+  }
+  const isUnlisted = (other: string) => other.startsWith(`${code} *:`);
+  if (incidents.some((other) => isUnlisted(other.key) || other.covers.some(isUnlisted))) return true;
+  const leader = state.leader && state.servers.get(state.leader.value.server)?.value;
+  if (leader !== undefined && now - leader.startedAt < (relearnMs[code] ?? -Infinity)) return true;
+  // A lost host reports nothing.
+  const host = code === 'volume.standby' ? volumeIn(state, one)?.home : hostOf(one);
+  const isLost =
+    state.roster?.value.cells[host as CellId]?.lostAt !== undefined && !state.cells.has(host as CellId);
+  return isLost && code !== 'cell.lost' && problemKinds[code].subject !== 'server';
+}

@@ -1,0 +1,58 @@
+/** Predicts when a disk will be full, from how full it was. */
+import type { Millis } from '../../../model/ids.ts';
+
+export const diskSampleMs = 5 * 60_000;
+const hourMs = 3_600_000;
+/** Two days, so that the peak before a nightly clean-up is still known on the next day. */
+export const diskSamplesMax = (48 * hourMs) / diskSampleMs;
+export const longestViewMs = 24 * hourMs;
+
+/** A short view finds a fast rise, and a long view a slow one. Each predicts only a few times its own length. */
+const views = [
+  { spanMs: hourMs, aheadMs: 4 * hourMs },
+  { spanMs: 6 * hourMs, aheadMs: 24 * hourMs },
+  { spanMs: longestViewMs, aheadMs: 7 * 24 * hourMs },
+] as const;
+const parts = 4;
+/** Below this there is still time to see whether a rise continues. */
+const leastPercent = 70;
+/** A disk that fell by so much after a peak was cleaned up. */
+const cleanedPercent = 2;
+
+/**
+ * In how many ms the disk will be full. Undefined: not soon.
+ *
+ * @param samples in percent, the oldest first. NaN: the host did not report
+ * @param wasFilling the last answer was a time. Then a slower rise is enough, so that the answer does not flap
+ */
+export function fullIn(samples: readonly number[], wasFilling: boolean): Millis | undefined {
+  const now = samples.at(-1) ?? Number.NaN;
+  if (!(now >= leastPercent) || (!wasFilling && wasCleanedAt(samples, now))) return undefined;
+  for (const { spanMs, aheadMs } of views) {
+    const rises = risesIn(samples, spanMs / diskSampleMs);
+    if (rises === undefined) continue;
+    const msAt = (rise: number) => (rise > 0 ? ((100 - now) / rise) * (spanMs / parts) : Infinity);
+    const mean = rises.reduce((sum, rise) => sum + rise, 0) / rises.length;
+    // The smallest rise decides, so one or two large files are no trend.
+    const isFilling = wasFilling ? msAt(mean) <= 2 * aheadMs : msAt(Math.min(...rises)) <= aheadMs;
+    if (isFilling) return msAt(mean);
+  }
+  return undefined;
+}
+
+/** How the lowest value rose from each part of the view to the next. Files that come and go do not move it. */
+function risesIn(samples: readonly number[], count: number): number[] | undefined {
+  if (samples.length < count) return undefined;
+  const [view, size] = [samples.slice(-count), count / parts];
+  const floors = Array.from({ length: parts }, (_, part) =>
+    Math.min(...view.slice(part * size, (part + 1) * size).filter((one) => !Number.isNaN(one))),
+  );
+  if (floors.includes(Infinity)) return undefined;
+  return floors.slice(1).map((floor, before) => floor - (floors[before] ?? floor));
+}
+
+/** Whether it was about as full before, and then got room again. */
+function wasCleanedAt(samples: readonly number[], percent: number): boolean {
+  const peak = samples.findIndex((one) => one >= percent - 1);
+  return samples.slice(peak).some((one) => one <= percent - 1 - cleanedPercent);
+}
