@@ -271,8 +271,7 @@ class Server implements RunningServer {
     const api = createApi(options);
     this.#runLeaderLoops(options);
     this.#watchMajority(options);
-    serveMetrics(api, { metrics, log });
-    this.#readMetrics(options, store);
+    this.#serveMetrics(api, options, store);
     this.#closers.push(async () => dispatcher.close());
     const listening = await listenApi(api, {
       socketPath: config.socket,
@@ -296,10 +295,11 @@ class Server implements RunningServer {
     return monitor;
   }
 
-  #readMetrics(api: ApiContext, store: StoreAccess): void {
-    const { metrics } = this.#context;
-    readServer(metrics, { ...api, health: () => store.health(), memberStatuses: store.memberStatuses });
-    readProblems(metrics, api, this.#signal);
+  #serveMetrics(api: ReturnType<typeof createApi>, context: ApiContext, store: StoreAccess): void {
+    const { metrics, log } = this.#context;
+    serveMetrics(api, { metrics, log });
+    readServer(metrics, { ...context, health: () => store.health(), memberStatuses: store.memberStatuses });
+    readProblems(metrics, context, this.#signal);
   }
 
   #planning(replica: Replica) {

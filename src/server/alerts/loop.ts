@@ -57,7 +57,7 @@ function begin(context: ApiContext, { call, wake }: Term): Pass {
       const problems = findProblems(context, state, health, now).filter(({ code }) => code !== 'quorum.lost');
       const incidents = incidentsOf(state, problems, now);
       const isUnknown = (key: string): boolean =>
-        mayLast(state, incidents, key) || (health.reason !== '' && key.startsWith('server.'));
+        mayLast(state, incidents, key, now) || (health.reason !== '' && key.startsWith('server.'));
       const stepMs = lookedAt === undefined ? undefined : at - lookedAt;
       history = observe(history, { incidents, alerts: alertStateOf(state).alerts, isUnknown, stepMs, now });
       lookedAt = at;

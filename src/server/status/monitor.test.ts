@@ -59,7 +59,7 @@ describe('a disk', () => {
     ['gets one large image', (at) => (at < 30 ? 70 : Math.min(84, 70 + (at - 30) * 60))],
     ['gets two images', (at) => 70 + (at > 30 ? 6 : 0) + (at > 30.3 ? 6 : 0)],
     // Both begin at a peak. Before the first clean-up, nothing tells them from a disk that fills up.
-['is cleaned up each hour', (at) => 65 + 25 * ((at + 0.92) % 1)],
+    ['is cleaned up each hour', (at) => 65 + 25 * ((at + 0.92) % 1)],
     ['is cleaned up each night', (at) => 60 + 24 * (((at + 23.9) % 24) / 24)],
     ['grows for months', (at) => 75 + at / 100],
   ])('that %s is no problem', (_name, percentAt) => expect(watch(50, percentAt).filter(Boolean)).toEqual([]));
@@ -98,13 +98,16 @@ describe('a route', () => {
     expect([seconds[0], seconds.at(-1), isWhole(seconds)]).toEqual([482, 3_240, true]);
   });
 
-  test.each<readonly [string, Traffic, ClusterRecords?]>([
+  test.each<readonly [string, Traffic]>([
     ['one burst of errors', (at) => [100, at >= 306 && at < 314 ? 100 : 0]],
     ['2 % of errors', () => [100, 2]],
     ['three errors, and no other request', (at) => (at % 100 === 2 && at < 300 ? [0.5, 0.5] : [0, 0])],
-    ['a service that was stopped', () => [100, 100], lrp('web', [])],
-    ['a service that is down', () => [100, 100], lrp('web', [refused({ code: 'no-room' })])],
-  ])('with %s has none', (_name, traffic, web) => expect(failingAt(900, traffic, web)).toEqual([]));
+  ])('with %s has none', (_name, traffic) => expect(failingAt(900, traffic)).toEqual([]));
+
+  test('whose service was stopped or is down has none', () => {
+    for (const web of [lrp('web', []), lrp('web', [refused({ code: 'no-room' })])])
+      expect(failingAt(900, () => [100, 100], web)).toEqual([]);
+  });
 });
 
 test('certificates of the CA and of hosts are named before they expire, until they are renewed', async () => {

@@ -8,7 +8,14 @@ import type { ApiContext } from '../../../src/server/context.ts';
 import type { ServerHealth } from '../../../src/server/quorum/server-health.ts';
 import { findProblems } from '../../../src/server/status/problems.ts';
 import { eventKey, leaderKey, rolloutKey, routeKey } from '../../../src/store/core/keys.ts';
-import { type ActualChange, buildActual, buildCell, buildDesired, builtAt, type ClusterRecords } from '../builders.ts';
+import {
+  type ActualChange,
+  buildActual,
+  buildCell,
+  buildDesired,
+  builtAt,
+  type ClusterRecords,
+} from '../builders.ts';
 import { stateReplica } from '../store/state-replica.ts';
 
 export const running = { state: 'RUNNING', cellId: 'a', routable: true } as const;

@@ -32,3 +32,9 @@ export interface Incident {
 }
 
 export const incidentKey = (code: string, subject: string): string => `${code} ${subject}`.trim();
+
+/**
+ * A full disk may have been sent hours before it takes a service down. That must get a message too, so the incident
+ * then has this after its key, and covers the one before.
+ */
+export const outageMark = ' outage';

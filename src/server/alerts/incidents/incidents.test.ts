@@ -100,12 +100,17 @@ describe('one cause is one incident', () => {
 
   test.each<readonly [string, ClusterRecords[], Surroundings, string[]]>([
     ['a lost zone', [lostHosts(['b', 'c', 'd'], ['a']), lrp('web', [suspect])], {}, ['zone.lost z1']],
-    ['a dead engine', [engineDown, lrp('web', [refused({ code: 'no-usable-cell' })])], {}, ['engine.down a']],
+    [
+      'a dead engine',
+      [engineDown, lrp('web', [refused({ code: 'no-usable-cell' })])],
+      {},
+      ['engine.down a outage'],
+    ],
     [
       'a full disk',
       [engineDown, lrp('web', [crashedOn('a')])],
       found(['disk.full', 'a:/var'], ['disk.usage', 'a'], ['disk.filling', 'a'], ['log.lost', 'a:/log']),
-      ['disk.full a:/var'],
+      ['disk.full a:/var outage'],
     ],
     [
       'a service that is down',
@@ -156,7 +161,7 @@ describe('one cause is one incident', () => {
   });
 });
 
-describe.each<readonly [string, ClusterRecords[], minutes: number, key: string, Surroundings?]>([
+const expected: (readonly [string, ClusterRecords[], minutes: number, key: string, Surroundings?])[] = [
   ['a drain', [lrp('web', [running]), { specs: [buildDrained('a')] }], 30, 'cell.draining a'],
   ['a first pull', [lrp('web', [claimed])], 15, 'lrp.unhealthy web'],
   ['a scale', [lrp('web', [running, claimed])], 15, 'lrp.unhealthy web'],
@@ -177,13 +182,15 @@ describe.each<readonly [string, ClusterRecords[], minutes: number, key: string, 
     'server.silent b',
     { servers: { a: 'leader', b: 'unknown', c: 'follower' } },
   ],
-])('%s', (_name, parts, minutes, key, around) => {
-  test(`is silent for ${minutes} minutes, and then sent`, () => {
+];
+
+for (const [name, parts, minutes, key, around] of expected) {
+  test(`${name} is silent for ${minutes} minutes, and then sent`, () => {
     for (const afterMs of [0, 2 * minute, minutes * minute - 1])
       expect(keys(parts, { ...around, afterMs })).toEqual([]);
     expect(keys(parts, { ...around, afterMs: minutes * minute })).toEqual([key]);
   });
-});
+}
 
 test.each<readonly [string, ClusterRecords[]]>([
   ['an LRP that sleeps or was stopped', [lrp('web', [])]],
@@ -289,6 +296,13 @@ describe('an incident that has left the list', () => {
   test('lasts until its LRP is ready or removed', () => {
     expect(lasts('lrp.unhealthy web', [lrp('web', [claimed])])).toBe(true);
     expect(lasts('lrp.unhealthy web', [])).toBe(false);
+  });
+
+  test('lasts as long as its disk is full, with or without an outage', () => {
+    const full = found(['disk.full', 'a:/var']);
+    expect(lasts('disk.full a:/var', [lrp('web', [crashedOn('a')])], full)).toBe(true);
+    expect(lasts('disk.full a:/var outage', [], full)).toBe(true);
+    expect(lasts('disk.full a:/var outage', [])).toBe(false);
   });
 
   test('may last while its host is lost', () => {

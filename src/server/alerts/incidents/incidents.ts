@@ -6,7 +6,7 @@ import type { ClusterState } from '../../../store/core/state.ts';
 import { haveTimeToReturn } from '../../away-cells.ts';
 import { Causes, type Scene } from './causes.ts';
 import { failingInstances, isExpected } from './expected.ts';
-import { type Incident, incidentKey } from './incident.ts';
+import { type Incident, incidentKey, outageMark } from './incident.ts';
 import { eventNewsMs, patienceMs, policyOf } from './policy.ts';
 import { applicationsOf, lrpOf, taskOf } from './subjects.ts';
 
@@ -96,18 +96,25 @@ function incidentOf(scene: Scene, root: FoundProblem, effects: readonly FoundPro
     ...all.flatMap((one) => applicationsOf(state, one)),
     ...moved.flatMap((guid) => state.desired.get(guid)?.value.domain ?? []),
   ];
-  const logOf = logOfProblem(state, root);
+  const down = effects.find((one) => one.code === 'lrp.unhealthy' && isOutage(one));
+  // A lost host takes its services down at once.
+  const isEscalated = down !== undefined && code !== 'cell.lost' && code !== 'zone.lost';
+  const logOf = logOfProblem(state, isEscalated ? down : root);
   return {
-    key: keyOf(root),
+    key: keyOf(root) + (isEscalated ? outageMark : ''),
     code,
     ...(subject !== '' && { subject }),
     severity,
     applications: [...new Set(applications)].sort(),
-    title: isLoop ? `${subject} keeps crashing` : code === 'cell.lost' ? `host ${subject} is lost` : root.short,
+    title: isLoop
+      ? `${subject} keeps crashing`
+      : code === 'cell.lost'
+        ? `host ${subject} is lost`
+        : root.short,
     text,
     hint,
     affected: affectedBy(state, root, effects, moved),
-    covers: effects.map(keyOf),
+    covers: (isEscalated ? all : effects).map(keyOf),
     ...(since !== undefined && { since }),
     afterMs: isAwaited ? patienceMs.start : policy.afterMs,
     isEvent: policy.isEvent,

@@ -3,7 +3,13 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { crashedOn, event, joined, lrp, update } from '../../../../test/kit/alerts/troubled-cluster.ts';
-import { buildCell, buildTask, builtAt, type ClusterRecords } from '../../../../test/kit/builders.ts';
+import {
+  type ActualChange,
+  buildCell,
+  buildTask,
+  builtAt,
+  type ClusterRecords,
+} from '../../../../test/kit/builders.ts';
 import { cellWorld } from '../../../../test/kit/cells/cell-world.ts';
 import { socketPair } from '../../../../test/kit/socket-pair.ts';
 import { stateReplica } from '../../../../test/kit/store/state-replica.ts';
@@ -47,7 +53,7 @@ async function afterCrash(writes: string[]) {
       await clock.advance(10_000);
     },
     async lines() {
-      const record = { ...servers.actual('web'), crashCount: 3 };
+      const record = { ...servers.actual('web'), crashCount: 3 } as ActualChange;
       const cells = [buildCell('cell-a', { registeredAt })];
       const replica = stateReplica(joined([lrp('web', [record], { secrets }), { cells }]));
       const dispatcher = { openStream: (_: CellId, request: StreamRequest) => servers.open(request) };

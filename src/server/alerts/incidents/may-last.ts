@@ -5,7 +5,7 @@ import type { ClusterState } from '../../../store/core/state.ts';
 import { diskSampleMs, longestViewMs } from '../../cells/core/disk-trend.ts';
 import { unwellInstances } from '../../lrps/unwell.ts';
 import { errorHistoryMs } from '../../routes/core/error-share.ts';
-import type { Incident } from './incident.ts';
+import { type Incident, outageMark } from './incident.ts';
 import { hostOf, volumeIn } from './subjects.ts';
 
 /** These are in the memory of each server. After its start, it needs so long to find them again. */
@@ -25,6 +25,10 @@ export function mayLast(
   now: Millis,
 ): boolean {
   if (incidents.some(({ covers }) => covers.includes(key))) return true;
+  if (key.endsWith(outageMark)) {
+    const cause = key.slice(0, -outageMark.length);
+    if (incidents.some((one) => one.key === cause) || mayLast(state, incidents, cause, now)) return true;
+  }
   const [word = '', ...rest] = key.split(' ');
   // A newer server may have sent a code that this one does not know.
   if (!Object.hasOwn(problemKinds, word)) return false;
