@@ -1,10 +1,11 @@
 /** `skep doctor` against a real cluster: what it finds, also while the agent is down, and what its archive does not hold. */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
 import type { Status } from '../../src/api/status/status-shapes.ts';
 import type { LocalAgent } from '../../src/cli/run/local-cluster.ts';
+import { privateTls, smtpReceiver } from '../kit/alerts/receivers.ts';
 import { type CliResult, type E2eCluster, e2eCluster, eventually, testImage } from '../kit/e2e-cluster.ts';
 
 let cluster: E2eCluster;
@@ -38,6 +39,23 @@ async function find(
       checks.map((found) => [`${name}: ${found.id}`, found] as const),
     ),
   );
+}
+
+/** The built program sends a mail, and the doctor names the channel that fails. */
+async function addChannels(first: LocalAgent): Promise<void> {
+  const { ca, ...shown } = await privateTls();
+  const { host, mails } = await smtpReceiver(shown);
+  const caFile = join(cluster.folder, 'mail-ca.pem');
+  writeFileSync(caFile, ca);
+  const add = ['alert', 'add', `smtp://ops%40example.com:hunter2@${host}`];
+  const trusted = await cluster.skep([...add, '--name', 'good', '--ca', caFile]);
+  expect([trusted.code, mails[0]?.wasEncrypted], trusted.stderr).toEqual([0, true]);
+  expect((await cluster.skep([...add, '--name', 'untrusted'])).code).toBe(1);
+  const found = await find(first);
+  expect([found.get('cluster: alerts'), found.get('cluster: alert.channel')]).toMatchObject([
+    undefined,
+    { verdict: 'warn', remedy: 'skep alert test untrusted' },
+  ]);
 }
 
 test('finds what there is, names what is missing with its remedy, and leaks nothing', async () => {
@@ -82,6 +100,8 @@ test('finds what there is, names what is missing with its remedy, and leaks noth
   expect(verdict('cluster: quorum')).toBe('ok');
   expect(verdict('cluster: versions')).toBe('ok');
   expect(well.get('cluster: engines')?.value).toContain('2 cells');
+  expect(verdict('cluster: alerts')).toBe('warn');
+  await addChannels(first);
 
   const archive = join(cluster.folder, 'report.tar.gz');
   const bundled = await doctor(first, '--bundle', archive);

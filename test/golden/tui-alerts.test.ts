@@ -109,6 +109,11 @@ test.each([
   expect(screen()).toContain(words);
 });
 
+test('t also works on the alert about a channel', () => {
+  const firing = answer.firing.map((alert) => ({ ...alert, code: 'alert.channel', subject: 'mail' }));
+  expect(open('t', { ...answer, firing }).calls()).toMatchObject([{ input: { params: { name: 'mail' } } }]);
+});
+
 test('a command with the URL of a channel stays out of the history', () => {
   const { app } = open();
   app.type(':alert add https://example.com/s3cret');

@@ -61,6 +61,12 @@ test('a command on the local socket loads no schemas, no TLS, no WebSockets and 
   expect(loaded.filter((source) => heavy.test(source))).toEqual([]);
 });
 
+test('a server loads nodemailer only for a mail', () => {
+  const hasMailer = (source: string): boolean =>
+    loadedWith([partOf(source)]).some((each) => each.includes('node_modules/nodemailer/'));
+  expect(['src/daemon/server.ts', 'node/send-mail.ts'].map(hasMailer)).toEqual([false, true]);
+});
+
 test('it has Node run none of its heavier modules, which an ES import of node:http alone would', () => {
   const tell = "process.on('exit', () => console.log(process.moduleLoadList.join(';')))";
   const args = ['--import', `data:text/javascript,${tell}`, join(folder, 'skep.mjs'), 'ps'];

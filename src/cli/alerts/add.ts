@@ -98,6 +98,9 @@ async function add(cli: Cli, args: readonly string[], flags: Flags): Promise<num
   cli.note(escapeText(`Channel ${channel.name} (${kind}, ${channel.shown}) gets ${filterText(channel)}.`));
   for (const note of notes) cli.warn(escapeText(`Note: ${note}.`));
   if (/^http:\/\/[^/]*@/i.test(url)) cli.warn('Without TLS, everybody on the way can read the login.');
+  if (kind === 'webhook' && flags.type === undefined) {
+    cli.note('If this URL belongs to ntfy or a chat, add it with --type ntfy or --type slack instead.');
+  }
   if (signingKey !== undefined) {
     cli.note('The receiver can verify messages with this key. Skep shows it only now.');
     if (!isData(cli)) cli.print(signingKey);
@@ -111,9 +114,7 @@ async function add(cli: Cli, args: readonly string[], flags: Flags): Promise<num
       await printData(cli, { name: channel.name, kind, shown: channel.shown, signingKey, test });
   }
   if (test?.failure === undefined) return 0;
-  const isGuess = kind === 'webhook' && flags.type === undefined;
   cli.warn(`The channel is stored. To try again: skep alert test ${channel.name}`);
   cli.warn(`To correct it: skep alert add URL --name ${channel.name} --replace`);
-  if (isGuess) cli.warn('If the URL belongs to ntfy or a chat, add --type ntfy or --type slack.');
   return 1;
 }

@@ -44,7 +44,11 @@ function alertRow(alert: AlertView, context: PageContext): Row {
         `Message: ${deliveryText(alert)}`,
         affected.length > 0 ? `Affected: ${affected.join(', ')}` : '',
       ),
-    keys: { muteAlerts: asks(() => muteDialog(name)), copy: copies(hint ?? name) },
+    keys: {
+      muteAlerts: asks(() => muteDialog(name)),
+      copy: copies(hint ?? name),
+      ...(code === 'alert.channel' && { testChannel: asks(() => testDialog(name)) }),
+    },
   };
 }
 
@@ -84,7 +88,7 @@ const keys: Keys = {
   newChannel: () => [{ do: 'prompt', text: 'alert add ' }],
 };
 
-const advice = `Now ${noChannelText}. To add one, press n and Enter: Skep asks for its URL.`;
+const advice = `Note: ${noChannelText}. To add one, press n and Enter. Skep then asks for its URL.`;
 
 const alertsPage = (filter: string): Page =>
   rowsPage<RouteOutput<'listAlerts'>>(
