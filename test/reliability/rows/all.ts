@@ -1,6 +1,7 @@
 /** The rows that can be played, in the order in which all of them are. */
 
 import type { RowDefinition } from '../row.ts';
+import { alerts } from './alerts.ts';
 import { composeApplication } from './application.ts';
 import { busyHosts } from './busy.ts';
 import { asymmetric, blips, cellLost, lostTwice, massLoss, zombie } from './cells.ts';
@@ -63,4 +64,5 @@ export const rows: readonly RowDefinition[] = [
   imageData,
   loginMoves,
   plainNames,
+  alerts,
 ];
