@@ -59,6 +59,16 @@ test('an agent that starts without a majority sends from its disk, and further r
   expect(world.got('ops')).toEqual([lost, back]);
 });
 
+test('an agent that is killed just after the message does not repeat it', async () => {
+  const world = await withoutMajority({ memberStatuses: () => new Promise(() => undefined) });
+  await world.clock.advanceUntil(() => world.got('ops').length > 0, 60_000);
+  await world.clock.advance(200);
+  world.stopServer('s2');
+  world.startServer('s2');
+  await world.seconds(120);
+  expect(world.got('ops')).toEqual([lost]);
+});
+
 test('a full disk does not stop the message', async () => {
   const world = await withoutMajority();
   world.isDiskFull = true;

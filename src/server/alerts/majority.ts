@@ -7,7 +7,7 @@ import { withDeadline, within } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import { startLoop } from '../../base/loop.ts';
-import type { AlertFacts } from '../../model/alert.ts';
+import type { AlertFacts, AlertState } from '../../model/alert.ts';
 import type { ApiContext } from '../context.ts';
 import { type AlertSender, SendError } from './channels/sender.ts';
 import { ChannelCopy, type CopyFile } from './copy.ts';
@@ -43,7 +43,7 @@ export async function watchMajority(context: ApiContext, file: CopyFile, signal:
         await withDeadline(clock, refreshDeadlineMs, signal, late, (inner) => copy.refresh(inner));
     },
   });
-  const look = looking({ context, copy, sender: alertSender, signal, wake: () => watch.wake() });
+  const look = looking({ context, copy, sender: alertSender, signal });
   const watch = startLoop({
     ...pace,
     name: 'majority',
@@ -66,15 +66,24 @@ interface Watch {
   readonly copy: ChannelCopy;
   readonly sender: AlertSender;
   readonly signal: AbortSignal;
-  readonly wake: () => void;
 }
 
 function looking(watch: Watch): () => Promise<void> {
   const { context, copy } = watch;
   const { clock, replica, rng, log } = context;
-  const outbox = new Outbox({
+  const save = async (state: AlertState): Promise<void> => {
+    if (isDeepStrictEqual(state, copy.state)) return;
+    copy.state = state;
+    // A full disk may be why the majority is lost, so the message must leave anyway.
+    await within(clock, saveDeadlineMs, late, copy.save()).catch((error: unknown) =>
+      log.warn('alert.copy_not_saved', { reason: messageOf(error) }),
+    );
+  };
+  const outbox: Outbox = new Outbox({
     ...context,
     ...watch,
+    // A look takes seconds without a majority. An agent that restarts meanwhile would send the message again.
+    wake: () => void save(withResults(copy.state, outbox.results)),
     async targetOf({ id }) {
       const target = copy.content?.channels.find(({ channel }) => channel.id === id)?.target;
       if (target === undefined) throw new SendError('the channel was removed');
@@ -102,13 +111,7 @@ function looking(watch: Watch): () => Promise<void> {
     };
     const { results } = outbox;
     const next = decide(withResults(copy.state, results), situation, rng);
-    if (!isDeepStrictEqual(next, copy.state)) {
-      copy.state = next;
-      // A full disk may be why the majority is lost, so the message must leave anyway.
-      await within(clock, saveDeadlineMs, late, copy.save()).catch((error: unknown) =>
-        log.warn('alert.copy_not_saved', { reason: messageOf(error) }),
-      );
-    }
+    await save(next);
     outbox.send(next, situation, results);
   };
 }
