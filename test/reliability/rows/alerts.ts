@@ -21,13 +21,23 @@ interface Scene {
   readonly expected: Set<Hook>;
 }
 
-/** Waits for a message in both receivers, prints the mail, and times the slower of them. */
-async function arrives(scene: Scene, what: string, from: number, state: string, code: string): Promise<Hook> {
+/**
+ * Waits for a message in both receivers, prints the mail, and times the slower of them.
+ * @param problem its code and subject
+ */
+async function arrives(
+  scene: Scene,
+  what: string,
+  from: number,
+  state: string,
+  problem: string,
+): Promise<Hook> {
   const { row, receivers, expected } = scene;
   const limitMs = state === 'firing' ? firstWithinMs : endWithinMs;
-  const { hook, mail } = await eventually(`${state} ${code}`, limitMs + 60_000, async () => {
+  const { hook, mail } = await eventually(`${state} ${problem}`, limitMs + 60_000, async () => {
     const hook = receivers.hooks.find(
-      ({ at, type, data }) => at > from && type === `alert.${state}` && data.code === code,
+      ({ at, type, data }) =>
+        at > from && type === `alert.${state}` && `${data.code} ${data.subject}`.trim() === problem,
     );
     const mail = (await receivers.mails()).find(
       ({ at, subject }) =>
@@ -72,12 +82,18 @@ async function powerCut(scene: Scene): Promise<() => Promise<unknown>> {
   const pinned = await runs(row, 'pinned', `--constraint node.hostname==${host}`);
   const cutAt = Date.now();
   const start = await row.cutPower(host);
-  const { data } = await arrives(scene, "the leader's host loses power", cutAt, 'firing', 'cell.lost');
+  const { data } = await arrives(
+    scene,
+    "the leader's host loses power",
+    cutAt,
+    'firing',
+    `cell.lost ${host}`,
+  );
   row.holds('the message names the service that is down', data.affected.join().includes(pinned));
   const startedAt = Date.now();
   await start();
   await row.lab.cluster.whole();
-  return () => arrives(scene, 'the host has power again', startedAt, 'resolved', 'cell.lost');
+  return () => arrives(scene, 'the host has power again', startedAt, 'resolved', `cell.lost ${host}`);
 }
 
 async function crash(scene: Scene): Promise<() => Promise<unknown>> {
@@ -88,7 +104,7 @@ async function crash(scene: Scene): Promise<() => Promise<unknown>> {
   const api = await runs(row, 'api', flags, `sh -c 'until [ -e /flag/broken ]; do sleep 1; done; ${fatal}'`);
   const brokenAt = Date.now();
   await shell('h1', `skep exec ${api}/0 -- touch /flag/broken`);
-  const { data } = await arrives(scene, 'a service crashes', brokenAt, 'firing', 'lrp.unhealthy');
+  const { data } = await arrives(scene, 'a service crashes', brokenAt, 'firing', `lrp.unhealthy ${api}`);
   const said = JSON.stringify([data, await scene.receivers.mails()]);
   row.holds(
     'it has the last line, without the secret',
@@ -96,7 +112,7 @@ async function crash(scene: Scene): Promise<() => Promise<unknown>> {
   );
   const mendedAt = Date.now();
   await types(row, `skep update ${api} ${quickly} -- ${serves}`);
-  return () => arrives(scene, 'an update mends the service', mendedAt, 'resolved', 'lrp.unhealthy');
+  return () => arrives(scene, 'an update mends the service', mendedAt, 'resolved', `lrp.unhealthy ${api}`);
 }
 
 async function failedBackup(scene: Scene, volume: string): Promise<() => Promise<unknown>> {
@@ -105,10 +121,10 @@ async function failedBackup(scene: Scene, volume: string): Promise<() => Promise
   await must('h1', `${backup} --to /var/backups/skep/${row.prefix} --schedule never`);
   const failedAt = Date.now();
   await shell('h1', `${backup} --before 'echo the database does not answer; exit 1'; ${backup}`);
-  await arrives(scene, 'a backup fails', failedAt, 'firing', 'volume.backup');
+  await arrives(scene, 'a backup fails', failedAt, 'firing', `volume.backup ${volume}`);
   const mendedAt = Date.now();
   await must('h1', `${backup} --before true && ${backup}`);
-  return () => arrives(scene, 'a backup works again', mendedAt, 'resolved', 'volume.backup');
+  return () => arrives(scene, 'a backup works again', mendedAt, 'resolved', `volume.backup ${volume}`);
 }
 
 async function lostMajority(scene: Scene): Promise<void> {
