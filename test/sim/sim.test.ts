@@ -49,7 +49,16 @@ describe('the simulation', () => {
       [],
     );
     expect(told).toContain('is deposed, and its write is refused');
-    for (const sign of ['is owed', 'to steady: firing', 'to moody: resolved']) expect(told).toContain(sign);
+  });
+
+  test('has problems that last long enough to be owed to a channel', async () => {
+    const { failure, lines } = await simulate({ seed: firstApplicationSeed + 1_013, minutes: 3 });
+    expect(failure).toBeUndefined();
+    for (const sign of ['is owed', 'to steady: firing', 'to moody: resolved'])
+      expect(
+        lines.filter((line) => line.includes(sign)),
+        sign,
+      ).not.toEqual([]);
   });
 
   test('does what it is for: instances are placed, fail and return, calls are answered', async () => {

@@ -74,6 +74,24 @@ test('a new leader sends what the old one could not, under the same id', async (
   expect(new Set(world.sender.attempts.map(({ message }) => message.id)).size).toBe(1);
 });
 
+test('a leader that is cut off right after its write leaves the message to the next one', async () => {
+  const world = await withChannel();
+  const commit = world.bbs.commit.bind(world.bbs);
+  let isCut = false;
+  const { replica } = world.context;
+  Object.defineProperty(replica, 'staleReason', { get: () => (isCut ? 'the watch was cut off' : '') });
+  world.bbs.commit = (...args) => {
+    isCut = true;
+    return commit(...args);
+  };
+  world.troubles = [fullDisk()];
+  await world.clock.advanceUntil(() => isCut, 60_000);
+  await world.seconds(5);
+  world.elect('s2');
+  await world.seconds(10);
+  expect(world.messages('ops').map(({ server }) => server)).toEqual(['s2']);
+});
+
 test('a new leader that has not heard from the cells yet calls nothing over', async () => {
   const world = await withChannel();
   world.troubles = [fullDisk()];

@@ -44,13 +44,15 @@ function begin(context: ApiContext, { call, wake }: Term): Pass {
   let history: History<Incident> = new Map();
   let lookedAt: number | undefined;
   let writtenAt = 0;
+  // While the copy is old, another term may have begun. Without a majority, majority.ts sends.
+  const isCurrent = (): boolean =>
+    replica.staleReason === '' && replica.state.revision >= writtenAt && !signal.aborted;
   return async ({ sweep }) => {
     const isLook = sweep || lookedAt === undefined;
     const health = isLook ? await serverHealth(context, replica.state, signal) : undefined;
     await replica.untilCurrent();
     const { state } = replica;
-    // Without a majority another server may lead already. majority.ts speaks then.
-    if (replica.staleReason !== '' || state.revision < writtenAt || signal.aborted) return;
+    if (!isCurrent()) return;
     const [now, at] = [clock.now(), clock.monotonic()];
     if (health !== undefined) {
       // A copy that is current proves a majority, even if the members answer late.
@@ -72,7 +74,7 @@ function begin(context: ApiContext, { call, wake }: Term): Pass {
     const { results } = outbox;
     const { revision, result } = await store(context, call, situation, results);
     writtenAt = revision;
-    outbox.send(result, situation, results);
+    if (isCurrent()) outbox.send(result, situation, results);
   };
 }
 
