@@ -39,7 +39,15 @@ const passwordPlace = [
   /\b(?:mysql|mariadb)[^;&|]{0,256} -p/,
   /\b(?:redis|valkey|keydb)-cli[^;&|]{0,256} (?:-a|--pass) /,
   /\w:(?=[^\s@]{1,256}@(?:tcp|unix)\()/,
-].map(({ source }) => new RegExp(`${source}["']?[^\\s"'$\`]`));
+].map(
+  ({ source }) =>
+    new RegExp(`${source}(?:'([^'$\`][^']*)'|"([^"$\`][^"]*)"|["']?([^\\s"'$\`][^\\s"';&|]*))`, 'g'),
+);
 
-/** Whether a line spells out a password in a place that `innerPassword` does not cover. */
-export const spellsPassword = (line: string): boolean => passwordPlace.some((place) => place.test(line));
+/** The passwords that a line spells out in a place that `innerPassword` does not cover. */
+export const spelledPasswords = (line: string): string[] =>
+  passwordPlace
+    .flatMap((place) => [...line.matchAll(place)])
+    .map(([, single, double, bare = '']) => single ?? double ?? bare.replace(/@(tcp|unix)\(.*/, ''));
+
+export const spellsPassword = (line: string): boolean => spelledPasswords(line).length > 0;

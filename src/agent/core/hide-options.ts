@@ -2,11 +2,12 @@
 import type { ContainerOptions } from '../../model/container-options.ts';
 import { passwordsOfCommand } from '../../model/passwords.ts';
 import { withoutQuotedOptions } from '../../model/quoted-options.ts';
+import { shownLine } from '../../model/shown-command.ts';
 import type { Volume } from '../../model/volume.ts';
 import type { EnvVar } from '../../model/workload.ts';
-import { type Hide, hiderOf } from '../secrets/core/hide-secrets.ts';
+import { type Hide, hiderOf, type Work } from '../secrets/core/hide-secrets.ts';
 
-export type WithOptions = Pick<ContainerOptions, 'logging'> & { readonly env: readonly EnvVar[] };
+export type WithOptions = Pick<ContainerOptions, 'logging'> & Work & { readonly env: readonly EnvVar[] };
 
 /** The engine may quote one piece of `a=1,b=2`, only its value, or only a word of that. */
 const partsOf = (option: string): string[] => [
@@ -21,7 +22,8 @@ const partsOf = (option: string): string[] => [
 const isHostPath = (name: string, value: string): boolean => name === 'device' && /^\/(?!\/)/.test(value);
 
 /** @param volumes those that the work mounts */
-export function optionHider({ env, logging }: WithOptions, volumes: readonly Pick<Volume, 'driver'>[]): Hide {
+export function optionHider(work: WithOptions, volumes: readonly Pick<Volume, 'driver'>[]): Hide {
+  const { env, logging } = work;
   const options = [
     ...Object.entries(logging?.options ?? {}),
     ...volumes.flatMap(({ driver }) =>
@@ -36,7 +38,12 @@ export function optionHider({ env, logging }: WithOptions, volumes: readonly Pic
     ),
     ...env.map(({ name, value }) => ({ kind: 'variable', name, text: `${name}=${value}`, isRef: true })),
   ]);
-  return (text) => withoutQuotedOptions(hide(text));
+  // The engine quotes a program that it does not find. By mistake that may be a whole command line.
+  const [line = ''] = [...(work.entrypoint ?? []), ...(work.action?.args ?? [])];
+  const forms = /\s/.test(line) ? [line, JSON.stringify(line).slice(1, -1)] : [];
+  const hideLine = (text: string): string =>
+    forms.reduce((rest, form) => rest.replaceAll(form, () => shownLine([line])), text);
+  return (text) => withoutQuotedOptions(hide(hideLine(text)));
 }
 
 /** For the output of a command around a backup. Viewers do not see the command, but its error may quote it. */

@@ -7,7 +7,8 @@ import type { ImageScript } from '../../../test/kit/cells/fake-container.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrpInput } from '../../model/desired-lrp.ts';
 import { secretFolder } from '../host/secret-folder.ts';
-import { hiderOf } from './core/hide-secrets.ts';
+import { hiderOf, spelledIn } from './core/hide-secrets.ts';
+import { HeldSecrets } from './held.ts';
 
 const db = { name: 'db', version: 1 };
 
@@ -199,4 +200,27 @@ test.each([
   ['on', 'continue', 'continue'],
 ])('%j is hidden in %j', (text, output, shown) => {
   expect(hiderOf([{ name: 's', text }])(output)).toBe(shown);
+});
+
+test('the passwords that a definition spells out are hidden, also by an agent that has no assignment for it', async () => {
+  const world = await scene({
+    secrets: [],
+    env: [
+      { name: 'DB_PASSWORD', value: 'hunter1' },
+      { name: 'DSN', value: 'ann:hunter2@tcp(db)/x' },
+      { name: 'REGION', value: 'europe' },
+    ],
+    action: { kind: 'run', args: ['redis-server', '--requirepass', 'hunter3'] },
+  });
+  await world.run();
+  const [owner = ''] = world.folder.owners();
+  expect(new HeldSecrets(world.folder, owner).hider()('hunter1 hunter2 hunter3 europe')).toBe(
+    '[variable DB_PASSWORD] [variable DSN] [password of the command] europe',
+  );
+  world.servers.retire('web');
+  await world.until(() => world.folder.owners().length === 0);
+});
+
+test('a variable that a Compose file has left plain stays in the log', () => {
+  expect(spelledIn({ env: [{ name: 'SORT_KEY', value: 'name' }], dockerDefaults: {} })).toEqual([]);
 });

@@ -19,7 +19,7 @@ import { optionHider, type WithOptions } from '../core/hide-options.ts';
 import type { InstanceView } from '../core/instance-step.ts';
 import { isDefinite, type Links } from '../links/links.ts';
 import type { Runtime } from '../runtime.ts';
-import type { Hide, Work } from './core/hide-secrets.ts';
+import { type Hide, spelledIn, type Work } from './core/hide-secrets.ts';
 import type { SecretFolder } from './folder.ts';
 import { type Fetched, HeldSecrets } from './held.ts';
 
@@ -63,6 +63,7 @@ export class CellSecrets {
 
   /** Makes sure that this host has all values. Throws `SecretAway`, or the reason why it will not get one. */
   async ensure(owner: string, work: SecretUser & Work, signal: AbortSignal): Promise<void> {
+    this.#noteSpelled(owner, work);
     if (!hasSecrets(work)) return;
     const held = this.#heldBy(owner);
     const uses = usesOf(work);
@@ -89,8 +90,15 @@ export class CellSecrets {
     return this.#heldBy(owner).filler(usesOf(work));
   }
 
-  /** Hides the secrets of this container, also those that it gets later. */
+  #noteSpelled(owner: string, work: Work): void {
+    const spelled = this.#options.secretFolder === undefined ? [] : spelledIn(work);
+    if (spelled.length > 0) this.#heldBy(owner).noteSpelled(spelled);
+  }
+
+  /** Hides the secrets of this container, also those that it gets later, and the passwords of its definition. */
   hider(owner: string): Hide {
+    // An older release may have started it.
+    this.#noteSpelled(owner, this.#options.units()[0].get(owner)?.desired ?? {});
     const held = this.#held.get(owner);
     return (text) => held?.hider()(text) ?? text;
   }

@@ -9,7 +9,7 @@ import type { FolderEntry } from '../../base/folder-archive.ts';
 import { fillReferences } from '../../model/references.ts';
 import { type KnownUse, pathOf, secretText } from '../../model/secret-use.ts';
 import type { ContainerSpec } from '../core/container.ts';
-import { type Hide, hiderOf, isPasswordRef, valuesIn, type Work } from './core/hide-secrets.ts';
+import { type Hidden, type Hide, hiderOf, isPasswordRef, valuesIn, type Work } from './core/hide-secrets.ts';
 import type { FileAccess, SecretFolder } from './folder.ts';
 
 const noteSchema = z.object({
@@ -23,6 +23,10 @@ const noteSchema = z.object({
   owed: z.array(z.string()),
 });
 type Note = z.infer<typeof noteSchema>;
+
+const spelledSchema = z.array(
+  z.object({ kind: z.string(), name: z.string(), text: z.string(), isRef: z.boolean() }),
+);
 
 /** Linux starts no program with a longer `NAME=VALUE`. */
 const variableMaxBytes = 131_071;
@@ -43,6 +47,7 @@ export class HeldSecrets {
   readonly #owner: string;
   /** It is written last, so without it the files are not complete. */
   #note: Note | undefined;
+  #spelled: readonly Hidden[] = [];
   #hide: Hide | undefined;
 
   constructor(folder: SecretFolder, owner: string) {
@@ -52,6 +57,23 @@ export class HeldSecrets {
       this.#note = noteSchema.parse(JSON.parse(this.#read('note').toString()));
     } catch {
       // The cell asks for the values again.
+    }
+    try {
+      this.#spelled = spelledSchema.parse(JSON.parse(this.#read('spelled').toString()));
+    } catch {
+      // Most definitions spell out no password.
+    }
+  }
+
+  /** The log of a container outlives its assignment, so the passwords of its definition are noted too. */
+  noteSpelled(spelled: readonly Hidden[]): void {
+    if (this.#spelled.length > 0) return;
+    this.#spelled = spelled;
+    this.#hide = undefined;
+    try {
+      this.#folder.write(this.#owner, 'spelled', Buffer.from(JSON.stringify(spelled)));
+    } catch {
+      // A container without secrets also starts on a host without a tmpfs. This agent still knows them.
     }
   }
 
@@ -130,14 +152,15 @@ export class HeldSecrets {
 
   hider(): Hide {
     const { hidden = [], names = [] } = this.#note ?? {};
-    this.#hide ??= hiderOf(
-      hidden.flatMap(({ file, name, isRef }) =>
+    this.#hide ??= hiderOf([
+      ...hidden.flatMap(({ file, name, isRef }) =>
         this.#textsOf(file).flatMap((text) => [
           { name, isRef, text },
           ...valuesIn(text, names).map((value) => ({ name, isRef: true, text: value })),
         ]),
       ),
-    );
+      ...this.#spelled,
+    ]);
     return this.#hide;
   }
 

@@ -4,6 +4,7 @@ import { type Clock, withDeadline } from '../../base/clock.ts';
 import { isShortage } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Check } from '../../model/check.ts';
+import { shownLine } from '../../model/shown-command.ts';
 import type { Container } from '../core/container.ts';
 import {
   type CheckOutcome,
@@ -246,7 +247,7 @@ function failureOf(check: Check, container: Container, cause: string): string {
     case 'http':
       return httpFailure(check.path, check.port, cause);
     case 'command':
-      return `command '${check.args.join(' ')}' failed: ${cause}`;
+      return `command '${shownLine(check.args)}' failed: ${cause}`;
   }
 }
 
@@ -266,6 +267,6 @@ async function probeCommand(
   const status = await process.exitCode;
   if (status === 0) return { ok: true };
   const said = hide(text).slice(-maxOutputChars).trim();
-  const output = `command '${args.join(' ')}' exited with status ${status ?? 'unknown'}`;
+  const output = `command '${shownLine(args)}' exited with status ${status ?? 'unknown'}`;
   return { ok: false, output: said === '' ? output : `${output}: ${said}` };
 }

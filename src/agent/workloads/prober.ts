@@ -9,6 +9,7 @@ import { isShortage } from '../../base/core/errno.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { withPort } from '../../model/address.ts';
 import type { Check } from '../../model/check.ts';
+import { shownPath } from '../../model/shown-command.ts';
 
 export type NetworkCheck = Exclude<Check, { readonly kind: 'command' }>;
 
@@ -42,7 +43,7 @@ export function tcpFailure(address: string, port: number, cause: string): string
 
 /** `failed to make HTTP request to '/ping' on port 8080: connection refused`. */
 export function httpFailure(path: string, port: number, cause: string): string {
-  return `failed to make HTTP request to '${path}' on port ${port}: ${cause}`;
+  return `failed to make HTTP request to '${shownPath(path)}' on port ${port}: ${cause}`;
 }
 
 function probeTcp(port: number, host: string, signal: AbortSignal): Promise<ProbeResult> {

@@ -1,6 +1,9 @@
-/** Variables often hold passwords. So only those who may change them see their values, and viewers see the names. */
+/** Variables and commands often hold passwords. So only those who may change them see their values. */
+import type { Check } from '../../model/check.ts';
 import type { ContainerOptions } from '../../model/container-options.ts';
 import type { Definition } from '../../model/definition.ts';
+import type { ForwardAuth } from '../../model/route.ts';
+import { hidden, shownCommand, shownPath } from '../../model/shown-command.ts';
 import type { EnvVar } from '../../model/workload.ts';
 import type { Difference } from '../status/plan-shapes.ts';
 
@@ -23,16 +26,73 @@ const withoutOptions = (driver: { readonly options?: object | undefined }, kept?
   ),
 });
 
+/** Also a change of an LRP, in which each field may be missing or `null`. */
+interface Commands {
+  readonly action?: { readonly args?: readonly string[] | undefined } | null | undefined;
+  readonly entrypoint?: readonly string[] | null | undefined;
+  readonly checks?: readonly Check[] | null | undefined;
+  readonly readinessChecks?: readonly Check[] | null | undefined;
+  readonly healthcheck?: { readonly test?: readonly string[] | undefined } | null | undefined;
+}
+
+/** The fields with commands and checks, as a viewer gets them. */
+function shownCommands(work: Commands, maskOf?: (text: string) => string): Commands {
+  const { action, entrypoint, checks, readinessChecks, healthcheck } = work;
+  const shownCheck = (check: Check): Check => {
+    if (check.kind === 'command') return { ...check, args: shownCommand(check.args, maskOf) };
+    return check.kind === 'http' ? { ...check, path: shownPath(check.path, maskOf) } : check;
+  };
+  // After an entrypoint, the first word of the command is no program.
+  const line = shownCommand([...(entrypoint ?? []), ...(action?.args ?? [])], maskOf);
+  const [kind, ...test] = healthcheck?.test ?? [];
+  return {
+    ...(action?.args && { action: { ...action, args: line.slice(entrypoint?.length ?? 0) } }),
+    ...(entrypoint && { entrypoint: line.slice(0, entrypoint.length) }),
+    ...(checks && { checks: checks.map(shownCheck) }),
+    ...(readinessChecks && { readinessChecks: readinessChecks.map(shownCheck) }),
+    ...(kind && { healthcheck: { ...healthcheck, test: [kind, ...shownCommand(test, maskOf)] } }),
+  };
+}
+
+/** The words and paths of which a viewer does not get all. */
+export function hiddenWords(work: Commands): string[] {
+  const words: string[] = [];
+  shownCommands(work, (word) => {
+    words.push(word);
+    return hidden;
+  });
+  return words;
+}
+
 /** An LRP, a definition or a task. The options of a log driver may hold the token of a log service. */
 function workWithoutValues(work: Parts, env: readonly EnvVar[]): Parts {
   const logging = work['logging'] as ContainerOptions['logging'];
-  if (env.length === 0 && logging?.options === undefined) return work;
   return {
     ...work,
+    ...shownCommands(work),
     ...(env.length > 0 && { env: env.map(({ name }) => ({ name, value: '' })), envHidden: true }),
     ...(logging?.options && { logging: withoutOptions(logging) }),
   };
 }
+
+/** A route may log in to its instances with a header, and to its login service with a query. */
+export function routeWithoutValues<T extends Parts>(route: T): T {
+  const headers = route['requestHeaders'] as readonly EnvVar[] | undefined;
+  const login = route['forwardAuth'] as ForwardAuth | undefined;
+  return {
+    ...route,
+    // An empty value only removes a header.
+    ...(headers && { requestHeaders: headers.map((one) => (one?.value ? { ...one, value: hidden } : one)) }),
+    ...(login && { forwardAuth: { ...login, path: shownPath(login.path) } }),
+  };
+}
+
+/** The journal keeps the command of `skep exec` for the audit, as JSON that may be cut. */
+export const withoutExecArguments = (message: string): string =>
+  message.replace(/(?<=^asked to run )\[.*(?= in it$)/s, (json) => {
+    const words = (json.match(/"(?:[^"\\]|\\.)*"?/g) ?? []).map((word) => word.replace(/^"|"$/g, ''));
+    return JSON.stringify(shownCommand(words));
+  });
 
 /**
  * Hides what can hold a password wherever it is in an answer, so that no route can forget it. It copies only what it
@@ -43,10 +103,9 @@ export function withoutValues(answer: unknown): unknown {
   const parts = answer as Parts;
   const { env } = parts;
   if (Array.isArray(env)) return workWithoutValues(parts, env);
-  // A route may log in to its instances with a header. An empty value only removes one.
-  const headers = parts['requestHeaders'] as readonly EnvVar[] | undefined;
-  if (Array.isArray(headers) && 'targets' in parts && 'https' in parts)
-    return { ...parts, requestHeaders: headers.map((one) => (one?.value ? { ...one, value: hidden } : one)) };
+  if ('targets' in parts && 'https' in parts) return routeWithoutValues(parts);
+  if (parts['type'] === 'console.entered' && typeof parts['message'] === 'string')
+    return { ...parts, message: withoutExecArguments(parts['message']) };
   // The options of a volume's driver may hold the password of a file server.
   const driver = parts['driver'] as { options?: object } | undefined;
   if (typeof driver?.options === 'object') return { ...parts, driver: withoutOptions(driver, 'type') };
@@ -67,19 +126,21 @@ export function withoutValues(answer: unknown): unknown {
   return copy ?? answer;
 }
 
-/** Lets a viewer see which variable an update changed. `history` has the newest first. */
+/** Lets a viewer see which variable or word an update changed. `history` has the newest first. */
 export function withEnvSince<T extends Definition>(history: readonly T[]): (T & { envSince: number[] })[] {
   const textOf = ({ name, value }: EnvVar): string => `${name}=${value}`;
   const oldest = new Map(
     history.flatMap(({ env, number }) => env.map((one) => [textOf(one), number] as const)),
   );
+  const oldestWord = new Map(
+    history.flatMap((one) => hiddenWords(one).map((word) => [word, one.number] as const)),
+  );
   return history.map((one) => ({
     ...one,
+    ...shownCommands(one, (word) => `(hidden, from definition ${oldestWord.get(word)})`),
     envSince: one.env.map((each) => oldest.get(textOf(each)) ?? one.number),
   }));
 }
-
-const hidden = '(hidden)';
 
 /** The variables as people read them: a hidden value does not look like an empty one. */
 export function shownEnv({ env, envHidden, envSince }: HiddenValues): readonly EnvVar[] {
@@ -95,5 +156,7 @@ export function hiddenDifference(difference: Difference): Difference {
   // The options follow the name of the driver. A long text may begin among them.
   const driverOf = (text: string | undefined) => text?.replace(/(^…| ).*/s, ` ${hidden}`).trim();
   if (field === 'log driver') return { field, before: driverOf(before), after: driverOf(after) };
-  return field.startsWith('env ') ? { field, before: before && hidden, after: after && hidden } : difference;
+  return /^(env .*|entrypoint|command|.*checks?)$/s.test(field)
+    ? { field, before: before && hidden, after: after && hidden }
+    : difference;
 }

@@ -11,6 +11,7 @@ import { lastCrash } from '../../model/old-reason.ts';
 import { isOfMounts } from '../../model/refusal-cause.ts';
 import { nextStartOf } from '../../model/restart-policy.ts';
 import { type Roster, type Storm, stormsOf } from '../../model/roster.ts';
+import { shownLine, shownPath } from '../../model/shown-command.ts';
 import { lastCrashText } from '../lrps/crash-text.ts';
 import { doingText, type InstanceDoing, isNoteworthy, type Told } from '../lrps/instance-doing.ts';
 import { atText, sinceText } from '../moments.ts';
@@ -189,15 +190,15 @@ function startingText(defined: Defined | undefined): string {
   return `its image is being pulled, or it has not passed ${named} yet${until}`;
 }
 
-/** As in `skep run --check`. */
+/** As in `skep run --check`, without what may be a password. */
 export function checkText(check: Check): string {
   switch (check.kind) {
     case 'tcp':
       return `tcp:${check.port}`;
     case 'http':
-      return `http:${check.port}${check.path}`;
+      return `http:${check.port}${shownPath(check.path)}`;
     case 'command':
-      return `cmd:${check.args.join(' ')}`;
+      return `cmd:${shownLine(check.args)}`;
   }
 }
 

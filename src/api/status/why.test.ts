@@ -233,7 +233,7 @@ describe('what to do about a crash', () => {
         { kind: 'command', args: ['test', '-f', '/x'] },
       ],
       0,
-      'it has not passed tcp:80, cmd:test -f /x yet',
+      'it has not passed tcp:80, cmd:test -f (hidden) yet',
     ],
     [[{ kind: 'command', args: ['a'.repeat(500)] }], 0, `it has not passed cmd:${'a'.repeat(195)}… yet`],
   ])('one that starts names the checks that it has to pass: %j', (checks, startTimeoutMs, said) => {

@@ -71,10 +71,10 @@ describe('run and scale', () => {
     });
   });
 
-  test('say that logs do not hide a password that is only a variable', async () => {
+  test('say that a password that is only a variable is not encrypted', async () => {
     const { code, err } = await skep('run web busybox -d -e DB_PASSWORD=hunter2 -e LEVEL=info'.split(' '));
     expect([code, err.includes('hunter2')]).toEqual([0, false]);
-    expect(err).toMatch(/prints the value of DB_PASSWORD, viewers .* --secret NAME,env=DB_PASSWORD/);
+    expect(err).toMatch(/value of DB_PASSWORD without encryption.* --secret NAME,env=DB_PASSWORD/);
   });
 
   test('say once which values of env files keep their quotes', async () => {

@@ -230,7 +230,7 @@ function environmentOf({ io, note }: Pick<Cli, 'io' | 'note'>, flags: SpecFlags)
 }
 
 const passwordNote = (name: string): string =>
-  `If the program prints the value of ${name}, viewers can read it. Logs hide only secrets: skep secret set NAME, then --secret NAME,env=${name}`;
+  `Skep stores the value of ${name} without encryption, and operators can read it. To make it a secret: skep secret set NAME, then --secret NAME,env=${name}`;
 
 const namedMax = 3;
 

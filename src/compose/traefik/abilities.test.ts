@@ -265,7 +265,6 @@ test.each([
 test.each([
   ['address=http://bob:pw@auth:9091/v', /^8 refused A route sends no user and password[^\n]*$/],
   ['adress=http://auth:9091/v', /^8 refused .*did you mean.*address[^\n]*$/i],
-  ['address=http://auth:9091/v?token=a', /^8 warning Viewers can read this address/],
 ])('forwardauth.%s says what is wrong', (setting, said) =>
   expect(through(`forwardauth.${setting}`).said).toMatch(said),
 );

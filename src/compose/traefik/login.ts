@@ -80,8 +80,6 @@ export const forwardAuth: Apply = (settings, effects, at, project) => {
     return voice.refuse(
       'A route sends no user and password to its login service. Remove them from the address.',
     );
-  if (/[?&][\w-]*(token|secret|key|passw)[\w-]*=/i.test(address?.value ?? ''))
-    voice.warn('Viewers can read this address, with its query. Take passwords and tokens out of it.');
   const [, host = '', port = 80, rest = ''] = addressForm.exec(address?.value ?? '') ?? [];
   // A name from another stack means a service of this one only if Traefik could reach it.
   const own = lrpCalled(host, project, address?.spot === undefined);

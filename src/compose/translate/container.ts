@@ -67,7 +67,7 @@ export function textFields(
 function notePassword(spot: Spot, text: string): void {
   if (spellsPassword(text))
     spot.note(
-      `This seems to hold a password, and viewers can read it${spot.path.includes('environment') ? ' if the program prints it' : ''}. To make it a secret, move it to .env and write \${NAME} here.`,
+      'This seems to hold a password. Skep stores it without encryption, and operators can read it. To make it a secret, move it to .env and write ${NAME} here.',
     );
 }
 

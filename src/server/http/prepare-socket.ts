@@ -102,7 +102,7 @@ export async function prepareSocket(
     case socketPaths.events: {
       const checked = validate(eventStreamQuerySchema, query, 'query');
       await currentState(options, signal);
-      return listening((socket) => serveEvents(options, checked, socket));
+      return listening((socket) => serveEvents(options, checked, socket, caller));
     }
     case socketPaths.view:
       return prepareView(options, views, query, signal);

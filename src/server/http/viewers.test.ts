@@ -142,3 +142,25 @@ test('what an older release has stored of a failed mount has no options, even wi
     expect(seen).not.toContain('hunter');
   }
 });
+
+test('a viewer sees the program, its flags and which word an update changed, and cannot guess a word', async () => {
+  const params = { guid: 'cache' };
+  const action = (password: string) => ({
+    kind: 'run' as const,
+    args: ['redis', '--port', '1', '--requirepass', password],
+  });
+  await operator.call('desireLrp', { body: { ...params, image, action: action('hunter7') } }, limits);
+  await operator.call('startUpdate', { params, body: { change: { action: action('hunter8') } } }, limits);
+  expect((await operator.call('getLrp', { params }, limits)).desired.action).toEqual(action('hunter8'));
+  const [after, before] = (await viewer.call('listDefinitions', { params }, limits)).definitions;
+  const line = (from: number) =>
+    `redis --port '(hidden, from definition 1)' --requirepass '(hidden, from definition ${from})'`;
+  expect(before && after && differencesOf(before, after)).toEqual([
+    { field: 'command', before: line(1), after: line(2) },
+  ]);
+  const plan = (wish: object) => viewer.call('plan', { body: { ...update, ...params, ...wish } }, limits);
+  expect((await plan({ to: 1 })).differences?.map(differenceText)).toEqual(['command (hidden) → (hidden)']);
+  expect(await refusal(plan({ change: { action: action('hunter8') } }))).toMatchObject({
+    code: 'Unauthorized',
+  });
+});

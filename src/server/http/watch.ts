@@ -178,6 +178,7 @@ export async function serveEvents(
   context: ApiContext,
   query: EventStreamQuery,
   socket: Socket,
+  caller: Caller,
 ): Promise<void> {
   const { replica, log } = context;
   // The first answer can be the whole journal, and new events come on top.
@@ -187,7 +188,9 @@ export async function serveEvents(
     const event = replica.state.events.get(id);
     if (event === undefined) return;
     if (id > newest) newest = id;
-    if (isAbout(event, query.subject)) outbox.push({ id, ...event });
+    if (!isAbout(event, query.subject)) return;
+    const row = { id, ...event };
+    outbox.push(seesValues(caller) ? row : withoutValues(row));
   };
   const sendAfter = (since: string): void => {
     for (const id of replica.state.events.keys()) if (id > since) send(id);

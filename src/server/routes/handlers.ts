@@ -1,5 +1,6 @@
 /** Adds, lists, changes and removes routes, and chooses the edge hosts. */
 
+import { routeWithoutValues } from '../../api/lrps/hidden-values.ts';
 import type { RouteChange } from '../../api/routes/edge-routes.ts';
 import { changedRoute, type PortsOf, type RoutePlace } from '../../api/routes/route-change.ts';
 import { settingsOf, targetsText } from '../../api/routes/route-text.ts';
@@ -181,7 +182,7 @@ export async function saveRoute(
     refuseLrpPorts(state, newPorts(state, place), edgeHosts(state));
     refuseSameServerName(state, route);
     refuseTooMany(state, route);
-    const settings = settingsOf({ ...spec, users: spec.users?.map((user) => user.name) });
+    const settings = settingsOf({ ...routeWithoutValues(spec), users: spec.users?.map((user) => user.name) });
     const was =
       before === undefined || targetsText(before) === targetsText(spec)
         ? ''

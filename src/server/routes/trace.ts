@@ -1,6 +1,7 @@
 /** Follows a request: from the name over the edge hosts and the certificate to the instances. */
 
 import { asleepWords, isAsleep } from '../../api/lrps/autoscale-text.ts';
+import { routeWithoutValues } from '../../api/lrps/hidden-values.ts';
 import { certificateText } from '../../api/routes/certificate-view.ts';
 import type { EdgeView, RouteView } from '../../api/routes/edge-routes.ts';
 import { hostsText, settingsOf, targetsText } from '../../api/routes/route-text.ts';
@@ -22,7 +23,10 @@ const traceRoute: Handler<'traceRoute'> = async (context, { query }, call) => {
   if (record === undefined) throw noSuchRoute(state, routeName(visit));
   const reports = context.dispatcher.edge?.reports();
   const [route, edge] = [routeViewer(state, context.clock.now(), reports)(record), edgeView(state, reports)];
-  const leads = [`${route.name} routes to ${targetsText(route)}`, ...settingsOf(route)].join('; ');
+  const leads = [
+    `${route.name} routes to ${targetsText(route)}`,
+    ...settingsOf(routeWithoutValues(route)),
+  ].join('; ');
   const steps = await Promise.all([
     nameSteps(context, visit.host?.replace('*', 'any'), edge, record),
     Promise.resolve([

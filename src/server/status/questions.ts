@@ -2,7 +2,7 @@
 
 import { seesValues } from '../../api/access.ts';
 import { autoscaleDifferences } from '../../api/lrps/autoscale-text.ts';
-import { hiddenDifference } from '../../api/lrps/hidden-values.ts';
+import { hiddenDifference, hiddenWords } from '../../api/lrps/hidden-values.ts';
 import { serviceDifferences } from '../../api/services/service-diff.ts';
 import type { Difference, Plan, PlanRequest } from '../../api/status/plan-shapes.ts';
 import { explain } from '../../api/status/why.ts';
@@ -72,8 +72,12 @@ const plan: Handler<'plan'> = async (context, { body }, call) => {
     return warnings.length === 0 ? planned : { ...planned, warnings };
   }
   if (seesValues(call.caller)) return planUpdate(context, state, body, call);
-  if ((body.change?.env ?? body.change?.logging?.options) !== undefined) {
-    const what = body.change?.env === undefined ? 'log options' : 'environment variables';
+  const { change = {} } = body;
+  const what =
+    (change.env && 'environment variables') ??
+    (change.logging?.options && 'log options') ??
+    (hiddenWords(change).length > 0 ? 'commands and checks' : undefined);
+  if (what !== undefined) {
     const message = `a viewer may not plan a change of ${what}, because the plan would give their values away`;
     throw new SkepError('Unauthorized', message, { hint: `leave the ${what} out, or ask an operator` });
   }

@@ -1,5 +1,6 @@
 /** The list of journal events. */
 
+import { withoutExecArguments } from '../../api/lrps/hidden-values.ts';
 import { eventText } from '../../api/status/event-text.ts';
 import { isAbout, type JournalEvent } from '../../model/event.ts';
 import { clipText, noLabels, type Scope, type ViewSource } from './source.ts';
@@ -51,7 +52,8 @@ export function eventsSource(): ViewSource {
         at: event.at,
         type: event.type,
         subject: clipText(event.subject),
-        message: clipText(event.message),
+        // All roles share these rows, and a filter would give hidden text away.
+        message: clipText(withoutExecArguments(event.message)),
         cell: event.cellId ?? '',
         actor: clipText(event.actor ?? ''),
         why: clipText(whyCrashed(event)),

@@ -24,7 +24,7 @@ type Work = Omit<RouteInput<'desireTask'>['body'], 'guid'>;
 const limits = { signal: new AbortController().signal, deadlineMs: 120_000 };
 const waitMs = 150_000;
 const mark = (name: string): string => `${marker}${name}`;
-const sh = (line: string) => ({ kind: 'run' as const, args: ['sh', '-c', line] });
+const sh = (line: string) => ({ kind: 'run' as const, args: ['sh', '-c', line, mark('arg')] });
 const share = {
   name: 'local',
   options: { type: 'tmpfs', device: mark('device'), o: `ro,password=${mark('o')}` },
@@ -36,12 +36,18 @@ const guarded = {
   requestHeaders: [{ name: 'x-key', value: mark('header') }],
 };
 
+const prints = `echo ${control} $(cat /run/secrets/pw) $PASSWORD $DSN --requirepass ${mark('flag')}`;
+
 const base = {
   image: testImage,
   memoryMb: 16,
   labels: { note: control },
-  action: sh(`echo ${control} $(cat /run/secrets/pw); exec sleep 100000`),
-  env: [{ name: 'PASSWORD', value: mark('env') }],
+  entrypoint: ['env', `A=${mark('entry')}`],
+  action: sh(`${prints}; exec sleep 100000`),
+  env: [
+    { name: 'PASSWORD', value: mark('env') },
+    { name: 'DSN', value: `ann:${mark('dsn')}@tcp(db)/x` },
+  ],
   secrets: [{ name: 'pw' }, { name: 'pw', ref: 'PW' }],
   logging: { driver: 'json-file', options: { tag: mark('tag') } },
   stopGraceMs: 0,
@@ -49,8 +55,9 @@ const base = {
 
 /** By name: what goes wrong, and words of `skep why` which show that it has. */
 const failures = ({ registry, rude }: Places): Record<string, readonly [Partial<Work>, string]> => ({
-  exits: [{ action: sh(`echo ${control} $(cat /run/secrets/pw); exit 3`) }, 'exit 3'],
-  command: [{ action: { kind: 'run', args: ['/no/${PW}'] } }, 'its command is not in the image'],
+  exits: [{ action: sh(`${prints}; exit 3`) }, 'exit 3'],
+  command: [{ entrypoint: ['/no/${PW}'] }, 'its command is not in the image'],
+  line: [{ entrypoint: [`serve ${mark('line')}`] }, 'its command is not in the image'],
   user: [{ action: { ...base.action, user: 'nobody-here' } }, 'its user is not in the image'],
   image: [{ image: `${registry}/missing:1` }, 'cannot pull image'],
   mount: [{ mounts: mount('share') }, 'failed to mount'],
@@ -168,7 +175,14 @@ export class Planter {
     }
     const check = { ...sh('echo ${PW}; exit 1'), kind: 'command' as const };
     await this.#run('check', { checks: [check], startTimeoutMs: 3_000 });
+    const http = { kind: 'http' as const, port: 80, path: `/up?key=${mark('path')}` };
+    await this.#run('http', { ports: [80], checks: [http], startTimeoutMs: 3_000 });
+    await this.#run('unready', { ports: [80], readinessChecks: [check, http] });
+    await this.#run('unwell', { healthcheck: { test: ['CMD-SHELL', `false ${mark('test')}`], retries: 1 } });
     await this.#until('why', { params: { guid: 'check' } }, 'its check never passed');
+    await this.#until('why', { params: { guid: 'http' } }, "request to '/up?");
+    await this.#until('why', { params: { guid: 'unready' } }, "command 'sh");
+    await this.#until('why', { params: { guid: 'unwell' } }, "command '/bin/sh");
     for (const [name, [, words]] of all) {
       await this.#until('why', { params: { guid: name } }, words);
       // A task whose start got no clear answer says only that it failed.
@@ -183,14 +197,28 @@ export class Planter {
   async #updates(): Promise<void> {
     const params = { guid: 'web' };
     await this.#run('web', { ports: [80] });
-    await this.#call('addRoute', { body: { name: 'web.test', targets: [params], https: 'off', ...guarded } });
+    const forwardAuth = { ...params, path: `/login?key=${mark('auth')}` };
+    await this.#call('addRoute', {
+      body: { name: 'web.test', targets: [params], https: 'off', forwardAuth, ...guarded },
+    });
     await this.#until('listInstances', { query: params }, 'RUNNING');
+    (
+      await this.#client.openStream({ kind: 'exec', target: 'web/0', arg: ['true', mark('exec')] }, limits)
+    ).close();
+    await this.#until('listEvents', { query: { subject: 'web/0' } }, mark('exec'));
     const change = {
+      action: sh(`sleep 100000 # ${mark('changed')}`),
       env: [{ name: 'PASSWORD', value: mark('env2') }],
       logging: { driver: 'json-file', options: { tag: `{{${mark('tag2')}` } },
     };
     await this.#call('startUpdate', { params, body: { change } });
     await this.#until('listDefinitions', { params }, 'logging driver');
+    await this.#run('migrated', {});
+    await this.#call('startUpdate', {
+      params: { guid: 'migrated' },
+      body: { change: { memoryMb: 17 }, before: ['false', mark('migration')] },
+    });
+    await this.#until('listDefinitions', { params: { guid: 'migrated' } }, '"failed"');
   }
 
   async #application(): Promise<void> {

@@ -14,9 +14,11 @@ const words = (groups: Readonly<Record<string, string>>): string[] =>
 
 /** They can hold a password. `plant-passwords.ts` must put a marker into each. */
 export const hiddenFields = words({
-  work: 'env.value logging.options.*',
+  work: `env.value logging.options.* action.args entrypoint checks.path checks.args healthcheck.test
+    readinessChecks.path readinessChecks.args`,
+  update: 'before',
   volume: 'driver.options.*',
-  route: 'users.hash requestHeaders.value',
+  route: 'users.hash requestHeaders.value forwardAuth.path',
   backup: 'before after password s3.keyId s3.secret ssh.key',
   application: 'spec.secrets.base64 spec.middlewares.*.*',
   setSecret: 'base64',
@@ -29,16 +31,16 @@ export const hiddenFields = words({
 
 /** Names, addresses, public keys, and what docs/security.md says that viewers see. */
 export const shownFields = words({
-  work: `image action.args action.dir action.user entrypoint env.name secrets.path secrets.mode
+  work: `image action.dir action.user env.name secrets.path secrets.mode
     secrets.env secrets.ref files.path files.mode files.env files.ref mounts.subpath mounts.path
     mounts.source capAdd capDrop dockerDefaults.unsetEnv stopSignal ulimits.name sysctls.name sysctls.value hostname tmpfs.path
     tmpfs.options groupAdd securityOpt logging.driver networks.name networks.aliases innerNetworks
-    domainname extraHosts.name extraHosts.address dns dnsSearch dnsOptions devices labels.* checks.path
-    checks.args healthcheck.test readinessChecks.path readinessChecks.args placement.os placement.arch
+    domainname extraHosts.name extraHosts.address dns dnsSearch dnsOptions devices labels.*
+    placement.os placement.arch
     placement.tags placement.runtime placement.volumeDrivers placement.spreadBy placement.constraints
     annotation service.name service.aliases service.publish.allowFrom service.egress.destinations routes.*
     resultFile`,
-  update: 'zone message before',
+  update: 'zone message',
   cordonCell: 'reason',
   labelCell: 'set.* remove',
   drainCell: 'reason',
@@ -53,7 +55,7 @@ export const shownFields = words({
   muteAlerts: 'target reason',
   unmuteAlerts: 'target',
   route: `name users.name removeUsers allowFrom requestHeaders.name responseHeaders.name
-    responseHeaders.value host path redirect.to trustedProxies rewrite.from rewrite.to forwardAuth.path
+    responseHeaders.value host path redirect.to trustedProxies rewrite.from rewrite.to
     forwardAuth.headers`,
   removeRoute: 'name',
   checkRoute: 'name',

@@ -1,5 +1,6 @@
 /** Takes the values of secrets out of what a container wrote. Skep stores such text, and viewers may read it. */
-import { innerPassword, isPassword, passwordsOfCommand } from '../../../model/passwords.ts';
+import type { Check, Healthcheck } from '../../../model/check.ts';
+import { innerPassword, isPassword, passwordsOfCommand, spelledPasswords } from '../../../model/passwords.ts';
 
 export type Hide = (text: string) => string;
 
@@ -13,7 +14,7 @@ const setting =
   /^(true|false|null|none|auto|default|(en|dis)abled?|https?|info|warn(ing)?|error|debug|trace|production|development|localhost|0\.0\.0\.0|127\.0\.0\.1)$/i;
 const wordChar = /[\p{L}\p{N}]/u;
 
-interface Hidden {
+export interface Hidden {
   /** Default: `secret`. */
   readonly kind?: string;
   readonly name: string;
@@ -98,6 +99,39 @@ export interface Work {
   readonly env?: readonly { readonly name: string; readonly value: string }[];
   readonly entrypoint?: readonly string[] | undefined;
   readonly action?: { readonly args: readonly string[] };
+  readonly checks?: readonly Check[];
+  readonly readinessChecks?: readonly Check[];
+  readonly healthcheck?: Healthcheck | undefined;
+  /** Only a service of a Compose file has it. */
+  readonly dockerDefaults?: object | undefined;
+}
+
+/** The passwords that a definition spells out. To hide all its values would leave nothing of a log. */
+export function spelledIn(work: Work): Hidden[] {
+  const { env = [], entrypoint = [], action, checks = [], readinessChecks = [], healthcheck } = work;
+  const inside = (line: string): string[] => [
+    ...(line.match(innerPassword) ?? []),
+    ...spelledPasswords(line),
+  ];
+  // `skep up` has made a secret of each such variable, unless `x-skep.plain` names it.
+  const isNamed = (name: string, value: string) =>
+    work.dockerDefaults === undefined && isPassword(name, value);
+  const ofChecks = [...checks, ...readinessChecks].map((check) =>
+    check.kind === 'command' ? check.args : check.kind === 'http' ? [check.path] : [],
+  );
+  const lines = [[...entrypoint, ...(action?.args ?? [])], healthcheck?.test ?? [], ...ofChecks];
+  return [
+    ...env.flatMap(({ name, value }) =>
+      [...(isNamed(name, value) ? [value] : []), ...inside(value)].map((text) => ({
+        kind: 'variable',
+        name,
+        text,
+      })),
+    ),
+    ...lines
+      .flatMap((words) => inside(words.join(' ')))
+      .map((text) => ({ kind: 'password', name: 'of the command', text })),
+  ].flatMap((one) => (one.text.includes('${') ? [] : { ...one, isRef: true }));
 }
 
 /** Whether a reference is named like a password, or stands in the place of one. */
