@@ -32,7 +32,7 @@ import { askToReload, type LiveSettings, reloadOnSignal } from './reload.ts';
 import { untilRemounted } from './remount.ts';
 import { type RestartNotice, restartNotice } from './restart-notice.ts';
 import { hostRole, type StartServer } from './role.ts';
-import { asTold } from './serving-file.ts';
+import { asTold, repairServing } from './serving-file.ts';
 
 /** Runs until SIGTERM or SIGINT; the exit status. */
 export async function runAgent(configPath: string | undefined, flags: ConfigOverrides): Promise<number> {
@@ -132,6 +132,7 @@ async function run(
   mkdirSync(dirname(config.socket), { recursive: true });
   mkdirSync(join(config.dataDir, 'etcd'), { recursive: true, mode: 0o700 });
   log.info('agent.starting', { version: base.version, server: config.server, address: config.address });
+  repairServing(config, log, base.clock.now());
   await untilOwnAddress(base, signal);
   const certificates = await preparePki(base, signal);
   const context: AgentContext = { ...base, certificates };

@@ -41,6 +41,7 @@ export async function preparePki(
     case 'none':
       return undefined;
     case 'disk':
+      if (known !== undefined) folder.writeStoreFiles(known);
       return known && (await resume(context, new HostCertificates(folder, known)));
     case 'store':
       return await fromOutsideStore(context, folder, signal);

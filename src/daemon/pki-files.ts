@@ -85,15 +85,23 @@ export class PkiFolder {
   }
 
   writeHost(host: HostPki): void {
-    const { store } = host;
-    if (store !== undefined) {
-      this.#write(basename(this.storeFilesOf(host).caFile), sorted(store.ca));
-      const { crlFile } = this.storeFilesOf(host);
-      if (crlFile !== undefined)
-        this.#write(basename(crlFile), Buffer.from(host.refused?.list ?? '', 'base64'));
-      this.#write('store.pem', store.certificate + store.key);
-    }
+    this.writeStoreFiles(host);
     this.#write('host.json', `${JSON.stringify(host)}\n`);
+  }
+
+  /** Writes only those that differ. So it also repairs one that is damaged or missing. */
+  writeStoreFiles(host: HostPki): void {
+    const { store, refused } = host;
+    if (store === undefined) return;
+    const { caFile, crlFile, pairFile } = this.storeFilesOf(host);
+    for (const [file, content] of [
+      [caFile, Buffer.from(sorted(store.ca))],
+      [crlFile, Buffer.from(refused?.list ?? '', 'base64')],
+      [pairFile, Buffer.from(store.certificate + store.key)],
+    ] as const) {
+      if (file === undefined || (existsSync(file) && readFileSync(file).equals(content))) continue;
+      this.#write(basename(file), content);
+    }
   }
 
   readFounding() {
@@ -104,8 +112,9 @@ export class PkiFolder {
     this.#write('founding.json', `${JSON.stringify(authorities)}\n`);
   }
 
+  /** The host makes new keys in the place of a torn file. */
   readJoining() {
-    return this.#read('joining.json', joiningSchema);
+    return this.#parse('joining.json', joiningSchema);
   }
 
   writeJoining(keys: z.infer<typeof joiningSchema>): void {
@@ -129,19 +138,21 @@ export class PkiFolder {
   #read<S extends z.ZodType>(
     name: string,
     schema: S,
-    hint = 'restore it from a backup, or move the directory pki away and join again with a token',
+    hint = 'put back a copy of the file. Without one, follow "The agent does not start" in docs/troubleshooting.md',
   ): z.output<S> | undefined {
     const file = join(this.path, name);
     if (!existsSync(file)) return undefined;
-    let json: unknown;
-    try {
-      json = JSON.parse(readFileSync(file, 'utf8'));
-    } catch {
-      json = undefined;
-    }
-    const parsed = schema.safeParse(json);
-    if (parsed.success) return parsed.data;
+    const parsed = this.#parse(name, schema);
+    if (parsed !== undefined) return parsed;
     throw new SkepError('InvalidConfig', `${file} cannot be read`, { hint });
+  }
+
+  #parse<S extends z.ZodType>(name: string, schema: S): z.output<S> | undefined {
+    try {
+      return schema.parse(JSON.parse(readFileSync(join(this.path, name), 'utf8')));
+    } catch {
+      return undefined;
+    }
   }
 
   #write(name: string, text: string | Buffer): void {

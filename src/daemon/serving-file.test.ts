@@ -1,9 +1,10 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { silentLog } from '../base/log.ts';
 import { type AgentConfigInput, checkAgentConfig } from './core/agent-config.ts';
-import { asTold, readServers, readServing, writeServers, writeServing } from './serving-file.ts';
+import { asTold, readServing, repairServing, writeServers, writeServing } from './serving-file.ts';
 
 let dataDir: string;
 beforeEach(() => {
@@ -53,10 +54,24 @@ it.each(['', '{"v":1,"serv', '\0\0\0'])(
   },
 );
 
-it('does not guess at a file that cannot be read', () => {
-  writeFileSync(join(dataDir, 'serving.json'), '{');
-  expect(() => told({ server: 'auto', ...joining })).toThrow(/serving\.json cannot be read/);
-  expect(readServers(dataDir)).toEqual([]);
-  serves(true);
-  expect(readServing(dataDir)).toMatchObject({ serves: true });
+describe.each(['', '{"v":1,"serv', '\0\0\0'])('a serving.json that a power cut left as %j', (left) => {
+  beforeEach(() => writeFileSync(join(dataDir, 'serving.json'), left));
+
+  it("is that of a server when etcd's data is there, and is written again", () => {
+    mkdirSync(join(dataDir, 'etcd/data/member/wal'), { recursive: true });
+    const config = told({ server: 'auto', ...joining });
+    expect(config.server).toBe(true);
+    repairServing(config, silentLog, 7);
+    expect(readServing(dataDir)).toMatchObject({ serves: true, at: 7 });
+    // A trial that fails would move the data away.
+    expect(readServing(dataDir)?.isTrial).toBeUndefined();
+  });
+
+  it('lets no removed founder found a second cluster', () => {
+    mkdirSync(join(dataDir, 'etcd/data.left-1/member/wal'), { recursive: true });
+    expect(() => repairServing(told({ server: true }), silentLog, 7)).toThrow('servers.json names none');
+    writeServers(dataDir, joining.join);
+    expect(told({ server: true })).toMatchObject({ server: false, ...joining });
+    repairServing(told({ server: true }), silentLog, 7);
+  });
 });

@@ -6,10 +6,12 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { isShortage } from '../base/core/errno.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import { writeDurably, writeDurablySync } from '../base/durable.ts';
 import type { Log } from '../base/log.ts';
 import { withPort } from '../model/address.ts';
+import { etcdDataFolder } from '../store/core/etcd-args.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 
 const servingSchema = z.object({
@@ -29,14 +31,35 @@ const serversText = (servers: readonly string[]): string => `${JSON.stringify({ 
 const servingPath = (dataDir: string): string => join(dataDir, 'serving.json');
 const serversPath = (dataDir: string): string => join(dataDir, 'servers.json');
 
-/** Throws `InvalidConfig` for a broken file: the agent must not guess whether it is a server. */
+/**
+ * A damaged file must not count as a missing one: a founder that the cluster has removed would found a second cluster.
+ * etcd's data shows what it said, because a host moves that away when it stops being a server.
+ */
 export function readServing(dataDir: string): Serving | undefined {
   const path = servingPath(dataDir);
   if (!existsSync(path)) return undefined;
-  const serving = read(path, servingSchema);
-  if (serving !== undefined) return serving;
-  throw new SkepError('InvalidConfig', `${path} cannot be read`, {
-    hint: 'remove the file; the agent then uses the settings "server" and "join"',
+  return read(path, servingSchema) ?? { v: 1, serves: hasStore(dataDir), reason: restored, at: 0 };
+}
+
+const restored = "the file was damaged, so etcd's data has decided";
+const hasStore = (dataDir: string): boolean =>
+  existsSync(join(etcdDataFolder(join(dataDir, 'etcd')), 'member/wal'));
+
+/** Writes a damaged file again. Throws `InvalidConfig` for a cell that knows no server. */
+export function repairServing({ dataDir, server, join: given }: AgentConfig, log: Log, now: number): void {
+  const serving = readServing(dataDir);
+  if (serving?.at === 0 && serving.reason === restored) {
+    log.warn('agent.file_repaired', { file: servingPath(dataDir), serves: serving.serves });
+    try {
+      writeServing(dataDir, { ...serving, at: now });
+    } catch (error) {
+      if (!isShortage(error)) throw error;
+    }
+  }
+  if (serving === undefined || server || given.length > 0) return;
+  throw new SkepError('InvalidConfig', `this host is no server, and ${serversPath(dataDir)} names none`, {
+    field: 'join',
+    hint: 'add `join: ["ADDRESS:7400"]` with the address of a server to the settings, and start the agent again',
   });
 }
 
