@@ -21,9 +21,13 @@ async function bed() {
   const clock: Clock = { ...time, monotonic: () => time.monotonic() + stalledMs };
   const store = memoryBbs({ clock });
   const faults = { watch: false, reads: false };
+  const observers: BbsObserver[] = [];
   const bbs: Bbs = {
     ...store,
-    follow: (observer, options) => store.follow(deafened(observer, faults), options),
+    follow(observer, options) {
+      observers.push(observer);
+      return store.follow(deafened(observer, faults), options);
+    },
     read: (keys, options) => (faults.reads ? never(options.signal) : store.read(keys, options)),
   };
   const controller = new AbortController();
@@ -32,7 +36,7 @@ async function bed() {
   void replica.run(controller.signal);
   await time.settle();
   const stall = (ms: number): void => void (stalledMs += ms);
-  return { time, store, faults, replica, stall };
+  return { time, store, faults, replica, stall, observers };
 }
 
 /** A watch that lives and tells nothing: so is that of a member which hears heartbeats and gets no entries. */
@@ -144,6 +148,22 @@ test('in a fault an answer waits a moment at most, and not at all once the fault
   await first;
   expect(replica.staleReason).not.toBe('');
   await replica.untilCurrent();
+});
+
+test('after a rest, nobody waits for a copy whose watch has been lost for a while', async () => {
+  const { time, faults, replica, observers } = await bed();
+  await time.advance(3_000);
+  faults.reads = true;
+  observers[0]?.onStale('no leader');
+  await time.advance(10_000);
+  let isAnswered = false;
+  void replica.untilCurrent().then(() => (isAnswered = true));
+  await time.settle();
+  expect([isAnswered, replica.staleReason]).toEqual([true, 'no leader']);
+  faults.reads = false;
+  observers[0]?.onStale(undefined);
+  await time.advance(3_000);
+  expect(time.pendingTimers).toBe(0);
 });
 
 test('a store that went back to an older state is not taken for a quiet one', async () => {

@@ -98,7 +98,9 @@ export class CopyCheck {
 
   #turn(): void {
     const isWanted =
-      this.#waiting.length > 0 || this.#options.clock.monotonic() - this.#lookedAtMs <= restAfterMs;
+      this.#waiting.length > 0 ||
+      !this.#options.isFollowing() ||
+      this.#options.clock.monotonic() - this.#lookedAtMs <= restAfterMs;
     if (!isWanted) {
       this.#timer = undefined;
       return;
@@ -112,6 +114,11 @@ export class CopyCheck {
   /** Call this when the copy has changed. */
   moved(): void {
     if (this.#freshness.reached(this.#options.revision())) this.#found();
+  }
+
+  /** Call this when the watch is lost. The checks then count without a reader, so that the first one need not wait. */
+  lost(): void {
+    this.#look();
   }
 
   /** Call this when the watch is back. Checks at once if somebody wants to know. */

@@ -179,6 +179,7 @@ class FollowReplica implements Replica {
   #setStale(reason: string | undefined): void {
     this.#lostReason = reason ?? '';
     if (reason === undefined) this.#check.reconnected();
+    else this.#check.lost();
   }
 
   /** Logs each corrupt record once. */
