@@ -74,6 +74,8 @@ export const capabilities = {
     format: 1,
     fields: { presence: ['allowed.allowDockerRights'] },
   },
+  // Without the field a job only refuses more.
+  allowMissing: { what: 'restores that lack a VOLUME', format: 1, fields: { volume: ['job.allowMissing'] } },
   moreFound: { what: 'long lists of sets', format: 1, fields: { presence: ['volumeDisk.moreFound'] } },
   boundAddresses: {
     what: 'containers that are bound to their addresses',

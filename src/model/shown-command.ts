@@ -5,7 +5,7 @@
 
 export const hidden = '(hidden)';
 
-const program = /^[a-z./][a-z./_-]{0,127}$/;
+const program = /^[a-z./][a-z./_-]*$/;
 const shell = /(^|\/)(a|ba|da|z)?sh$/;
 /** A flag or a reference to a secret, without a value. */
 const harmless = /^(--|--[a-z][a-z.-]{0,63}|-[a-zA-Z]|\$\{[\w.-]+\})$/;

@@ -22,6 +22,9 @@ const jobShape = {
   progress: z.object({ text: z.string(), bytes: z.number().optional() }).optional(),
 };
 
+/** The new data may lack a `VOLUME` of the image that lies in the volume. */
+const allowMissing = z.boolean().optional();
+
 export const volumeJobSchema = z.discriminatedUnion('kind', [
   /** Refreshes the standby copy. */
   z.object({ kind: z.literal('copy'), ...jobShape }),
@@ -43,9 +46,17 @@ export const volumeJobSchema = z.discriminatedUnion('kind', [
     isForeign: z.boolean(),
     /** The set that holds all of the backup. Absent: it is not fetched yet. */
     set: z.string().optional(),
+    allowMissing,
   }),
   /** It begins when the set holds all of the archive. With `ifNew` it replaces no data. */
-  z.object({ kind: z.literal('import'), ...jobShape, to: cellIdSchema, set: z.string(), ifNew: z.boolean() }),
+  z.object({
+    kind: z.literal('import'),
+    ...jobShape,
+    to: cellIdSchema,
+    set: z.string(),
+    ifNew: z.boolean(),
+    allowMissing,
+  }),
   /** Returns an LRP from one definition to another, and this volume to its snapshot, if it has one. */
   z.object({
     kind: z.literal('undo'),

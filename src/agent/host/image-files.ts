@@ -33,10 +33,12 @@ export function imageFiles(dataDir: string, clock: Clock, log: Log): ImageFiles 
     writeNotes: (volumes) => writeDurably(notes, `${JSON.stringify({ v: 1, volumes })}\n`),
     markOf: async (root, below) => new Map(Object.entries(await readMarks(root))).get(below),
     hasMarks: async (root) => Object.keys(await readMarks(root)).length > 0,
-    async lackedBy(other, root) {
-      const marks = await readMarks(other);
+    async lackedBy(other, root, joined) {
+      const marks = await readMarks(other).catch(() => ({}));
+      // Damaged old data must not stop a restore.
+      const before = root === undefined ? {} : await readMarks(root).catch(() => ({}));
       const lacked: string[] = [];
-      for (const below of Object.keys(await readMarks(root))) {
+      for (const below of new Set([...Object.keys(before), ...joined])) {
         if (Object.hasOwn(marks, below) || !isWithin(join(other, below), other)) continue;
         if ((await readdir(join(other, below)).catch(() => [])).length === 0) lacked.push(below);
       }

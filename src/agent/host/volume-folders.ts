@@ -13,7 +13,7 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { renameDurably, syncFolder, writeDurably } from '../../base/durable.ts';
 import { drawnIdSchema } from '../../model/volume.ts';
 import { type SetLabel, type SetNames, setLabelSchema } from '../volumes/core/set-label.ts';
-import { isOnlyName } from '../volumes/core/set-state.ts';
+import { keepsAge } from '../volumes/core/set-state.ts';
 import type { VolumeDisk, VolumeFolders } from '../volumes/folders.ts';
 
 const labelName = 'set.json';
@@ -116,7 +116,7 @@ class DiskFolders implements VolumeFolders {
 
   async stamp(id: string, change: Parameters<VolumeFolders['stamp']>[1]): Promise<void> {
     const label = await this.#existing(id);
-    const at = isOnlyName(change) ? label.at : undefined;
+    const at = keepsAge(change) ? label.at : undefined;
     await onDisk(`write the label of set ${id}`, () => this.#write({ ...label, ...change }, at));
   }
 
@@ -126,6 +126,19 @@ class DiskFolders implements VolumeFolders {
       throw new SkepError('InvalidStateTransition', `set ${to} is complete, so nothing is copied into it`);
     const reflink = `--reflink=${call.isSnapshot ? 'always' : 'never'}`;
     await run('cp', ['-a', reflink, '-T', `${this.pathOf(from)}/`, this.pathOf(to)], call.signal);
+  }
+
+  moveAside(id: string, below: string, { signal }: Call): Promise<string> {
+    return onDisk(`empty a directory of set ${id}`, async () => {
+      const path = join(await fs.realpath(this.pathOf(id)), below);
+      const aside = join(this.#folderOf(id), 'unfinished-fill');
+      await run('rm', ['-rf', '--one-file-system', '--', aside], signal);
+      // A link may lead to any directory of the host.
+      if ((await orMissing(fs.realpath(path))) !== path) return aside;
+      await fs.mkdir(aside);
+      for (const name of await fs.readdir(path)) await renameDurably(join(path, name), join(aside, name));
+      return aside;
+    });
   }
 
   /** The data is renamed first, so half of it never passes for a set. The label goes last, so a later try finds the rest. */

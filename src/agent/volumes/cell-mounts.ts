@@ -9,9 +9,10 @@ import { isSameVolume, type VolumeUse, volumesOf, volumeText } from '../../model
 import type { Assigned } from '../core/assignments.ts';
 import type { ContainerIdentity, ContainerMount, ContainerSpec, MountedSet } from '../core/container.ts';
 import { driverOf, inTheWay } from './core/mounts.ts';
+import { fill, undoFill } from './fill.ts';
 import type { HostPaths, ResolvedPath } from './host-paths.ts';
 import type { ImageFiles } from './image-files.ts';
-import type { MountingCell, Starting } from './image-mounts.ts';
+import type { ImageMounting, MountingCell, Starting } from './image-mounts.ts';
 import { addImageMounts } from './image-mounts.ts';
 import { MountWait, onDisk, openVolume } from './open.ts';
 
@@ -134,10 +135,11 @@ export class CellMounts {
     for (const use of uses) if (!homed.includes(use)) await this.#addDriver(prepared, use);
     for (const record of new Set(homed.map((use) => use.record))) {
       const isAgreed = starting.isRestart === true && this.#agreed.get(record.volumeId) === record.epoch;
+      await onDisk(() => undoFill(this.#options.cell(), record.data));
       await openVolume({ ...starting, cell: this.#options.cell(), record, told: this.#told, isAgreed });
       this.#agreed.set(record.volumeId, record.epoch);
     }
-    for (const use of homed) await this.#addSet(prepared, use);
+    for (const use of homed) await this.#addSet(prepared, starting, use);
     await this.#addImageFolders(prepared, starting, homed);
     return prepared;
   }
@@ -154,7 +156,19 @@ export class CellMounts {
       return { source, isEmpty: await onDisk(() => this.#paths.isEmptyFolder(source)) };
     };
     const [cell, assigned] = [this.#options.cell(), this.#options.assigned()];
-    await addImageMounts({ cell, assigned, files, starting, prepared, homed, folderIn });
+    const filled: ImageMounting['filled'] = (mount, set) => this.#fill(mount, set, starting);
+    await addImageMounts({ cell, assigned, files, starting, prepared, homed, folderIn, filled });
+  }
+
+  async #fill(
+    mount: ContainerMount,
+    set: Pick<MountedSet, 'volumeId' | 'setId'>,
+    { image, signal }: Starting,
+  ) {
+    if (mount.isFilled !== true) return mount;
+    const cell = this.#options.cell();
+    const { path: root } = await onDisk(() => this.#paths.resolve(cell.volumes.folders.pathOf(set.setId)));
+    return await fill(cell, mount, { image, set, root, signal });
   }
 
   async #requireFree(
@@ -172,7 +186,7 @@ export class CellMounts {
     if (why !== undefined) throw new MountWait(`volume ${volumeText(record)} is in use: ${why}`);
   }
 
-  async #addSet(prepared: Prepared, { record, mount }: Use): Promise<void> {
+  async #addSet(prepared: Prepared, starting: Starting, { record, mount }: Use): Promise<void> {
     const {
       volumes: { folders },
       adopted,
@@ -192,7 +206,8 @@ export class CellMounts {
       const isTaken = prepared.mounts.some((one) => one.kind === 'folder' && one.source === root);
       const isFilled =
         !isTaken && mount.noCopy !== true && (await onDisk(() => this.#paths.isEmptyFolder(root)));
-      prepared.mounts.push({ ...place, source: root, isFilled });
+      const set = { volumeId: record.volumeId, setId: record.data };
+      prepared.mounts.push(await this.#fill({ ...place, source: root, isFilled }, set, starting));
       return;
     }
     const source = await this.#resolve(prepared, `${root}/${mount.subpath}`, true, (path) => {

@@ -43,6 +43,8 @@ export interface VolumeFolders {
    * copy shares its blocks with the original. That fails on a disk that cannot do it.
    */
   copy(from: string, to: string, call: Call & { readonly isSnapshot: boolean }): Promise<void>;
+  /** Empties a directory below the data durably. Returns where its files are now: beside the data, until the next call. */
+  moveAside(id: string, below: string, call: Call): Promise<string>;
   /** Does nothing when the set does not exist. */
   remove(id: string, call: Call): Promise<void>;
   /** The bytes that its files take. This walks through all of them. */

@@ -18,8 +18,8 @@ export interface ImageFiles {
    */
   markOf(root: string, below: string): Promise<JoinMark | undefined>;
   hasMarks(root: string): Promise<boolean>;
-  /** The directories that have joined `root`, and of which `other` has neither a mark nor a file. */
-  lackedBy(other: string, root: string): Promise<string[]>;
+  /** Of the directories that have joined `root` or are in `joined`: those of which `other` has neither a mark nor a file. */
+  lackedBy(other: string, root: string | undefined, joined: readonly string[]): Promise<string[]>;
   mark(root: string, below: string, mark: JoinMark): Promise<void>;
   /**
    * Copies a directory to `below`, compares it and syncs it. Nothing may run on either. Resolves with the new name of

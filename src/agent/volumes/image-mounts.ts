@@ -45,6 +45,8 @@ export interface ImageMounting {
   readonly homed: readonly (VolumeUse & Pick<MountedSet, 'volumeId' | 'setId'>)[];
   /** Makes a directory below a mount, and gives its path without links. */
   folderIn(root: string, below: string): Promise<{ readonly source: string; readonly isEmpty: boolean }>;
+  /** Gives the mount the files of the image if it asks for them, and returns it for the container. */
+  filled(mount: ContainerMount, set: Pick<MountedSet, 'volumeId' | 'setId'>): Promise<ContainerMount>;
 }
 
 export async function addImageMounts(mounting: ImageMounting): Promise<void> {
@@ -100,18 +102,11 @@ async function joinVolume(mounting: ImageMounting, target: string, left: NotedVo
     const joins = { volumeId: use.volumeId, setId: use.setId, subpath: use.mount.subpath, below };
     if (!(await cell.imageVolumes.tryJoin(left.name, joins))) return false;
   } else {
-    await fillFirst(mounting, above);
     if (!isMarked) await onDisk(() => files.mark(above.source, below, { ...mark, owner: userText(user) }));
   }
   const { source, isEmpty } = await mounting.folderIn(above.source, below);
-  prepared.mounts.push({ kind: 'folder', source, target, isReadOnly: above.isReadOnly, isFilled: isEmpty });
+  const mount = { kind: 'folder', source, target, isReadOnly: above.isReadOnly, isFilled: isEmpty } as const;
+  prepared.mounts.push(await mounting.filled(mount, use));
   prepared.joined.push(target);
   return true;
-}
-
-/** The engine fills only an empty directory, so a new volume gets the files of the image before anything else. */
-async function fillFirst({ cell, starting, prepared }: ImageMounting, above: ContainerMount): Promise<void> {
-  if (above.isFilled !== true) return;
-  await cell.runtime.volumes?.fill(starting.image, above, { signal: starting.signal });
-  prepared.mounts[prepared.mounts.indexOf(above)] = { ...above, isFilled: false };
 }

@@ -18,6 +18,7 @@ import type { Assigned } from '../core/assignments.ts';
 import type { Container } from '../core/container.ts';
 import type { SetLabel } from './core/set-label.ts';
 import { isAbandoned, isCutOff, isDiscarded, notesOn, stampFor } from './core/set-state.ts';
+import { undoFill } from './fill.ts';
 import type { VolumeFolders } from './folders.ts';
 
 const abandonedMs = 3_600_000;
@@ -146,6 +147,11 @@ export class VolumeKeeper {
       const record = records.get(label.volumeId);
       if (record !== undefined && stampFor(label, record, config.cellId) !== undefined)
         this.#chores.push(id, () => volumes.inTurn(label.volumeId, signal, () => this.#stamp(id)));
+      // Its task may never start again, and a copy or a backup would take the files for data.
+      if (label.filling !== undefined)
+        this.#chores.push(`fill ${id}`, () =>
+          volumes.inTurn(label.volumeId, signal, () => undoFill(this.#cell, id)),
+        );
       if (record !== undefined && label.isComplete) this.#measureIfDue(id, record, now);
       if (!isAbandoned(label, told) || volumes.isUsed(id)) continue;
       // A job that continues with the set writes its label anew.

@@ -86,6 +86,8 @@ const servicePlanSchema = z.object({
   ...planSchema.pick({ moves: true, stops: true, unplaced: true, stopFirst: true }).shape,
   /** Directories of the image whose data goes with the old containers. */
   deletes: z.array(z.string()),
+  /** `VOLUME`s of the image whose data stays where the new instances do not look. The client then asks for the name. */
+  startsWithout: z.array(z.string()).optional(),
   /** Its ports that other services dial. */
   dialled: z.array(z.object({ port: z.number().int(), by: z.string() })),
 });

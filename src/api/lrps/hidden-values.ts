@@ -103,6 +103,8 @@ export function withoutValues(answer: unknown): unknown {
   const parts = answer as Parts;
   const { env } = parts;
   if (Array.isArray(env)) return workWithoutValues(parts, env);
+  // Such as the command that runs before an update.
+  if (Array.isArray(parts['args'])) return { ...parts, args: shownCommand(parts['args'].map(String)) };
   if ('targets' in parts && 'https' in parts) return routeWithoutValues(parts);
   if (parts['type'] === 'console.entered' && typeof parts['message'] === 'string')
     return { ...parts, message: withoutExecArguments(parts['message']) };

@@ -63,6 +63,8 @@ const updatePlanShape = {
   warnings: z.array(z.string()).optional(),
   /** Directories without whose data the new instances start. The client then asks for the LRP's name. */
   deletes: z.array(z.string()).optional(),
+  /** `VOLUME`s of the image whose data stays where the new instances do not look. The client then asks for the name. */
+  startsWithout: z.array(z.string()).optional(),
   /** The volumes of which the update keeps a snapshot. */
   snapshots: z.array(z.string()).optional(),
   /** Whether the LRP keeps running when any one cell is lost during the update. Absent: nothing of it runs. */

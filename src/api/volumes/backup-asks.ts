@@ -20,6 +20,8 @@ const volume = z.object({ id: drawnIdSchema, data: drawnIdSchema, ...names });
 /** A set that does not exist yet. */
 const set = z.object({ id: drawnIdSchema, volumeId: drawnIdSchema, ...names });
 const repository = repositorySchema;
+/** Directories below the data in which an image has a `VOLUME`. The cell answers which of them the set `lacks`. */
+const joined = z.array(z.string()).optional();
 
 export const backupAskSchema = z.discriminatedUnion('action', [
   /** Answers `listingSchema`. */
@@ -45,11 +47,11 @@ export const backupAskSchema = z.discriminatedUnion('action', [
     verifyPercent: z.number().optional(),
   }),
   /** Fills the set, and leaves it incomplete. So the cell deletes it by itself if the job never resumes. */
-  z.object({ action: z.literal('fetchBackup'), set, repository, backupId: backupIdSchema }),
+  z.object({ action: z.literal('fetchBackup'), set, repository, backupId: backupIdSchema, joined }),
   /** The same from the frames of `stdin`, which end with `endInput`. */
   z.object({ action: z.literal('import'), set }),
-  /** Marks the set as complete, if no container here uses the volume. */
-  z.object({ action: z.literal('completeSet'), set }),
+  /** Marks the set as complete, if no container here uses the volume. With `mustBeWhole`, only if it lacks nothing. */
+  z.object({ action: z.literal('completeSet'), set, joined, mustBeWhole: z.boolean().optional() }),
   /** Answers a tar. */
   z.object({ action: z.literal('export'), volume, pauseLimitMs: z.number() }),
 ]);

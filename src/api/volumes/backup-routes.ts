@@ -74,6 +74,8 @@ export const backupRoutes = {
       ...source,
       /** Default: the newest. */
       backup: backupIdSchema.optional(),
+      /** `true`: go on when the backup has nothing in a `VOLUME` of the image that lies in the volume. */
+      allowMissing: z.boolean().optional(),
     }),
     response: begun,
   },
@@ -93,5 +95,7 @@ export const importQuerySchema = z.strictObject({
   cell: z.string().max(256).optional(),
   /** `true`: refuse with `ResourceExists` when the volume holds data already. */
   ifNew: z.stringbool().default(false),
+  /** As for a restore. */
+  allowMissing: z.stringbool().optional(),
 });
 export type ImportQuery = z.infer<typeof importQuerySchema>;

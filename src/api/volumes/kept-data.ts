@@ -49,3 +49,7 @@ export const unkeptText = (name: string, folders: readonly string[]): string =>
 
 export const joinedText = (name: string, folders: readonly string[]): string =>
   `${name} has data in ${folders.join(', ')}, a VOLUME of its image. Skep stores it in the volume that is mounted above it`;
+
+/** For the `startsWithout` of a plan. */
+export const startsWithoutText = (name: string, folders: readonly string[]): string =>
+  `${name} would start without its data in ${folders.join(', ')}. The warning of the plan says how to keep it.`;

@@ -2,6 +2,7 @@
 
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import type { RouteInput } from '../../api/endpoints.ts';
+import { startsWithoutText } from '../../api/volumes/kept-data.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
@@ -113,7 +114,12 @@ async function refuseOlderServer({ client, signal }: Cli, error: unknown): Promi
 
 async function ask(cli: Cli, plan: ApplicationPlan, { deleteData }: ApplyFlags): Promise<void> {
   const losing = plan.services.filter(({ deletes }) => deletes.length > 0);
-  if (losing.length === 0 || deleteData === true) return await confirm(cli, planQuestion(plan));
+  const missing = plan.services.flatMap(({ name, startsWithout }) =>
+    startsWithout ? startsWithoutText(name, startsWithout) : [],
+  );
+  if (losing.length + missing.length === 0 || deleteData === true)
+    return await confirm(cli, planQuestion(plan));
+  for (const text of missing) cli.warn(escapeText(text));
   for (const { name, deletes } of losing)
     cli.warn(
       escapeText(

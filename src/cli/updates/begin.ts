@@ -2,10 +2,11 @@
 
 import type { RouteInput } from '../../api/endpoints.ts';
 import type { Plan } from '../../api/status/plan-shapes.ts';
-import { savingText } from '../../api/volumes/kept-data.ts';
+import { savingText, startsWithoutText } from '../../api/volumes/kept-data.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { type Cli, isData, printData } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { findLrp } from '../lookup.ts';
 import { awaitEveryCell } from '../lrps/await-every-cell.ts';
@@ -83,10 +84,16 @@ function show(cli: Cli, guid: string, plan: Plan, print: (line: string) => void)
 }
 
 async function ask(cli: Cli, guid: string, plan: Plan, flags: PolicyFlags): Promise<void> {
-  const { deletes = [], unplaced } = plan;
+  const { deletes = [], startsWithout = [], unplaced } = plan;
   const question = unplaced.length === 0 ? `Update ${guid}?` : `This would fail. Update ${guid} anyway?`;
-  if (deletes.length === 0 || flags.deleteData === true) return await confirm(cli, question);
-  cli.warn(`This deletes the data of ${guid} in ${deletes.join(', ')}: the new instances start without it.`);
-  cli.warn(savingText(guid));
+  if (deletes.length + startsWithout.length === 0 || flags.deleteData === true)
+    return await confirm(cli, question);
+  if (startsWithout.length > 0) cli.warn(escapeText(startsWithoutText(guid, startsWithout)));
+  if (deletes.length > 0) {
+    cli.warn(
+      `This deletes the data of ${guid} in ${deletes.join(', ')}: the new instances start without it.`,
+    );
+    cli.warn(savingText(guid));
+  }
   await confirmName(cli, guid, { flag: '--delete-data' });
 }

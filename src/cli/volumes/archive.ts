@@ -24,7 +24,7 @@ import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
 import { parsePauseLimit } from './backup-flags.ts';
 import { parseVolume, volumeArgument } from './find.ts';
-import { isDone, volumeIfAny, watchUsers } from './new-data.ts';
+import { allowMissingOption, isDone, volumeIfAny, watchUsers } from './new-data.ts';
 
 /** Writes a tar. It must throw unless that is complete. */
 type Producer = (write: (chunk: Uint8Array) => Promise<void>, signal: AbortSignal) => Promise<void>;
@@ -133,6 +133,7 @@ async function intoFile(data: AsyncIterable<Uint8Array>, file: string): Promise<
 
 interface ImportFlags {
   readonly cell?: string;
+  readonly allowMissing?: boolean;
 }
 
 export function volumeImportCommand(host: Host): Command {
@@ -144,17 +145,23 @@ export function volumeImportCommand(host: Host): Command {
     .argument(...volumeArgument)
     .argument('[file]', 'the archive (default: standard input)', '-')
     .option('--cell <name>', 'the cell that gets the data and becomes the home (default: the home)')
+    .option(...allowMissingOption)
     .addHelpText(
       'after',
       '\nExamples:\n  $ skep volume import data data.tar.gz\n  $ tar -C /srv/old -c . | skep volume import data --yes',
     )
-    .action((text: string, file: string, { cell }: ImportFlags) =>
-      runCli(host, command, (cli) => importFrom(cli, parseVolume(text), file, cell)),
+    .action((text: string, file: string, flags: ImportFlags) =>
+      runCli(host, command, (cli) => importFrom(cli, parseVolume(text), file, flags)),
     );
   return withGlobals(command);
 }
 
-async function importFrom(cli: Cli, id: VolumeId, file: string, cell: string | undefined): Promise<number> {
+async function importFrom(
+  cli: Cli,
+  id: VolumeId,
+  file: string,
+  { cell, allowMissing }: ImportFlags,
+): Promise<number> {
   if (file === '-' && cli.io.stdin.isTTY === true)
     throw new SkepError('InvalidRequest', 'the archive comes from standard input, but that is a terminal', {
       hint: 'name a file',
@@ -167,7 +174,7 @@ async function importFrom(cli: Cli, id: VolumeId, file: string, cell: string | u
     const volume = await volumeIfAny(cli, id);
     const ifNew = volume === undefined || volume.isNew === true;
     if (!ifNew) await confirm(cli, `${escapeText(asideText(volume))} Replace the data of ${volumeText(id)}?`);
-    const isImported = await upload(cli, { ...id, cell, ifNew }, async (write, signal) => {
+    const isImported = await upload(cli, { ...id, cell, ifNew, allowMissing }, async (write, signal) => {
       try {
         for await (const chunk of handle?.createReadStream({ signal }) ?? inputOf(cli, signal))
           await write(chunk as Buffer);

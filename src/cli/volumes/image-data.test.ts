@@ -68,6 +68,16 @@ test('an update asks for it also when no cell answers', async () => {
   expect(code).not.toBe(0);
 });
 
+test('an update asks before it mounts the volume where the data is not', async () => {
+  scene.api.heldImage = image;
+  await seedDb('volume');
+  const line = `update db --volume-rm /data -v data:${path} -dy`;
+  const { code, err, out } = await skep(line);
+  expect(out + err).toMatch(/will not find its data .* add the subpath \w+ to the new one/);
+  expect([code, err.includes(`db would start without its data in ${path}`)]).toEqual([2, true]);
+  expect((await skep(`${line} --delete-data`)).code).toBe(0);
+});
+
 test.each(['joining', 'volume'] as const)(
   'an update does not ask for what is in the place %s',
   async (place) => {

@@ -81,3 +81,8 @@ export async function watchUsers(cli: Cli, id: VolumeId): Promise<number> {
   }
   return exitCodes.done;
 }
+
+export const allowMissingOption = [
+  '--allow-missing',
+  'continue even if the new data has nothing in a VOLUME of the image',
+] as const;

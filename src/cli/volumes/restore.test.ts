@@ -7,11 +7,12 @@ import type { CellId } from '../../model/ids.ts';
 import { volumeKey } from '../../store/core/keys.ts';
 
 test.each([
-  [{ lacks: ['pg'] }, /as data@1\. Warning: it has nothing in pg, a VOLUME of the image/],
-  [{}, /as data@1$/],
+  [{ lacks: ['pg'] }, false, /has nothing in pg, .* The volume keeps its data; .*--allow-missing/],
+  [{ lacks: ['pg'] }, true, /as data@1\. Warning: it has nothing in pg, a VOLUME of the image/],
+  [{}, false, /as data@1$/],
 ])(
-  'the cell answers %j',
-  async (answer, text) => {
+  'the cell answers %j, and missing data is allowed: %s',
+  async (answer, allowMissing, text) => {
     const { cells, put, volume } = await copyWorld();
     cells.a.openStream = () => {
       const { left, right } = socketPair();
@@ -27,10 +28,13 @@ test.each([
       backup,
       isForeign: false,
       set: 'next',
+      allowMissing,
     } as const;
     await put(volumeKey(volume()), { ...volume(), job });
     await vi.waitFor(() => expect(volume().ended?.['restore']).toBeDefined(), { timeout: 60_000 });
     expect(volume().ended?.['restore']?.text).toMatch(text);
+    expect(volume().data === 'next').toBe(allowMissing || !('lacks' in answer));
+    expect(volume().hold).toBeUndefined();
   },
   120_000,
 );

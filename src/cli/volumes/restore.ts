@@ -20,9 +20,10 @@ import {
   withSourceFlags,
 } from './backup-flags.ts';
 import { parseVolume, volumeArgument } from './find.ts';
-import { isDone, spoken, timeText, volumeIfAny, watchUsers } from './new-data.ts';
+import { allowMissingOption, isDone, spoken, timeText, volumeIfAny, watchUsers } from './new-data.ts';
 
 interface RestoreFlags extends SourceFlags {
+  readonly allowMissing?: boolean;
   readonly detach?: boolean;
 }
 
@@ -45,6 +46,7 @@ export function volumeRestoreCommand(host: Host): Command {
     .argument(...volumeArgument)
     .argument('[backup]', "its id, as 'skep volume backups' lists it (default: the newest)")
     .option('--cell <name>', 'the cell that gets the data and becomes the home (default: the home)')
+    .option(...allowMissingOption)
     .option('-d, --detach', 'do not wait for the restore')
     .addHelpText('after', manual)
     .action((text: string, id: string | undefined, flags: RestoreFlags) =>
@@ -79,7 +81,7 @@ async function restore(
   cli.warn(spoken(cli, asideText(volume, backup)));
   for (const warning of imageWarnings(backup, writers)) cli.warn(escapeText(`Warning: ${warning}`));
   await confirm(cli, `Restore it into ${volumeText(params)} on ${escapeText(cell)}?`);
-  const body = { ...source, cell, backup: backup.id };
+  const body = { ...source, cell, backup: backup.id, allowMissing: flags.allowMissing };
   const { jobId } = await whileAnswering(cli, 'Reading the repository', ({ signal }) =>
     cli.client.call('restoreVolume', { params, body }, { signal, deadlineMs: repositoryDeadlineMs }),
   );

@@ -140,6 +140,7 @@ test('a plan that adopts a volume says that the VOLUME below it does not come al
   expect((await world.plan(shop)).warnings).toEqual([]);
   world.dockerVolumes.push({ name: 'shop_pg', isPlain: true, users: [], isAwaited: false });
   expect((await world.plan(shop)).warnings.join()).toMatch(/^db starts empty in \/var\/data.*not in shop_pg/);
+  expect((await world.plan(shop)).services[0]?.startsWithout).toEqual([below.path]);
 });
 
 test.each([
@@ -148,8 +149,9 @@ test.each([
 ])('a plan warns when a mount goes from %s to %s', async (from, to) => {
   const world = await worldWith([below.path]);
   await world.up(shopAbove({ mounts: [{ ...above, path: from }] }));
-  const { warnings } = await world.plan(shopAbove({ mounts: [{ ...above, path: to }] }));
+  const { warnings, services } = await world.plan(shopAbove({ mounts: [{ ...above, path: to }] }));
   expect(warnings.join()).toContain('db will not find its data in /var/data');
+  expect(services[0]?.startsWithout).toEqual([below.path]);
 });
 
 test('the commands that bring a volume over include the one that is mounted inside it', async () => {

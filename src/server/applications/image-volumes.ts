@@ -19,7 +19,7 @@ import { volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext } from '../context.ts';
 import { askable, runningImages } from '../images/images.ts';
 import { type Comparing, compareServices, type ServiceChange } from './compare-services.ts';
-import { hasJoined, missedDataWarnings } from './joined.ts';
+import { hasJoined, missedData } from './joined.ts';
 import { ownLrp } from './records.ts';
 
 type VolumeMount = ReturnType<typeof volumeMounts>[number];
@@ -71,21 +71,30 @@ export async function compareKeepingData(
   });
   const target = withMounts(wished, mounts);
   const isSame = JSON.stringify(mounts) === JSON.stringify(kept);
+  const missed = wished.services.map((service, at) =>
+    missedData(service, (asked[at] ?? []).map(plainFolder), lrpBefore(comparing, service), adoptions),
+  );
   const services = (isSame ? first : compareServices({ ...comparing, target })).map((change, at) => {
     const told = (change.action === 'create' ? (mounts[at] ?? []) : []).map(({ path, volume }) => ({
       field: `mount ${path}`,
       after: `volume ${volume}, because the image keeps data there`,
     }));
-    return { ...change, differences: [...change.differences, ...told] };
+    const startsWithout = (missed[at] ?? []).map(({ path }) => path);
+    return {
+      ...change,
+      differences: [...change.differences, ...told],
+      ...(startsWithout.length > 0 && { startsWithout }),
+    };
   });
-  const missed = wished.services.flatMap((service, at) => {
-    const before =
-      ownLrp(comparing.state, wished.name, service.lrp.guid) ??
-      comparing.current?.services.find(({ name }) => name === service.name)?.lrp;
-    return missedDataWarnings(service, (asked[at] ?? []).map(plainFolder), before, adoptions);
-  });
-  return { target, services, dataWarnings: [...new Set(missed), ...warningsOf(target, declared, isAnew)] };
+  const dataWarnings = [
+    ...missed.flat().map(({ warning }) => warning),
+    ...warningsOf(target, declared, isAnew),
+  ];
+  return { target, services, dataWarnings };
 }
+
+const lrpBefore = ({ state, current, target }: Comparing, { name, lrp }: ApplicationService) =>
+  ownLrp(state, target.name, lrp.guid) ?? current?.services.find((one) => one.name === name)?.lrp;
 
 /** Those of the directories whose data goes with the container. */
 export function unkept(folders: readonly string[], lrp: DesiredLrpSpec): string[] {
@@ -151,13 +160,9 @@ function staysBelow(
 }
 
 /** The mounts that the service has for its image so far. They stay, even if no cell can be asked now. */
-function keptMounts(
-  { state, current, target }: Comparing,
-  { name, lrp }: ApplicationService,
-  declared: Declared,
-): VolumeMount[] {
-  const before =
-    ownLrp(state, target.name, lrp.guid) ?? current?.services.find((one) => one.name === name)?.lrp;
+function keptMounts(comparing: Comparing, service: ApplicationService, declared: Declared): VolumeMount[] {
+  const [{ current }, { name, lrp }] = [comparing, service];
+  const before = lrpBefore(comparing, service);
   return (before ? volumeMounts(before) : []).filter(({ volume, path, each }) => {
     const isNamedSo = [volume, volume.replace(/-\d+$/, '')].includes(unnamedVolumeOf(name, path));
     const isMoved = volumeMounts(lrp).some((mount) => mount.volume === volume && mount.each);

@@ -5,10 +5,11 @@ import type { ApplicationService } from '../../model/application.ts';
 import type { Revision } from '../../model/application-record.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import { plainFolder, volumeAbove } from '../../model/image-data.ts';
-import { unmounted, volumeMounts, volumeText } from '../../model/volume-use.ts';
+import { unmounted, volumeText } from '../../model/volume-use.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext } from '../context.ts';
 import { keepsImageData } from '../volumes/image-data.ts';
+import { type MissedData, movedMounts } from '../volumes/moved-mounts.ts';
 import { recordsOf } from './volumes.ts';
 
 const deadlineMs = 10_000;
@@ -57,22 +58,17 @@ export async function hasJoined(
  * @param folders the `VOLUME`s of its image
  * @param before the LRP that runs now
  */
-export function missedDataWarnings(
+export function missedData(
   { name, lrp }: ApplicationService,
   folders: readonly string[],
   before: Pick<DesiredLrpSpec, 'mounts'> | undefined,
   adoptions: readonly Adoption[],
-): string[] {
-  const mounts = volumeMounts(lrp);
-  return folders.flatMap((path) => {
-    const above = volumeAbove(lrp, path);
-    const adopted = adoptions.find(({ entry }) => entry === above?.volume);
-    if (adopted !== undefined && unmounted([path], lrp).length > 0)
-      return `${name} starts empty in ${path}. Docker has that data in a volume without a name, and not in ${adopted.volume.name}. To bring it along, find that volume with \`docker inspect\`, declare it by its \`name:\`, and mount it at ${path}`;
-    const now = above ?? mounts.find((one) => one.path === path);
-    const was = before && (volumeAbove(before, path) ?? before.mounts?.find((one) => one.path === path));
-    if (now === undefined || was?.kind !== 'volume' || was.volume !== now.volume) return [];
-    if (was.path === now.path || was.subpath !== now.subpath) return [];
-    return `${name} will not find its data in ${path}: volume ${now.volume} was mounted at ${was.path}, and its files keep their places when it is mounted at ${now.path}. Keep the mount, or move the files inside the volume`;
+): MissedData[] {
+  const left = unmounted([...new Set(folders)], lrp).flatMap((path) => {
+    const adopted = adoptions.find(({ entry }) => entry === volumeAbove(lrp, path)?.volume);
+    if (adopted === undefined) return [];
+    const warning = `${name} starts empty in ${path}. Docker has that data in a volume without a name, and not in ${adopted.volume.name}. To bring it along, find that volume with \`docker inspect\`, declare it by its \`name:\`, and mount it at ${path}`;
+    return { path, warning };
   });
+  return [...left, ...movedMounts(name, before ?? {}, lrp, folders)];
 }

@@ -26,8 +26,9 @@ import { admitService } from '../services/admit-service.ts';
 import { mountsLeftOut, taskBefore, taskName, unfinishedTask } from '../updates/update-task.ts';
 import { wishedOf } from '../updates/update-wish.ts';
 import { withRestores } from '../volumes/backups/why.ts';
-import { foldersAtStake, leavingNotes } from '../volumes/image-data.ts';
+import { foldersAtStake, imageFolders, leavingNotes } from '../volumes/image-data.ts';
 import { admitNewVolumes } from '../volumes/known.ts';
+import { movedMounts } from '../volumes/moved-mounts.ts';
 import { mountNotes } from '../volumes/notes.ts';
 import { snapshotOutlook } from '../volumes/undo-plan.ts';
 import { homesText, withAges } from '../volumes/why.ts';
@@ -131,7 +132,9 @@ async function planUpdate(
   ]);
   const deletes = foldersAtStake(state, desired, declared);
   const { snapshots, warnings: ofData } = snapshotOutlook(state, desired, next);
+  const missed = movedMounts(guid, desired, next, imageFolders(context, desired));
   const warnings = [
+    ...missed.map(({ warning }) => warning),
     ...notes,
     ...ofData,
     ...historyWarnings(state, next, running),
@@ -144,6 +147,7 @@ async function planUpdate(
     ...known,
     warnings,
     ...(deletes.length > 0 && { deletes }),
+    ...(missed.length > 0 && { startsWithout: missed.map(({ path }) => path) }),
     ...(snapshots.length > 0 && { snapshots }),
   };
 }

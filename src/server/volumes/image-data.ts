@@ -44,6 +44,13 @@ export function foldersAtStake(state: ClusterState, lrp: DesiredLrp, declared: r
   return [...new Set([...folders, ...recorded])].sort();
 }
 
+/** All `VOLUME`s of the images that run, as far as the records say or the cells have just answered. */
+export function imageFolders({ images, replica: { state } }: ApiContext, lrp: DesiredLrp): string[] {
+  const declared = runningImages(state, lrp).flatMap(([, image]) => images?.volumesOf(image) ?? []);
+  const recorded = instancesOf(state, lrp.guid).flatMap(({ imageData }) => imageData?.folders ?? []);
+  return [...declared.map(plainFolder), ...recorded.map(({ path }) => path)];
+}
+
 /** Asks the cells. Only an operator may decide that an instance starts without this data. */
 export async function foldersWithData(
   context: ApiContext,
@@ -142,10 +149,21 @@ function foldersBelow(state: ClusterState, volume: Volume) {
         .filter(({ path }) =>
           uses.some(({ mount }) => mount.readOnly !== true && mount === volumeAbove(lrp, path)),
         )
-        .map((folder) => ({ ...folder, of: instanceName(guid, actual.index) }));
+        .map((folder) => {
+          const { path = '', subpath } = volumeAbove(lrp, folder.path) ?? {};
+          const below = plainFolder(`${subpath ?? ''}/${folder.path.slice(plainFolder(path).length)}`).slice(
+            1,
+          );
+          return { ...folder, below, of: instanceName(guid, actual.index) };
+        });
     }),
   );
 }
+
+/** Where the volume holds such a `VOLUME`, or will when its container ends. Only its home has marks of that. */
+export const joinedFolders = (state: ClusterState, volume: Volume): string[] => [
+  ...new Set(foldersBelow(state, volume).flatMap(({ place, below }) => (place === 'container' ? [] : below))),
+];
 
 export const folderOutside = (state: ClusterState, volume: Volume) =>
   foldersBelow(state, volume).find(({ place }) => place !== 'volume');

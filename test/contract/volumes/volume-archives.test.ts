@@ -191,6 +191,11 @@ test('new data names the joined directories that it lacks', async () => {
   fs.writeFileSync(join(folders().pathOf(old.id), '.skep-joined'), marks('empty', 'gone', 'full', 'marked'));
   fs.writeFileSync(inNext('.skep-joined'), marks('marked'));
   shell('mkdir empty full; touch full/rows', inNext(''));
+  const strict = { set: next, joined: ['full', 'other'], mustBeWhole: true };
+  expect(JSON.parse(String(await serve({ action: 'completeSet', ...strict })))).toEqual({
+    lacks: ['empty', 'gone', 'other'],
+  });
+  expect((await folders().read(next.id))?.isComplete).toBe(false);
   expect(JSON.parse(String(await serve({ action: 'completeSet', set: next })))).toEqual({
     lacks: ['empty', 'gone'],
   });

@@ -4,9 +4,11 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   renameSync,
   rmdirSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -128,6 +130,18 @@ test('the size counts the files on overlayfs, where they have another device tha
   await folders.begin(names('a'));
   writeFileSync(join(folders.pathOf('a'), 'file'), 'x'.repeat(2 ** 20));
   expect(await folders.size('a', call)).toBeGreaterThanOrEqual(2 ** 20);
+});
+
+test('a directory is emptied without deleting its files, and never through a link', async () => {
+  const fixture = onDisk();
+  const { folders } = fixture;
+  for (const id of ['a', 'b']) await folders.begin(names(id));
+  for (const id of ['a', 'b']) fixture.write(id, id);
+  symlinkSync(folders.pathOf('b'), join(folders.pathOf('a'), 'link'));
+  await folders.moveAside('a', 'link', call);
+  const aside = await folders.moveAside('a', '', call);
+  expect([readdirSync(folders.pathOf('a')), fixture.read('b')]).toEqual([[], 'b']);
+  expect(readFileSync(join(aside, 'file'), 'utf8')).toBe('a');
 });
 
 // Node can neither set nor read extended attributes.

@@ -1,7 +1,7 @@
 /** The folders of a cell's volumes in memory. They outlive any agent that uses them, as a disk does. */
 
 import type { SetLabel } from '../../../src/agent/volumes/core/set-label.ts';
-import { isOnlyName } from '../../../src/agent/volumes/core/set-state.ts';
+import { keepsAge } from '../../../src/agent/volumes/core/set-state.ts';
 import type { VolumeFolders } from '../../../src/agent/volumes/folders.ts';
 import type { HostPaths } from '../../../src/agent/volumes/host-paths.ts';
 import type { Clock } from '../../../src/base/clock.ts';
@@ -32,7 +32,7 @@ export function fakeVolumeFolders(clock: Pick<Clock, 'now'>): FakeVolumeFolders 
     existing(id).label = {
       ...existing(id).label,
       ...fields,
-      ...(!isOnlyName(fields) && { at: clock.now() }),
+      ...(!keepsAge(fields) && { at: clock.now() }),
     };
   };
   return {
@@ -69,6 +69,11 @@ export function fakeVolumeFolders(clock: Pick<Clock, 'now'>): FakeVolumeFolders 
       if (existing(to).label.isComplete) fail('InvalidStateTransition', `set ${to} is complete`);
       if (isSnapshot && !state.canSnapshot) fail('Unavailable', 'failed to clone: Operation not supported');
       existing(to).files = new Map(existing(from).files);
+    },
+    async moveAside(id, below) {
+      const { files } = existing(id);
+      for (const name of files.keys()) if (below === '' || name.startsWith(`${below}/`)) files.delete(name);
+      return `${root}/${id}/unfinished-fill`;
     },
     remove: async (id) => void (state.isMounted && sets.delete(id)),
     size: async (id) => [...existing(id).files.values()].reduce((sum, text) => sum + text.length, 0),

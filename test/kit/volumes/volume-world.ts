@@ -53,6 +53,7 @@ export async function volumeWorld(allowed: Partial<HostMounts> = {}) {
   const runtime = fakeRuntime({ clock });
   const folders = fakeVolumeFolders(clock);
   const links = new Map<string, string>();
+  const hostPaths = fakeHostPaths(allowed, links);
   const { log, lines } = recordingLog();
   let agent = new AbortController();
   let starts = 0;
@@ -78,7 +79,7 @@ export async function volumeWorld(allowed: Partial<HostMounts> = {}) {
       meter: fakeMeter(clock),
       createEmulator: fakeEmulator,
       volumeFolders: folders,
-      hostPaths: fakeHostPaths(allowed, links),
+      hostPaths,
       clock,
       rng: seededRng(++starts),
       log,
@@ -98,6 +99,7 @@ export async function volumeWorld(allowed: Partial<HostMounts> = {}) {
     runtime,
     folders,
     links,
+    hostPaths,
     put,
     /** Why the cell said last that a container waits. */
     waitsFor: () => String(lines.findLast(({ event }) => event === 'mount.waits')?.fields['reason']),

@@ -68,14 +68,19 @@ export class BackupService implements StreamService<BackupAsk> {
       case 'tidyBackups':
         return this.#inTurn(work, ask.repository, (open) => tidy(work, open, ask));
       case 'fetchBackup':
-        return this.#inTurn(work, ask.repository, (open) => fetchBackup(work, open, ask));
+        return this.#inTurn(work, ask.repository, async (open) => {
+          await fetchBackup(work, open, ask);
+          return { lacks: await this.#lackedBy(ask) };
+        });
       case 'import':
         return importVolume(work, socket, ask);
       case 'completeSet':
         return cell.volumes.whileStopped(ask.set.volumeId, signal, async () => {
-          await cell.volumes.folders.complete(ask.set.id, { signal });
-          // It is only for a warning, so damaged old data must not stop the restore.
-          return { lacks: await this.#lackedBy(ask.set).catch(() => []) };
+          const lacks = await this.#lackedBy(ask);
+          // The cell deletes an incomplete set by itself.
+          if (ask.mustBeWhole !== true || lacks.length === 0)
+            await cell.volumes.folders.complete(ask.set.id, { signal });
+          return { lacks };
         });
       case 'export':
         return exportVolume(work, socket, ask);
@@ -83,13 +88,16 @@ export class BackupService implements StreamService<BackupAsk> {
   }
 
   /** Data from before a `VOLUME` of the image joined the volume lacks that directory. */
-  async #lackedBy({ id, volumeId }: AskOf<'completeSet'>['set']): Promise<string[]> {
+  async #lackedBy({
+    set: { id, volumeId },
+    joined = [],
+  }: AskOf<'completeSet' | 'fetchBackup'>): Promise<string[]> {
     const { folders } = this.#cell.volumes;
     const current = (await folders.list()).find(
       (one) => one.volumeId === volumeId && one.hasCounted === true && one.replacedIn === undefined,
     );
-    if (current === undefined || this.#imageFiles === undefined) return [];
-    return await this.#imageFiles.lackedBy(folders.pathOf(id), folders.pathOf(current.id));
+    const root = current && folders.pathOf(current.id);
+    return (await this.#imageFiles?.lackedBy(folders.pathOf(id), root, joined)) ?? [];
   }
 
   #inTurn<T>(

@@ -18,6 +18,8 @@ export const setLabelSchema = z.object({
   replacedIn: z.number().int().optional(),
   /** Its files are those of this Docker volume. `isApart`: on another file system than the other sets. */
   docker: z.object({ name: z.string(), path: z.string(), isApart: z.boolean().optional() }).optional(),
+  /** This directory below its data is getting the files of an image. Empty: the data itself. */
+  filling: z.string().optional(),
   /** When this file was written, in ms since 1970. A new name of the volume does not change it. */
   at: z.number(),
 });

@@ -8,11 +8,13 @@ import type { SetLabel } from './set-label.ts';
 /** A job needs a moment to get a set into the record after it has completed it. */
 const settleMs = 60_000;
 
-export type Stamp = Partial<Pick<SetLabel, 'epoch' | 'hasCounted' | 'replacedIn' | 'domain' | 'name'>>;
+export type Stamp = Partial<
+  Pick<SetLabel, 'epoch' | 'hasCounted' | 'replacedIn' | 'domain' | 'name' | 'filling'>
+>;
 
-/** People choose data by the time in its label, so a mere new name must not change that. */
-export const isOnlyName = (stamp: Stamp): boolean =>
-  Object.keys(stamp).every((key) => key === 'domain' || key === 'name');
+/** People choose data by the time in its label, so a new name or a fill must not change that. */
+export const keepsAge = (stamp: Stamp): boolean =>
+  Object.keys(stamp).every((key) => ['domain', 'name', 'filling'].includes(key));
 
 /** The set has seen a later state than the record says. The store was restored, or the server's copy is old. */
 function isAhead(label: SetLabel, record: ToldVolume): boolean {

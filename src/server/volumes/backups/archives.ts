@@ -108,6 +108,7 @@ export async function prepareImport(
       to,
       set,
       ifNew,
+      allowMissing: query.allowMissing,
     } as const;
     await beginNewData(context, { actor, signal }, volume, job);
     await client.send(packFrame('stdout', Buffer.from(JSON.stringify({ jobId: job.id }))));

@@ -250,7 +250,7 @@ const listVolumeBackups: Handler<'listVolumeBackups'> = async (context, input, c
 };
 
 const restoreVolume: Handler<'restoreVolume'> = async (context, input, call) => {
-  const { from, backup: id } = input.body;
+  const { from, backup: id, allowMissing } = input.body;
   const { volume, cell, backups } = await backupsFor(context, input, call);
   refuseApart(context.replica.state, volume, cell);
   refuseLimits(context.replica.state, volume);
@@ -265,6 +265,7 @@ const restoreVolume: Handler<'restoreVolume'> = async (context, input, call) => 
     to: cell,
     backup,
     isForeign: from !== undefined,
+    allowMissing,
   } as const;
   const keys =
     from && (await sealedPut(context, backupKeysKey('restore', volume), JSON.stringify(from), call.signal));

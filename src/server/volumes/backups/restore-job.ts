@@ -21,6 +21,7 @@ import { kinOf, mountersOf, volumeOf } from '../../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import { noSuchCell } from '../../lookup.ts';
 import { journal, nounOf, put, write } from '../../write.ts';
+import { joinedFolders } from '../image-data.ts';
 import type { JobKind } from '../jobs.ts';
 import type { RunningJob } from '../running-job.ts';
 import { askAboutBackups, refuseDriver, storedRepository } from './repository.ts';
@@ -169,13 +170,29 @@ async function fetchBackup(job: RunningJob<'restore'>): Promise<string> {
   const repository = await storedRepository(context, isForeign ? 'restore' : 'backup', volume, signal);
   const set = randomName(context.rng);
   try {
-    const ask = { action: 'fetchBackup', set: setOf(volume, set), repository, backupId: backup.id } as const;
-    await askAboutBackups(job, to, ask, z.unknown());
+    const joined = joinedFolders(context.replica.state, volume);
+    const ask = {
+      action: 'fetchBackup',
+      set: setOf(volume, set),
+      repository,
+      backupId: backup.id,
+      joined,
+    } as const;
+    refuseMissing(job, (await askAboutBackups(job, to, ask, completedSchema)).lacks);
     await job.save((one) => ({ ...one, job: one.job?.kind === 'restore' ? { ...one.job, set } : one.job }));
     return set;
   } finally {
     if (isForeign) await forgetKeys(job, volume);
   }
+}
+
+function refuseMissing({ job }: Running, lacks: readonly string[] = []): void {
+  if (lacks.length === 0 || job.allowMissing === true) return;
+  throw new SkepError(
+    'InvalidStateTransition',
+    `${sourceText(job)} has nothing in ${clipReason(lacks.join(', '))}, a VOLUME of the image, so the program would start empty there. The volume keeps its data`,
+    { hint: `to go on anyway, add --allow-missing to skep volume ${job.kind}` },
+  );
 }
 
 /** A server that no longer leads leaves them for the next one. */
@@ -190,11 +207,18 @@ async function forgetKeys({ context, call }: RunningJob<'restore'>, volume: Volu
 async function makeItCount(running: Running, set: string): Promise<void> {
   const { context, job } = running;
   const since = context.clock.now();
+  const joined = joinedFolders(context.replica.state, running.volumes[0]);
   await running.save((one) => ({ ...one, hold: one.hold ?? { text: holdText(job), since } }));
   const [volume] = running.volumes;
   await untilStopped(running);
-  const ask = { action: 'completeSet', set: setOf(volume, set) } as const;
+  const ask = {
+    action: 'completeSet',
+    set: setOf(volume, set),
+    joined,
+    mustBeWhole: job.allowMissing !== true,
+  } as const;
   const { lacks = [] } = await askAboutBackups(running, job.to, ask, completedSchema);
+  refuseMissing(running, lacks);
   const at = context.clock.now();
   const backup = job.kind === 'restore' ? job.backup : undefined;
   const change = (one: Volume): Volume => {

@@ -19,6 +19,9 @@ import { fileOf, readFile } from './edited-file.ts';
 const warn = (text: string): Line => ({ text, role: 'warn' });
 const roles: Readonly<Record<string, Role>> = { '+': 'ok', '-': 'bad' };
 
+const losesData = ({ deletes, startsWithout }: ApplicationPlan['services'][number]): boolean =>
+  deletes.length > 0 || startsWithout !== undefined;
+
 function planLines(plan: ApplicationPlan): Line[] {
   if (!plan.hasChanges) return [warn(`${plan.name} runs this already: there is nothing to do`)];
   return [
@@ -61,9 +64,9 @@ function planning(
       page: actionDialog({
         title: planQuestion(plan).slice(0, -1),
         verb: 'Apply',
-        danger: plan.services.some(({ action, deletes }) => action === 'remove' || deletes.length > 0),
+        danger: plan.services.some((one) => one.action === 'remove' || losesData(one)),
         fields: [],
-        typed: () => (plan.services.some(({ deletes }) => deletes.length > 0) ? name : undefined),
+        typed: () => (plan.services.some(losesData) ? name : undefined),
         ready: () => (plan.hasChanges ? '' : 'this changes nothing'),
         parts: () => ({
           changes: [...notes(plan), ...planLines(plan)],

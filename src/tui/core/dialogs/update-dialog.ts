@@ -41,7 +41,7 @@ export function updateSpec(words: UpdateWords): ActionSpec {
     counted: [guid],
     isPlannedLate: true,
     plan: (values, seen) => call('plan', 'plan', { body: { kind: 'update', guid, ...bodyOf(values, seen) } }),
-    typed: ({ plan }) => ((plan?.deletes ?? []).length > 0 ? guid : undefined),
+    typed: ({ plan }) => ((plan?.deletes ?? plan?.startsWithout ?? []).length > 0 ? guid : undefined),
     ready: (_, { plan }) => {
       if (plan === undefined) return 'the plan is not there yet';
       return plan.differences?.length === 0 ? 'this changes nothing' : '';
