@@ -2,7 +2,7 @@
  * All consoles of this cell: opens and lists them, and writes to the journal. Consoles end with the agent. If an agent
  * was killed, the next one ends the programs that it left.
  */
-import { type ConsoleInfo, consoleSessionsMax } from '../../api/cells/console-shapes.ts';
+import { type ConsoleInfo, consoleSessionsMax, loginShells } from '../../api/cells/console-shapes.ts';
 import { hostShellIsOff, mayNotEnterHost } from '../../api/cells/host-shell.ts';
 import { controlSchema, unpackFrame } from '../../api/cells/stream-frames.ts';
 import type { Clock } from '../../base/clock.ts';
@@ -129,7 +129,7 @@ export class Consoles implements StreamService<ConsoleRequest> {
     });
     this.#keep(session, request);
     if (signal.aborted) void session.close('its client disconnected before it was open', undefined);
-    const shell = place.isHost ? 'a login shell on the host itself' : 'a login shell';
+    const shell = loginShells[place.isHost ? 1 : 0];
     const what = place.args.length === 0 ? shell : place.args.join(' ').slice(0, 200);
     this.#tell('console.opened', session.info, `opened through server ${via}: ${what}`, by);
     return session;

@@ -2,11 +2,13 @@
  * One console: a program on a terminal, an emulator that remembers the screen, and the clients. It survives for some
  * minutes without a client. The program never waits because nobody looks.
  */
+
 import { type ConsoleInfo, consoleGraceMs } from '../../api/cells/console-shapes.ts';
 import type { Control } from '../../api/cells/stream-frames.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
+import { shownCommand } from '../../model/shown-command.ts';
 import { isTerminalReport, plainTitle, TerminalTail } from '../core/terminal-text.ts';
 import type { CreateEmulator, Emulator } from '../emulator.ts';
 import type { TerminalSize } from '../runtime.ts';
@@ -118,7 +120,8 @@ export class ConsoleSession {
       target,
       instanceGuid,
       ...(isHost ? { host: true } : {}),
-      args: [...args],
+      // Viewers may list the sessions.
+      args: shownCommand(args),
       by,
       openedAt: this.#openedAt,
       clients: this.#clients.size,

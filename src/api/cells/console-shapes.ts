@@ -56,3 +56,6 @@ export function consoleRuns({ host, args }: ConsoleInfo): string {
 /** The one frame of a `consoles` stream. */
 export const consoleListSchema = z.object({ cellId: z.string(), consoles: z.array(consoleInfoSchema) });
 export type ConsoleList = Readonly<z.infer<typeof consoleListSchema>>;
+
+/** What the audit says of a console without a command: in a container, and on a host. */
+export const loginShells = ['a login shell', 'a login shell on the host itself'];

@@ -1,10 +1,12 @@
 /** Variables and commands often hold passwords. So only those who may change them see their values. */
+
 import type { Check } from '../../model/check.ts';
 import type { ContainerOptions } from '../../model/container-options.ts';
 import type { Definition } from '../../model/definition.ts';
 import type { ForwardAuth } from '../../model/route.ts';
-import { hidden, shownCommand, shownPath } from '../../model/shown-command.ts';
+import { hidden, shownCommand, shownLine, shownPath } from '../../model/shown-command.ts';
 import type { EnvVar } from '../../model/workload.ts';
+import { loginShells } from '../cells/console-shapes.ts';
 import type { Difference } from '../status/plan-shapes.ts';
 
 /** What an LRP, a task or a definition has besides, when a viewer gets it. */
@@ -87,12 +89,17 @@ export function routeWithoutValues<T extends Parts>(route: T): T {
   };
 }
 
-/** The journal keeps the command of `skep exec` for the audit, as JSON that may be cut. */
-export const withoutExecArguments = (message: string): string =>
-  message.replace(/(?<=^asked to run )\[.*(?= in it$)/s, (json) => {
-    const words = (json.match(/"(?:[^"\\]|\\.)*"?/g) ?? []).map((word) => word.replace(/^"|"$/g, ''));
-    return JSON.stringify(shownCommand(words));
-  });
+/** The audit has the command of a console after a colon, and that of `skep exec` as JSON. Both may be cut. */
+export function withoutExecArguments(type: unknown, message: string): string {
+  if (type === 'console.opened')
+    return message.replace(/(?<=: ).*/s, (line) =>
+      loginShells.includes(line) ? line : shownLine(line.split(' ')),
+    );
+  const start = type === 'console.entered' ? message.indexOf('[') : -1;
+  if (start < 0) return message;
+  const words = (message.match(/"(?:[^"\\]|\\.)*"?/g) ?? []).map((word) => word.replace(/^"|"$/g, ''));
+  return `${message.slice(0, start)}${JSON.stringify(shownCommand(words))} in it`;
+}
 
 /**
  * Hides what can hold a password wherever it is in an answer, so that no route can forget it. It copies only what it
@@ -106,8 +113,12 @@ export function withoutValues(answer: unknown): unknown {
   // Such as the command that runs before an update.
   if (Array.isArray(parts['args'])) return { ...parts, args: shownCommand(parts['args'].map(String)) };
   if ('targets' in parts && 'https' in parts) return routeWithoutValues(parts);
-  if (parts['type'] === 'console.entered' && typeof parts['message'] === 'string')
-    return { ...parts, message: withoutExecArguments(parts['message']) };
+  if (
+    typeof parts['type'] === 'string' &&
+    parts['type'].startsWith('console.') &&
+    typeof parts['message'] === 'string'
+  )
+    return { ...parts, message: withoutExecArguments(parts['type'], parts['message']) };
   // The options of a volume's driver may hold the password of a file server.
   const driver = parts['driver'] as { options?: object } | undefined;
   if (typeof driver?.options === 'object') return { ...parts, driver: withoutOptions(driver, 'type') };

@@ -53,7 +53,7 @@ export function eventsSource(): ViewSource {
         type: event.type,
         subject: clipText(event.subject),
         // All roles share these rows, and a filter would give hidden text away.
-        message: clipText(withoutExecArguments(event.message)),
+        message: clipText(withoutExecArguments(event.type, event.message)),
         cell: event.cellId ?? '',
         actor: clipText(event.actor ?? ''),
         why: clipText(whyCrashed(event)),

@@ -206,6 +206,10 @@ export class Planter {
       await this.#client.openStream({ kind: 'exec', target: 'web/0', arg: ['true', mark('exec')] }, limits)
     ).close();
     await this.#until('listEvents', { query: { subject: 'web/0' } }, mark('exec'));
+    const arg = ['sh', '-c', 'sleep 100000', mark('console')];
+    const session = await this.#client.openStream({ kind: 'console', target: 'web/0', arg }, limits);
+    await this.#until('listEvents', { query: { subject: 'web/0' } }, mark('console'));
+    session.close();
     const change = {
       action: sh(`sleep 100000 # ${mark('changed')}`),
       env: [{ name: 'PASSWORD', value: mark('env2') }],
