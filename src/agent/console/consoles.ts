@@ -2,9 +2,11 @@
  * All consoles of this cell: opens and lists them, and writes to the journal. Consoles end with the agent. If an agent
  * was killed, the next one ends the programs that it left.
  */
+
 import { type ConsoleInfo, consoleSessionsMax, loginShells } from '../../api/cells/console-shapes.ts';
 import { hostShellIsOff, mayNotEnterHost } from '../../api/cells/host-shell.ts';
 import { controlSchema, unpackFrame } from '../../api/cells/stream-frames.ts';
+import { withoutExecArguments } from '../../api/lrps/hidden-values.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type Rng, randomName } from '../../base/core/rng.ts';
@@ -207,7 +209,7 @@ export class Consoles implements StreamService<ConsoleRequest> {
   ): void {
     const { session, target } = info;
     const at = this.#options.clock.now();
-    this.#options.log.info(type, { session, target, message, by });
+    this.#options.log.info(type, { session, target, message: withoutExecArguments(type, message), by });
     this.#options.journal.add({
       type,
       session,

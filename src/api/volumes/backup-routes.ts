@@ -74,7 +74,7 @@ export const backupRoutes = {
       ...source,
       /** Default: the newest. */
       backup: backupIdSchema.optional(),
-      /** `true`: go on when the backup has nothing in a `VOLUME` of the image that lies in the volume. */
+      /** `true`: continue when the backup has nothing in a `VOLUME` of the image that lies in the volume. */
       allowMissing: z.boolean().optional(),
     }),
     response: begun,

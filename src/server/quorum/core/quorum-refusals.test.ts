@@ -17,7 +17,7 @@ describe('removing', () => {
     [
       'a living one while another is silent',
       voters(true, true, false),
-      /1 of 2 servers would keep up, but 2 must/,
+      /^\S+ is silent or cut off\. .* 1 of 2 servers would keep up, but 2 must/,
     ],
     ['one of two that answer', voters(true, false), /0 of 1 servers would keep up, but 1 must/],
   ])('refuses %s', (_what, there, message) => {

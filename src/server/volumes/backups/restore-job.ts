@@ -191,7 +191,7 @@ function refuseMissing({ job }: Running, lacks: readonly string[] = []): void {
   throw new SkepError(
     'InvalidStateTransition',
     `${sourceText(job)} has nothing in ${clipReason(lacks.join(', '))}, a VOLUME of the image, so the program would start empty there. The volume keeps its data`,
-    { hint: `to go on anyway, add --allow-missing to skep volume ${job.kind}` },
+    { hint: `to continue anyway, add --allow-missing to skep volume ${job.kind}` },
   );
 }
 
