@@ -18,7 +18,7 @@ import { putText } from '../router/dns/text-file.ts';
 import type { Edge } from '../router/edge.ts';
 import { AddressKeeper } from '../router/kernel/address-keeper.ts';
 import { linuxKernel } from '../router/kernel/linux-kernel.ts';
-import { probeNetwork } from '../router/kernel/network-probe.ts';
+import { probeNetwork, probeProxy } from '../router/kernel/network-probe.ts';
 import { ownListeners, socketUnits } from '../router/kernel/port-holders.ts';
 import type { Kernel } from '../router/kernel-port.ts';
 import { keepServiceList } from '../router/list.ts';
@@ -26,6 +26,7 @@ import { listFile } from '../router/list-file.ts';
 import type { RunningPlaces } from '../router/places.ts';
 import type { Router } from '../router/ports.ts';
 import { startRouter } from '../router/router.ts';
+import { proxyCheck } from '../router/routes/core/proxy-doctor.ts';
 import { HostProxy, type HostProxyOptions } from '../router/routes/proxy/host-proxy.ts';
 import { askHost, watchNeighbours } from '../router/watch.ts';
 import type { BaseContext } from './context.ts';
@@ -107,10 +108,12 @@ export async function networkDoctor(
   const [range = defaultServiceRange] = isUsed ? readFileSync(path, 'utf8').split(' ') : [];
   const answers = async (server: string): Promise<boolean> => (await ask(server, serviceZone)) !== undefined;
   const probe = await probeNetwork({ range, answers, clock: systemClock, signal });
+  const isEdge = existsSync(join(dataDir, 'proxy', 'haproxy.cfg'));
   return [
     ...troubleChecks(router?.troubles ?? []),
     ...networkChecks(probe, router?.isOn ?? true),
     ...bindingChecks(router?.unbound),
+    ...(isEdge ? [proxyCheck(await probeProxy({ clock: systemClock, signal }))] : []),
   ];
 }
 

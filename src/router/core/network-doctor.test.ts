@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { letsServicesPass, type NetworkProbe, networkChecks } from './network-doctor.ts';
+import { bindingChecks, letsServicesPass, type NetworkProbe, networkChecks } from './network-doctor.ts';
 
 const well: NetworkProbe = {
   range: '198.19.0.0/16',
@@ -50,6 +50,18 @@ test('one silent name server is a warning, and what is unknown is no finding', (
   expect(found.map(({ id, verdict }) => [id, verdict])).toEqual([
     ['network.rules', 'unknown'],
     ['network.resolvers', 'warn'],
+  ]);
+});
+
+test('a kernel that cannot bind containers to their addresses is a warning, with its words and the way out', () => {
+  expect(bindingChecks(undefined)).toEqual([]);
+  expect(bindingChecks('nft says: Operation not supported')).toEqual([
+    {
+      id: 'network.binding',
+      verdict: 'warn',
+      value: expect.stringMatching(/no NET_RAW by default: nft says: Operation not supported$/),
+      remedy: expect.stringContaining('CONFIG_NF_TABLES_BRIDGE'),
+    },
   ]);
 });
 

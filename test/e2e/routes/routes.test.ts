@@ -57,6 +57,7 @@ afterAll(() => net?.remove());
 hostTest('status and doctor name the program that has port 80', async () => {
   await skep('route add shop.test web --https off');
   await answers('shop.test');
+  expect((await net.skep(['doctor'])).stdout).toMatch(/network\.haproxy .*\d\.\d+\.\d/);
   // As after a reboot, the other program is first.
   await net.rig.must(
     'h1',
