@@ -7,6 +7,7 @@ import { plural } from '../../../base/core/text.ts';
 import type { Finding } from '../../../compose/read/finding.ts';
 import type { RevisionFacts } from '../../../model/application-record.ts';
 import { actionDialog } from '../dialogs/action-dialog.ts';
+import { lostLoginLines } from '../dialogs/action-spec.ts';
 import { type Asking, askFirst, askNow, refusalPage } from '../dialogs/ask-first.ts';
 import { startEditing } from '../dialogs/editing.ts';
 import { type Line, say } from '../dialogs/plan-lines.ts';
@@ -157,11 +158,18 @@ export const downDialog = ({ name, versions, wanted, addresses, revision }: Appl
     danger: true,
     fields: [],
     typed: () => name,
-    parts: () => ({
-      changes: say(
-        addresses.length === 0 ? '' : `no longer reached at ${addresses.join(', ')}`,
-        `its services are removed, with ${plural(wanted, 'instance')}: ${versions.map(({ service }) => service).join(', ')}`,
-      ),
+    needsRoutes: true,
+    parts: (_, seen) => ({
+      changes: [
+        ...say(
+          addresses.length === 0 ? '' : `no longer reached at ${addresses.join(', ')}`,
+          `its services are removed, with ${plural(wanted, 'instance')}: ${versions.map(({ service }) => service).join(', ')}`,
+        ),
+        ...lostLoginLines(
+          seen,
+          versions.map(({ service }) => `${name}_${service}`),
+        ),
+      ],
       keeps: say('its volumes, secrets and history'),
       undo: say(`skep rollback --app ${name} ${revision}`),
     }),

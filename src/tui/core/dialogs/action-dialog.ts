@@ -5,6 +5,7 @@
  */
 
 import type { LrpView } from '../../../api/endpoints.ts';
+import type { RouteList } from '../../../api/routes/edge-routes.ts';
 import { planSchema } from '../../../api/status/plan-shapes.ts';
 import type { ErrorBody } from '../../../base/core/errors.ts';
 import { wantedInstances } from '../../../model/desired-lrp.ts';
@@ -41,6 +42,9 @@ const callsMax = 8;
  */
 const countedMax = 10;
 const countEveryMs = 2_000;
+/** No LRP has this name. */
+const routesWant = 'all routes';
+const routesEveryMs = 10_000;
 /** If the cluster has changed, the next plan is made this long after the last one. */
 const replanMs = 3_000;
 
@@ -86,15 +90,24 @@ function pageOf(spec: ActionSpec, state: ActionState): Page {
   };
 }
 
-const wantsOf = ({ counted = [] }: ActionSpec): readonly Want[] =>
-  counted
+const wantsOf = ({ counted = [], needsRoutes }: ActionSpec): readonly Want[] => [
+  ...counted
     .slice(0, countedMax)
-    .map((guid) => poll(guid, 'getLrp', { params: { guid: guid as ProcessGuid } }, countEveryMs));
+    .map((guid) => poll(guid, 'getLrp', { params: { guid: guid as ProcessGuid } }, countEveryMs)),
+  ...(needsRoutes ? [poll(routesWant, 'listRoutes', { query: {} }, routesEveryMs)] : []),
+];
+
+/** The routes only give a warning, so a failure changes nothing. */
+const withRoutes = (state: ActionState, data: Data): ActionState =>
+  data.kind === 'answer'
+    ? { ...state, seen: { ...state.seen, routes: (data.value as RouteList).rows } }
+    : state;
 
 function turnOf(spec: ActionSpec, before: ActionState, event: PageEvent, context: PageContext): Turn {
   const state = { ...before, seen: { ...before.seen, status: context.status } };
   switch (event.kind) {
     case 'data':
+      if (event.want === routesWant) return planned(spec, withRoutes(state, event.data), context);
       return planned(spec, counted(state, event.want, event.data, context), context);
     case 'answer':
     case 'failed':

@@ -1,4 +1,6 @@
 /** Describes one kind of change, and holds the state of the page that plans it. */
+import type { RouteView } from '../../../api/routes/edge-routes.ts';
+import { lostLoginTexts } from '../../../api/routes/route-text.ts';
 import type { Plan } from '../../../api/status/plan-shapes.ts';
 import type { Status } from '../../../api/status/status-shapes.ts';
 import type { RolloutView } from '../../../api/updates/rollout-routes.ts';
@@ -29,6 +31,8 @@ export interface Seen {
   readonly counts: Readonly<Record<string, number>>;
   /** The restart or update of each LRP of `counted`. Absent: there is none. */
   readonly rollouts?: Readonly<Record<string, RolloutView | undefined>>;
+  /** Only with `needsRoutes`. */
+  readonly routes?: readonly RouteView[];
 }
 
 export interface ActionSpec {
@@ -44,6 +48,8 @@ export interface ActionSpec {
   typed?(seen: Seen): string | undefined;
   /** LRPs whose number of instances is shown. The page asks for it again and again. */
   readonly counted?: readonly string[];
+  /** The change may stop a login service, so the page asks for the routes. */
+  readonly needsRoutes?: true;
   /** The parts of the plan that are text. The page itself adds the command and the buttons. */
   parts(values: Values, seen: Seen): PlanParts;
   /** Asks the server for a plan. Absent when the change needs none. */
@@ -95,6 +101,10 @@ export interface Work {
   readonly ended: number;
   readonly failures: readonly string[];
 }
+
+/** Warns of the routes that close when these LRPs have no instance. */
+export const lostLoginLines = ({ routes = [] }: Seen, guids: readonly string[]): Line[] =>
+  lostLoginTexts(routes, guids).map((text) => ({ text, role: 'warn' }));
 
 export function valuesOf({ editors }: ActionState): Values {
   return Object.fromEntries(Object.entries(editors).map(([id, { text }]) => [id, text.trim()]));

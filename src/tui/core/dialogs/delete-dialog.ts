@@ -3,7 +3,7 @@ import type { TaskGuid } from '../../../model/ids.ts';
 import { type CallEffect, call, type Page } from '../page.ts';
 import type { Target } from '../subject.ts';
 import { actionDialog } from './action-dialog.ts';
-import type { ActionSpec, Seen } from './action-spec.ts';
+import { type ActionSpec, lostLoginLines, type Seen } from './action-spec.ts';
 import { guidOf, namesOf, targetLines, titleOf, typedFor } from './box.ts';
 import { planLines, say, survivesLines } from './plan-lines.ts';
 import { instancesOf, onlyIf } from './scale-dialog.ts';
@@ -30,11 +30,13 @@ function lrpSpec(targets: readonly Target[]): ActionSpec {
     danger: true,
     fields: [],
     counted: namesOf(targets),
+    needsRoutes: true,
     typed: (seen) => (totalOf(seen) > 1 ? typedFor(targets) : undefined),
     parts: (_, seen) => ({
       changes: [
         ...targetLines(targets),
         ...say('all instances stop, and the definition is removed'),
+        ...lostLoginLines(seen, namesOf(targets)),
         ...(seen.plan === undefined ? [] : planLines(seen.plan)),
       ],
       survives: survivesLines(seen.status),

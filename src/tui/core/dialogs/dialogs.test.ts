@@ -157,7 +157,7 @@ describe('a plan that was made for another cluster', () => {
 
   test('somebody else scaled it: the new number is shown, planned from and compared by the server', () => {
     const driver = drivePage(scaleDialog([lrp('web', 5)]));
-    expect(driver.page.wants).toMatchObject([{ route: 'getLrp', input: { params: { guid: 'web' } } }]);
+    expect(driver.page.wants[0]).toMatchObject({ route: 'getLrp', input: { params: { guid: 'web' } } });
     driver.send(count(5));
     driver.type('+1');
     expect(calls(driver.effects).at(-1)).toMatchObject({ input: { body: { instances: 6 } } });

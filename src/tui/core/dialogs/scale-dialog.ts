@@ -3,7 +3,7 @@ import { maxInstances } from '../../../model/instance-name.ts';
 import { type CallEffect, call, type Page } from '../page.ts';
 import type { Target } from '../subject.ts';
 import { actionDialog } from './action-dialog.ts';
-import type { ActionSpec, Seen, Values } from './action-spec.ts';
+import { type ActionSpec, lostLoginLines, type Seen, type Values } from './action-spec.ts';
 import { countOf, guidOf, namesOf, targetLines, titleOf, typedFor } from './box.ts';
 import { type Line, planLines, say, survivesLines } from './plan-lines.ts';
 
@@ -34,11 +34,13 @@ export function stopDialog(targets: readonly Target[]): Page {
     danger: true,
     fields: [],
     counted: namesOf(targets),
+    needsRoutes: true,
     typed: (seen) => (totalOf(seen) > 1 ? typedFor(targets) : undefined),
     parts: (_, seen) => ({
       changes: [
         ...targetLines(targets),
         ...say(totalOf(seen) === 0 ? 'no instance is to run already' : `all ${totalOf(seen)} instances stop`),
+        ...lostLoginLines(seen, namesOf(targets)),
         ...(seen.plan === undefined ? [] : planLines(seen.plan)),
       ],
       keeps: say('the definition and its routes'),
@@ -78,6 +80,7 @@ function scaleSpec(targets: readonly Target[], amount?: string): ActionSpec {
     verb: 'Scale',
     danger: false,
     counted: names,
+    needsRoutes: true,
     fields: [
       {
         id: 'amount',
@@ -95,12 +98,14 @@ function scaleSpec(targets: readonly Target[], amount?: string): ActionSpec {
         before: instancesOf(target, seen),
         after: wanted(values, target, seen),
       }));
+      const stopping = names.filter((_, at) => change[at]?.after === 0);
       const isMore = change.some(({ before = 0, after = 0 }) => after > before);
       return {
         changes: [
           ...(names.length > linesMax
             ? targetLines(targets)
             : change.map(({ before, after }, at) => changeLine(names[at] ?? '', before, after))),
+          ...lostLoginLines(seen, stopping),
           ...(seen.plan === undefined ? [] : planLines(seen.plan)),
         ],
         keeps: targets.length === 1 ? say(keptText(change[0])) : [],
