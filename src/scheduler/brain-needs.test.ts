@@ -69,6 +69,18 @@ test.each([
   expect(ordinary(b.state)).toMatchObject({ state: 'CLAIMED', cellId: 'b' });
 });
 
+test('the reason names the nearest cell as soon as that one allows more', async () => {
+  const cells = ['a', 'b'].map((id) => buildCell(id, allows({})));
+  const desired = [buildDesired({ devices: ['tun'], capAdd: ['NET_ADMIN'] })];
+  const b = await brainBench(onTestFinished, { desired, cells });
+  await b.lead();
+  await b.clock.advance(soonMs);
+  expect(ordinary(b.state)?.placementError?.nearest?.cellId).toBe('a');
+  await b.put({ cells: [buildCell('b', allows({ allowCapabilities: ['NET_ADMIN'] }))], domains: [] });
+  await b.clock.advance(soonMs);
+  expect(ordinary(b.state)?.placementError?.nearest).toEqual({ cellId: 'b', lacks: '1 device "tun"' });
+});
+
 test('without a limit, the reservation counts against the memory of a cell', async () => {
   const memoryReservationMb = Math.ceil(buildCell('a').capacity.memoryMb * 0.6);
   const desired = [buildDesired({ instances: 2, memoryMb: 0, memoryReservationMb })];

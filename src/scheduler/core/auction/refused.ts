@@ -17,7 +17,8 @@ export const definitionOf = ({ definition = 1 }: LrpWork): number => definition;
 
 /**
  * What to write about a refusal. A new message is written at once. New numbers under the same message wait for a sweep,
- * because they change with every placement.
+ * because they change with every placement. What the nearest cell does not allow changes only with its settings, and whoever
+ * has changed them looks at once.
  */
 export function refusedItem(
   waiting: Waiting,
@@ -28,13 +29,21 @@ export function refusedItem(
   // An update has to know that its new definition has no place either.
   const isOther = isLrp(waiting) && definitionOf(waiting.work) !== (waiting.record.value.definition ?? 1);
   const news = isOther || known?.message !== refusal.message;
-  const numbers = sweep && JSON.stringify(known) !== JSON.stringify(refusal);
+  const numbers = sweep
+    ? JSON.stringify(known) !== JSON.stringify(refusal)
+    : lacksOtherSettings(known, refusal);
   return {
     waiting,
     refusal: numbers || news || known === undefined ? refusal : known,
     news,
     counts: counts && !isLrp(waiting) && refusal.cause?.code !== 'volume-held',
   };
+}
+
+function lacksOtherSettings(known: Refusal | undefined, { nearest, cause }: Refusal): boolean {
+  if (cause?.code === 'no-room' || nearest?.missing !== undefined || known?.nearest?.missing !== undefined)
+    return false;
+  return nearest?.lacks !== known?.nearest?.lacks;
 }
 
 export function worthWriting({ waiting, refusal, news, counts }: Refused): boolean {
