@@ -124,6 +124,21 @@ test('skep up fails when a route of the application is closed', async () => {
   expect(await up).not.toContain('is up');
 });
 
+test.each([
+  ['own.test', /^0: .*is up/s],
+  ['ok.test/admin', /^9: .*not in force:.*gone: .*may still serve/s],
+])('skep up of a guard for %s while an edge host is away', async (name, result) => {
+  await api.seed({ puts: [edge(first, 'gone')] });
+  const routes = `[{ name: ${name}, allowFrom: [10.9.9.9] }]`;
+  const file = `services: { web: { image: "web:1", expose: [80], x-skep: { routes: ${routes} } } }`;
+  const up = skep('up -f - shop --yes', file);
+  const stored = await vi.waitUntil(() => api.replica.state.applications.get('shop')?.value, 60_000);
+  await skep(`route add ${name} web --allow-from 10.9.9.9`);
+  const apply = { ...stored.apply, steps: [], endedAt: stored.apply.at };
+  await api.seed({ puts: [put(applicationKey('shop'), { ...stored, apply })] });
+  expect(await up).toMatch(result);
+});
+
 test('a command waits for a slow edge host, but not for ever', async () => {
   let looks = 0;
   report = () => ({ ...well, isCurrent: ++looks > 12 });
@@ -189,6 +204,17 @@ test('why names a host that does not answer', async () => {
   );
   unreached.set(first, undefined);
   expect(await skep('why http://ok.test')).toContain('web/0 gets no new connections from other hosts');
+});
+
+test('why names the other version of HTTP when requests fail', async () => {
+  const row = { guid: 'web' as ProcessGuid, rate: 2, errorRate: 2, latencyMs: 1, open: 0 };
+  await skep('route add :5432 web');
+  report = () => ({ ...well, rows: ['ok.test', ':5432'].map((route) => ({ ...row, route })) });
+  expect(await skep('why http://ok.test')).toMatch(/100% .* failed.*as gRPC does, the route needs --http2/s);
+  await skep('route set ok.test --http2');
+  expect(await skep('why http://ok.test')).toMatch(/only HTTP\/1\.1, the route needs --no-http2/);
+  const { steps } = await api.client.call('traceRoute', { query: { name: ':5432' } }, api);
+  expect(steps.at(-1)?.hint).toBe('skep logs web');
 });
 
 test('a service that started before its host had service addresses is not in force', async () => {

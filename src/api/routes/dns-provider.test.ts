@@ -52,6 +52,16 @@ test.each([
   expect(legoComplaint(output, given, 1)).toBe(`lego failed with the provider duckdns: ${shown}`);
 });
 
+test.each([
+  'time limit exceeded: last error: read udp 10.0.0.2:4711->10.0.0.1:53: read: connection refused',
+  'rfc2136: could not find the start of authority for _acme-challenge.a.test.: NXDOMAIN',
+  'cloudflare: could not find zone for domain "a.test": unexpected response code SERVFAIL',
+])('a complaint about a name server names the setting: %s', (said) => {
+  const complaint = legoComplaint(`2026/01/02 03:04:06 ${said}\n`, provider('duckdns', {}), 1);
+  expect(complaint).toContain(said);
+  expect(complaint).toMatch(/acme\.nameServers in agent\.yaml$/);
+});
+
 test('a provider that the build lacks is named with the way out', () => {
   const output = '2026/01/02 03:04:05 unrecognized DNS provider: cloudflare\n';
   expect(legoComplaint(output, provider('cloudflare', { CF_DNS_API_TOKEN: 'secret' }), 1)).toMatch(

@@ -63,8 +63,15 @@ export function legoComplaint(output: string, provider: DnsProvider, status: num
   const [, type, detail] = /(urn:ietf:params:acme:error:\w+) :: (.*)/.exec(said) ?? [];
   if (type !== undefined) return refusalText({ type, detail }, true);
   const reason = said.replace(/^.*had a problem: *(\[\S+\] )*/, '');
-  return `lego failed with the provider ${provider.name}: ${reason.slice(0, 500) || `status ${status}`}`;
+  const hint = ofResolver.test(reason)
+    ? '. If the name servers of this host cannot see the zone, name others: acme.nameServers in agent.yaml'
+    : '';
+  return `lego failed with the provider ${provider.name}: ${reason.slice(0, hint === '' ? 500 : 400) || `status ${status}`}${hint}`;
 }
+
+/** lego asks a name server for the zone and for its record, also when it need not wait for that. */
+const ofResolver =
+  /:53\b|could not (find|determine) .*(zone|start of authority|authoritative)|time limit exceeded/i;
 
 const hidden = '(hidden)';
 

@@ -136,16 +136,17 @@ async function targetSteps(
   );
 }
 
-const errorSteps = ({ targets, http2 }: RouteView): TraceStep[] =>
+const errorSteps = ({ targets, http2, protocol }: RouteView): TraceStep[] =>
   targets.flatMap(({ guid, traffic }) => {
     if (!traffic?.errorRate) return [];
     const percent = Math.min(100, Math.ceil((100 * traffic.errorRate) / traffic.rate));
+    const otherVersion = http2
+      ? 'If it speaks only HTTP/1.1, the route needs --no-http2'
+      : 'If it speaks only HTTP/2, as gRPC does, the route needs --http2';
     return {
       ok: false,
       text: `${percent}% of the last requests to ${guid} failed`,
-      hint: http2
-        ? `skep logs ${guid}. If it speaks only HTTP/1.1, the route needs --no-http2`
-        : `skep logs ${guid}`,
+      hint: protocol === 'http' ? `skep logs ${guid}. ${otherVersion}` : `skep logs ${guid}`,
     };
   });
 

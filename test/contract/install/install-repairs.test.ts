@@ -102,6 +102,22 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
     expect(await rollBack()).toContain('delete table bridge skep');
   });
 
+  it('takes those rules away when an upgrade from such a release is undone', async () => {
+    const calls = join(folder, 'calls');
+    await install(releases.make('0.1.1'), 0);
+    mkdirSync(at('var/lib/skep/network'), { recursive: true });
+    fake('nft', `echo "$@" >>${calls}`);
+    const failedUpgrade = async (): Promise<string> => {
+      put(calls, '');
+      const result = await here.install(['server'], releases.make('0.1.2', 'exit 1'));
+      expect(result.stdout + result.stderr).toMatch(/Undone: 0\.1\.1\S* is in use/);
+      return readFileSync(calls, 'utf8');
+    };
+    expect(await failedUpgrade()).not.toContain('delete');
+    put(at('opt/skep/current/packaging/network.sh'), '#!/bin/sh\n');
+    expect(await failedUpgrade()).toContain('delete table bridge skep\ndelete table inet skep-frames\n');
+  });
+
   it('goes back to a release that cannot read all records only with --force', async () => {
     for (const version of ['0.1.0', '0.2.0', '0.2.1']) await install(releases.make(version), 0);
     put(at('newer'), 'echo Routes: a.test/admin');
