@@ -3,6 +3,7 @@
  * other hosts reach them, and tells which containers there are. Without a router, containers go where the engine puts
  * them.
  */
+import type { CellRequestResult } from '../api/cells/cell-protocol.ts';
 import type { Clock } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import { intBetween, type Rng } from '../base/core/rng.ts';
@@ -195,13 +196,24 @@ export class CellNetwork {
     return this.#localOf(held).exposed;
   }
 
-  /** Waits until an instance that must stop has finished its requests, but not for ever. */
-  async finish(instanceGuid: string, { guid, retire }: ActualLrp): Promise<void> {
+  /**
+   * Waits until an instance that must stop has finished its requests, but not for ever.
+   * @param onAnswer gets what a server says about them
+   */
+  async finish(
+    instanceGuid: string,
+    { guid, retire }: ActualLrp,
+    onAnswer: (answer: CellRequestResult<'openRequests'>) => void,
+  ): Promise<void> {
     const { router, signal, log } = this.#options;
     const links = urgentStops.has(retire?.cause?.code ?? '') ? undefined : this.#links;
     const requests =
       links &&
-      ((stoppingForMs: number) => links.request('openRequests', { guid, stoppingForMs }, { signal }));
+      (async (stoppingForMs: number) => {
+        const answer = await links.request('openRequests', { guid, stoppingForMs }, { signal });
+        onAnswer(answer);
+        return answer;
+      });
     try {
       await router?.finish(instanceGuid, { signal, requests });
     } catch (error) {

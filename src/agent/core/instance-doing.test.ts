@@ -151,6 +151,18 @@ test.each<Row>([
     {},
     'the cell has been stopping its container: it finishes its open requests, and then gets the stop signal',
   ],
+  ...[[3, '3 open requests'] as const, [undefined, 'an edge host that may have open requests'] as const].map(
+    ([count, what]): Row => [
+      `it waits for ${what}`,
+      {
+        deed: { kind: 'finishing', since: ago(4), requests: { count, waitMs: 60_000 } },
+        container: container('running'),
+        assigned: retired,
+      },
+      {},
+      `the cell has been stopping its container: it waits for ${what}, and gets the stop signal in 56 s at the latest`,
+    ],
+  ),
   [
     'it is told to stop while it is pulled',
     { ...at('image', 4), assigned: retired },

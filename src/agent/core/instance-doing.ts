@@ -3,6 +3,7 @@
  */
 import { doingChecksMax, type InstanceDoing } from '../../api/lrps/instance-doing.ts';
 import { checkText } from '../../api/status/why-instance.ts';
+import { plural } from '../../base/core/text.ts';
 import type { Millis } from '../../model/ids.ts';
 import { clipReason } from '../../model/workload.ts';
 import { type PullProgress, pullText } from '../images/core/pull-progress.ts';
@@ -24,6 +25,8 @@ export interface Deed {
   readonly since: number;
   /** Why it cannot have its mounts yet. */
   readonly reason?: string;
+  /** What it finishes. `count` is absent while an edge host does not tell. */
+  readonly requests?: { readonly waitMs: number; readonly count?: number | undefined };
 }
 
 /** Steps of one worker that failed one after the other. */
@@ -63,7 +66,7 @@ export function doingOf(
 ): InstanceDoing {
   const seen = byTimeOfDay(view, aheadMs);
   const { trouble, failures } = seen;
-  const { reason, ...phase } = phaseOf(seen, around);
+  const { reason, ...phase } = phaseOf(seen, around, now);
   return {
     cellId: around.cellId,
     at: now,
@@ -89,12 +92,19 @@ function byTimeOfDay(view: DoingView, aheadMs: number): DoingView {
   };
 }
 
-const finishingText = 'it finishes its open requests, and then gets the stop signal';
+function finishingText({ since, requests }: Deed, now: Millis): string {
+  if (requests === undefined) return 'it finishes its open requests, and then gets the stop signal';
+  const { count, waitMs } = requests;
+  const what =
+    count === undefined ? 'an edge host that may have open requests' : plural(count, 'open request');
+  const seconds = Math.max(0, Math.ceil((since + waitMs - now) / 1_000));
+  return `it waits for ${what}, and gets the stop signal in ${seconds} s at the latest`;
+}
 
-function phaseOf(seen: DoingView, around: DoingSurroundings): Phase {
+function phaseOf(seen: DoingView, around: DoingSurroundings, now: Millis): Phase {
   const { deed, crash, container } = seen;
   const unwanted = unwantedText(seen);
-  if (deed?.kind === 'finishing') return { phase: 'stopping', reason: finishingText };
+  if (deed?.kind === 'finishing') return { phase: 'stopping', reason: finishingText(deed, now) };
   if (deed?.kind === 'stopping' || unwanted !== undefined) {
     return stopping(seen, unwanted ?? crash?.reason ?? seen.health?.verdict);
   }

@@ -180,7 +180,7 @@ async function serveKind(
     case 'connections':
       return await sendData(socket, await routerOf(options).connections({ signal }));
     case 'requests':
-      return await sendData(socket, (await options.edge?.requests()) ?? { oldest: [] });
+      return await sendData(socket, (await options.edge?.requests()) ?? { open: [] });
     case 'unknown':
       throw new SkepError('InvalidRequest', `cell ${options.cellId} does not know this request`, {
         hint: 'the cell has an older release than the server: skep upgrade',

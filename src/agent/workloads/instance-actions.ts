@@ -172,7 +172,9 @@ export class InstanceActions {
     log.info('instance.stopping', { instance: instance.label, because });
     if (instance.assigned?.actual.retire !== undefined) {
       this.#at(instance, 'finishing');
-      await this.#cell.network.finish(instance.key, instance.assigned.actual);
+      await this.#cell.network.finish(instance.key, instance.assigned.actual, (requests) => {
+        instance.deed &&= { ...instance.deed, requests };
+      });
     }
     this.#at(instance, 'stopping');
     const askedAt = clock.monotonic();

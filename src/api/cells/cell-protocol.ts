@@ -168,7 +168,8 @@ export const cellRequests = {
   /** Whether a request of a route is open that may be at an instance of this LRP, which is about to stop. */
   openRequests: {
     params: z.object({ guid: processGuidSchema, stoppingForMs: z.number().min(0) }),
-    result: z.object({ isOpen: z.boolean(), waitMs: z.number() }),
+    /** `count` is absent when an edge host does not tell. */
+    result: z.object({ isOpen: z.boolean(), waitMs: z.number(), count: z.number().optional() }),
   },
   sources: sourcesRequest,
   ...volumeRequests,

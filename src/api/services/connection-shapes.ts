@@ -12,8 +12,8 @@ export const listeningAnswerSchema = z.object({
   listens: z.array(z.string().max(32)).max(4_096).optional(),
 });
 
-/** What an edge host answers: for each LRP that works on a request of a route, the age of the oldest one. */
+/** What an edge host answers: how many requests of routes each LRP works on, by their age. */
 export const openRequestsSchema = z.object({
-  oldest: z.array(z.object({ guid: z.string(), ageMs: z.number().min(0) })),
+  open: z.array(z.object({ guid: z.string(), ageMs: z.number().min(0), count: z.number().int().min(1) })),
 });
 export type OpenRequests = Readonly<z.infer<typeof openRequestsSchema>>;

@@ -51,7 +51,7 @@ async function start(edgeHost: string) {
       take: ({ routes }) => void cell.taken.push(routes[0]?.targets[0]?.guid),
       traffic: () => (cell.isBroken ? new Promise(() => undefined) : Promise.resolve([])),
       gaps: () => [],
-      requests: async () => ({ oldest: [] }),
+      requests: async () => ({ open: [] }),
       onWaiting: () => undefined,
     },
   });

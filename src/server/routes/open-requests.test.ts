@@ -32,7 +32,7 @@ function scene() {
       const ageMs = ages[cellId];
       if (ageMs === undefined) throw new SkepError('InvalidRequest', 'it does not know this request');
       const { left, right } = socketPair();
-      const text = JSON.stringify({ oldest: [{ guid: 'web', ageMs }] });
+      const text = JSON.stringify({ open: [{ guid: 'web', ageMs, count: 3 }] });
       void right.send(packFrame('stdout', new TextEncoder().encode(text)));
       return left;
     },
@@ -55,9 +55,9 @@ test('only a request from before the stop counts, on whichever edge host it is',
 });
 
 test('an edge host that does not tell may have a request, until it is lost', async () => {
-  const { replica, ages, isOpen } = scene();
+  const { replica, ages, ask, isOpen } = scene();
   ages['b'] = undefined;
-  expect(await isOpen()).toBe(true);
+  expect(await ask('web')).toEqual({ isOpen: true, waitMs: 60_000 });
   replica.write({ [presenceKey('b' as CellId)]: undefined });
   expect(await isOpen()).toBe(false);
 });
@@ -78,7 +78,7 @@ test('a service behind another one waits too, but only in an application, and wh
 test('instances that stop together share one question, and the setting ends their wait', async () => {
   const { replica, ages, asked, ask } = scene();
   ages['a'] = 20_000;
-  const open = { isOpen: true, waitMs: 60_000 };
+  const open = { isOpen: true, waitMs: 60_000, count: 3 };
   expect(await Promise.all([ask('web'), ask('web')])).toEqual([open, open]);
   expect(asked).toEqual(['a', 'b']);
   replica.write({ [settingsKey]: { ...defaultBrainSettings, requestWaitSeconds: 10 } });

@@ -38,11 +38,13 @@ export async function requestsForCell(
   if (guids.size === 0 || stoppingForMs >= waitMs) return { isOpen: false, waitMs };
   const { at, answers } = look(context);
   const leastAgeMs = stoppingForMs - (clock.monotonic() - at) - slackMs;
+  const all = await answers;
+  const count = all
+    .flatMap((answer) => answer?.open ?? [])
+    .filter((one) => guids.has(one.guid) && one.ageMs >= leastAgeMs)
+    .reduce((sum, one) => sum + one.count, 0);
   // Who does not tell may have such a request.
-  const isOpen = (await answers).some(
-    (answer) => answer?.oldest.some((one) => guids.has(one.guid) && one.ageMs >= leastAgeMs) ?? true,
-  );
-  return { isOpen, waitMs };
+  return all.includes(undefined) ? { isOpen: true, waitMs } : { isOpen: count > 0, waitMs, count };
 }
 
 /**

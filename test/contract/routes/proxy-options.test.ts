@@ -293,7 +293,7 @@ describe('a login service', () => {
 
   it('has open requests of its own, so that its update waits for them', async () => {
     const waiting = curl(`-m 4 ${as('silent')}`).catch(() => undefined);
-    await soon(async () => expect((await ask('requests')).oldest).toMatchObject([{ guid: 'login' }]));
+    await soon(async () => expect((await ask('requests')).open).toMatchObject([{ guid: 'login' }]));
     await waiting;
   });
 

@@ -58,9 +58,9 @@ async function answer(name: string, asked: IncomingMessage, response: ServerResp
   const bytes = (await text(asked)).length;
   if (url === '/pause') return pause(response);
   if (url === '/half') return void response.write('half', () => asked.socket.destroy());
-  if (url === '/die') {
+  if (url === '/die' || url === '/reset') {
     deaths += 1;
-    return void asked.socket.destroy();
+    return void (url === '/die' ? asked.socket.destroy() : asked.socket.resetAndDestroy());
   }
   const cookies = Number(/^\/cookies\/(\d+)$/.exec(url ?? '')?.[1] ?? 0);
   if (cookies > 0) response.setHeader('set-cookie', Array(cookies).fill(`a=${'x'.repeat(4_000)}`));
@@ -107,6 +107,7 @@ const deeds = {
     ...(await haproxy.worker()),
   }),
   traffic: () => proxy.traffic(),
+  stats: () => haproxy.tell(['show stat']),
   requests: () => proxy.requests(),
   async serve(name: string, address: string, port: number) {
     const server = createServer(
@@ -143,7 +144,7 @@ const deeds = {
   ...optionDeeds,
   /** HAProxy runs on. */
   endAgent: () => agent.abort(),
-  /** How many requests for `/die` have arrived. */
+  /** How many requests for `/die` or `/reset` have arrived. */
   deaths: () => deaths,
   /** Connects to the echo service, and returns the port that the kernel has given to the connection. */
   async dial() {

@@ -98,6 +98,48 @@ it.for(versions)(
   },
 );
 
+it.for(versions)('answers 502 to a read that its instance has dropped, too (%s)', async (version) => {
+  const responseHeaders = [{ name: 'x-name', value: 'edge' }];
+  await takeSecured('reads', [route('shop.test', 'a', { https: 'both', responseHeaders })]);
+  const before = await ask('deaths');
+  const schemes = version === '--http2' ? ['https'] : ['http', 'https'];
+  for (const scheme of schemes) {
+    for (const method of ['-X GET', '--head', '-X OPTIONS']) {
+      const urls = `'${scheme}://shop.test/{die,a,b,die,a,b,reset}'`;
+      expect(await status(`${version} ${method} ${urls}`)).toBe('502 200 200 502 200 200 502');
+    }
+  }
+  expect(await ask('deaths')).toBe(before + 9 * schemes.length);
+  const visit = (paths: string) => curl(`${version} -w '%header{x-name}' 'https://shop.test/{${paths}}'`);
+  const [first = ''] = (await visit('die')).split('\n');
+  expect(first).toContain('an instance of a gave no valid answer');
+  expect(await visit('a,die')).toContain(`${first}\nedge`);
+});
+
+it.for(versions)('answers 504 to a later read whose instance is too slow (%s)', async (version) => {
+  await takeSecured('slow', [route('shop.test', 'a', { timeoutMs: 1_000 })]);
+  const answers = await curl(`${version} -w ' %{http_code}' 'https://shop.test/{a,silent}'`);
+  expect(answers).toMatch(/did not answer in time.\n 504$/);
+});
+
+// HAProxy 2.6 keeps such a request until its instance answers.
+it.for(isHaproxy3 ? versions : [])('counts no error for a visitor who leaves (%s)', async (version) => {
+  const host = `left${versions.indexOf(version)}.shop.test`;
+  await takeSecured('left', [route(host, 'b')]);
+  const figures = async (...columns: string[]) => {
+    const [titles = [], ...rows] = (await ask('stats')).split('\n').map((line) => line.split(','));
+    const own = rows.find(([name, server]) => name === `${host}:b:8000` && server === 'BACKEND');
+    return columns.map((column) => Number(own?.[titles.indexOf(column)]));
+  };
+  const visitor = space.spawn('bash', [
+    '-c',
+    `exec ${curlCommand} ${version} 'https://${host}/{a,silent}' >/dev/null`,
+  ]);
+  await soon(async () => expect(await figures('hrsp_2xx', 'scur')).toEqual([1, 1]));
+  visitor.kill();
+  await soon(async () => expect(await figures('scur', 'hrsp_5xx')).toEqual([0, 0]));
+});
+
 it.for(versions)('treats a later write on a connection like the first (%s)', async (version) => {
   await takeSecured('later', [route('shop.test', 'a')]);
   await sh('head -c 20000000 /dev/zero >upload');
@@ -191,7 +233,7 @@ it('tells which LRPs work on a request, also after a reload, and leaves out what
   const others = ["-H 'Accept: text/event-stream' chat.test/events", 'late.test', 'telnet://any.test:81'].map(
     visit,
   );
-  const open = async () => (await ask('requests')).oldest;
+  const open = async () => (await ask('requests')).open;
   try {
     await soon(async () =>
       expect((await ask('traffic')).map((row) => row.open).filter(Boolean)).toEqual([2, 1, 1]),
@@ -200,7 +242,7 @@ it('tells which LRPs work on a request, also after a reload, and leaves out what
       await soon(async () => expect(await open()).toEqual([]));
       const visitor = visit(words);
       others.push(visitor);
-      await soon(async () => expect(await open()).toMatchObject([{ guid: 'a' }]));
+      await soon(async () => expect(await open()).toMatchObject([{ guid: 'a', count: 1 }]));
       await take([...routes, route(`more${at}.test`, 'b')]);
       await soon(async () => expect((await open())[0]?.ageMs).toBeGreaterThan(0));
       visitor.kill();

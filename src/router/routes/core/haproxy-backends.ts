@@ -9,6 +9,7 @@ import { refuseLeadingDots, rewriteRules } from './haproxy-rewrite.ts';
 import { routeId, serviceServer, type Target } from './haproxy-targets.ts';
 import { type Line, page, quoted, section } from './haproxy-text.ts';
 import { addressAcl, trustRules } from './haproxy-trust.ts';
+import { unansweredRules } from './haproxy-unanswered.ts';
 
 /** Each target has a cookie of its own, so the cookie also keeps a client with the target. */
 export function cookieName({ backend }: Target): string {
@@ -144,10 +145,14 @@ const headerAction = ({ name, value }: { readonly name: string; readonly value: 
 
 function errorPages({ route, guid }: Target): Line[] {
   const name = routeName(route);
+  const texts = {
+    502: `${name} has failed: an instance of ${guid} gave no valid answer. Its headers may have at most ${headerLimit}.`,
+    503: `${name} is down: no instance of ${guid} answers. Try again later.`,
+    504: `${name} is too slow: an instance of ${guid} did not answer in time.`,
+  };
   return [
-    `http-error status 502 ${page(`${name} has failed: an instance of ${guid} gave no valid answer. Its headers may have at most ${headerLimit}.`)}`,
-    `http-error status 503 ${page(`${name} is down: no instance of ${guid} answers. Try again later.`)}`,
-    `http-error status 504 ${page(`${name} is too slow: an instance of ${guid} did not answer in time.`)}`,
+    ...Object.entries(texts).map(([status, text]) => `http-error status ${status} ${page(text)}`),
+    ...unansweredRules(texts),
   ];
 }
 

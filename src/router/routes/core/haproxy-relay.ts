@@ -6,7 +6,8 @@
  * both to mean that nothing has arrived, and send the request again. No option changes that.
  *
  * So such a write takes a second way through HAProxy, on a connection of its own. There it is the first request, and gets
- * a new connection to the instance. Reads keep the short way: HTTP lets every client repeat them anyway.
+ * a new connection to the instance. Reads keep the short way, where haproxy-unanswered.ts answers for them. That is not
+ * enough for a write: it misses an end after `100 Continue`, and a shared connection may close just as the write arrives.
  */
 import { grpcIntoRelay, grpcOutOfRelay } from './haproxy-grpc.ts';
 import { type Line, quoted, section } from './haproxy-text.ts';

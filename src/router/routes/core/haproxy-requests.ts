@@ -23,12 +23,14 @@ export function openRequestsIn(text: string, targets: readonly Target[]): OpenRe
     byBackend.set(backend, { route, guid });
     if (route.forwardAuth) byBackend.set(loginBackend(route), { route, guid: route.forwardAuth.guid });
   }
-  const oldest = new Map<string, number>();
+  const open = new Map<string, OpenRequests['open'][number]>();
   for (const [, backend = '', age = '', expires = ''] of text.matchAll(stream)) {
     const { route, guid = '' } = byBackend.get(backend) ?? {};
     if (route?.protocol !== 'http') continue;
     const isEndless = msOf(expires) > Math.max(streamSilenceMs, route.timeoutMs ?? 0) + 60_000;
-    if (!isEndless) oldest.set(guid, Math.max(oldest.get(guid) ?? 0, msOf(age)));
+    if (isEndless) continue;
+    const key = `${guid} ${age}`;
+    open.set(key, { guid, ageMs: msOf(age), count: (open.get(key)?.count ?? 0) + 1 });
   }
-  return { oldest: [...oldest].map(([guid, ageMs]) => ({ guid, ageMs })) };
+  return { open: [...open.values()] };
 }

@@ -11,6 +11,7 @@ import { rewrittenMaxBytes } from './haproxy-rewrite.ts';
 import type { Stats } from './haproxy-stats.ts';
 import { routeId, slotCount, type Target } from './haproxy-targets.ts';
 import { quoted, section } from './haproxy-text.ts';
+import { unansweredScript } from './haproxy-unanswered.ts';
 
 /** A certificate that is on this host. */
 export interface HeldCertificate {
@@ -78,11 +79,12 @@ export function proxyConfig(facts: ProxyFacts): ProxyConfig {
     certificates.flatMap((one) => [`# ${digest(one.serial)}`, [one.file, ...one.hosts].join(' ')]),
   );
   const scripts = [
+    unansweredScript,
     ...(list.routes.some(needsApr1) ? [apr1Script] : []),
     ...(logins.length > 0 ? [loginScript(facts.folder)] : []),
   ];
   const body = [
-    global(facts, scripts.length > 0 ? file(scripts) : undefined),
+    global(facts, file(scripts)),
     defaults(facts),
     ...frontends({ ...facts, open, secured, file, certificates: listed }),
     ...(logins.length > 0 ? [loginFrontend(facts.folder)] : []),
@@ -99,7 +101,7 @@ const addedBytes = (route: RouteSpec): number =>
   (route.forwardAuth?.headers ? loginHeaderBytes : 0) +
   (route.rewrite ? rewrittenMaxBytes : 0);
 
-function global({ folder, list }: ProxyFacts, script: string | undefined): string {
+function global({ folder, list }: ProxyFacts, script: string): string {
   const added = Math.ceil(Math.max(0, ...list.routes.map(addedBytes)) / 1_024) * 1_024;
   return section('global', [
     'default-path config',
@@ -120,9 +122,9 @@ function global({ folder, list }: ProxyFacts, script: string | undefined): strin
     'expose-experimental-directives',
     'ssl-default-bind-options ssl-min-ver TLSv1.2',
     // A HAProxy without Lua then refuses only the routes that need the script.
-    ...(script === undefined
-      ? []
-      : ['.if feature(LUA)', `lua-load-per-thread ${quoted(`${folder}/${script}`)}`, '.endif']),
+    '.if feature(LUA)',
+    `lua-load-per-thread ${quoted(`${folder}/${script}`)}`,
+    '.endif',
   ]);
 }
 
