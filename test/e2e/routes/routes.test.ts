@@ -13,8 +13,8 @@ const hostTest = test.skipIf(because(reason));
 let net: NetworkHosts;
 
 const skep = (words: string) => net.insist(words.split(' '));
-const update = (guid: string, version: string) =>
-  skep(`update ${guid} -e VERSION=${version} --healthy-for 0s --watch-for 0s --stop-first --yes`);
+const update = (guid: string, version: string, healthyFor = '0s') =>
+  skep(`update ${guid} -e VERSION=${version} --healthy-for ${healthyFor} --watch-for 0s --stop-first --yes`);
 
 /** It keeps connections open, is nearly always in a request, and drops them all when it must stop. */
 const talk = `while read -r line; do [ \${#line} -gt 1 ] || { sleep 0.05; printf 'HTTP/1.1 204 OK\\r\\nX-Name: %s\\r\\n\\r\\n' $VERSION; }; done`;
@@ -91,8 +91,9 @@ hostTest('requests wait while the only instance stops before the new one starts'
   await run('solo', { fixedPorts: [{ hostPort: 8080, containerPort: 80 }], placement: { sticky: true } });
   await skep('route add solo.test solo --https off');
   const met = await underLoad(['solo.test'], async () => {
-    await update('solo', 'two');
-    await update('solo', 'three');
+    // HAProxy tries a held request every half second, so each version must stay for longer than that.
+    await update('solo', 'two', '2s');
+    await update('solo', 'three', '2s');
     await answers('solo.test');
   });
   expect(met.filter((name) => name !== 'one')).toEqual(['three', 'two']);
