@@ -69,7 +69,7 @@ const owners: Readonly<Record<string, readonly string[]>> = {
   '@xterm/addon-unicode11': ['src/tui/terminal/', 'src/agent/terminal/'],
   '@xterm/addon-serialize': ['src/agent/terminal/'],
   re2js: ['src/api/', 'src/server/', 'src/client/'],
-  croner: ['src/server/'],
+  croner: ['src/api/schedules/calendar.ts'],
   // Pure: how many cells a text takes.
   'string-width': ['src/tui/core/'],
   '@lydell/node-pty': ['src/agent/host/'],
@@ -79,7 +79,7 @@ const owners: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Packages that compute and do nothing else. */
-const purePackages: readonly string[] = ['zod', 'string-width', 'yaml', 'smol-toml', 'ipaddr.js'];
+const purePackages: readonly string[] = ['zod', 'string-width', 'yaml', 'smol-toml', 'ipaddr.js', 'croner'];
 
 const packageName = (spec: string): string =>
   spec

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { buildDesired, buildState } from '../../../../test/kit/builders.ts';
 import { buildVolume, mountOf, volumeCell, volumeTexts } from '../../../../test/kit/volumes/volume-play.ts';
 import { withoutValues } from '../../../api/lrps/hidden-values.ts';
+import { nextRun } from '../../../api/schedules/calendar.ts';
 import {
   asideText,
   chosenBackup,
@@ -20,7 +21,7 @@ import type { ApiContext } from '../../context.ts';
 import { prepareExport } from './archives.ts';
 import { setVolumeBackup } from './handlers.ts';
 import { receivingCell, refuseApart } from './restore-job.ts';
-import { backupDueAt, nextRun } from './schedule.ts';
+import { backupDueAt } from './schedule.ts';
 
 const at = (time: string): number => Date.parse(`2026-${time}Z`);
 const [a, b] = ['host-a', 'host-b'] as [CellId, CellId];

@@ -1,6 +1,7 @@
 /** Sets, begins, lists and restores the backups of a volume. volumes/backups has the jobs. */
 
 import { authorize } from '../../../api/access.ts';
+import { nextRun } from '../../../api/schedules/calendar.ts';
 import { type Listing, listingSchema } from '../../../api/volumes/backup-asks.ts';
 import {
   chosenBackup,
@@ -34,7 +35,6 @@ import { existingVolume, noSuchVolume } from '../lookup.ts';
 import { commandsLrp } from './backup-job.ts';
 import { askAboutBackups, homeWithData, refuseDriver, storedRepository, writersOf } from './repository.ts';
 import { beginNewData, receivingCell, refuseApart, refuseLimits, volumeOrNew } from './restore-job.ts';
-import { nextRun } from './schedule.ts';
 
 const listDeadlineMs = 60_000;
 /** 165 bits. */
