@@ -100,7 +100,7 @@ class RunningCell implements Cell {
     const images = imageSupply(this.#options, this.#links);
     this.#cell = this.#context(images);
     this.#instances = new Instances(this.#cell);
-    this.#tasks = new Tasks(this.#cell);
+    this.#tasks = new Tasks(this.#cell, this.#instances);
     this.#journal = consoleJournal({ links: this.#links, clock, rng, log, signal });
     this.#consoles = this.#keepConsoles();
     this.#usage = this.#startUsage();
@@ -315,6 +315,7 @@ class RunningCell implements Cell {
       cellId: config.cellId,
       find: (target, previous) => this.#find(target, previous),
       clientOf: (attempt) => this.#tasks.clientOf(attempt),
+      outputs: this.#tasks.inside,
       endOf: (container) => this.#instances.endOf(container),
       tell: (instanceGuid, index) => this.#instances.tell(instanceGuid, index),
     });

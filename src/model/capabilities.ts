@@ -126,6 +126,19 @@ export const capabilities = {
     format: 1,
     fields: { actual: ['imageData'], presence: ['keptData'] },
   },
+  schedules: {
+    servers: 'schedules',
+    what: 'schedules',
+    format: newestFormat,
+    fields: { task: ['schedule', 'timeLimitMs'] },
+  },
+  // An older cell would start a container for it.
+  tasksInside: {
+    cells: 'tasks-inside',
+    what: 'jobs inside an instance',
+    format: newestFormat,
+    fields: { task: ['inside'] },
+  },
 } as const satisfies Record<string, Capability>;
 
 export const allCapabilities: readonly Capability[] = Object.values(capabilities);

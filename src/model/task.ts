@@ -7,6 +7,7 @@ import {
   type CellId,
   cellIdSchema,
   domainNameSchema,
+  instanceGuidSchema,
   type Millis,
   type TaskGuid,
   taskGuidSchema,
@@ -46,6 +47,12 @@ export const taskSchema = z.object({
   v: z.literal(1),
   /** `PENDING` waits or starts, `RUNNING` runs, `COMPLETED` has ended, `RESOLVING` is being removed. */
   state: z.enum(taskStates),
+  /** The schedule that started it. That schedule reports its failure, and decides how long its log stays. */
+  schedule: z.string().optional(),
+  /** It fails when it has run for so long. */
+  timeLimitMs: z.number().int().optional(),
+  /** It has no container: its command runs in this instance, and `result` gets the end of its output. */
+  inside: z.object({ instance: z.string(), instanceGuid: instanceGuidSchema }).optional(),
   /** When it was made, in ms since 1970. */
   createdAt: z.number(),
   /** When this record was last written, in ms since 1970. */
@@ -182,8 +189,14 @@ export function failTask(task: Task, reason: string, now: Millis, cause?: MoveCa
 export const keptFailures = 'kept-failures';
 
 /** Whether it failed long enough ago that a new task may have its name. */
-export const givesUpName = ({ state, failed, firstCompletedAt = 0 }: Task, now: Millis): boolean =>
-  state === 'COMPLETED' && failed && now - firstCompletedAt >= defaults.taskKeptMs;
+export const givesUpName = ({ state, failed, schedule, firstCompletedAt = 0 }: Task, now: Millis): boolean =>
+  state === 'COMPLETED' && failed && schedule === undefined && now - firstCompletedAt >= defaults.taskKeptMs;
+
+/** Whether it has ended, and its cell is to keep its log. */
+export const keepsLog = ({ state, failed, schedule }: Task): boolean =>
+  state === 'COMPLETED' && (failed || schedule !== undefined);
+
+export const isOpenTask = ({ state }: Task): boolean => state === 'PENDING' || state === 'RUNNING';
 
 const nameMaxChars = 128;
 

@@ -39,7 +39,7 @@ export interface TaskView {
   readonly recorded: boolean;
   /** A majority of the servers said that it does not belong to this cell. */
   readonly foreign: boolean;
-  /** It failed, and the servers keep its record. So its container stays too, for its log. */
+  /** It has ended, and the servers keep its record. So its container stays too, for its log. */
   readonly isKept: boolean;
   /** It is interactive, and its client has disconnected. */
   readonly isLeft?: boolean | undefined;

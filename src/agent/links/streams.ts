@@ -56,6 +56,8 @@ export interface StreamsOptions {
   readonly edge?: Pick<Edge, 'requests'> | undefined;
   readonly addresses?: Pick<Addresses, 'obstacle'> | undefined;
   readonly witness?: Witness | undefined;
+  /** The logs of tasks that have no container. */
+  readonly outputs?: { outputOf(attempt: string): StreamService<LogsRequest> | undefined };
   readonly cellId: string;
   find(query: StreamTarget, previous: boolean): Container | undefined;
   /** Undefined unless it is the attempt of an interactive task. */
@@ -139,7 +141,8 @@ async function serveKind(
 ): Promise<void> {
   switch (request.kind) {
     case 'logs':
-      return await serveLogs(options, socket, target(options, request), request, signal);
+      return await (options.outputs?.outputOf(request.instanceGuid)?.serve(socket, request, signal) ??
+        serveLogs(options, socket, target(options, request), request, signal));
     case 'exec':
     case 'attach':
       return await serveProcess(options, socket, request, signal);
@@ -252,7 +255,7 @@ function target(options: StreamsOptions, request: LogsRequest | ProcessRequest):
   return container;
 }
 
-type LogsRequest = Extract<StreamRequest, { kind: 'logs' }>;
+export type LogsRequest = Extract<StreamRequest, { kind: 'logs' }>;
 type ProcessRequest = Extract<StreamRequest, { kind: 'exec' | 'attach' }>;
 
 async function serveLogs(

@@ -5,12 +5,13 @@
 
 import { unreachable } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
-import type { Task } from '../../model/task.ts';
+import { keepsLog, type Task } from '../../model/task.ts';
 import type { CellContext } from '../cell-context.ts';
 import type { HeldContainer } from '../cell-network.ts';
 import { type Assigned, nothingKnown } from '../core/assignments.ts';
 import type { Container } from '../core/container.ts';
 import { dueTaskReport, nextTaskStep, type TaskReport, type TaskStep } from '../core/task-step.ts';
+import { type Hosts, InsideTasks } from './inside-tasks.ts';
 import { newAttempt, sawTaskContainer, TaskActions, type TaskAttempt } from './task-actions.ts';
 import { TaskClient } from './task-client.ts';
 import { type ListMark, type PassiveStep, Units } from './units.ts';
@@ -19,12 +20,14 @@ type ReportName = TaskReport['method'];
 type ActiveStep = Exclude<TaskStep, PassiveStep>;
 
 export class Tasks {
+  readonly inside: InsideTasks;
   readonly #cell: CellContext;
   readonly #actions: TaskActions;
   readonly #units: Units<TaskAttempt, ReportName, ActiveStep>;
   #assigned: Assigned = nothingKnown;
 
-  constructor(cell: CellContext) {
+  constructor(cell: CellContext, instances: Hosts) {
+    this.inside = new InsideTasks(cell, instances);
     this.#cell = cell;
     this.#actions = new TaskActions(cell);
     this.#units = new Units<TaskAttempt, ReportName, ActiveStep>(cell, {
@@ -50,6 +53,7 @@ export class Tasks {
 
   assign(assigned: Assigned): void {
     this.#assigned = assigned;
+    this.inside.assign(assigned.tasks);
     const current = new Map<TaskAttempt, Task>();
     for (const task of assigned.tasks.values()) {
       const attempt = this.#attemptFor(task);
@@ -63,8 +67,7 @@ export class Tasks {
   #keepLogs(): void {
     const { revision, tasks } = this.#assigned;
     const kept = new Set<string | undefined>();
-    for (const { state, failed, attempt } of tasks.values())
-      if (state === 'COMPLETED' && failed) kept.add(attempt);
+    for (const task of tasks.values()) if (keepsLog(task)) kept.add(task.attempt);
     const isFull = this.#cell.isDiskFull();
     for (const attempt of this.#units.all) {
       const isKept = !isFull && (revision < 0 || kept.has(attempt.attempt));
@@ -145,6 +148,7 @@ export class Tasks {
 
   /** The attempt for an assigned task. Undefined when this cell has nothing to do. */
   #attemptFor(task: Task): TaskAttempt | undefined {
+    if (task.inside !== undefined) return undefined;
     if (task.state === 'RUNNING' && task.attempt !== undefined) {
       const names = { guid: task.guid, attempt: task.attempt, own: false };
       return this.#units.get(task.attempt) ?? this.#units.add(newAttempt(names, task));

@@ -29,8 +29,9 @@ export function convergeTask(context: ConvergeContext, task: Versioned<Task>): T
     case 'PENDING':
       return pending(context, task);
     case 'RUNNING':
-      return running(context, task);
+      return withinLimit(context, task, running(context, task));
     case 'COMPLETED': {
+      if (task.value.schedule !== undefined) return { pending: false };
       // An interactive task has no log to keep.
       const isKept = task.value.failed && !task.value.interactive && context.keepsFailures;
       const keptMs = isKept ? defaults.failedTaskKeptMs : defaults.taskKeptMs;
@@ -63,6 +64,7 @@ function pending({ state, now }: ConvergeContext, task: Versioned<Task>): TaskVe
   const { cellId, createdAt, updatedAt } = task.value;
   const expiresAt = createdAt + defaults.taskPendingExpiryMs;
   if (expiresAt <= now) return { decision: fail(task, 'task-expired'), pending: false };
+  if (task.value.inside !== undefined) return pendingInside(state, task, expiresAt);
   if (cellId === undefined) return { pending: true, dueAt: expiresAt };
   const elsewhere = (because: MoveCause, lostCell?: CellId): TaskVerdict => ({
     decision: { kind: 'unassignTask', task, because, lostCell },
@@ -77,6 +79,24 @@ function pending({ state, now }: ConvergeContext, task: Versioned<Task>): TaskVe
   if (startBy > now) return { pending: false, dueAt: Math.min(expiresAt, startBy) };
   const minutes = Math.round(defaults.claimDeadlineMs / 60_000);
   return elsewhere({ code: 'not-started', cellId, minutes });
+}
+
+/** No other cell can take it. */
+function pendingInside(state: ConvergeContext['state'], task: Versioned<Task>, dueAt: Millis): TaskVerdict {
+  const { cellId } = task.value;
+  if (!isLost(state, cellId)) return { pending: false, dueAt };
+  return { decision: { ...fail(task, 'task-cell-lost'), lostCell: cellId }, pending: false };
+}
+
+/** A cell ends a command inside an instance by itself, and needs this long to report it with its output. */
+const cellFirstMs = 60_000;
+
+function withinLimit({ now }: ConvergeContext, task: Versioned<Task>, verdict: TaskVerdict): TaskVerdict {
+  const { startedAt, timeLimitMs, inside } = task.value;
+  if (startedAt === undefined || timeLimitMs === undefined || verdict.decision !== undefined) return verdict;
+  const endsAt = startedAt + timeLimitMs + (inside === undefined ? 0 : cellFirstMs);
+  if (endsAt <= now) return { decision: fail(task, 'task-limit'), pending: false };
+  return { pending: false, dueAt: Math.min(endsAt, verdict.dueAt ?? endsAt) };
 }
 
 /** A running task never moves. It runs to its end, or until the drain of its cell reaches its deadline. */

@@ -51,12 +51,8 @@ const getTask: Handler<'getTask'> = async (context, { params }, call) => {
   return task;
 };
 
-/**
- * Throws `ResourceExists` when a task has this name, whatever its domain. One that failed some minutes ago gets another
- * name instead, so that its log stays.
- */
-async function createTask(context: ApiContext, body: TaskSpec, call: Call, like?: string) {
-  if (body.interactive === true && call.caller !== undefined) authorize(call.caller, 'console');
+/** Throws what speaks against a task. Returns it with the exact image, if that was pushed. */
+export async function admitTask(context: ApiContext, body: TaskSpec, signal: AbortSignal): Promise<TaskSpec> {
   if ((body.service ?? body.interactive) !== undefined)
     refuseOlderHosts(context.replica.state, capabilities.likeTasks);
   const later = laterOptionOf(body);
@@ -68,9 +64,19 @@ async function createTask(context: ApiContext, body: TaskSpec, call: Call, like?
   refuseLostResult(body);
   if (body.pull !== undefined)
     refuseOlderHosts(context.replica.state, capabilities.definitions, 'a pull policy');
-  await admitNewVolumes(context, body, undefined, call.signal);
+  await admitNewVolumes(context, body, undefined, signal);
+  const image = imageToRun({ ...body, imageDigest: await pushedId(context, body.image, signal) });
+  return { ...body, image };
+}
+
+/**
+ * Throws `ResourceExists` when a task has this name, whatever its domain. One that failed some minutes ago gets another
+ * name instead, so that its log stays.
+ */
+async function createTask(context: ApiContext, body: TaskSpec, call: Call, like?: string) {
+  if (body.interactive === true && call.caller !== undefined) authorize(call.caller, 'console');
+  const admitted = await admitTask(context, body, call.signal);
   const key = taskKey(body.guid);
-  const image = imageToRun({ ...body, imageDigest: await pushedId(context, body.image, call.signal) });
   const now = context.clock.now();
   const { tasks } = context.replica.state;
   const known = tasks.get(body.guid)?.value;
@@ -83,7 +89,7 @@ async function createTask(context: ApiContext, body: TaskSpec, call: Call, like?
     const isFree = record === undefined || (failed !== undefined && givesUpName(failed, now));
     if (!isFree || taken !== undefined) throw taskExists(body.guid);
     const { state } = context.replica;
-    const task = freshTask(admitTaskMounts(state, pinSecrets(state, { ...body, image })), now);
+    const task = freshTask(admitTaskMounts(state, pinSecrets(state, admitted)), now);
     const moved = failed && aside && put(taskKey(aside), { ...failed, guid: aside });
     const event = journal(context, call, {
       type: 'task.desired',

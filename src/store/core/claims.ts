@@ -4,7 +4,7 @@
  */
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { CellId, TaskGuid } from '../../model/ids.ts';
-import type { Task } from '../../model/task.ts';
+import { keepsLog, type Task } from '../../model/task.ts';
 import type { ActualRef, ClusterState } from './state.ts';
 
 /** Whether instances or tasks are still a cell's, also one that is away. */
@@ -92,7 +92,7 @@ export function taskHolder(task: Task): CellId | undefined {
   return task.state === 'PENDING' || task.state === 'RUNNING' ? task.cellId : undefined;
 }
 
-/** The cell that keeps the container of a failed task, for its log. */
-export function logKeeper({ state, failed, attempt, cellId }: Task): CellId | undefined {
-  return state === 'COMPLETED' && failed && attempt !== undefined ? cellId : undefined;
+/** The cell that keeps the container of a failed or scheduled task, for its log. */
+export function logKeeper(task: Task): CellId | undefined {
+  return keepsLog(task) && task.attempt !== undefined ? task.cellId : undefined;
 }

@@ -95,7 +95,8 @@ export class Counts implements ClusterCounts {
     if (task.state === 'PENDING') this.tasksPending += sign;
     else if (task.state === 'RUNNING') this.tasksRunning += sign;
     else this.tasksCompleted += sign;
-    if (task.state === 'COMPLETED' && task.failed) this.#mark(this.tasksFailed, task.guid, sign);
+    if (task.state === 'COMPLETED' && task.failed && task.schedule === undefined)
+      this.#mark(this.tasksFailed, task.guid, sign);
     if (task.state === 'PENDING' && task.placementError !== undefined)
       this.#mark(this.tasksUnplaced, key, sign);
   }

@@ -1,0 +1,212 @@
+/**
+ * Tasks whose command runs inside an instance of this cell. As for any task, the command begins only after the servers
+ * have stored its attempt, and only in the process that drew the attempt. So it runs at most once.
+ */
+
+import type { CellRequestParams } from '../../api/cells/cell-protocol.ts';
+import { pause } from '../../base/clock.ts';
+import { backoffMs } from '../../base/core/backoff.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { randomName } from '../../base/core/rng.ts';
+import { defaults } from '../../model/defaults.ts';
+import { moveText } from '../../model/move-cause.ts';
+import { isOpenTask, type Task, type TaskOutcome } from '../../model/task.ts';
+import type { CellContext } from '../cell-context.ts';
+import { whyItEnded } from '../console/program.ts';
+import { exitCause, exitReason } from '../core/exit-reason.ts';
+import { isDefinite } from '../links/links.ts';
+import type { Container, ProcessStream } from '../runtime.ts';
+import { KeptOutput } from './kept-output.ts';
+
+/** The command has its attempt in this variable. So the next agent finds one that was left. */
+const attemptVariable = 'SKEP_TASK_ATTEMPT';
+const retry = { firstMs: 100, maxMs: 5_000 } as const;
+
+export interface Hosts {
+  readonly hasListed: boolean;
+  find(target: { readonly instanceGuid: string }, previous: false): Container | undefined;
+}
+
+interface Attempt {
+  readonly name: string;
+  /** Aborts when the task is no longer open. */
+  readonly unwanted: AbortController;
+  output?: KeptOutput;
+  isRefused?: boolean;
+}
+
+const keyOf = ({ guid, createdAt }: Task): string => `${guid} ${createdAt}`;
+
+export class InsideTasks {
+  readonly #cell: CellContext;
+  readonly #instances: Hosts;
+  readonly #attempts = new Map<string, Attempt>();
+  #tasks: readonly Task[] = [];
+
+  constructor(cell: CellContext, instances: Hosts) {
+    this.#cell = cell;
+    this.#instances = instances;
+  }
+
+  assign(tasks: ReadonlyMap<string, Task>): void {
+    this.#tasks = [...tasks.values()].filter(({ inside }) => inside !== undefined);
+    this.#look();
+  }
+
+  outputOf(attempt: string): KeptOutput | undefined {
+    const task = this.#tasks.find((one) => one.attempt === attempt);
+    if (task === undefined) return undefined;
+    const own = this.#attempts.get(keyOf(task))?.output;
+    return own ?? KeptOutput.of(task.result ?? '', task.firstCompletedAt ?? task.updatedAt);
+  }
+
+  #look(): void {
+    const { rng, log, signal } = this.#cell;
+    if (!this.#instances.hasListed || signal.aborted) return;
+    const tasks = new Map(this.#tasks.map((task) => [keyOf(task), task]));
+    for (const [key, { unwanted }] of this.#attempts) {
+      const task = tasks.get(key);
+      if (task === undefined || !isOpenTask(task)) unwanted.abort();
+      if (task === undefined) this.#attempts.delete(key);
+    }
+    for (const [key, task] of tasks) {
+      const known = this.#attempts.get(key);
+      if (known !== undefined && !(known.isRefused === true && task.attempt !== undefined)) continue;
+      const attempt = { name: task.attempt ?? randomName(rng), unwanted: new AbortController() };
+      this.#attempts.set(key, attempt);
+      (task.state === 'PENDING' ? this.#run(task, attempt) : this.#endLeft(task, attempt)).catch(
+        (error: unknown) => log.warn('task.step_failed', { task: task.guid, reason: messageOf(error) }),
+      );
+    }
+  }
+
+  async #run(task: Task, attempt: Attempt): Promise<void> {
+    const { secrets, clock, signal } = this.#cell;
+    const { guid } = task;
+    const instanceGuid = task.inside?.instanceGuid ?? '';
+    const output = new KeptOutput(secrets.hider(instanceGuid));
+    attempt.output = output;
+    if (!(await this.#report(attempt, 'startTask', { guid, attempt: attempt.name }))) {
+      output.end(clock.now());
+      attempt.isRefused = true;
+      return this.#look();
+    }
+    const outcome = await this.#execute(task, attempt, output).catch((error: unknown) => ({
+      failed: true,
+      failureReason: secrets.errorHider(instanceGuid)(messageOf(error)),
+    }));
+    output.end(clock.now());
+    if (!signal.aborted)
+      await this.#report(attempt, 'completeTask', { guid, ...outcome, result: output.text });
+  }
+
+  async #execute(task: Task, { name, unwanted }: Attempt, output: KeptOutput): Promise<TaskOutcome> {
+    const { runtime, clock, signal } = this.#cell;
+    const container = this.#containerOf(task);
+    if (container === undefined || unwanted.signal.aborted)
+      throw new SkepError('NotRunning', `${task.inside?.instance} stopped before the command began`);
+    const kill = new AbortController();
+    const late = new AbortController();
+    const limit =
+      task.timeLimitMs === undefined ? undefined : clock.after(task.timeLimitMs, () => late.abort());
+    try {
+      const process = await runtime.exec(container.id, {
+        args: task.action.args,
+        user: task.action.user,
+        env: [{ name: attemptVariable, value: name }],
+        tty: false,
+        stdin: false,
+        signal: AbortSignal.any([signal, kill.signal]),
+      });
+      this.#stopAt(AbortSignal.any([late.signal, unwanted.signal]), process, kill);
+      for await (const { stream, data } of process.output) output.add(stream, data, clock.now());
+      const exitCode = await process.exitCode;
+      if (!late.signal.aborted && !unwanted.signal.aborted)
+        return await this.#outcomeOf(task, container, exitCode, output);
+      // Its children may have outlived it.
+      await process.kill('SIGKILL').catch(() => undefined);
+      return { failed: true, failureReason: moveText({ code: 'task-limit' }) };
+    } finally {
+      limit?.cancel();
+      kill.abort();
+    }
+  }
+
+  /** Sends SIGTERM, and kills all its processes after the usual time. */
+  #stopAt(stop: AbortSignal, process: ProcessStream, kill: AbortController): void {
+    const { clock, log } = this.#cell;
+    const end = (): void => {
+      process
+        .kill('SIGTERM')
+        .catch((error: unknown) => log.warn('task.unsignalled', { reason: messageOf(error) }));
+      void pause(clock, defaults.stopGraceMs, kill.signal).then(() => kill.abort());
+    };
+    if (stop.aborted) end();
+    else stop.addEventListener('abort', end, { signal: kill.signal });
+  }
+
+  async #outcomeOf(
+    { inside }: Task,
+    { id: containerId }: Container,
+    exitCode: number | undefined,
+    output: KeptOutput,
+  ): Promise<TaskOutcome> {
+    if (exitCode === 0) return { failed: false, exitCode };
+    const { runtime, clock } = this.#cell;
+    const why = await whyItEnded({ runtime, clock, containerId, code: exitCode });
+    if (why !== undefined)
+      return {
+        failed: true,
+        exitCode,
+        failureReason: `${inside?.instance} ended before the command: ${why}`,
+      };
+    const end = { exitCode, oomKilled: false };
+    return {
+      failed: true,
+      exitCode,
+      failureReason: exitReason(end),
+      crashCause: exitCause(end, output.lines),
+    };
+  }
+
+  /** An earlier agent began it. Nobody can read its output or its exit status any more. */
+  async #endLeft(task: Task, attempt: Attempt): Promise<void> {
+    const { runtime, signal } = this.#cell;
+    // The cell has reported its end, or it never began.
+    if (task.attempt === undefined || (!isOpenTask(task) && task.cause === undefined)) return;
+    const container = this.#containerOf(task);
+    const left = { variable: attemptVariable, matches: (value: string) => value === attempt.name, signal };
+    try {
+      if (container !== undefined) await runtime.endExecs(container.id, left);
+    } finally {
+      const failureReason = 'the agent restarted meanwhile, so nobody knows how far the command got';
+      if (isOpenTask(task))
+        await this.#report(attempt, 'completeTask', { guid: task.guid, failed: true, failureReason });
+    }
+  }
+
+  #containerOf({ inside }: Task): Container | undefined {
+    const container = inside && this.#instances.find(inside, false);
+    return container?.state === 'running' ? container : undefined;
+  }
+
+  /** Tries until a server answers. False: it refused, or the task is no longer open. */
+  async #report<N extends 'startTask' | 'completeTask'>(
+    { unwanted }: Attempt,
+    method: N,
+    params: CellRequestParams<N>,
+  ): Promise<boolean> {
+    const { links, clock, rng } = this.#cell;
+    const signal = AbortSignal.any([this.#cell.signal, unwanted.signal]);
+    for (let failures = 1; !signal.aborted; failures++) {
+      try {
+        await links.request(method, params, { signal });
+        return true;
+      } catch (error) {
+        if (isDefinite(error)) return false;
+      }
+      await pause(clock, backoffMs(retry, failures, rng), signal);
+    }
+    return false;
+  }
+}
