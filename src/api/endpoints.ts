@@ -34,6 +34,7 @@ import { paths } from './paths.ts';
 import { addressRoutes } from './routes/address-routes.ts';
 import { edgeRoutes } from './routes/edge-routes.ts';
 import { httpsRoutes } from './routes/https-routes.ts';
+import { scheduleRoutes } from './schedules/schedule-routes.ts';
 import { secretRoutes } from './secrets/secret-routes.ts';
 import { serviceQueryShape, serviceTraceSchema, serviceViewSchema } from './services/service-shapes.ts';
 import { backupViewSchema, doctorSchema, storeFiguresSchema } from './status/doctor-shapes.ts';
@@ -289,6 +290,7 @@ export const routes = {
   ...undoRoutes,
   ...edgeRoutes,
   ...backupRoutes,
+  ...scheduleRoutes,
   ...secretRoutes,
   ...applicationRoutes,
   ...volumeRoutes,

@@ -50,6 +50,13 @@ export const paths = {
   getTask: { method: 'GET', path: '/v1/tasks/:guid', right: 'read' },
   cancelTask: { method: 'POST', path: '/v1/tasks/:guid/cancel', right: 'change' },
   deleteTask: { method: 'DELETE', path: '/v1/tasks/:guid', right: 'change' },
+  listSchedules: { method: 'GET', path: '/v1/schedules', right: 'read' },
+  getSchedule: { method: 'GET', path: '/v1/schedules/:name', right: 'read' },
+  setSchedule: { method: 'PUT', path: '/v1/schedules/:name', right: 'change' },
+  pauseSchedule: { method: 'POST', path: '/v1/schedules/:name/pause', right: 'change' },
+  resumeSchedule: { method: 'POST', path: '/v1/schedules/:name/resume', right: 'change' },
+  runSchedule: { method: 'POST', path: '/v1/schedules/:name/runs', right: 'change' },
+  removeSchedule: { method: 'DELETE', path: '/v1/schedules/:name', right: 'change' },
   surveyEngines: { method: 'POST', path: '/v1/engine-survey', right: 'change' },
   // It reaches into a container. The handler asks for `change` too.
   importSecret: { method: 'POST', path: '/v1/secrets/:name/import', right: 'console' },

@@ -130,7 +130,10 @@ export const capabilities = {
     servers: 'schedules',
     what: 'schedules',
     format: newestFormat,
-    fields: { task: ['schedule', 'timeLimitMs'] },
+    fields: {
+      task: ['schedule', 'timeLimitMs'],
+      event: ['type=schedule.changed', 'type=schedule.started', 'type=schedule.failed'],
+    },
   },
   // An older cell would start a container for it.
   tasksInside: {

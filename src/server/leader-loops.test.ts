@@ -11,6 +11,7 @@ import { silentLog } from '../base/log.ts';
 import { x509Maker } from '../base/node/x509-maker.ts';
 import { desiredLrpSpecSchema } from '../model/desired-lrp.ts';
 import type { CellId } from '../model/ids.ts';
+import { scheduleSpecSchema } from '../model/schedule.ts';
 import type { Volume } from '../model/volume.ts';
 import { createPlanner } from '../scheduler/planner.ts';
 import type { Bbs } from '../store/bbs.ts';
@@ -20,6 +21,7 @@ import type { ApiContext, Call } from './context.ts';
 import { operations } from './http/operations.ts';
 import { leaderLoops } from './leader-loops.ts';
 import type { Issuing } from './routes/https/obtain.ts';
+import { scheduleKey } from './schedules/records.ts';
 import { put, write } from './write.ts';
 
 const seed = (context: ApiContext, call: Call, ...record: Parameters<typeof put>) =>
@@ -57,6 +59,13 @@ const work: Record<string, (context: ApiContext, call: Call) => Promise<unknown>
   alerts: (context, call) => {
     const body = routes.addAlertChannel.body.parse({ url: 'https://ping.test/a', kind: 'heartbeat' });
     return operations.addAlertChannel(context, { body }, call);
+  },
+  // Its slots are long past, so they are stored as missed.
+  schedules: (context, call) => {
+    const job = { kind: 'in', service: 'web', args: ['true'] };
+    const spec = scheduleSpecSchema.parse({ cron: '0 0 1 1 *', job });
+    const facts = { changedAt: 0, changedBy: 'ann', doneUntil: 0, runs: [] };
+    return seed(context, call, scheduleKey('night'), { v: 1, name: 'night', ...spec, ...facts });
   },
   async 'secret-updates'(context, call) {
     const secret = { params: { name: 'db' }, query: { kind: 'secret' } } as const;

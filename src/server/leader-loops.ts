@@ -5,6 +5,7 @@ import { autoscaler } from './autoscale/loop.ts';
 import type { LeaderLoop } from './leader-loop.ts';
 import { certificateKeeper } from './routes/https/keeper.ts';
 import type { Issuing } from './routes/https/obtain.ts';
+import { scheduleRunner } from './schedules/loop.ts';
 import { secretUpdater } from './secrets/updater.ts';
 import { jobKinds } from './volumes/job-kinds.ts';
 import { volumeJobs } from './volumes/jobs.ts';
@@ -16,4 +17,5 @@ export const leaderLoops: readonly LeaderLoop<Issuing>[] = [
   autoscaler,
   secretUpdater,
   alerter,
+  scheduleRunner,
 ];

@@ -28,6 +28,7 @@ import { addressHandlers } from '../routes/address-handlers.ts';
 import { routeHandlers } from '../routes/handlers.ts';
 import { httpsHandlers } from '../routes/https/handlers.ts';
 import { traceHandlers } from '../routes/trace.ts';
+import { scheduleHandlers } from '../schedules/handlers.ts';
 import { secretHandlers } from '../secrets/handlers.ts';
 import { keyringHandlers } from '../secrets/keyring.ts';
 import { serviceHandlers } from '../services/handlers.ts';
@@ -74,6 +75,7 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...routeHandlers,
   ...httpsHandlers,
   ...traceHandlers,
+  ...scheduleHandlers,
   ...secretHandlers,
   ...keyringHandlers,
   ...serviceHandlers,

@@ -57,6 +57,7 @@ function* keysOf(state: ClusterState): Generator<string> {
     state.strayEnds,
     state.applications,
     state.alertChannels,
+    state.schedules,
     state.volumes.all,
     ...state.volumes.discards.values(),
   ]) {
@@ -112,6 +113,8 @@ function recordAt(
     case 'alertMutes':
     case 'alertState':
       return state[key.kind];
+    case 'schedule':
+      return state.schedules.get(key.name);
     case 'discard':
       return state.volumes.discards.get(key.cellId)?.get(key.id);
     case 'server':

@@ -18,6 +18,7 @@ import { rolloutSchema } from '../../model/rollout.ts';
 import { rosterSchema } from '../../model/roster.ts';
 import { edgeSettingsSchema, routeSchema } from '../../model/route.ts';
 import { httpsSettingsSchema, routeCertificateSchema } from '../../model/route-certificate.ts';
+import { scheduleSchema } from '../../model/schedule.ts';
 import { secretSchema } from '../../model/secret.ts';
 import { hasSecrets } from '../../model/secret-use.ts';
 import { defaultServiceRange, serviceSchema } from '../../model/service.ts';
@@ -77,6 +78,7 @@ export const recordKinds = {
   route: { schema: routeSchema, touches: 'edge' },
   edgeSettings: { path: 'edge/settings', schema: edgeSettingsSchema, touches: 'edge' },
   task: { path: 'task/:guid', schema: taskSchema, format: (task: Task) => twoIf(hasLaterWork(task)) },
+  schedule: { path: 'schedule/:name', schema: scheduleSchema, state: 'schedules', touches: 'schedules' },
   secret: { schema: secretSchema },
   volume: { path: 'volume/:domain/:name', schema: volumeSchema },
   discard: { path: 'discard/:cellId/:id', schema: discardSchema },

@@ -1,0 +1,64 @@
+/** Routes for schedules. A job inside an instance needs the right `console` to be stored, resumed or run. */
+import { z } from 'zod';
+import { taskGuidSchema } from '../../model/ids.ts';
+import { runSchema, scheduleNameSchema, scheduleSchema, scheduleSpecSchema } from '../../model/schedule.ts';
+import { paths } from '../paths.ts';
+
+const runViewSchema = runSchema.extend({
+  /** `waiting`: its task has not started. */
+  state: z.enum(['waiting', 'running', 'succeeded', 'failed', 'missed', 'cancelled']),
+  /** `true`: the log of `task` is still kept. */
+  hasLog: z.boolean(),
+});
+export type RunView = z.infer<typeof runViewSchema>;
+
+const scheduleViewSchema = scheduleSchema.omit({ v: true }).extend({
+  /** The newest first. */
+  runs: z.array(runViewSchema),
+  /** Its next slots. The first one is in the past while it waits. None while it is paused. */
+  next: z.array(z.number()),
+  /** Why its next run cannot start. */
+  obstacle: z.string().optional(),
+});
+export type ScheduleView = z.infer<typeof scheduleViewSchema>;
+
+const params = z.object({ name: scheduleNameSchema });
+const written = z.object({ revision: z.number(), schedule: scheduleViewSchema });
+
+export const scheduleRoutes = {
+  /** Schedules by name, with their last and next runs. */
+  listSchedules: {
+    ...paths.listSchedules,
+    response: z.object({ revision: z.number(), rows: z.array(scheduleViewSchema) }),
+  },
+  /** One schedule, with its last and next runs. */
+  getSchedule: { ...paths.getSchedule, params, response: scheduleViewSchema },
+  /** Stores a schedule. One that is replaced keeps its runs, and stays paused. */
+  setSchedule: {
+    ...paths.setSchedule,
+    params,
+    body: scheduleSpecSchema.extend({
+      /** `true`: it replaces a schedule of this name. Otherwise that is `ResourceExists`. */
+      replace: z.boolean().optional(),
+      /** `ResourceConflict` unless the schedule has this `changedAt`. */
+      ifChangedAt: z.number().optional(),
+    }),
+    response: written.extend({ notes: z.array(z.string()) }),
+  },
+  /** Starts no runs until it is resumed. Runs that have started continue. */
+  pauseSchedule: { ...paths.pauseSchedule, params, response: written },
+  /** Continues with the first slot after now. */
+  resumeSchedule: { ...paths.resumeSchedule, params, response: written },
+  /** Starts a run now, also while it is paused. */
+  runSchedule: {
+    ...paths.runSchedule,
+    params,
+    response: z.object({ revision: z.number(), task: taskGuidSchema }),
+  },
+  /** Deletes a schedule with its runs and their logs. The tasks in `running` continue. */
+  removeSchedule: {
+    ...paths.removeSchedule,
+    params,
+    response: z.object({ revision: z.number(), running: z.array(taskGuidSchema) }),
+  },
+} as const;

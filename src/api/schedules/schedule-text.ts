@@ -1,0 +1,71 @@
+/** Sentences about schedules that the servers, the commands and the terminal UI share. */
+import { shellWord } from '../../base/core/text.ts';
+import { argsOf, type Job, lastBadRun, type Run, type ScheduleSpec } from '../../model/schedule.ts';
+import type { RunView, ScheduleView } from './schedule-routes.ts';
+
+const formats = new Map<string, Intl.DateTimeFormat>();
+
+/** `2027-10-31 02:30`, on the clocks of a time zone. */
+export function timeIn(timeZone: string, at: number): string {
+  const format =
+    formats.get(timeZone) ??
+    new Intl.DateTimeFormat('sv-SE', { timeZone, dateStyle: 'short', timeStyle: 'short' });
+  if (formats.size < 1_000) formats.set(timeZone, format);
+  return format.format(at);
+}
+
+export const slotsText = (timeZone: string, { at, until }: Run): string =>
+  timeIn(timeZone, at) + (until === undefined ? '' : ` to ${timeIn(timeZone, until)}`);
+
+/** `like shop_web`, `in shop_db`, or the image. */
+export const placeText = (job: Job): string =>
+  job.kind === 'image' ? job.task.image : `${job.kind} ${job.service}`;
+
+export function jobText(job: Job): string {
+  const args = argsOf(job).map(shellWord).join(' ');
+  return args === '' ? placeText(job) : `${placeText(job)}: ${args}`;
+}
+
+/** Exact, as people type it: `1h30m`. */
+export function durationText(ms: number): string {
+  const parts = [
+    [Math.floor(ms / 3_600_000), 'h'],
+    [Math.floor(ms / 60_000) % 60, 'm'],
+    [Math.floor(ms / 1_000) % 60, 's'],
+    [ms % 1_000, 'ms'],
+  ] as const;
+  return parts.map(([count, unit]) => (count === 0 ? '' : `${count}${unit}`)).join('');
+}
+
+export const rulesText = ({ startWithinMs, timeLimitMs, overlap }: Omit<ScheduleSpec, 'job'>): string =>
+  [
+    `starts at most ${durationText(startWithinMs)} late`,
+    timeLimitMs === undefined ? 'no time limit' : `time limit ${durationText(timeLimitMs)}`,
+    overlap === true ? 'runs may overlap' : 'no overlap',
+  ].join(', ');
+
+export const scheduleText = (spec: ScheduleSpec): string =>
+  `${spec.cron} (${spec.timeZone}), ${jobText(spec.job)}`;
+
+/** `the run of 2027-10-31 02:30 UTC failed: …` */
+export function runText(timeZone: string, run: Run): string {
+  const [what, was] = run.until === undefined ? ['run of', 'was'] : ['runs from', 'were'];
+  const end = run.result === 'missed' || run.result === 'cancelled' ? `${was} ${run.result}` : run.result;
+  const text = `the ${what} ${slotsText(timeZone, run)} ${timeZone} ${end ?? 'starts'}`;
+  return run.reason === undefined ? text : `${text}: ${run.reason}`;
+}
+
+export function nextText({ next: [at], timeZone }: ScheduleView): string {
+  return at === undefined ? 'paused' : timeIn(timeZone, at);
+}
+
+export const resultText = ({ state, by, reason }: RunView): string =>
+  `${state}${by === undefined ? '' : ' (by hand)'}${reason === undefined ? '' : `: ${reason}`}`;
+
+/** What somebody should know at a glance. */
+export const troubleText = (schedule: ScheduleView): string | undefined =>
+  schedule.obstacle ?? schedule.runs[0]?.reason ?? lastBadRun(schedule)?.reason;
+
+/** The newest task whose log is kept. */
+export const newestLog = ({ runs }: ScheduleView): string | undefined =>
+  runs.find(({ hasLog }) => hasLog)?.task;

@@ -1,0 +1,148 @@
+/** A schedule starts a task at each of its times, which are called slots. Its record also holds its last runs. */
+import { z } from 'zod';
+import { cellIdSchema, guidSchema, processGuidSchema, type TaskGuid, taskGuidSchema } from './ids.ts';
+import { taskSpecSchema } from './task.ts';
+import { likeChangeSchema, type UnnamedTask } from './task-like.ts';
+import { workloadShape } from './workload.ts';
+
+const [minuteMs, weekMs] = [60_000, 7 * 24 * 3_600_000];
+
+export const scheduleLimits = {
+  schedules: 500,
+  /** With `overlap`. */
+  openRuns: 10,
+  /** The newest runs stay in the record, and so do the newest that failed or were missed. */
+  runs: { newest: 20, bad: 5 },
+  /** Each log is a stopped container, so fewer of them stay. */
+  logs: { newest: 5, bad: 3 },
+} as const;
+
+export const scheduleDefaults = { timeZone: 'UTC', startWithinMs: 60 * minuteMs } as const;
+
+/** The names of its tasks are longer. */
+export const scheduleNameSchema = guidSchema.max(100, 'must be at most 100 characters');
+
+export const commandSchema = z.array(z.string().max(131_072)).min(1, 'must name a command').max(1_024);
+
+const jobSchema = z.discriminatedUnion('kind', [
+  /** A new container with what the service has at that time. */
+  z.strictObject({
+    kind: z.literal('like'),
+    service: processGuidSchema,
+    change: likeChangeSchema.omit({ interactive: true }).extend({ env: workloadShape.env }),
+  }),
+  /** A command inside one running instance of the service. */
+  z.strictObject({
+    kind: z.literal('in'),
+    service: processGuidSchema,
+    args: commandSchema,
+    user: z.string().min(1).max(128).optional(),
+  }),
+  /** A new container of an image. Secrets without a version are the newest at each run. */
+  z.strictObject({ kind: z.literal('image'), task: taskSpecSchema.omit({ guid: true, interactive: true }) }),
+]);
+export type Job = z.infer<typeof jobSchema>;
+
+export const timingShape = {
+  /** Five fields of cron, or `hourly`, `daily 02:30`, `sunday 04:00`, `every 6h`. */
+  cron: z.string().min(1, 'must not be empty').max(128),
+  /** Such as `Europe/Berlin`. */
+  timeZone: z.string().min(1).max(64).default(scheduleDefaults.timeZone),
+  /** A run may start so late. After that it is recorded as missed. */
+  startWithinMs: z
+    .number()
+    .int()
+    .min(10_000, 'must be at least 10 seconds')
+    .max(weekMs, 'must be at most 7 days')
+    .default(scheduleDefaults.startWithinMs),
+  /** A run is ended after this time. Absent: never. */
+  timeLimitMs: z
+    .number()
+    .int()
+    .min(1_000, 'must be at least 1 second')
+    .max(weekMs, 'must be at most 7 days')
+    .optional(),
+  /** `true`: a run starts although an earlier one has not ended. */
+  overlap: z.boolean().optional(),
+};
+
+export const scheduleSpecSchema = z.strictObject({ ...timingShape, job: jobSchema });
+export type ScheduleSpec = z.infer<typeof scheduleSpecSchema>;
+
+export const runSchema = z.object({
+  /** Its slot, or when somebody asked for it, in ms since 1970. */
+  at: z.number(),
+  /** All slots from `at` to this one were missed. */
+  until: z.number().optional(),
+  /** Who asked for it. Absent: it is the run of a slot. */
+  by: z.string().optional(),
+  /** Absent: it never got a task. */
+  task: taskGuidSchema.optional(),
+  cellId: cellIdSchema.optional(),
+  startedAt: z.number().optional(),
+  endedAt: z.number().optional(),
+  /** Absent: it has not ended. */
+  result: z.enum(['succeeded', 'failed', 'missed', 'cancelled']).optional(),
+  exitCode: z.number().int().optional(),
+  /** Why it did not succeed. */
+  reason: z.string().optional(),
+});
+export type Run = Readonly<z.infer<typeof runSchema>>;
+
+export const scheduleSchema = z.object({
+  v: z.literal(1),
+  name: scheduleNameSchema,
+  ...scheduleSpecSchema.shape,
+  /** The application whose Compose file has it. */
+  application: z.string().optional(),
+  /** When its settings were last stored, and by whom. */
+  changedAt: z.number(),
+  changedBy: z.string(),
+  paused: z.object({ at: z.number(), by: z.string() }).optional(),
+  /** No slot up to this time will run any more. It stays when the clock goes back. */
+  doneUntil: z.number(),
+  /** The newest first. */
+  runs: z.array(runSchema),
+});
+export type Schedule = Readonly<z.infer<typeof scheduleSchema>>;
+
+export function specOfSchedule(schedule: ScheduleSpec): ScheduleSpec {
+  const { cron, timeZone, startWithinMs, timeLimitMs, overlap, job } = schedule;
+  return {
+    cron,
+    timeZone,
+    startWithinMs,
+    ...(timeLimitMs && { timeLimitMs }),
+    ...(overlap && { overlap }),
+    job,
+  };
+}
+
+export const serviceOf = (job: Job) => (job.kind === 'image' ? undefined : job.service);
+
+export const argsOf = (job: Job): readonly string[] =>
+  job.kind === 'in' ? job.args : ((job.kind === 'like' ? job.change : job.task).action?.args ?? []);
+
+/** The secrets, files and mounts that the job names itself, and not through its service. */
+export function ownUsesOf(job: Job): Pick<UnnamedTask, 'secrets' | 'files' | 'mounts'> {
+  if (job.kind === 'in') return {};
+  const { secrets, files, mounts } = job.kind === 'like' ? job.change : job.task;
+  return { secrets: secrets ?? undefined, files: files ?? undefined, mounts: mounts ?? undefined };
+}
+
+export const isBad = ({ result }: Run): boolean => result === 'failed' || result === 'missed';
+
+/** The newest run, if it failed or was missed. One that is open or was cancelled says nothing about that. */
+export function lastBadRun({ runs }: Pick<Schedule, 'runs'>): Run | undefined {
+  const last = runs.find((run) => run.result === 'succeeded' || isBad(run));
+  return last && isBad(last) ? last : undefined;
+}
+
+/** `dump-20271031-003000`, in UTC. */
+export function runName(name: string, at: number, isTaken: (guid: TaskGuid) => boolean): TaskGuid {
+  const time = new Date(at).toISOString().slice(0, 19).replace(/[-:+]/g, '').replace('T', '-');
+  for (let number = 1; ; number++) {
+    const guid = `${name}-${time}${number === 1 ? '' : `-${number}`}` as TaskGuid;
+    if (!isTaken(guid)) return guid;
+  }
+}

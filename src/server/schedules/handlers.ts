@@ -1,0 +1,140 @@
+/** Lists, stores, pauses, runs and removes schedules. loop.ts starts their runs. */
+import { authorize } from '../../api/access.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { TaskGuid } from '../../model/ids.ts';
+import { type Job, runName, type Schedule } from '../../model/schedule.ts';
+import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
+import { noSuchLrp } from '../lookup.ts';
+import { journal, latestState, nounOf, put, write } from '../write.ts';
+import { taskOfRun } from './job-task.ts';
+import { isAheadOfClock, obstacleOf } from './obstacles.ts';
+import {
+  changedMeanwhile,
+  deleteSchedule,
+  latestSchedule,
+  maxTries,
+  noSuchSchedule,
+  refuseUnusable,
+  scheduleKey,
+  storeRuns,
+  storeSchedule,
+} from './records.ts';
+import { withRun } from './runs.ts';
+import { scheduleView } from './view.ts';
+
+/** A command inside an instance needs what `skep exec` needs. */
+export function authorizeJob({ caller }: Call, { kind }: Job): void {
+  if (kind === 'in' && caller !== undefined) authorize(caller, 'console');
+}
+
+const listSchedules: Handler<'listSchedules'> = async (context, _input, call) => {
+  const state = await currentState(context, call.signal);
+  const rows = [...state.schedules.values()].map(({ value }) =>
+    scheduleView(state, value, context.clock.now()),
+  );
+  return { revision: state.revision, rows: rows.sort((a, b) => (a.name < b.name ? -1 : 1)) };
+};
+
+const getSchedule: Handler<'getSchedule'> = async (context, { params: { name } }, call) => {
+  const state = await currentState(context, call.signal);
+  const schedule = state.schedules.get(name)?.value;
+  if (schedule === undefined) throw noSuchSchedule(state, name);
+  return scheduleView(state, schedule, context.clock.now());
+};
+
+const setSchedule: Handler<'setSchedule'> = async (context, { params: { name }, body }, call) => {
+  const { replace, ifChangedAt, ...spec } = body;
+  const { job } = spec;
+  authorizeJob(call, job);
+  const state = await latestState(context, call.signal);
+  refuseUnusable(state, spec, context.clock.now());
+  if (job.kind !== 'image' && !state.desired.has(job.service)) throw noSuchLrp(state, job.service);
+  // What the first run would refuse in the night is refused now.
+  if (job.kind !== 'in') await taskOfRun(context, { name, job }, name as TaskGuid, call.signal);
+  const check = (before: Schedule | undefined): void => {
+    if (before !== undefined && replace !== true) {
+      const hint = `to change it: skep schedule set ${name}, or add --replace`;
+      throw new SkepError('ResourceExists', `schedule "${name}" exists already`, { field: 'name', hint });
+    }
+    if (ifChangedAt !== undefined && before?.changedAt !== ifChangedAt) throw changedMeanwhile(name);
+  };
+  const { revision, result } = await storeSchedule(context, { name, spec, check }, call);
+  const { application } = result;
+  const notes = application
+    ? [`the next skep up of ${application} returns it to what the Compose file says`]
+    : [];
+  return { revision, schedule: scheduleView(state, result, context.clock.now()), notes };
+};
+
+/** @param change returns undefined when there is nothing to do */
+async function changePause(
+  context: ApiContext,
+  name: string,
+  change: (schedule: Schedule, now: number) => Schedule | undefined,
+  call: Call,
+) {
+  const { replica, clock } = context;
+  const { revision, result } = await write(context, call, [scheduleKey(name)], ([record]) => {
+    const schedule = nounOf('schedule', record);
+    if (schedule === undefined) throw noSuchSchedule(replica.state, name);
+    const next = change(schedule, clock.now());
+    if (next === undefined) return { result: schedule };
+    const message = next.paused === undefined ? 'resumed' : 'paused';
+    const line = journal(context, call, { type: 'schedule.changed', subject: name, message });
+    return { puts: [put(scheduleKey(name), next), line], result: next };
+  });
+  return { revision, schedule: scheduleView(replica.state, result, clock.now()) };
+}
+
+const pauseSchedule: Handler<'pauseSchedule'> = (context, { params }, call) => {
+  const pause = (schedule: Schedule, at: number) =>
+    schedule.paused === undefined ? { ...schedule, paused: { at, by: call.actor } } : undefined;
+  return changePause(context, params.name, pause, call);
+};
+
+/** On a schedule that is not paused, it says that the clock is right now, after it was ahead. */
+const resumeSchedule: Handler<'resumeSchedule'> = (context, { params }, call) => {
+  const resume = (schedule: Schedule, now: number) => {
+    authorizeJob(call, schedule.job);
+    const { paused, ...rest } = schedule;
+    if (paused !== undefined) return { ...rest, doneUntil: Math.max(rest.doneUntil, now) };
+    return isAheadOfClock(schedule, now) ? { ...rest, doneUntil: now } : undefined;
+  };
+  return changePause(context, params.name, resume, call);
+};
+
+const runSchedule: Handler<'runSchedule'> = async (context, { params: { name } }, call) => {
+  for (let tries = 0; tries < maxTries; tries++) {
+    const { value: schedule, revision } = await latestSchedule(context, name, call.signal);
+    authorizeJob(call, schedule.job);
+    const state = await latestState(context, call.signal);
+    const at = context.clock.now();
+    const obstacle = obstacleOf(state, schedule, at);
+    if (obstacle !== undefined) {
+      const hint = `try again later; to see its runs: skep schedule show ${name}`;
+      throw new SkepError('InvalidStateTransition', `${name} cannot run now: ${obstacle}`, { hint });
+    }
+    const guid = runName(name, at, (one) => state.tasks.has(one));
+    const task = await taskOfRun(context, schedule, guid, call.signal);
+    const run = { at, by: call.actor, task: guid };
+    const next = { ...schedule, runs: withRun(schedule.runs, run) };
+    const written = await storeRuns(context, { revision, next, news: [run], task }, call);
+    if (written.result) return { revision: written.revision, task: guid };
+  }
+  throw changedMeanwhile(name);
+};
+
+const removeSchedule: Handler<'removeSchedule'> = async (context, { params }, call) => {
+  const { revision, result } = await deleteSchedule(context, params.name, call);
+  return { revision, running: result };
+};
+
+export const scheduleHandlers = {
+  listSchedules,
+  getSchedule,
+  setSchedule,
+  pauseSchedule,
+  resumeSchedule,
+  runSchedule,
+  removeSchedule,
+};

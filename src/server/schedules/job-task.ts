@@ -1,0 +1,58 @@
+/** Makes the task of one run, from what the cluster has now. */
+import { SkepError } from '../../base/core/errors.ts';
+import { instanceName, type TaskGuid } from '../../model/ids.ts';
+import type { Job, Schedule } from '../../model/schedule.ts';
+import { desireTask, type Task, type TaskSpec, taskSpecSchema } from '../../model/task.ts';
+import { lrpOf } from '../../store/core/definitions.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import type { ApiContext } from '../context.ts';
+import { specLike } from '../lrps/task-like.ts';
+import { admitTask } from '../lrps/tasks.ts';
+import { pinSecrets } from '../secrets/pin.ts';
+import { admitTaskMounts } from '../volumes/admit.ts';
+import { instanceFor, serviceFault } from './obstacles.ts';
+
+/** Throws why the job cannot run. */
+export async function taskOfRun(
+  context: ApiContext,
+  { name, job, timeLimitMs }: Pick<Schedule, 'name' | 'job' | 'timeLimitMs'>,
+  guid: TaskGuid,
+  signal: AbortSignal,
+): Promise<Task> {
+  const { state } = context.replica;
+  const fault = serviceFault(state, job);
+  if (fault !== undefined) throw new SkepError('InvalidStateTransition', fault, { hint: 'see: skep ps' });
+  const own = { schedule: name, ...(timeLimitMs && { timeLimitMs }) };
+  if (job.kind === 'in') return { ...taskInside(state, job, guid, context.clock.now()), ...own };
+  const spec: TaskSpec = job.kind === 'like' ? specLike(state, { ...job, guid }).spec : { ...job.task, guid };
+  const admitted = await admitTask(context, spec, signal);
+  return { ...desireTask(admitTaskMounts(state, pinSecrets(state, admitted)), context.clock.now()), ...own };
+}
+
+/** It has its cell from the start, and takes no room there. */
+function taskInside(
+  state: ClusterState,
+  job: Extract<Job, { kind: 'in' }>,
+  guid: TaskGuid,
+  now: number,
+): Task {
+  const actual = instanceFor(state, job.service);
+  const lrp = actual && lrpOf(state, actual);
+  if (actual?.instanceGuid === undefined || lrp === undefined)
+    throw new SkepError('Unavailable', `${job.service} has no ready instance`);
+  const { cellId, index, instanceGuid } = actual;
+  const action = { kind: 'run', args: job.args, user: job.user };
+  const spec = taskSpecSchema.parse({
+    guid,
+    domain: lrp.domain,
+    image: lrp.image,
+    action,
+    memoryMb: 0,
+    diskMb: 0,
+  });
+  return {
+    ...desireTask(spec, now),
+    cellId,
+    inside: { instance: instanceName(job.service, index), instanceGuid },
+  };
+}

@@ -1,0 +1,94 @@
+/**
+ * Starts the runs of all schedules, and notes their results. It runs on the leader and decides from records alone, so
+ * the next leader continues where this one died.
+ */
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import type { Millis } from '../../model/ids.ts';
+import { type Run, runName, type Schedule } from '../../model/schedule.ts';
+import type { Task } from '../../model/task.ts';
+import type { Versioned } from '../../store/core/versioned.ts';
+import type { ApiContext, Call } from '../context.ts';
+import { leaderLoop } from '../leader-loop.ts';
+import { taskOfRun } from './job-task.ts';
+import { storeRuns } from './records.ts';
+import { settled, shortReason, withRun } from './runs.ts';
+import { dueSlots, nextSlots } from './slots.ts';
+
+/** How often a slot that waits looks at its obstacle. */
+const waitingMs = 2_000;
+/** For so long a refusal that may pass is tried again, before the run fails with it. */
+const patienceMs = 30_000;
+
+export const scheduleRunner = leaderLoop({
+  name: 'schedules',
+  everyMs: 30_000,
+  debounceMs: 50,
+  maxDelayMs: 500,
+  isNeeded: ({ schedules }) => schedules.size > 0,
+  wakesOn: ({ schedules, tasks }, state) =>
+    schedules || [...tasks].some((guid) => state.tasks.get(guid)?.value.schedule !== undefined),
+  begin:
+    (context, { call }) =>
+    () =>
+      advanceAll(context, call),
+});
+
+/** One schedule that fails holds up no other. */
+async function advanceAll(context: ApiContext, call: Call): Promise<Millis> {
+  const { replica, clock, log } = context;
+  let dueAt = Infinity;
+  for (const name of [...replica.state.schedules.keys()]) {
+    const record = replica.state.schedules.get(name);
+    if (record === undefined) continue;
+    const now = clock.now();
+    try {
+      await advance(context, record, now, call);
+      const [slot = Infinity] = nextSlots(record.value);
+      dueAt = Math.min(dueAt, slot > now ? slot : now + waitingMs);
+    } catch (error) {
+      if (call.signal.aborted || (error instanceof SkepError && error.code === 'Fenced')) throw error;
+      log.warn('schedule.step_failed', { schedule: name, reason: messageOf(error) });
+      dueAt = Math.min(dueAt, clock.now() + waitingMs);
+    }
+  }
+  return dueAt;
+}
+
+async function advance(
+  context: ApiContext,
+  record: Versioned<Schedule>,
+  now: Millis,
+  call: Call,
+): Promise<void> {
+  const { state } = context.replica;
+  const { value: schedule, revision } = record;
+  const known = schedule.runs.map((run) => settled(state, schedule, run, now));
+  const ended = known.filter((run) => !schedule.runs.includes(run));
+  const { missed, slot } = dueSlots(state, schedule, now);
+  const begun = slot === undefined ? undefined : await begin(context, schedule, slot, call.signal);
+  const added = [...missed, ...(begun ? [begun.run] : [])];
+  if (ended.length + added.length === 0) return;
+  const last = added.at(-1);
+  const doneUntil = last?.until ?? last?.at ?? schedule.doneUntil;
+  const next = { ...schedule, doneUntil, runs: added.reduce(withRun, known) };
+  const news = [...ended.filter(({ result }) => result === 'failed'), ...added];
+  await storeRuns(context, { revision, next, news, task: begun?.task }, call);
+}
+
+/** A job that gets no task is a failed run. */
+async function begin(
+  context: ApiContext,
+  schedule: Schedule,
+  at: Millis,
+  signal: AbortSignal,
+): Promise<{ readonly run: Run; readonly task?: Task }> {
+  const guid = runName(schedule.name, at, (one) => context.replica.state.tasks.has(one));
+  try {
+    return { run: { at, task: guid }, task: await taskOfRun(context, schedule, guid, signal) };
+  } catch (error) {
+    signal.throwIfAborted();
+    const now = context.clock.now();
+    if (error instanceof SkepError && error.retryable && now - at < patienceMs) throw error;
+    return { run: { at, endedAt: now, result: 'failed', reason: shortReason(messageOf(error)) } };
+  }
+}

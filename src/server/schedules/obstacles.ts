@@ -1,0 +1,57 @@
+/** Why a run cannot start now, and the instance for a job that runs inside one. All of it is pure. */
+import type { ActualLrp } from '../../model/actual-lrp.ts';
+import { capabilities, cellKnows } from '../../model/capabilities.ts';
+import { defaults } from '../../model/defaults.ts';
+import { wantedInstances } from '../../model/desired-lrp.ts';
+import type { Millis, ProcessGuid } from '../../model/ids.ts';
+import { type Job, type Run, type Schedule, scheduleLimits } from '../../model/schedule.ts';
+import { isOpenTask } from '../../model/task.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { taskOf } from './runs.ts';
+
+/** Why the job cannot run until somebody acts. A job that is only like a stopped service does run. */
+export function serviceFault(state: ClusterState, job: Job): string | undefined {
+  if (job.kind === 'image') return undefined;
+  const lrp = state.desired.get(job.service)?.value;
+  if (lrp === undefined || lrp.removedAt !== undefined) return `its service ${job.service} does not exist`;
+  if (job.kind === 'like' || wantedInstances(lrp) > 0) return undefined;
+  return `its service ${job.service} ${lrp.autoscale === undefined ? 'is stopped' : 'sleeps'}`;
+}
+
+/** A ready instance with the lowest index. One that is about to be replaced comes last. */
+export function instanceFor(state: ClusterState, service: ProcessGuid): ActualLrp | undefined {
+  const all = [...(state.actual.get(service) ?? [])].sort(([a], [b]) => a - b);
+  return (['ordinary', 'evacuating'] as const)
+    .flatMap((slot) => all.flatMap(([, slots]) => slots[slot]?.value ?? []))
+    .find(({ state: stage, routable, retire, cellId }) => {
+      const cell = cellId && state.cells.get(cellId)?.value;
+      const isUsable = cell?.engine.ok === true && cellKnows(cell, capabilities.tasksInside);
+      return stage === 'RUNNING' && routable && retire === undefined && isUsable;
+    });
+}
+
+/** A task that Skep has ended counts as over at once, but its process gets time to stop. */
+const stoppingMs = defaults.stopGraceMs + 5_000;
+
+function mayStillRun(state: ClusterState, schedule: Schedule, run: Run, now: Millis): boolean {
+  const task = taskOf(state, schedule, run);
+  if (task === undefined) return false;
+  const isStopped = task.cause !== undefined && task.attempt !== undefined;
+  return isOpenTask(task) || (isStopped && Math.abs(now - (task.firstCompletedAt ?? 0)) < stoppingMs);
+}
+
+/** What a run can wait for. */
+export function obstacleOf(state: ClusterState, schedule: Schedule, now: Millis): string | undefined {
+  const { job, overlap, runs } = schedule;
+  const open = runs.filter((run) => mayStillRun(state, schedule, run, now));
+  if (open[0] !== undefined && overlap !== true) return `the earlier run ${open[0].task} has not ended`;
+  if (open.length >= scheduleLimits.openRuns) return `${open.length} earlier runs have not ended`;
+  if (job.kind !== 'in' || serviceFault(state, job) !== undefined) return undefined;
+  return instanceFor(state, job.service) === undefined ? `${job.service} has no ready instance` : undefined;
+}
+
+const clockSlackMs = 5 * 60_000;
+
+/** The clock was set back, or was ahead before. Slots up to `doneUntil` do not run again. */
+export const isAheadOfClock = ({ doneUntil }: Schedule, now: Millis): boolean =>
+  doneUntil - now > clockSlackMs;

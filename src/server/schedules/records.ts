@@ -1,0 +1,154 @@
+/** Finds a schedule, and says what to write when it gets new runs or settings. */
+
+import { nextRun } from '../../api/schedules/calendar.ts';
+import { runText, scheduleText } from '../../api/schedules/schedule-text.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { didYouMean } from '../../base/core/words.ts';
+import { capabilities } from '../../model/capabilities.ts';
+import type { TaskGuid } from '../../model/ids.ts';
+import {
+  type Run,
+  type Schedule,
+  type ScheduleSpec,
+  scheduleLimits,
+  specOfSchedule,
+} from '../../model/schedule.ts';
+import { isOpenTask, type Task } from '../../model/task.ts';
+import { clipReason } from '../../model/workload.ts';
+import { keyOf, taskKey } from '../../store/core/keys.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import type { ApiContext, Call } from '../context.ts';
+import { catchUp, journal, nounOf, put, readBeforeWrite, type Written, write } from '../write.ts';
+import { taskOf, trimmed } from './runs.ts';
+import { calendarOf } from './slots.ts';
+
+export const scheduleKey = (name: string): string => keyOf('schedule', { name });
+
+export const noSuchSchedule = ({ schedules }: ClusterState, name: string): SkepError =>
+  new SkepError('ResourceNotFound', `there is no schedule "${name}"`, {
+    hint: didYouMean(name, schedules.keys()) ?? '`skep schedule ls` lists them',
+  });
+
+export const maxTries = 5;
+
+export const changedMeanwhile = (name: string): SkepError =>
+  new SkepError('ResourceConflict', `schedule ${name} has changed meanwhile`, { hint: 'try again' });
+
+/** The schedule as a majority has it. This server's copy then has the tasks of its runs, too. */
+export async function latestSchedule(context: ApiContext, name: string, signal: AbortSignal) {
+  const record = await readBeforeWrite(context, scheduleKey(name), signal);
+  const value = nounOf('schedule', record);
+  if (record === undefined || value === undefined) throw noSuchSchedule(context.replica.state, name);
+  await catchUp(context, record.revision, signal);
+  return { value, revision: record.revision };
+}
+
+interface RunsChange {
+  /** Of the record from which `next` was made. */
+  readonly revision: number;
+  readonly next: Schedule;
+  /** Each gets a line in the journal. */
+  readonly news: readonly Run[];
+  readonly task?: Task | undefined;
+}
+
+/**
+ * Stores the runs and the task of the newest one in one transaction. So a slot gets one task or none. The result is
+ * false when the record has changed meanwhile, and nothing was written.
+ */
+export function storeRuns(context: ApiContext, change: RunsChange, call: Call): Promise<Written<boolean>> {
+  const { revision, next, news, task } = change;
+  const key = scheduleKey(next.name);
+  return write(context, call, [key, ...(task ? [taskKey(task.guid)] : [])], ([record, taken]) => {
+    if (record?.revision !== revision || taken !== undefined) return { result: false };
+    const { runs, surplus } = trimmed(context.replica.state, next);
+    const lines = news.map((run) =>
+      journal(context, call, {
+        type: run.result === undefined ? 'schedule.started' : 'schedule.failed',
+        subject: next.name,
+        message: runText(next.timeZone, run) + (run.result === undefined ? ` as task ${run.task}` : ''),
+      }),
+    );
+    return {
+      puts: [put(key, { ...next, runs }), ...(task ? [put(taskKey(task.guid), task)] : []), ...lines],
+      deletes: surplus.map(taskKey),
+      result: true,
+    };
+  });
+}
+
+/** Throws when the cluster could never run it. */
+export function refuseUnusable(state: ClusterState, spec: ScheduleSpec, now: number): void {
+  refuseOlderHosts(state, capabilities.schedules);
+  if (spec.job.kind === 'in') refuseOlderHosts(state, capabilities.tasksInside);
+  if (nextRun(calendarOf(spec), now) !== undefined) return;
+  throw new SkepError('InvalidRequest', `${JSON.stringify(spec.cron)} is no schedule: its time never comes`, {
+    field: 'cron',
+    hint: 'give it a time, and pause it: skep schedule pause NAME',
+  });
+}
+
+interface Setting {
+  readonly name: string;
+  readonly spec: ScheduleSpec;
+  /** Absent: it stays as it is. */
+  readonly application?: string;
+  /** Throws when the stored schedule must not be replaced. */
+  readonly check: (before: Schedule | undefined) => void;
+}
+
+/** Other times count from now on, so that a change starts no run for the past. */
+export function storeSchedule(context: ApiContext, setting: Setting, call: Call): Promise<Written<Schedule>> {
+  const { name, spec, check } = setting;
+  return write(context, call, [scheduleKey(name)], ([record]) => {
+    const before = nounOf('schedule', record);
+    check(before);
+    if (before === undefined && context.replica.state.schedules.size >= scheduleLimits.schedules) {
+      const message = `the cluster has ${scheduleLimits.schedules} schedules already`;
+      throw new SkepError('TooLarge', message, { hint: 'remove one: skep schedule rm NAME' });
+    }
+    const now = context.clock.now();
+    const { paused, runs = [], doneUntil = now } = before ?? {};
+    const hasSameTimes = before?.cron === spec.cron && before.timeZone === spec.timeZone;
+    const schedule: Schedule = {
+      ...{ v: 1, name, ...specOfSchedule(spec), application: setting.application ?? before?.application },
+      ...{ changedAt: now, changedBy: call.actor, paused, runs },
+      doneUntil: hasSameTimes ? doneUntil : Math.max(doneUntil, now),
+    };
+    const message = clipReason(`${before === undefined ? 'added' : 'changed'}: ${scheduleText(spec)}`);
+    const line = journal(context, call, { type: 'schedule.changed', subject: name, message });
+    return { puts: [put(scheduleKey(name), schedule), line], result: schedule };
+  });
+}
+
+/** Its open runs continue as ordinary tasks, and are the result. */
+export async function deleteSchedule(
+  context: ApiContext,
+  name: string,
+  call: Call,
+): Promise<Written<TaskGuid[]>> {
+  for (let tries = 0; tries < maxTries; tries++) {
+    const { value: schedule, revision } = await latestSchedule(context, name, call.signal);
+    const guids = schedule.runs.flatMap((run) => taskOf(context.replica.state, schedule, run)?.guid ?? []);
+    const keys = [scheduleKey(name), ...guids.map(taskKey)];
+    const written = await write(context, call, keys, ([record, ...others]) => {
+      if (record?.revision !== revision) return { result: undefined };
+      const tasks = others.flatMap((other) => nounOf('task', other) ?? []);
+      const open = tasks.filter(isOpenTask);
+      return {
+        puts: [
+          ...open.map(({ schedule: _schedule, ...task }) => put(taskKey(task.guid), task)),
+          journal(context, call, { type: 'schedule.changed', subject: name, message: 'removed' }),
+        ],
+        deletes: [
+          scheduleKey(name),
+          ...tasks.flatMap((task) => (isOpenTask(task) ? [] : taskKey(task.guid))),
+        ],
+        result: open.map(({ guid }) => guid),
+      };
+    });
+    if (written.result !== undefined) return { ...written, result: written.result };
+  }
+  throw changedMeanwhile(name);
+}

@@ -1,0 +1,65 @@
+/** The runs in the record of a schedule: how they ended, and which of them stay. All of it is pure. */
+import { lastCrashText } from '../../api/lrps/crash-text.ts';
+import type { Millis, TaskGuid } from '../../model/ids.ts';
+import { isBad, type Run, type Schedule, scheduleLimits } from '../../model/schedule.ts';
+import { isOpenTask, type Task } from '../../model/task.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+
+const reasonMaxChars = 400;
+
+export const shortReason = (text: string): string =>
+  text.length > reasonMaxChars ? `${text.slice(0, reasonMaxChars - 1)}…` : text;
+
+/** Undefined: it has none any more. Somebody may have given its name to another task. */
+export function taskOf({ tasks }: ClusterState, { name }: Schedule, run: Run): Task | undefined {
+  const task = run.task && tasks.get(run.task)?.value;
+  return task?.schedule === name ? task : undefined;
+}
+
+/** The run with the result of its task. The same object while there is nothing new. */
+export function settled(state: ClusterState, schedule: Schedule, run: Run, now: Millis): Run {
+  if (run.result !== undefined) return run;
+  const task = taskOf(state, schedule, run);
+  if (task === undefined)
+    return {
+      ...run,
+      endedAt: now,
+      result: 'failed',
+      reason: 'its task was removed, so its result is unknown',
+    };
+  if (isOpenTask(task)) return run;
+  const { cellId, startedAt, firstCompletedAt: endedAt = now, exitCode, cause } = task;
+  const facts = { ...run, cellId, startedAt, endedAt, exitCode };
+  if (!task.failed) return { ...facts, result: 'succeeded' };
+  if (cause?.code === 'asked') return { ...facts, result: 'cancelled', reason: `${cause.by} asked for it` };
+  return { ...facts, result: 'failed', reason: shortReason(failureOf(task)) };
+}
+
+function failureOf({ cause, placementError, crashCause, failureReason: crashReason }: Task): string {
+  if (cause?.code === 'task-expired' && placementError !== undefined)
+    return `it found no place: ${placementError.message}`;
+  return lastCrashText({ crashCause, crashReason });
+}
+
+/** Slots that are missed one after the other for one reason share an entry. */
+export function withRun(runs: readonly Run[], run: Run): Run[] {
+  const [last, ...older] = runs;
+  const isSame = last?.result === 'missed' && run.result === 'missed' && last.reason === run.reason;
+  return isSame && last.at < run.at ? [{ ...last, until: run.until ?? run.at }, ...older] : [run, ...runs];
+}
+
+function newest(runs: readonly Run[], keep: { readonly newest: number; readonly bad: number }): Run[] {
+  const bad = runs.filter(isBad).slice(0, keep.bad);
+  return runs.filter((run, place) => place < keep.newest || run.result === undefined || bad.includes(run));
+}
+
+/** The runs that stay, and the tasks whose logs go. */
+export function trimmed(state: ClusterState, schedule: Schedule): { runs: Run[]; surplus: TaskGuid[] } {
+  const runs = newest(schedule.runs, scheduleLimits.runs);
+  const hasTask = (run: Run): boolean => run.task !== undefined;
+  const withLog = newest(runs.filter(hasTask), scheduleLimits.logs);
+  const surplus = schedule.runs.flatMap((run) =>
+    withLog.includes(run) ? [] : (taskOf(state, schedule, run)?.guid ?? []),
+  );
+  return { runs, surplus };
+}

@@ -1,0 +1,58 @@
+/** Decides what becomes of the slots of a schedule that are due. All of it is pure. */
+
+import { type Calendar, lastRun, nextRun } from '../../api/schedules/calendar.ts';
+import type { Millis } from '../../model/ids.ts';
+import type { Run, Schedule, ScheduleSpec } from '../../model/schedule.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { obstacleOf } from './obstacles.ts';
+
+export const calendarOf = ({ cron, timeZone }: ScheduleSpec): Calendar => ({ schedule: cron, timeZone });
+
+/** The loop and open lists ask all the time. */
+const known = new WeakMap<Schedule, readonly Millis[]>();
+
+/** The next three slots that were neither run nor missed. */
+export function nextSlots(schedule: Schedule): readonly Millis[] {
+  if (schedule.paused !== undefined) return [];
+  const slots = [...(known.get(schedule) ?? [])];
+  while (slots.length < 3) {
+    const at = nextRun(calendarOf(schedule), slots.at(-1) ?? schedule.doneUntil);
+    if (at === undefined) break;
+    slots.push(at);
+  }
+  known.set(schedule, slots);
+  return slots;
+}
+
+export interface Due {
+  /** The oldest first. */
+  readonly missed: readonly Run[];
+  /** The slot that is to run now. */
+  readonly slot?: Millis;
+}
+
+const restoredReason = 'the cluster was restored, and Skep does not repeat what may have run before';
+const lateReason = 'no server led the cluster in time, or the clock jumped';
+
+/** Only the newest slot may run, so a long outage starts no burst of runs. It waits for an obstacle within its window. */
+export function dueSlots(state: ClusterState, schedule: Schedule, now: Millis): Due {
+  const [first] = nextSlots(schedule);
+  if (first === undefined || first > now) return { missed: [] };
+  const calendar = calendarOf(schedule);
+  const missed: Run[] = [];
+  let done = schedule.doneUntil;
+  const missUntil = (end: Millis, reason: string): void => {
+    const last = end > done ? lastRun(calendar, done, end) : undefined;
+    if (last === undefined) return;
+    const at = Math.min(nextRun(calendar, done) ?? last, last);
+    missed.push({ at, ...(last > at && { until: last }), result: 'missed', reason });
+    done = last;
+  };
+  missUntil(Math.min(state.restored?.value.at ?? 0, now), restoredReason);
+  const newest = lastRun(calendar, done, now);
+  if (newest === undefined) return { missed };
+  const obstacle = obstacleOf(state, schedule, now);
+  const isLate = now - newest > schedule.startWithinMs;
+  missUntil(isLate ? newest : newest - 1, obstacle ?? lateReason);
+  return isLate || obstacle !== undefined ? { missed } : { missed, slot: newest };
+}
