@@ -210,6 +210,14 @@ export const clusterVerbs: readonly Verb[] = [
     load: async () => (await import('./tasks/command.ts')).taskCommand,
   },
   {
+    name: 'schedule',
+    summary: 'run jobs at set times',
+    group: lrps,
+    commands: ['add', 'set', 'ls', 'show', 'logs', 'run', 'pause', 'resume', 'rm'],
+    reads: ['ls', 'show', 'logs'],
+    load: async () => (await import('./schedules/command.ts')).scheduleCommand,
+  },
+  {
     name: 'logs',
     summary: 'print what instances write',
     group: inside,

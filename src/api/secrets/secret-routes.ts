@@ -18,6 +18,8 @@ const userViewSchema = z.object({
    * on), `updating`, `behind` (it keeps an older version until an operator acts) or `task`.
    */
   state: z.enum(['current', 'signal', 'due', 'queued', 'updating', 'behind', 'task']),
+  /** `true`: `guid` names a schedule, whose tasks need it. Its state is `task`. */
+  isSchedule: z.boolean().optional(),
   /** The id of the update, while it is `updating`. */
   update: z.string().optional(),
   /** Why it is `behind`, or got no signal for the newest version. */

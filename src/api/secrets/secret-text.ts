@@ -6,14 +6,14 @@ import type { SecretId } from '../../model/secret-use.ts';
 import type { SecretUserView, SecretView } from './secret-routes.ts';
 
 /** `web`, `db (keeps version 2)`. */
-export function userText({ guid, state, versions, why }: SecretUserView): string {
+export function userText({ isSchedule, guid, state, versions, why }: SecretUserView): string {
   switch (state) {
     case 'current':
       return guid;
     case 'signal':
       return why === undefined ? guid : `${guid} (got no signal)`;
     case 'task':
-      return `task ${guid}`;
+      return `${isSchedule ? 'schedule' : 'task'} ${guid}`;
     case 'due':
     case 'queued':
       return `${guid} (waits for its update)`;
@@ -46,10 +46,11 @@ const namedMax = 5;
 export function inUse({ kind, name, users }: SecretView): SkepError | undefined {
   const [first] = users;
   if (first === undefined) return undefined;
-  const names = users.map(({ guid, state }) => (state === 'task' ? `task ${guid}` : guid));
+  const names = users.map((user) => (user.state === 'task' ? userText(user) : user.guid));
   return new SkepError('ResourceConflict', `${kind} ${name} is in use by ${someOf(names, namedMax)}`, {
-    hint:
-      first.state === 'task'
+    hint: first.isSchedule
+      ? `change the schedule, or remove it: skep schedule rm ${first.guid}`
+      : first.state === 'task'
         ? `wait until the task has ended: skep task wait ${first.guid}`
         : `take it away, and wait until that update has ended: skep update ${first.guid} --${kind}-rm ${name}`,
   });

@@ -130,6 +130,17 @@ const kinds = {
     error: 'tasks failed',
     means: 'it failed within a day, and nobody has read its log',
   },
+  'schedule.failed': {
+    subject: 'schedule',
+    age: 'single',
+    error: 'jobs failed',
+    means: 'its last run failed or was missed. It ends with the next run that succeeds',
+  },
+  'schedule.blocked': {
+    subject: 'schedule',
+    warning: 'jobs cannot run',
+    means: 'its service is gone or stopped, or the clock went back behind its last run',
+  },
   'task.unplaced': {
     subject: 'task',
     list: 'tasks',

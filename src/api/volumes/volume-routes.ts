@@ -32,7 +32,14 @@ export const volumeViewSchema = volumeSchema.extend({
   freeBytes: z.number().optional(),
   /** The LRPs and tasks that need it, whether they run or not. */
   users: z.array(
-    z.object({ kind: z.enum(['lrp', 'task']), guid: z.string(), path: z.string(), readOnly: z.boolean() }),
+    z.object({
+      kind: z.enum(['lrp', 'task']),
+      guid: z.string(),
+      /** `true`: `guid` names a schedule, whose tasks need it. */
+      isSchedule: z.boolean().optional(),
+      path: z.string(),
+      readOnly: z.boolean(),
+    }),
   ),
   /** The instances and tasks that mount it now, such as `db/0`. */
   mountedBy: z.array(z.string()),

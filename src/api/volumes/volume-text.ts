@@ -39,8 +39,8 @@ const usersText = ({ users }: VolumeView): string => users.map(({ guid }) => gui
 const mountsText = ({ users }: VolumeView): string =>
   users
     .map(
-      ({ kind, guid, path, readOnly }) =>
-        `${kind === 'task' ? 'task ' : ''}${guid} at ${path}${readOnly ? ', read-only' : ''}`,
+      ({ kind, guid, isSchedule, path, readOnly }) =>
+        `${kind === 'lrp' ? '' : isSchedule ? 'schedule ' : 'task '}${guid} at ${path}${readOnly ? ', read-only' : ''}`,
     )
     .join('; ') || 'nothing';
 
@@ -85,7 +85,7 @@ export function inUse(
   const names = first === undefined ? mountedBy : users.map(({ guid }) => guid);
   const end =
     first?.kind === 'task'
-      ? `skep task cancel ${first.guid}`
+      ? `skep ${first.isSchedule ? 'schedule rm' : 'task cancel'} ${first.guid}`
       : `skep rm ${first?.guid}, or skep update ${first?.guid} --volume-rm ${first?.path}`;
   const usual = first === undefined ? 'try again when it has stopped' : `first: ${end}`;
   return new SkepError('ResourceConflict', `volume ${text} is used by ${names.join(', ')}`, {

@@ -153,15 +153,17 @@ const fieldFlags: Readonly<Record<string, string>> = {
   watchMs: '--watch-for in ms',
   canary: '--canary',
   before: '--before',
+  startWithinMs: '--start-within',
+  timeLimitMs: '--time-limit',
   mirrors: '--mirror',
   'login.username': '--username',
   'login.password': 'the password',
 };
 
-/** An update has the fields of the LRP in `change`. */
+/** An update has the fields of the LRP in `change`, and a schedule in `job`. */
 function flagOf(field: string): string {
   const name = field.replace(/\.\d+\b/g, '');
-  const own = name.replace(/^change\./, '');
+  const own = name.replace(/^(job\.)?change\.|^job\.task\./, '');
   return fieldFlags[name] ?? fieldFlags[own] ?? containerFlagOf(own) ?? secretFlagOf(own) ?? field;
 }
 

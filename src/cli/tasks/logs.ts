@@ -34,12 +34,12 @@ export function taskLogsCommand(host: Host): Command {
   withLogFlags(command)
     .addHelpText('after', manual)
     .action((name: string, flags: LogFlags) =>
-      runCli(host, command, (cli) => logs(cli, name, flags), { moreFormats: ['jsonl'] }),
+      runCli(host, command, (cli) => printTaskLog(cli, name, flags), { moreFormats: ['jsonl'] }),
     );
   return withGlobals(command, ['jsonl']);
 }
 
-async function logs(cli: Cli, name: string, flags: LogFlags): Promise<number> {
+export async function printTaskLog(cli: Cli, name: string, flags: LogFlags): Promise<number> {
   const task = await findTask(cli, name);
   if (task.cellId === undefined && flags.follow !== true) {
     throw new SkepError('NotRunning', `${task.guid} has not been started yet`, {

@@ -166,7 +166,7 @@ interface AwaitOptions extends WatchOptions {
   readonly output?: TaskOutput | undefined;
 }
 
-async function awaitTask(
+export async function awaitTask(
   cli: Cli,
   guid: string,
   timeoutMs: number,
@@ -204,7 +204,7 @@ function printResult({ io: { stdout } }: Cli, result: string): void {
 /** Returns the exit status of the task's command; 1 when it failed without one. */
 async function tellEnd(cli: Cli, task: Task, outputWasShown: boolean): Promise<number> {
   if (isData(cli)) await printData(cli, task);
-  else printResult(cli, task.result ?? '');
+  else if (!outputWasShown) printResult(cli, task.result ?? '');
   const ran = task.cellId !== undefined;
   const where = outputWasShown || !ran ? '' : `; what it wrote: skep task logs ${task.guid}`;
   if (!task.failed) {

@@ -15,8 +15,9 @@ export function secretView(state: ClusterState, secret: Secret, needs: readonly 
     kind: secret.kind,
     name: secret.name,
     versions: secret.versions.map(({ skips: _skips, ...facts }) => facts) as SecretView['versions'],
-    users: needs.map(({ guid, lrp, versions }) => ({
+    users: needs.map(({ guid, lrp, versions, isSchedule }) => ({
       guid,
+      ...(isSchedule && { isSchedule }),
       versions: [...versions],
       ...(lrp === undefined ? { state: 'task' } : progressOf(state, secret, lrp, versions)),
     })),

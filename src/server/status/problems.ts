@@ -17,6 +17,7 @@ import {
 import { storeBackupProblems } from '../quorum/problems.ts';
 import { followedLeader, isLeaderless, type ServerHealth } from '../quorum/server-health.ts';
 import { addressProblems, certificateProblems, loginProblems } from '../routes/problems.ts';
+import { scheduleProblems } from '../schedules/problems.ts';
 import { loopbackProblems } from '../services/service-lacks.ts';
 import { updateProblems } from '../updates/problems.ts';
 import { allVolumeProblems } from '../volumes/problems.ts';
@@ -56,6 +57,7 @@ export function findProblems(
     ...lrpProblems(state, now),
     ...memoryProblems(state, figures),
     ...taskProblems(state, now),
+    ...scheduleProblems(state, now),
     ...recordProblems([...state.corrupt.keys()]),
     ...loginProblems(state),
     ...certificateProblems(state, now),

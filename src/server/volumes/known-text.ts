@@ -38,8 +38,8 @@ export function knownText({ wanted, data, dockerName }: Known): string {
 /** The commands that end all use of a volume. */
 export function stopCommands(state: ClusterState, id: VolumeId): string[] {
   const services = state.applications.get(id.domain)?.value.services ?? [];
-  const commands = usersOf(state, id).map(({ kind, guid }) => {
-    if (kind === 'task') return `skep task cancel ${guid}`;
+  const commands = usersOf(state, id).map(({ kind, guid, isSchedule }) => {
+    if (kind === 'task') return `skep ${isSchedule ? 'schedule rm' : 'task cancel'} ${guid}`;
     return services.some((one) => one.guid === guid) ? `skep down ${id.domain}` : `skep rm ${guid}`;
   });
   return [...new Set(commands)];

@@ -91,7 +91,9 @@ export function undoPlan(state: ClusterState, desired: DesiredLrp, wanted?: numb
       domain: volume.domain,
       name: volume.name,
       ...(snapshot && { snapshot: { id: snapshot.id, at: snapshot.at } }),
-      others: others.map((user) => (user.kind === 'task' ? `task ${user.guid}` : user.guid)),
+      others: others.map((user) =>
+        user.kind === 'lrp' ? user.guid : `${user.isSchedule ? 'schedule' : 'task'} ${user.guid}`,
+      ),
     };
   });
   for (const mount of desired.mounts ?? [])

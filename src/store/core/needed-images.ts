@@ -37,6 +37,8 @@ export function* neededImages(
     if (task.state === 'PENDING' || task.state === 'RUNNING') need(task.image);
     yield;
   }
+  for (const { value } of state.schedules.values())
+    if (value.job.kind === 'image') need(value.job.task.image);
   return { needed: [...needed], older: [...kept].filter((name) => !needed.has(name)) };
 }
 

@@ -1,6 +1,7 @@
 /** Who uses which version of a secret or file, and who is to get a newer one. */
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
+import { ownUsesOf } from '../../model/schedule.ts';
 import type { Secret, SecretVersion } from '../../model/secret.ts';
 import { hasSecrets, type SecretId, type SecretUser, usesOf, usesOfOne } from '../../model/secret-use.ts';
 import { historyOf, lrpAt } from './definitions.ts';
@@ -49,11 +50,12 @@ export function secretsStamp(state: ClusterState, lrp: DesiredLrp): string | und
   return versions.map((version) => `${version?.number}@${version?.at}`).join() || undefined;
 }
 
-/** An LRP or a task that needs a secret now. */
+/** An LRP, a task or a schedule that needs a secret now. */
 export interface Need {
   readonly guid: string;
-  /** Absent for a task. */
+  /** Absent for a task or a schedule. */
   readonly lrp?: DesiredLrp;
+  readonly isSchedule?: true;
   /** Empty: always the newest. */
   readonly versions: readonly number[];
 }
@@ -74,6 +76,8 @@ export function needsOf(state: ClusterState): ReadonlyMap<string, readonly Need[
     if (hasSecrets(task) && (task.state === 'PENDING' || task.state === 'RUNNING'))
       add({ guid: task.guid }, [task]);
   }
+  for (const { value } of state.schedules.values())
+    add({ guid: value.name, isSchedule: true }, [ownUsesOf(value.job)]);
   return needs;
 }
 

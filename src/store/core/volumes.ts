@@ -3,6 +3,7 @@
 import { cellOfIndex, type DesiredLrp, isWanted } from '../../model/desired-lrp.ts';
 import { boundFolder, type HostPath } from '../../model/host-mounts.ts';
 import type { CellId, InstanceGuid, ProcessGuid, TaskGuid } from '../../model/ids.ts';
+import { ownUsesOf } from '../../model/schedule.ts';
 import type { Volume } from '../../model/volume.ts';
 import {
   isSameVolume,
@@ -67,6 +68,8 @@ export function mountersOf(state: ClusterState, id: VolumeId): Mounter[] {
 export interface VolumeUser {
   readonly kind: 'lrp' | 'task';
   readonly guid: string;
+  /** `guid` names a schedule, whose tasks need it. */
+  readonly isSchedule?: true;
   /** Where its containers find the volume. */
   readonly path: string;
   readonly readOnly: boolean;
@@ -104,7 +107,14 @@ export function usersOf(state: ClusterState, id: VolumeId): VolumeUser[] {
     const uses = volumesOf(task).filter((use) => isSameVolume(use, id));
     return user('task', guid, uses);
   });
-  return [...lrps, ...tasks];
+  const schedules = [...state.schedules.values()].flatMap(({ value: { name, job } }) => {
+    const { mounts } = ownUsesOf(job);
+    if (mounts === undefined) return [];
+    const domain = (job.kind === 'image' ? job.task : state.desired.get(job.service)?.value)?.domain ?? '';
+    const uses = volumesOf({ domain, mounts }).filter((use) => isSameVolume(use, id));
+    return user('task', name, uses).map((one) => ({ ...one, isSchedule: true as const }));
+  });
+  return [...lrps, ...tasks, ...schedules];
 }
 
 /** The volumes that an LRP mounts by its newest definition, also those of instances that it no longer has. */

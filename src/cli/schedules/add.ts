@@ -1,0 +1,188 @@
+/** `skep schedule add` and `skep schedule set`. */
+import { Command } from 'commander';
+import type { RouteInput } from '../../api/endpoints.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { type Job, specOfSchedule } from '../../model/schedule.ts';
+import { type Cli, runCli } from '../cli.ts';
+import { parseDurationMs } from '../core/quantity.ts';
+import { withGlobals } from '../flags.ts';
+import type { Host } from '../io.ts';
+import { type PlacementFlags, placementOf, withPlacementFlags } from '../lrps/placement-flags.ts';
+import { inFlags, type SpecFlags, specOf, withSpecFlags } from '../lrps/spec-flags.ts';
+import { getSchedule, printChanged } from './show.ts';
+
+type Body = RouteInput<'setSchedule'>['body'];
+
+interface TimingFlags {
+  readonly timeZone?: string;
+  readonly startWithin?: number;
+  readonly timeLimit?: number;
+  readonly overlap?: boolean;
+}
+
+interface AddFlags extends TimingFlags, SpecFlags, PlacementFlags {
+  readonly like?: string;
+  readonly in?: string;
+  readonly app?: string;
+  readonly replace?: boolean;
+}
+
+interface SetFlags extends TimingFlags {
+  readonly cron?: string;
+  readonly image?: string;
+}
+
+const addManual = `
+WHEN is five fields of cron, or hourly, 'every 15m', 'daily 02:30' or 'sunday 04:00'. On the
+day when the clocks skip 02:30, its run starts at 03:00. When 02:30 comes twice, only the
+first one runs.
+
+With --like, each run is a new container with what the service has at that time, as with
+skep task run --like. With --in, the command runs inside one ready instance, as with
+skep exec, and needs the right console. No shell reads the command: for > or |, use sh -c.
+
+A run waits while an earlier one has not ended, or no instance is ready. It is recorded as
+missed when the next one is due, or --start-within is over.
+
+Examples:
+  $ skep schedule add report '0 3 * * *' --like shop_web --time-limit 1h -- python3 nightly.py
+  $ skep schedule add vacuum 'sunday 04:00' --in shop_db --user postgres -- vacuumdb --all
+  $ skep schedule add sync hourly registry.local/sync:2 --secret token -v cache:/cache`;
+
+const setManual = `
+The schedule keeps its runs, and all that you do not name. To change anything else, repeat
+skep schedule add with --replace.
+
+Examples:
+  $ skep schedule set report --cron '30 4 * * 1-5' --time-limit 2h
+  $ skep schedule set report -- python3 nightly.py --full`;
+
+const duration = (flag: string) => (text: string) => parseDurationMs(flag, text);
+
+const withTimingFlags = (command: Command, defaults: readonly [zone: string, window: string]): Command =>
+  command
+    .option('--time-zone <zone>', `such as Europe/Berlin${defaults[0]}`)
+    .option('--time-limit <duration>', 'end a run after this time; 0: never', duration('--time-limit'))
+    .option('--start-within <duration>', `how late a run may start${defaults[1]}`, duration('--start-within'))
+    .option('--overlap', 'start a run although an earlier one has not ended');
+
+const timingOf = ({ timeZone, startWithin, timeLimit, overlap }: TimingFlags) => ({
+  ...(timeZone !== undefined && { timeZone }),
+  ...(startWithin !== undefined && { startWithinMs: startWithin }),
+  ...(timeLimit !== undefined && { timeLimitMs: timeLimit || undefined }),
+  ...(overlap !== undefined && { overlap }),
+});
+
+export function scheduleAddCommand(host: Host): Command {
+  const command = new Command('add')
+    .summary('run a job at set times')
+    .description('Runs a job at set times.')
+    .usage('[OPTIONS] NAME WHEN (--like SERVICE | --in SERVICE | IMAGE) [-- COMMAND ARGUMENTS…]')
+    .argument('<name>', 'what it is called: letters, digits, "_" and "-"')
+    .argument('<when>', "such as '0 3 * * *', in quotes")
+    .argument('[command...]', 'the image, unless a service is named, and then the command')
+    .option('--like <service>', 'run it in a new container, like this LRP')
+    .option('--in <service>', 'run it inside one instance of this LRP');
+  withTimingFlags(command, [' (default: that of this machine)', ' (default: 1h)'])
+    .option('--replace', 'replace the schedule of this name, and keep its runs')
+    .option('--app <app>', 'the application whose volumes and services it uses (default: default)');
+  withPlacementFlags(withSpecFlags(command))
+    .addHelpText('after', addManual)
+    .action((name: string, cron: string, words: string[], flags: AddFlags) =>
+      runCli(host, command, (cli) => {
+        refuseSplitCron(cron);
+        const timeZone = new Intl.DateTimeFormat().resolvedOptions().timeZone;
+        const job = jobOf(cli, words, flags);
+        return store(cli, name, { cron, timeZone, ...timingOf(flags), job, replace: flags.replace });
+      }),
+    );
+  return withGlobals(command);
+}
+
+const refusal = (message: string, hint: string): SkepError =>
+  new SkepError('InvalidRequest', message, { hint });
+
+/** Without quotes, the shell makes five words of it, and file names of its stars. */
+function refuseSplitCron(cron: string): void {
+  if (/^[\d*,/-]+$/.test(cron))
+    throw refusal(`"${cron}" is only the first field of a schedule`, "put all five in quotes: '0 3 * * *'");
+}
+
+function jobOf(cli: Cli, words: readonly string[], flags: AddFlags): Body['job'] {
+  const { like, in: inside, app } = flags;
+  const fields = (args: readonly string[]) => ({ ...specOf(cli, flags, args), ...placementOf(flags) });
+  if (like !== undefined && inside !== undefined)
+    throw refusal(
+      '--like and --in exclude each other',
+      '--like starts a new container, and --in uses one that runs',
+    );
+  if ((like ?? inside) !== undefined && app !== undefined)
+    throw refusal('the job belongs to the application of its service', 'leave --app out');
+  if (like !== undefined) return { kind: 'like', service: like, change: fields(words) };
+  if (inside !== undefined) {
+    const { action, ...others } = fields(words);
+    if (Object.keys(others).length > 0 || action?.dir !== undefined)
+      throw refusal(
+        '--in uses a container that runs, so only --user can change it',
+        'use --like for other settings',
+      );
+    if (words.length === 0)
+      throw refusal('--in needs a command', `name it after "--": --in ${inside} -- COMMAND`);
+    return { kind: 'in', service: inside, args: [...words], user: flags.user };
+  }
+  const [image, ...args] = words;
+  if (image === undefined)
+    throw refusal('nothing says what to run', 'add --like SERVICE, --in SERVICE or an image');
+  return { kind: 'image', task: { image, ...(app !== undefined && { domain: app }), ...fields(args) } };
+}
+
+export function scheduleSetCommand(host: Host): Command {
+  const command = new Command('set')
+    .summary('change the times, limits, image or command of a schedule')
+    .description('Changes the times, limits, image or command of a schedule.')
+    .usage('[OPTIONS] NAME [-- COMMAND ARGUMENTS…]')
+    .argument('<name>', 'NAME of a schedule')
+    .argument('[command...]', 'runs instead of its command')
+    .option('--cron <when>', "such as '0 3 * * *' or 'daily 02:30'")
+    .option('--image <image>', 'another image, if the job has one of its own');
+  withTimingFlags(command, ['', ''])
+    .option('--no-overlap', 'let a run wait until the earlier one has ended')
+    .addHelpText('after', setManual)
+    .action((name: string, args: string[], flags: SetFlags) =>
+      runCli(host, command, async (cli) => {
+        const change = { ...timingOf(flags), ...(flags.cron !== undefined && { cron: flags.cron }) };
+        if (flags.cron !== undefined) refuseSplitCron(flags.cron);
+        if (Object.keys(change).length + args.length === 0 && flags.image === undefined)
+          throw refusal('nothing says what to change', 'see: skep schedule set --help');
+        const before = await getSchedule(cli, name);
+        const job = withCommand(withImage(before.job, flags.image), args);
+        const spec = { ...specOfSchedule(before), ...change, job };
+        return await store(cli, name, { ...spec, replace: true, ifChangedAt: before.changedAt });
+      }),
+    );
+  return withGlobals(command);
+}
+
+function withImage(job: Job, image: string | undefined): Job {
+  if (image === undefined) return job;
+  if (job.kind === 'image') return { ...job, task: { ...job.task, image } };
+  throw refusal(
+    `the job has the image of ${job.service}`,
+    `to change that: skep update ${job.service} --image IMAGE`,
+  );
+}
+
+function withCommand(job: Job, args: string[]): Job {
+  if (args.length === 0) return job;
+  if (job.kind === 'in') return { ...job, args };
+  if (job.kind === 'image') return { ...job, task: { ...job.task, action: { ...job.task.action, args } } };
+  return { ...job, change: { ...job.change, action: { ...job.change.action, kind: 'run', args } } };
+}
+
+async function store(cli: Cli, name: string, body: Body): Promise<undefined> {
+  const call = cli.client.call('setSchedule', { params: { name }, body }, { signal: cli.signal });
+  const { schedule, notes } = await inFlags(call);
+  await printChanged(cli, schedule, 'is stored');
+  for (const note of notes) cli.warn(`${name}: ${note}`);
+  return undefined;
+}

@@ -1,0 +1,37 @@
+/** `skep schedule`: runs jobs at set times. */
+import { Command } from 'commander';
+import type { Host } from '../io.ts';
+import { scheduleAddCommand, scheduleSetCommand } from './add.ts';
+import { scheduleListCommand, scheduleLogsCommand, scheduleShowCommand } from './show.ts';
+import {
+  schedulePauseCommand,
+  scheduleResumeCommand,
+  scheduleRmCommand,
+  scheduleRunCommand,
+} from './steer.ts';
+
+const manual = `
+Each time of a schedule starts at most one task, whatever happens to the servers. A run that
+fails or is missed is a problem in skep status until a later run succeeds.
+
+Examples:
+  $ skep schedule add report '0 3 * * *' --like shop_web -- python3 nightly.py
+  $ skep schedule add dump 'daily 02:30' --in shop_db -- sh -c 'pg_dump -f /dumps/shop.sql'
+  $ skep schedule ls`;
+
+export function scheduleCommand(host: Host): Command {
+  return new Command('schedule')
+    .summary('run jobs at set times')
+    .description('Runs jobs at set times, as cron does, but for the whole cluster.')
+    .usage('COMMAND [OPTIONS]')
+    .addCommand(scheduleAddCommand(host))
+    .addCommand(scheduleSetCommand(host))
+    .addCommand(scheduleListCommand(host))
+    .addCommand(scheduleShowCommand(host))
+    .addCommand(scheduleLogsCommand(host))
+    .addCommand(scheduleRunCommand(host))
+    .addCommand(schedulePauseCommand(host))
+    .addCommand(scheduleResumeCommand(host))
+    .addCommand(scheduleRmCommand(host))
+    .addHelpText('after', manual);
+}

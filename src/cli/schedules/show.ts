@@ -1,0 +1,148 @@
+/** `skep schedule ls`, `show` and `logs`. */
+import { Command } from 'commander';
+import type { RunView, ScheduleView } from '../../api/schedules/schedule-routes.ts';
+import {
+  jobText,
+  newestLog,
+  nextText,
+  placeText,
+  resultText,
+  rulesText,
+  slotsText,
+  timeIn,
+  troubleText,
+} from '../../api/schedules/schedule-text.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { formatDuration } from '../core/format.ts';
+import { type Column, renderTable } from '../core/table.ts';
+import { withGlobals } from '../flags.ts';
+import type { Host } from '../io.ts';
+import { type LogFlags, withLogFlags } from '../logs/log-flags.ts';
+import { printTaskLog } from '../tasks/logs.ts';
+
+export const getSchedule = ({ client, signal }: Cli, name: string): Promise<ScheduleView> =>
+  client.call('getSchedule', { params: { name } }, { signal });
+
+/** @param done such as `is paused` */
+export async function printChanged(cli: Cli, schedule: ScheduleView, done: string): Promise<void> {
+  const { name, next, timeZone, obstacle } = schedule;
+  if (isData(cli)) await printData(cli, schedule);
+  if (cli.format === 'name') cli.print(name);
+  const times = next.map((at) => timeIn(timeZone, at)).join(', ');
+  const rest =
+    next.length > 0 ? `Next runs (${timeZone}): ${times}` : `To continue: skep schedule resume ${name}`;
+  cli.note(`${name} ${done}${next.length === 0 && done !== 'is paused' ? ', and paused' : ''}. ${rest}`);
+  if (obstacle !== undefined) cli.warn(`${name} cannot run now: ${escapeText(obstacle)}`);
+}
+
+const listColumns: readonly Column<ScheduleView>[] = [
+  { title: 'NAME', cell: ({ name }) => name },
+  { title: 'WHEN', cell: ({ cron }) => cron },
+  { title: 'TIME ZONE', cell: ({ timeZone }) => timeZone },
+  { title: 'NEXT', cell: nextText },
+  {
+    title: 'LAST',
+    cell: ({ timeZone, runs: [last] }) => (last ? timeIn(timeZone, last.until ?? last.at) : '-'),
+  },
+  { title: 'RESULT', cell: ({ runs: [last] }) => last?.state ?? '-' },
+  { title: 'COMMAND', wideOnly: true, cell: ({ job }) => jobText(job) },
+  { title: 'JOB', cell: (one) => [placeText(one.job), troubleText(one) ?? []].flat().join(': ') },
+];
+
+export function scheduleListCommand(host: Host): Command {
+  const command = new Command('ls')
+    .summary('list schedules, with their last and next runs')
+    .description('Lists the schedules, with their last and next runs. Times are those of each time zone.')
+    .addHelpText('after', '\nExample:\n  $ skep schedule ls')
+    .action(() =>
+      runCli(host, command, async (cli) => {
+        const { rows } = await cli.client.call('listSchedules', {}, { signal: cli.signal });
+        const none = "There is no schedule: skep schedule add NAME '0 3 * * *' --like SERVICE -- COMMAND";
+        await printListing(cli, { columns: listColumns, rows, nameOf: ({ name }) => name, none });
+        return undefined;
+      }),
+    );
+  return withGlobals(command);
+}
+
+export function scheduleShowCommand(host: Host): Command {
+  const command = new Command('show')
+    .summary('show a schedule and its runs')
+    .description('Shows a schedule, its next runs, and the results of its last ones.')
+    .argument('<name>', 'NAME of a schedule')
+    .addHelpText('after', '\nExample:\n  $ skep schedule show report')
+    .action((name: string) =>
+      runCli(host, command, async (cli) => {
+        const schedule = await getSchedule(cli, name);
+        if (isData(cli)) await printData(cli, schedule);
+        else if (cli.format === 'name') cli.print(name);
+        else for (const line of scheduleLines(schedule, cli.io.clock.now())) cli.print(line);
+        return undefined;
+      }),
+    );
+  return withGlobals(command);
+}
+
+function scheduleLines(schedule: ScheduleView, now: number): string[] {
+  const { name, cron, timeZone, job, paused, application, next, runs } = schedule;
+  const facts: [string, string | undefined][] = [
+    ['Schedule', name],
+    ['When', `${cron} (${timeZone})`],
+    ['Job', jobText(job)],
+    ['Rules', rulesText(schedule)],
+    ['From', application && `the Compose file of ${application}`],
+    ['Changed', `${timeIn(timeZone, schedule.changedAt)} by ${schedule.changedBy}`],
+    ['Paused', paused && `${timeIn(timeZone, paused.at)} by ${paused.by}`],
+    ['Next', next.map((at) => timeIn(timeZone, at)).join(', ') || undefined],
+    ['Cannot run', schedule.obstacle],
+  ];
+  const lines = facts.flatMap(([title, text]) =>
+    text === undefined ? [] : `${title.padEnd(11)} ${escapeText(text)}`,
+  );
+  if (runs.length === 0) return [...lines, '', 'It has not run yet.'];
+  const columns: Column<RunView>[] = [
+    { title: 'RUN', cell: (run) => slotsText(timeZone, run) },
+    {
+      title: 'TOOK',
+      align: 'right',
+      cell: (run) => (run.startedAt ? formatDuration((run.endedAt ?? now) - run.startedAt) : '-'),
+    },
+    { title: 'CELL', cell: ({ cellId }) => cellId ?? '-' },
+    { title: 'LOG', cell: ({ hasLog, task }) => (hasLog && task) || '-' },
+    { title: 'RESULT', cell: resultText },
+  ];
+  const hint = runs.some(({ hasLog }) => hasLog) ? ['', 'To read a log: skep task logs LOG'] : [];
+  return [...lines, '', ...renderTable(columns, runs, { headers: true, wide: false }), ...hint];
+}
+
+const logsManual = `
+Skep keeps the logs of the last 5 runs, and of the last 3 that failed. skep schedule show
+names them. Of a job inside an instance, it keeps the last 16,000 characters.
+
+Example:
+  $ skep schedule logs report`;
+
+export function scheduleLogsCommand(host: Host): Command {
+  const command = new Command('logs')
+    .summary('print what the last run wrote')
+    .description('Prints what the last run of a schedule wrote.')
+    .argument('<name>', 'NAME of a schedule');
+  const logs = async (cli: Cli, name: string, flags: LogFlags): Promise<number> => {
+    const schedule = await getSchedule(cli, name);
+    const task = newestLog(schedule);
+    if (task === undefined)
+      throw new SkepError('NotRunning', `no run of ${name} has a log`, {
+        hint: `skep schedule show ${name}`,
+      });
+    if (schedule.runs[0]?.task !== task) cli.note(`The last run has no log. This is the log of ${task}.`);
+    return await printTaskLog(cli, task, flags);
+  };
+  withLogFlags(command)
+    .addHelpText('after', logsManual)
+    .action((name: string, flags: LogFlags) =>
+      runCli(host, command, (cli) => logs(cli, name, flags), { moreFormats: ['jsonl'] }),
+    );
+  return withGlobals(command, ['jsonl']);
+}

@@ -1,0 +1,101 @@
+/** `skep schedule run`, `pause`, `resume` and `rm`. */
+import { Command } from 'commander';
+import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
+import type { Host } from '../io.ts';
+import { confirm } from '../prompt.ts';
+import { TaskOutput } from '../tasks/output.ts';
+import { awaitTask } from '../tasks/run.ts';
+import { getSchedule, printChanged } from './show.ts';
+
+const named = (verb: string, summary: string, description: string): Command =>
+  new Command(verb)
+    .summary(summary)
+    .description(description)
+    .argument('<name>', 'NAME of a schedule')
+    .addHelpText('after', `\nExample:\n  $ skep schedule ${verb} report`);
+
+export function scheduleRunCommand(host: Host): Command {
+  const command = named(
+    'run',
+    'start a run now',
+    'Starts a run now, also of a paused schedule. Prints what it writes, and exits with its status.',
+  );
+  withWaitFlags(command).action((name: string, flags: WaitFlags) =>
+    runCli(host, command, (cli) => run(cli, name, flags)),
+  );
+  return withGlobals(command);
+}
+
+async function run(cli: Cli, name: string, flags: WaitFlags): Promise<number | undefined> {
+  const { task } = await cli.client.call('runSchedule', { params: { name } }, { signal: cli.signal });
+  if (cli.format === 'name') cli.print(task);
+  if (flags.detach !== true) {
+    const output = cli.format === 'table' ? new TaskOutput(cli, task) : undefined;
+    const options = { endsUnplaced: true, waitsForHolds: true, waitsForEnd: true, output };
+    return await awaitTask(cli, task, flags.timeout, options);
+  }
+  if (isData(cli)) await printData(cli, { task });
+  else cli.note(`${task} was accepted: skep task wait ${task} waits for its end.`);
+  return undefined;
+}
+
+function steering(
+  host: Host,
+  command: Command,
+  route: 'pauseSchedule' | 'resumeSchedule',
+  done: string,
+): Command {
+  command.action((name: string) =>
+    runCli(host, command, async (cli) => {
+      const { schedule } = await cli.client.call(route, { params: { name } }, { signal: cli.signal });
+      await printChanged(cli, schedule, done);
+      return undefined;
+    }),
+  );
+  return withGlobals(command);
+}
+
+export function schedulePauseCommand(host: Host): Command {
+  const description = 'Starts no more runs until you resume the schedule. A run that has started continues.';
+  return steering(
+    host,
+    named('pause', 'start no more runs for now', description),
+    'pauseSchedule',
+    'is paused',
+  );
+}
+
+export function scheduleResumeCommand(host: Host): Command {
+  const description = 'Continues a schedule with its next time. The times of the pause do not run.';
+  return steering(
+    host,
+    named('resume', 'continue a paused schedule', description),
+    'resumeSchedule',
+    'is active',
+  );
+}
+
+export function scheduleRmCommand(host: Host): Command {
+  const description = 'Removes a schedule with its results and logs. A run that has started continues.';
+  const command = named('rm', 'remove a schedule', description).action((name: string) =>
+    runCli(host, command, async (cli) => {
+      const { application } = await getSchedule(cli, name);
+      await confirm(cli, `Remove the schedule ${name} with its results and logs?`);
+      const { running } = await cli.client.call(
+        'removeSchedule',
+        { params: { name } },
+        { signal: cli.signal },
+      );
+      if (isData(cli)) await printData(cli, { name, running });
+      cli.note(`${name} was removed.`);
+      for (const task of running) cli.warn(`Its run continues. To end it: skep task cancel ${task}`);
+      if (application !== undefined)
+        cli.warn(
+          `The next skep up of ${application} adds it again, unless you remove it from the Compose file.`,
+        );
+      return undefined;
+    }),
+  );
+  return withGlobals(command);
+}

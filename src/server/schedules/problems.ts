@@ -1,0 +1,62 @@
+/** The problems of schedules. */
+import { runText } from '../../api/schedules/schedule-text.ts';
+import { type FoundProblem, problem, withFewLines } from '../../api/status/problem.ts';
+import type { Millis } from '../../model/ids.ts';
+import { isBad, lastBadRun, type Schedule, serviceOf } from '../../model/schedule.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { isAheadOfClock, serviceFault } from './obstacles.ts';
+import { taskOf } from './runs.ts';
+import { clockText } from './view.ts';
+
+export function scheduleProblems(state: ClusterState, now: Millis): FoundProblem[] {
+  const found = [...state.schedules.values()].flatMap(({ value }) =>
+    [failureOf(state, value) ?? [], blockOf(state, value, now) ?? []].flat(),
+  );
+  return withFewLines(found, 3, (count) => `${count} more problems of schedules: skep schedule ls`);
+}
+
+function applicationOf({ desired }: ClusterState, { application, job }: Schedule): string | undefined {
+  return application ?? (job.kind === 'image' ? job.task.domain : desired.get(job.service)?.value.domain);
+}
+
+function failureOf(state: ClusterState, schedule: Schedule): FoundProblem | undefined {
+  const { name, timeZone, runs } = schedule;
+  const run = lastBadRun(schedule);
+  if (run === undefined) return undefined;
+  const task = taskOf(state, schedule, run);
+  const log = task?.attempt === undefined ? undefined : task.guid;
+  const good = runs.findIndex(({ result }) => result === 'succeeded');
+  const first = runs.slice(0, good < 0 ? undefined : good).findLast(isBad) ?? run;
+  return problem('schedule.failed', {
+    subject: name,
+    since: first.endedAt ?? first.at,
+    short: `job ${name} ${run.result === 'missed' ? 'was missed' : 'failed'}`,
+    text: `schedule ${name}: ${runText(timeZone, run)}`,
+    hint: log === undefined ? `skep schedule show ${name}` : `skep task logs ${log}`,
+    concerns: { application: applicationOf(state, schedule), task: log },
+  });
+}
+
+/** Its next run will fail or not start, and the night is a bad time to learn that. */
+function blockOf(state: ClusterState, schedule: Schedule, now: Millis): FoundProblem | undefined {
+  const { name, job, paused } = schedule;
+  if (paused !== undefined) return undefined;
+  const fault = serviceFault(state, job);
+  const sentence = fault
+    ? {
+        text: `schedule ${name} cannot run: ${fault}`,
+        hint: `start ${serviceOf(job)}, or: skep schedule pause ${name}`,
+      }
+    : isAheadOfClock(schedule, now) && {
+        text: `schedule ${name}: ${clockText(schedule)}`,
+        hint: `if the clock is right now: skep schedule resume ${name}`,
+      };
+  if (!sentence) return undefined;
+  const concerns = { application: applicationOf(state, schedule) };
+  return problem('schedule.blocked', {
+    subject: name,
+    short: `job ${name} cannot run`,
+    ...sentence,
+    concerns,
+  });
+}
