@@ -2,11 +2,13 @@
 
 import { z } from 'zod';
 import { applicationLimits as limits, lrpNameOf } from './application-names.ts';
+import { scheduleNameOf, serviceScheduleSchema } from './application-schedule.ts';
 import { networkNameSchema } from './container-network.ts';
 import { desiredLrpSpecSchema } from './desired-lrp.ts';
 import { dockerVolumePatternSchema } from './docker-volume.ts';
 import { backPaceSchema, rolloutAtOnceMax } from './rollout.ts';
 import { applicationRouteSchema, routeName } from './route.ts';
+import { scheduleNameSchema } from './schedule.ts';
 import { secretKindSchema, secretNameSchema } from './secret.ts';
 import { volumeDriverSchema, volumeNameSchema } from './volume.ts';
 import { standbySettingSchema } from './volume-standby.ts';
@@ -57,6 +59,8 @@ const serviceSchema = z.strictObject({
     .array(z.strictObject({ port: z.number().int().min(1).max(65_535), by: serviceKeySchema }))
     .max(256)
     .default([]),
+  /** Jobs that run like this service, or inside it. */
+  schedules: z.array(serviceScheduleSchema).max(64).optional(),
 });
 export type ApplicationService = z.infer<typeof serviceSchema>;
 
@@ -162,6 +166,9 @@ function* problemsOf({ name, services, volumes, routes, secrets }: ApplicationSp
     ...volumes.map((one) => `volume ${one.name}`),
     ...routes.map((one) => `route ${routeName(one)}`),
     ...secretNames,
+    ...services.flatMap(({ lrp, schedules = [] }) =>
+      schedules.map((one) => `schedule ${scheduleNameOf(lrp.guid, one.name)}`),
+    ),
   ]);
   for (const service of services) yield* serviceProblems(name, service, services, new Set(secretNames));
   const ordered = inDependencyOrder(services);
@@ -187,7 +194,7 @@ function* twice(names: readonly string[]): Generator<string> {
 
 function* serviceProblems(
   application: string,
-  { name, lrp, dependsOn, update: { canary } }: ApplicationService,
+  { name, lrp, dependsOn, update: { canary }, schedules = [] }: ApplicationService,
   services: readonly ApplicationService[],
   secrets: ReadonlySet<string>,
 ): Generator<string> {
@@ -196,6 +203,11 @@ function* serviceProblems(
   if (lrp.domain !== application) yield `the domain of service ${name} must be ${application}`;
   if (canary !== undefined && canary >= lrp.instances && !(lrp.everyCell || lrp.autoscale))
     yield `the canary of service ${name} must be below its number of instances, ${lrp.instances}`;
+  for (const one of schedules) {
+    const whole = scheduleNameOf(guid, one.name);
+    if (!scheduleNameSchema.safeParse(whole).success) yield `the name of schedule ${whole} is too long`;
+    if (one.in === true && one.command === undefined) yield `schedule ${whole} needs a command`;
+  }
   for (const { service, condition } of dependsOn) {
     const other = services.find((one) => one.name === service);
     if (other === undefined)

@@ -132,6 +132,7 @@ export const capabilities = {
     format: newestFormat,
     fields: {
       task: ['schedule', 'timeLimitMs'],
+      revision: ['services.schedules'],
       event: ['type=schedule.changed', 'type=schedule.started', 'type=schedule.failed'],
     },
   },

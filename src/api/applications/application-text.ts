@@ -48,8 +48,10 @@ export function planEntries(plan: ApplicationPlan): { entries: Entry[]; unchange
 }
 
 function ownEntry(difference: Difference): Entry {
-  const { field, after } = difference;
-  return after === undefined ? ['-', field] : after === 'new' ? ['+', field] : ['~', changeText(difference)];
+  const { field, before, after } = difference;
+  if (after === undefined) return ['-', field];
+  if (after === 'new') return ['+', field];
+  return before === undefined ? ['+', field, after] : ['~', changeText(difference)];
 }
 
 /** Values of variables may be secret, and many people read the output of a build. */

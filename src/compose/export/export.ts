@@ -15,6 +15,7 @@ import { lrpNameOf } from '../../model/application-names.ts';
 import { type DesiredLrp, desiredLrpSpecSchema } from '../../model/desired-lrp.ts';
 import { holdsPassword } from '../../model/passwords.ts';
 import { imagePort, routeName } from '../../model/route.ts';
+import { scheduleDefaults } from '../../model/schedule.ts';
 import { usesOf } from '../../model/secret-use.ts';
 import { serviceNames } from '../../model/service.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
@@ -125,6 +126,7 @@ function fileOf(
       canary: service.update.canary,
       priority: priority || undefined,
       autoscale,
+      schedules: schedulesOf(service),
     };
     const extra = before && extraOf(service, before);
     return [service.name, { ...keysOf(service), 'x-skep': { ...own, ...extra } }];
@@ -159,6 +161,14 @@ function fileOf(
     secrets: contentsOf(spec, 'secret'),
     configs: contentsOf(spec, 'file'),
   });
+}
+
+function schedulesOf({ schedules = [] }: ApplicationService): Data {
+  const entries = schedules.map(({ name, startWithinMs, ...schedule }) => [
+    name,
+    { ...schedule, ...(startWithinMs !== scheduleDefaults.startWithinMs && { startWithinMs }) },
+  ]);
+  return Object.fromEntries(entries);
 }
 
 function routesOf({ routes, services }: ApplicationSpec, guid: string): unknown[] {

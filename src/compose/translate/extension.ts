@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { phrase } from '../../api/validation.ts';
 import { applicationShape } from '../../model/application.ts';
+import { serviceScheduleSchema } from '../../model/application-schedule.ts';
 import { autoscaleSchema } from '../../model/autoscale.ts';
 import { desiredLrpSpecSchema } from '../../model/desired-lrp.ts';
 import { prioritySchema } from '../../model/placement.ts';
@@ -57,6 +58,17 @@ const lrpFields = Object.keys(desiredLrpSpecSchema.shape).filter(
   (name) => !['guid', 'domain'].includes(name),
 );
 
+const scheduleSchema = serviceScheduleSchema.omit({ name: true }).extend({
+  // YAML makes a number of `[sleep, 5]`.
+  command: z
+    .preprocess(
+      (words) =>
+        Array.isArray(words) ? words.map((word) => (typeof word === 'object' ? word : `${word}`)) : words,
+      serviceScheduleSchema.shape.command,
+    )
+    .optional(),
+});
+
 export const serviceExtensionSchema = z.strictObject({
   routes: z.array(routeSchema).default([]),
   canary: updateSchema.shape.canary,
@@ -70,6 +82,8 @@ export const serviceExtensionSchema = z.strictObject({
     )
     .optional(),
   update: updateSchema.optional(),
+  /** Jobs by their names. */
+  schedules: z.record(z.string(), scheduleSchema).default({}),
   /** Fields of the LRP. They win over all other keys, and are checked with the whole LRP. */
   lrp: z
     .strictObject(Object.fromEntries(lrpFields.map((name) => [name, z.unknown().optional()])))

@@ -30,6 +30,7 @@ import {
 import { Passwords } from './passwords.ts';
 import { type Ports, portsOf, type Taken } from './ports.ts';
 import { routesOf } from './routes.ts';
+import { schedulesOf } from './schedules.ts';
 import { distinct, isObject, Spot, some } from './spot.ts';
 import { Volumes } from './volumes.ts';
 
@@ -89,14 +90,15 @@ export function translate(
     const text = textFields(job, passwords, member);
     const mounted = mountsOf(job, volumes, member, linesOf(member));
     const carried = [...namedFilesOf(job, passwords, member), ...mounted.carried];
-    const texts = [...textsOf(member.service), ...carried.map((one) => one.text), ...mounted.texts];
+    const jobs = Object.values(member.extension.schedules).map(({ command = [] }) => command.join(' '));
+    const texts = [...textsOf(member.service), ...jobs, ...carried.map((one) => one.text), ...mounted.texts];
     const ports = portsOf(member, isInternal(job, member), taken);
     return { member, build: buildOf(job, member), text, mounted, carried, ports, texts };
   });
   const routes = routesOf(drafts);
   const spec = checked(job, volumes, {
     name: project.name,
-    services: servicesOf(job, drafts),
+    services: servicesOf(job, drafts, passwords),
     volumes: volumes.list().map(({ volume }) => volume),
     routes,
     secrets: job.contents.list(),
@@ -121,7 +123,7 @@ export function withoutStored(findings: readonly Finding[], { project }: Reading
   );
 }
 
-function servicesOf(job: Job, drafts: readonly Draft[]) {
+function servicesOf(job: Job, drafts: readonly Draft[], passwords: Passwords) {
   // Many services may mount one large file.
   const scans = new Map([...new Set(drafts.flatMap(({ texts }) => texts))].map((text) => [text, scan(text)]));
   const owners = ownersOf(job, new Set([...scans.values()].flatMap((one) => [...one.dotted])));
@@ -166,6 +168,7 @@ function servicesOf(job: Job, drafts: readonly Draft[]) {
       lrp: overridden(job, member, fields),
       update: updateOf(member),
       dependsOn: dependenciesOf(job, member),
+      schedules: schedulesOf(member, passwords),
       dialled: dialled.filter(({ by }) => by !== member.name).slice(0, 256),
     };
   });

@@ -17,6 +17,7 @@ import { journal, put, write } from '../write.ts';
 import { announceVolumes, beginStep, guardEarly } from './begin-step.ts';
 import { afterSteps, failureOf } from './next-record.ts';
 import { isGoing, ownLrp, readRevision } from './records.ts';
+import { applySchedules } from './schedules.ts';
 import { type Applying, guidOf, nextSteps } from './steps.ts';
 
 /** Time alone ends some steps. */
@@ -96,7 +97,7 @@ async function advance(
   const mayFree = steps.some(({ state }) => state === 'going');
   for (const [place, error] of refused)
     steps[place] = afterRefusal(steps[place] as Step, error, mayFree, clock.now());
-  const short = steps.map((step) =>
+  const short = (await applySchedules(context, application, revision, steps, call)).map((step) =>
     step.text && step.text.length > textMax ? { ...step, text: `${step.text.slice(0, textMax - 1)}…` } : step,
   );
   const next = afterSteps(application, short, clock.now());

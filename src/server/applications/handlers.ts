@@ -13,6 +13,7 @@ import { applicationKey, revisionKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { routeViewer } from '../routes/view.ts';
+import { authorizeJob } from '../schedules/handlers.ts';
 import { journal, nounOf, put, write } from '../write.ts';
 import { adoptVolumes } from './adopt.ts';
 import { askedFor, withoutKeptVolumes } from './kept.ts';
@@ -21,6 +22,7 @@ import { afterApply, afterDown } from './next-record.ts';
 import { planAnswer } from './plan.ts';
 import { type Prepared, prepare, runningBasis, specOf } from './prepare.ts';
 import { existingApplication, ownLrp, readRevision } from './records.ts';
+import { withLiveSchedules } from './schedules.ts';
 import { storeSecrets } from './secrets.ts';
 import { applicationRow, applicationView, type Seeing } from './view.ts';
 import { settleVolumes } from './volumes.ts';
@@ -63,7 +65,9 @@ const getApplicationSpec: Handler<'getApplicationSpec'> = async (context, { para
 function asItRuns(state: ClusterState, spec: ApplicationSpec): ApplicationSpec {
   const services = spec.services.map((service) => {
     const lrp = ownLrp(state, spec.name, service.lrp.guid);
-    return lrp === undefined ? service : { ...service, lrp: askedFor(lrp, service.lrp) };
+    return lrp === undefined
+      ? service
+      : withLiveSchedules(state, { ...service, lrp: askedFor(lrp, service.lrp) });
   });
   const secrets = new Map(spec.secrets.map((secret) => [secretText(secret), secret]));
   for (const { kind, name } of services.flatMap(({ lrp }) => usesOf(lrp))) {
@@ -79,8 +83,14 @@ function asItRuns(state: ClusterState, spec: ApplicationSpec): ApplicationSpec {
   return { ...spec, services, secrets: [...secrets.values()], routes: [...routes.values()] };
 }
 
+/** A file gives nobody more rights than the commands do. */
+function authorized(prepared: Prepared, call: Call): Prepared {
+  for (const { after } of prepared.schedules) if (after !== undefined) authorizeJob(call, after.job);
+  return prepared;
+}
+
 export const planApplication: Handler<'planApplication'> = async (context, { params, body }, call) =>
-  await planAnswer(context, await prepare(context, params.name, body, call.signal), call);
+  await planAnswer(context, authorized(await prepare(context, params.name, body, call.signal), call), call);
 
 const changedMeanwhile = (name: string): SkepError =>
   new SkepError(
@@ -103,7 +113,7 @@ export const applyApplication: Handler<'applyApplication'> = async (
   { params: { name }, body },
   call,
 ) => {
-  const prepared = await prepare(context, name, body, call.signal);
+  const prepared = authorized(await prepare(context, name, body, call.signal), call);
   const { state } = context.replica;
   const { application, target, services, secrets, basis } = prepared;
   if (basis !== body.basis) throw changedMeanwhile(name);

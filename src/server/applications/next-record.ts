@@ -22,7 +22,7 @@ const words = {
 } as const;
 
 /** Viewers read it, so it names no values. */
-function changesOf({ services, routes, secrets }: Prepared): string[] {
+function changesOf({ services, routes, schedules, secrets }: Prepared): string[] {
   const ofServices = services.flatMap(({ name, action, differences }) => {
     if (action !== 'update' && action !== 'keep') return `${name} ${words[action]}`;
     return differences.length === 0
@@ -36,6 +36,9 @@ function changesOf({ services, routes, secrets }: Prepared): string[] {
     [
       ...ofServices,
       ...routes.map(({ name, action }) => `route ${name} ${words[action]}`),
+      ...schedules.map(
+        ({ name, before, after }) => `schedule ${name} ${after ? (before ? 'changed' : 'added') : 'removed'}`,
+      ),
       ...secrets.flatMap((one) => (one.change?.isFirst === false ? `${secretText(one)} changed` : [])),
     ],
     changesMax,

@@ -44,6 +44,7 @@ import {
   withParts,
 } from './refusals.ts';
 import { asHostsKnowIt, rightsWarnings } from './rights.ts';
+import { compareSchedules, type ScheduleChange, scheduleDifference } from './schedules.ts';
 import { type ComparedSecret, compareSecrets, secretsAfter, withVersions } from './secrets.ts';
 import { compareVolumes, outdatedWarnings, type VolumeChange, volumesAfter } from './volumes.ts';
 
@@ -58,6 +59,7 @@ export interface Prepared {
   readonly kept: Kept;
   readonly services: readonly ServiceChange[];
   readonly routes: readonly RouteChange[];
+  readonly schedules: readonly ScheduleChange[];
   readonly secrets: readonly ComparedSecret[];
   readonly volumes: readonly VolumeChange[];
   readonly adoptions: readonly Adoption[];
@@ -112,7 +114,11 @@ export async function prepare(
   const volumes = compareVolumes(state, application, target, compared).filter(
     (one) => !kept.volumes.has(one.name),
   );
-  const differences = ownDifferences(state, application, current, target);
+  const schedules = compareSchedules(state, target, kept, now);
+  const differences = [
+    ...schedules.map(scheduleDifference),
+    ...ownDifferences(state, application, current, target),
+  ];
   const warnings = [
     ...emptied.map(emptyWarning),
     ...dataWarnings,
@@ -131,8 +137,8 @@ export async function prepare(
     secrets.some(({ change }) => change !== undefined) ||
     routes.length + volumes.length + differences.length + emptied.length > 0;
   if (!hasChanges) warnings.push(...idleWarnings(state, services, wish.only));
-  const basis = `${seen}-${plannedBasis(services, adoptions)}`;
-  const changes = { services, routes, secrets, volumes, adoptions, emptied, differences };
+  const basis = `${seen}-${plannedBasis(services, adoptions, schedules)}`;
+  const changes = { services, routes, schedules, secrets, volumes, adoptions, emptied, differences };
   return { state: withVolumes, application, target, kept, ...changes, warnings, hasChanges, basis };
 }
 
@@ -201,11 +207,19 @@ function basisOf(state: ClusterState, application: Application | undefined, spec
  * The apply compares again, and must not do more than the plan said. An image that was pushed since would update a
  * service, and a one-shot service that has failed since would run again.
  */
-function plannedBasis(services: readonly ServiceChange[], adoptions: readonly Adoption[]): string {
+function plannedBasis(
+  services: readonly ServiceChange[],
+  adoptions: readonly Adoption[],
+  schedules: readonly ScheduleChange[],
+): string {
   const touched = services.map(
     ({ action, next }) => action === 'update' || (action === 'repeat' && needsConsent(next)),
   );
-  return hashOf([touched, adoptions.map((one) => [one.name, one.cellId])]).slice(0, 12);
+  return hashOf([
+    touched,
+    adoptions.map((one) => [one.name, one.cellId]),
+    ...schedules.map(({ name }) => name),
+  ]).slice(0, 12);
 }
 
 /** The part of the basis that stays the same while an apply stores its secrets. */

@@ -1,0 +1,49 @@
+/** `x-skep.schedules` of a service. */
+import { nextRun } from '../../api/schedules/calendar.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { type ServiceSchedule, scheduleNameOf } from '../../model/application-schedule.ts';
+import { spellsPassword } from '../../model/passwords.ts';
+import { scheduleNameSchema } from '../../model/schedule.ts';
+import type { Member } from './job.ts';
+import type { Passwords } from './passwords.ts';
+import { type Spot, some } from './spot.ts';
+
+export function schedulesOf(
+  { guid, spot, extension }: Member,
+  passwords: Passwords,
+): ServiceSchedule[] | undefined {
+  const schedules = Object.entries(extension.schedules).flatMap(([name, schedule]) => {
+    const place = spot.at('x-skep', 'schedules', name);
+    const { error } = scheduleNameSchema.safeParse(scheduleNameOf(guid, name));
+    if (error !== undefined || name === '')
+      return (
+        place.refuse(
+          `The name ${scheduleNameOf(guid, name)} ${error?.issues[0]?.message ?? 'is not whole'}.`,
+        ) ?? []
+      );
+    if (schedule.in === true && schedule.command === undefined)
+      return place.refuse('A job inside an instance needs a command.') ?? [];
+    checkTimes(place, schedule);
+    const line = schedule.command?.join(' ') ?? '';
+    if (spellsPassword(line) || passwords.hide(line) !== line)
+      place
+        .at('command')
+        .warn(
+          'This seems to hold a password, and viewers can read it. Use a variable of the service: sh -c "… $$NAME".',
+        );
+    return { name, ...schedule };
+  });
+  return some(schedules);
+}
+
+function checkTimes(place: Spot, { cron, timeZone }: Pick<ServiceSchedule, 'cron' | 'timeZone'>): void {
+  try {
+    if (nextRun({ schedule: cron, timeZone }, 0) === undefined)
+      place.at('cron').refuse('Its time never comes.');
+  } catch (error) {
+    if (!(error instanceof SkepError)) throw error;
+    place
+      .at(error.field === 'timeZone' ? 'timeZone' : 'cron')
+      .refuse(`${error.message}. Write ${error.hint}.`);
+  }
+}

@@ -1,0 +1,134 @@
+/** The schedules that the services of an application have in its file: what an apply changes, and when. */
+
+import { jobText, rulesText } from '../../api/schedules/schedule-text.ts';
+import type { Difference } from '../../api/status/plan-shapes.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import type { ApplicationSpec } from '../../model/application.ts';
+import type { Application, Revision, Step } from '../../model/application-record.ts';
+import { schedulesOf, serviceScheduleOf } from '../../model/application-schedule.ts';
+import { type Schedule, type ScheduleSpec, serviceOf, specOfSchedule } from '../../model/schedule.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import type { ApiContext, Call } from '../context.ts';
+import { deleteSchedule, refuseUnusable, storeSchedule } from '../schedules/records.ts';
+import type { Kept } from './kept.ts';
+
+export interface ScheduleChange {
+  readonly name: string;
+  /** The LRP of its service. */
+  readonly guid: string | undefined;
+  readonly before?: Schedule | undefined;
+  /** Absent: it is removed. */
+  readonly after?: ScheduleSpec;
+}
+
+type Services = Pick<ApplicationSpec, 'name' | 'services'>;
+
+const ownSchedules = ({ schedules }: ClusterState, application: string): Schedule[] =>
+  [...schedules.values()].flatMap(({ value }) => (value.application === application ? value : []));
+
+const isSame = (a: ScheduleSpec, b: ScheduleSpec): boolean =>
+  JSON.stringify(specOfSchedule(a)) === JSON.stringify(specOfSchedule(b));
+
+function changesOf(state: ClusterState, { name: application, services }: Services): ScheduleChange[] {
+  const wanted = services.flatMap(schedulesOf);
+  const changed = wanted.flatMap(({ name, spec: after }) => {
+    const before = state.schedules.get(name)?.value;
+    const stays = before?.application === application && isSame(before, after);
+    return stays ? [] : { name, guid: serviceOf(after.job), before, after };
+  });
+  const gone = ownSchedules(state, application).filter(
+    ({ name }) => !wanted.some((one) => one.name === name),
+  );
+  return [...changed, ...gone.map((before) => ({ name: before.name, guid: serviceOf(before.job), before }))];
+}
+
+function refuseForeign(application: string, before: Schedule | undefined): void {
+  if (before === undefined || before.application === application) return;
+  const owner =
+    before.application === undefined ? 'somebody added it by hand' : `it belongs to ${before.application}`;
+  throw new SkepError('ResourceExists', `schedule ${before.name} exists already, and ${owner}`, {
+    hint: `give it another name in the file, or first: skep schedule rm ${before.name}`,
+  });
+}
+
+/** Throws what speaks against them. Services that the apply leaves alone keep their schedules as they are. */
+export function compareSchedules(
+  state: ClusterState,
+  target: Services,
+  kept: Kept,
+  now: number,
+): ScheduleChange[] {
+  const changes = changesOf(state, target).filter(({ guid }) => !kept.lrps.has(guid ?? ''));
+  for (const { before, after } of changes) {
+    refuseForeign(target.name, before);
+    if (after !== undefined) refuseUnusable(state, after, now);
+  }
+  return changes;
+}
+
+const facts: readonly ((spec: ScheduleSpec) => string)[] = [
+  ({ cron, timeZone }) => `${cron} (${timeZone})`,
+  ({ job }) => jobText(job),
+  rulesText,
+];
+
+export function scheduleDifference({ name, before, after }: ScheduleChange): Difference {
+  const field = `schedule ${name}`;
+  const changed = facts.filter((fact) => !before || !after || fact(before) !== fact(after));
+  if (changed.length === 0) return { field, before: 'as stored', after: 'changed' };
+  const text = (spec: ScheduleSpec | undefined) => spec && changed.map((fact) => fact(spec)).join('; ');
+  return { field, before: text(before), after: text(after) };
+}
+
+/** With what somebody has changed or removed by hand, as far as a file can say it. */
+export function withLiveSchedules(
+  state: ClusterState,
+  { schedules: applied = [], ...service }: Service,
+): Service {
+  const own = ownSchedules(state, service.lrp.domain).filter(
+    ({ job }) => serviceOf(job) === service.lrp.guid,
+  );
+  const schedules = own.flatMap((schedule) => {
+    const name = schedule.name.slice(service.lrp.guid.length + 1);
+    return serviceScheduleOf(name, schedule) ?? applied.find((one) => one.name === name) ?? [];
+  });
+  return schedules.length === 0 ? service : { ...service, schedules };
+}
+
+type Service = ApplicationSpec['services'][number];
+
+/** A new command may need the new image. So a schedule changes when its service has, and stays if that fails. */
+function isItsTurn({ action, state }: Step): boolean {
+  if (action === 'keep') return state !== 'waiting' && state !== 'skipped';
+  return state === 'done' || (action === 'remove' && state === 'going');
+}
+
+/** Stores and removes the schedules whose turn it is. Returns the steps, with those failed whose schedule was refused. */
+export async function applySchedules(
+  context: ApiContext,
+  { name: application, services, apply }: Application,
+  revision: Revision,
+  steps: readonly Step[],
+  call: Call,
+): Promise<Step[]> {
+  const isDown = apply.kind === 'down';
+  const next = [...steps];
+  const target = isDown ? { name: application, services: [] } : revision;
+  for (const { name, guid, after: spec } of changesOf(context.replica.state, target)) {
+    const service = services.find((one) => one.guid === guid)?.name;
+    const place = steps.findIndex((one) => one.kind === 'service' && one.name === service);
+    const step = steps[place];
+    // A service without a step is left alone, or has left the application already.
+    if (!isDown && (step === undefined ? service !== undefined : !isItsTurn(step))) continue;
+    try {
+      const check = (before: Schedule | undefined): void => refuseForeign(application, before);
+      if (spec === undefined) await deleteSchedule(context, name, call);
+      else await storeSchedule(context, { name, spec, application, check }, call);
+    } catch (error) {
+      const isRefusal = error instanceof SkepError && ['ResourceExists', 'TooLarge'].includes(error.code);
+      if (!isRefusal || step === undefined) throw error;
+      next[place] = { ...step, state: 'failed', text: messageOf(error) };
+    }
+  }
+  return next;
+}
