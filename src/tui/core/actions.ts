@@ -21,6 +21,7 @@ import {
   workloads,
 } from './page-groups.ts';
 import { routeActions } from './routes/route-actions.ts';
+import { scheduleActions } from './schedules/schedule-actions.ts';
 import { secretActions } from './secrets/secret-actions.ts';
 import { paneActions } from './split/pane-actions.ts';
 import { updateActions } from './updates/update-actions.ts';
@@ -220,7 +221,7 @@ const table = {
     hint: 'logs',
     help: 'Show its output; for an LRP that of all instances',
     keys: ['l'],
-    pages: [...workloads, 'update', 'apps'],
+    pages: [...workloads, 'update', 'apps', 'schedules'],
   },
   previousLogs: {
     hint: 'previous logs',
@@ -279,6 +280,7 @@ const table = {
   },
   ...updateActions,
   ...secretActions,
+  ...scheduleActions,
   ...routeActions,
   ...volumeActions,
   ...alertActions,
@@ -287,7 +289,18 @@ const table = {
     hint: 'remove',
     help: 'Remove it; asks first',
     keys: ['ctrl-d'],
-    pages: [...lrps, ...instances, ...tasks, 'images', 'consoles', 'secrets', 'edge', 'volumes', 'alerts'],
+    pages: [
+      ...lrps,
+      ...instances,
+      ...tasks,
+      'images',
+      'consoles',
+      'secrets',
+      'schedules',
+      'edge',
+      'volumes',
+      'alerts',
+    ],
     changes: true,
   },
   drain: {

@@ -18,6 +18,7 @@ export const lists: Group = [
   'history',
   'secrets',
   'alerts',
+  'schedules',
   'volumes',
   'apps',
 ];

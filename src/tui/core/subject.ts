@@ -33,6 +33,7 @@ export const pageKinds = [
   'history',
   'secrets',
   'alerts',
+  'schedules',
   'volumes',
   'apps',
   'dialog',

@@ -10,6 +10,7 @@ import { focusedPane } from '../consoles/workspace-model.ts';
 import type { LogRequest } from '../log-request.ts';
 import type { Effect, Page } from '../page.ts';
 import type { ListRequest, PageFactories } from '../pages.ts';
+import { schedulesCommand } from '../schedules/schedule-pages.ts';
 import { secretsCommand } from '../secrets/secrets-page.ts';
 import { instanceNamed, type Subject, subjectName, type Target } from '../subject.ts';
 import { updateCommands } from '../updates/update-commands.ts';
@@ -353,6 +354,7 @@ export const commands: readonly Command[] = [
   ...updateCommands,
   secretsCommand,
   alertsCommand,
+  schedulesCommand,
   applicationsCommand,
   volumesCommand,
   changeCommand('drain', ['drain', 'cell drain'], 'cell', (targets, pages) => pages.drainDialog(targets)),

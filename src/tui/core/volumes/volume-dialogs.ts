@@ -19,32 +19,13 @@ import { actionDialog } from '../dialogs/action-dialog.ts';
 import type { ActionSpec, Field } from '../dialogs/action-spec.ts';
 import { askFirst, refusalPage } from '../dialogs/ask-first.ts';
 import { deadlineOf } from '../dialogs/drain-dialog.ts';
-import { type Line, type PlanParts, say } from '../dialogs/plan-lines.ts';
-import { type CallEffect, call, type Page, type PageContext } from '../page.ts';
+import { type Line, say } from '../dialogs/plan-lines.ts';
+import { question } from '../dialogs/question.ts';
+import { call, type Page, type PageContext } from '../page.ts';
 import { problemText } from '../subject.ts';
 
 const idOf = ({ domain, name }: VolumeId) => ({ domain, name });
 const warnings = (texts: readonly string[]): Line[] => texts.map((text) => ({ text, role: 'warn' }));
-
-interface Question extends Pick<ActionSpec, 'title' | 'verb' | 'typed'> {
-  readonly parts: PlanParts;
-  readonly call: CallEffect;
-  readonly command: string;
-  readonly done: string;
-  readonly danger?: true;
-}
-
-/** A question without fields. */
-const question = ({ parts, call: made, command, done, danger, ...more }: Question): Page =>
-  actionDialog({
-    ...more,
-    danger: danger ?? false,
-    fields: [],
-    parts: () => parts,
-    act: () => [made],
-    command: () => command,
-    done: () => done,
-  });
 
 const cellsShown = 8;
 

@@ -1,0 +1,24 @@
+/** A question without fields, before one call that changes the cluster. */
+import type { CallEffect, Page } from '../page.ts';
+import { actionDialog } from './action-dialog.ts';
+import type { ActionSpec } from './action-spec.ts';
+import type { PlanParts } from './plan-lines.ts';
+
+interface Question extends Pick<ActionSpec, 'title' | 'verb' | 'typed'> {
+  readonly parts: PlanParts;
+  readonly call: CallEffect;
+  readonly command: string;
+  readonly done: string;
+  readonly danger?: true;
+}
+
+export const question = ({ parts, call: made, command, done, danger, ...more }: Question): Page =>
+  actionDialog({
+    ...more,
+    danger: danger ?? false,
+    fields: [],
+    parts: () => parts,
+    act: () => [made],
+    command: () => command,
+    done: () => done,
+  });

@@ -1,0 +1,181 @@
+/** The list of schedules, and the runs of one. */
+
+import type { RouteOutput } from '../../../api/endpoints.ts';
+import type { RunView, ScheduleView } from '../../../api/schedules/schedule-routes.ts';
+import {
+  durationText,
+  jobText,
+  newestLog,
+  nextText,
+  resultText,
+  rulesText,
+  runText,
+  slotsText,
+  troubleText,
+} from '../../../api/schedules/schedule-text.ts';
+import { isBad, lastBadRun } from '../../../model/schedule.ts';
+import type { ActionId } from '../actions.ts';
+import type { Command } from '../app/command-settings.ts';
+import { say } from '../dialogs/plan-lines.ts';
+import { question } from '../dialogs/question.ts';
+import { call, type Page, poll } from '../page.ts';
+import type { PageFactories } from '../pages.ts';
+import { asks, brokenFirst, copies, type Keys, opens, type Row, rowsPage } from '../rows-page.ts';
+import { localColumn } from '../table-local.ts';
+import type { TextLine } from '../text-line.ts';
+
+const everyMs = 2_000;
+const actions: readonly ActionId[] = ['enter', 'logs', 'runJob', 'pauseJob', 'resumeJob', 'delete'];
+
+const orders = {
+  run: { route: 'runSchedule', verb: 'Run', done: 'has started a run' },
+  pause: { route: 'pauseSchedule', verb: 'Pause', done: 'is paused' },
+  resume: { route: 'resumeSchedule', verb: 'Resume', done: 'is active' },
+  rm: { route: 'removeSchedule', verb: 'Remove', done: 'was removed' },
+} as const;
+
+function order(word: keyof typeof orders, name: string, change: string) {
+  const { route, verb, done } = orders[word];
+  return asks(() =>
+    question({
+      title: `${verb} schedule ${name}`,
+      verb,
+      parts: { changes: say(change) },
+      call: call(word, route, { params: { name } }, true),
+      command: `skep schedule ${word} ${name}`,
+      done: `${name} ${done}`,
+      ...(word === 'rm' && { danger: true }),
+    }),
+  );
+}
+
+const logOf = (task: string | undefined, pages: PageFactories, none: string): NonNullable<Keys['logs']> =>
+  task === undefined ? none : opens(() => pages.logs({ target: { task }, tail: 200, previous: false }));
+
+function keysOf({ name, job, paused }: ScheduleView): Keys {
+  const stays = 'A run that has started continues';
+  return {
+    runJob: order('run', name, `It runs now ${job.kind === 'image' ? 'from ' : ''}${jobText(job)}`),
+    pauseJob: paused ? `${name} is paused already` : order('pause', name, `It starts no more runs. ${stays}`),
+    resumeJob: paused ? order('resume', name, 'It continues with its next time') : `${name} is not paused`,
+    delete: order('rm', name, `Its results and logs are deleted. ${stays}`),
+  };
+}
+
+function factLines(schedule: ScheduleView): TextLine[] {
+  const { cron, timeZone, job, obstacle } = schedule;
+  const bad = lastBadRun(schedule);
+  return [
+    ...(bad ? [{ text: runText(timeZone, bad), role: 'bad' as const }] : []),
+    ...(obstacle ? [{ text: `It cannot run now: ${obstacle}`, role: 'warn' as const }] : []),
+    { text: `Job: ${jobText(job)}` },
+    { text: `When: ${cron} (${timeZone})   Next: ${nextText(schedule)}` },
+    { text: `Rules: ${rulesText(schedule)}` },
+  ];
+}
+
+const listColumns = [
+  localColumn('name', 'SCHEDULE', 1, [8, 60]),
+  localColumn('cron', 'WHEN', 3, [9, 24]),
+  localColumn('next', 'NEXT', 1, [16, 16]),
+  localColumn('last', 'LAST', 2, [4, 5], 'age'),
+  localColumn('result', 'RESULT', 1, [9, 9]),
+  localColumn('job', 'JOB', 1, [10, 200]),
+];
+
+function listRow(schedule: ScheduleView, pages: PageFactories): Row {
+  const { name, cron, job, obstacle, runs } = schedule;
+  const [last] = runs;
+  const trouble = troubleText(schedule);
+  return {
+    key: name,
+    values: {
+      ...{ name, cron, next: nextText(schedule), job: trouble ?? jobText(job) },
+      ...(last && { last: last.until ?? last.at, result: last.state }),
+    },
+    severity: lastBadRun(schedule)
+      ? 'bad'
+      : (obstacle ?? (last?.state === 'waiting' && last.reason))
+        ? 'warn'
+        : undefined,
+    details: () => factLines(schedule),
+    keys: {
+      ...keysOf(schedule),
+      enter: opens(() => runsPage(name, pages)),
+      logs: logOf(newestLog(schedule), pages, `no run of ${name} has a log`),
+      copy: copies(name),
+    },
+  };
+}
+
+const schedulesPage = (filter: string, pages: PageFactories): Page =>
+  rowsPage<RouteOutput<'listSchedules'>>(
+    {
+      kind: 'schedules',
+      crumb: 'schedules',
+      title: 'schedules',
+      want: poll('schedules', 'listSchedules', {}, everyMs),
+      newIn: 'schedules',
+      actions,
+      hintWords: { enter: 'runs' },
+      detailRows: 5,
+      content: ({ rows }) => ({
+        columns: listColumns,
+        rows: rows.map((schedule) => listRow(schedule, pages)).sort(brokenFirst),
+        none: "There is no schedule. To add one: skep schedule add NAME '0 3 * * *' --like SERVICE -- COMMAND",
+      }),
+      command: 'skep schedule ls',
+    },
+    filter,
+  );
+
+const runColumns = [
+  localColumn('run', 'RUN', 1, [16, 36]),
+  localColumn('took', 'TOOK', 2, [4, 9], 'count'),
+  localColumn('cell', 'CELL', 3, [4, 32]),
+  localColumn('result', 'RESULT', 1, [9, 400]),
+];
+
+function runRow(timeZone: string, run: RunView, pages: PageFactories): Row {
+  const { at, task, startedAt, endedAt, cellId, hasLog } = run;
+  const seconds = startedAt && endedAt && Math.max(1, Math.round((endedAt - startedAt) / 1_000));
+  const log = logOf(hasLog ? task : undefined, pages, 'this run has no log');
+  return {
+    key: task ?? `${at}`,
+    values: {
+      run: slotsText(timeZone, run),
+      result: resultText(run),
+      ...(seconds && { took: durationText(seconds * 1_000) }),
+      ...(cellId && { cell: cellId }),
+    },
+    severity: isBad(run) ? 'bad' : undefined,
+    keys: { enter: log, logs: log, ...(task && { copy: copies(task) }) },
+  };
+}
+
+const runsPage = (name: string, pages: PageFactories): Page =>
+  rowsPage<ScheduleView>({
+    kind: 'schedules',
+    crumb: `schedule(${name})`,
+    title: `runs of ${name}`,
+    want: poll('schedule', 'getSchedule', { params: { name } }, everyMs),
+    actions,
+    detailRows: 0,
+    content: (schedule) => ({
+      above: factLines(schedule),
+      columns: runColumns,
+      rows: schedule.runs.map((run) => runRow(schedule.timeZone, run, pages)),
+      none: 'It has not run yet.',
+      keys: keysOf(schedule),
+    }),
+    command: `skep schedule show ${name}`,
+  });
+
+export const schedulesCommand: Command = {
+  names: ['schedules', 'cronjobs', 'schedule ls', 'schedule show'],
+  takes: '[NAME] [/filter]',
+  help: 'Schedules with their last and next runs, or the runs of one',
+  run: ({ words: [name], filter = '', pages }) => [
+    { do: 'open', page: name === undefined ? schedulesPage(filter, pages) : runsPage(name, pages) },
+  ],
+};
