@@ -13,6 +13,7 @@ import {
   secretKey,
 } from '../../src/store/core/keys.ts';
 import type { Cluster } from './cluster.ts';
+import { scheduleProblems } from './schedule-workload.ts';
 
 function read<T>({ store }: Cluster, key: string): T | undefined {
   const record = store.get(key);
@@ -40,7 +41,9 @@ export const hasFailedSecret = (cluster: Cluster): boolean =>
 
 export function applicationProblems(cluster: Cluster): string[] {
   if (!cluster.hasApplications) return [];
-  return [applyProblems, secretProblems, autoscaleProblems, certificateProblems].flatMap((of) => of(cluster));
+  return [applyProblems, secretProblems, autoscaleProblems, certificateProblems, scheduleProblems].flatMap(
+    (of) => of(cluster),
+  );
 }
 
 function applyProblems(cluster: Cluster): string[] {

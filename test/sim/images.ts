@@ -33,6 +33,8 @@ export function faultyImages(): Images {
     'failing-job': { exits: { afterMs: 2_000, code: 3 }, createMs: 200, startMs: 200 },
     'long-job': { exits: { afterMs: 45_000, code: 0 } },
     'endless-job': {},
+    // Half of the commands inside it never end.
+    runner: { execs: (_args, sinceMs) => (sinceMs % 2 === 0 ? { code: 0, output: 'done' } : undefined) },
   };
 }
 

@@ -109,7 +109,10 @@ export function taskFault(change: TaskChange): string | undefined {
     if (before.state !== 'COMPLETED' && before.state !== 'RESOLVING') return `deleted while ${before.state}`;
     const kept = now - (before.firstCompletedAt ?? 0);
     const mustStay = before.failed ? defaults.failedTaskKeptMs : defaults.taskKeptMs;
-    return mayGo || kept >= mustStay ? undefined : `deleted ${kept} ms after its completion`;
+    // A schedule decides itself how long the logs of its runs stay.
+    return mayGo || before.schedule !== undefined || kept >= mustStay
+      ? undefined
+      : `deleted ${kept} ms after its completion`;
   }
   const move = `${before.state} → ${after.state}`;
   switch (move) {

@@ -10,6 +10,7 @@ import { type CallStats, Client } from './client.ts';
 import { type Fault, type FaultKind, faultKinds, faultScript, strike, tellFault } from './faults.ts';
 import type { DumpedCluster } from './from-dump.ts';
 import { situation } from './liveness.ts';
+import { ScheduleWorkload, startOfSchedules } from './schedule-workload.ts';
 import { SafetyError, Stage } from './stage.ts';
 import { strikeVolumes } from './volume-faults.ts';
 import { VolumeWorkload } from './volume-workload.ts';
@@ -17,7 +18,7 @@ import { Workload } from './workload.ts';
 
 /** Clusters of this seed and the next million work with volumes. */
 export const firstVolumeSeed = 1_000_000;
-/** From this one on they work with an application, its routes, a secret and autoscaling. */
+/** From this one on they work with an application, its routes, a secret, autoscaling and schedules. */
 export const firstApplicationSeed = 2_000_000;
 
 export interface SimulationOptions {
@@ -72,6 +73,7 @@ class Run {
   readonly #script: readonly Fault[];
   readonly #client: Client;
   readonly #workload: Workload | VolumeWorkload | ApplicationWorkload;
+  readonly #schedules: ScheduleWorkload | undefined;
   readonly #meanMs: number;
   readonly #faultMs: number;
 
@@ -94,6 +96,7 @@ class Run {
       cells: options.cells ?? cells,
       hasVolumes,
       hasApplications,
+      startMs: hasApplications ? startOfSchedules(options.seed, options.minutes) : undefined,
       duplicates: sometimes(0.05),
       lostAnswers: sometimes(0.02),
       dump: options.dump,
@@ -104,6 +107,7 @@ class Run {
     if (ledger) this.#workload = new VolumeWorkload(this.#client, ledger);
     else if (hasApplications) this.#workload = new ApplicationWorkload(this.#client);
     else this.#workload = new Workload(this.#client, options.dump?.guids);
+    this.#schedules = hasApplications ? new ScheduleWorkload(this.#client) : undefined;
   }
 
   async result(): Promise<SimulationResult> {
@@ -140,7 +144,10 @@ class Run {
     const { cluster } = this.#stage;
     cluster.alerts?.start(new Client(cluster, seededRng(this.#options.seed)));
     if (cluster.ledger) strikeVolumes(cluster, cluster.ledger, this.#faultMs);
-    const working = this.#workload.run(this.#meanMs, quiet.signal);
+    const working = Promise.all([
+      this.#workload.run(this.#meanMs, quiet.signal),
+      this.#schedules?.run(quiet.signal),
+    ]);
     await this.#stage.advance(this.#faultMs);
     quiet.abort();
     await working;
@@ -164,6 +171,7 @@ class Run {
     for (;;) {
       await this.#stage.advance(lookEveryMs);
       this.#workload.mend();
+      this.#schedules?.mend();
       const { problems, waitsUntil } = situation(this.#stage.cluster);
       // A plan that is answered late is still applied.
       const mayChange = this.#stage.cluster.hasApplications && this.#client.open.size > 0;

@@ -11,6 +11,8 @@ import { EventLog } from './event-log.ts';
 export class SafetyError extends Error {}
 
 export type StageOptions = Omit<ClusterOptions, 'clock' | 'log' | 'fail'> & {
+  /** The time of day at which it begins. */
+  readonly startMs?: number | undefined;
   /** Gets every line of the log at once. */
   readonly print?: ((line: string) => void) | undefined;
 };
@@ -23,7 +25,7 @@ export class Stage {
   #steps = 0;
 
   constructor(options: StageOptions) {
-    this.#time = virtualClock(options.dump?.at);
+    this.#time = virtualClock(options.dump?.at ?? options.startMs);
     this.log = new EventLog(() => this.#time.now(), options.print);
     const fail = (message: string): void => this.#fail(message);
     this.cluster = new Cluster({ ...options, clock: this.#steppedClock(), log: this.log, fail });

@@ -37,7 +37,8 @@ export const scheduleRunner = leaderLoop({
 async function advanceAll(context: ApiContext, call: Call): Promise<Millis> {
   const { replica, clock, log } = context;
   let dueAt = Infinity;
-  for (const name of [...replica.state.schedules.keys()]) {
+  for (const name of replica.state.schedules.keys()) {
+    // The copy of the state may have been read anew meanwhile.
     const record = replica.state.schedules.get(name);
     if (record === undefined) continue;
     const now = clock.now();

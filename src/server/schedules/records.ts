@@ -112,8 +112,14 @@ export function storeSchedule(context: ApiContext, setting: Setting, call: Call)
     const { paused, runs = [], doneUntil = now } = before ?? {};
     const hasSameTimes = before?.cron === spec.cron && before.timeZone === spec.timeZone;
     const schedule: Schedule = {
-      ...{ v: 1, name, ...specOfSchedule(spec), application: setting.application ?? before?.application },
-      ...{ changedAt: now, changedBy: call.actor, paused, runs },
+      v: 1,
+      name,
+      ...specOfSchedule(spec),
+      application: setting.application ?? before?.application,
+      changedAt: now,
+      changedBy: call.actor,
+      paused,
+      runs,
       doneUntil: hasSameTimes ? doneUntil : Math.max(doneUntil, now),
     };
     const message = clipReason(`${before === undefined ? 'added' : 'changed'}: ${scheduleText(spec)}`);

@@ -4,6 +4,7 @@
  */
 
 import { onTestFinished } from 'vitest';
+import type { Caller } from '../../../src/api/access.ts';
 import type { ApplicationPlan, ApplicationView } from '../../../src/api/applications/application-shapes.ts';
 import type { DockerVolume } from '../../../src/api/applications/foreign-shapes.ts';
 import { packFrame } from '../../../src/api/cells/stream-frames.ts';
@@ -27,6 +28,7 @@ import {
 } from '../../../src/server/dispatcher/cell-instances.ts';
 import { operations } from '../../../src/server/http/operations.ts';
 import { AskingDesk } from '../../../src/server/images/images.ts';
+import { scheduleRunner } from '../../../src/server/schedules/loop.ts';
 import { secretUpdater } from '../../../src/server/secrets/updater.ts';
 import { encode } from '../../../src/store/core/codec.ts';
 import { lrpOf } from '../../../src/store/core/definitions.ts';
@@ -194,16 +196,17 @@ export class ApplicationWorld {
     });
     void applier.run(this.#context, signal);
     void secretUpdater.run(this.#context, signal);
+    void scheduleRunner.run(this.#context, signal);
   }
 
   /** Calls a handler as the HTTP server would. */
-  async call<N extends RouteName>(name: N, input: RouteInput<N>): Promise<RouteOutput<N>> {
+  async call<N extends RouteName>(name: N, input: RouteInput<N>, caller?: Caller): Promise<RouteOutput<N>> {
     const route = routes[name] as unknown as Record<string, { parse(value: unknown): unknown } | undefined>;
     const checked = ['params', 'query', 'body'].map((part) => [
       part,
       route[part]?.parse((input as Record<string, unknown>)[part] ?? {}),
     ]);
-    const call = { actor: 'ann', signal: this.server.life.signal };
+    const call = { actor: 'ann', caller, signal: this.server.life.signal };
     let isOver = false;
     const answer = operations[name](this.#context, Object.fromEntries(checked), call).finally(
       () => (isOver = true),

@@ -62,8 +62,10 @@ export const shownFields = words({
   setEdge: 'proxyFrom',
   backup: 'target schedule timeZone s3.region ssh.hostKeys backup',
   application: `spec.services.name spec.services.dependsOn.service spec.services.dialled.by
-    spec.externalNetworks basis message only keep`,
+    spec.services.schedules.name spec.services.schedules.cron spec.services.schedules.timeZone
+    spec.services.schedules.command spec.services.schedules.user spec.externalNetworks basis message only keep`,
   volume: 'driver.name adopt fill.folder fill.digest',
+  setSchedule: 'cron timeZone job.args job.user',
   surveyEngines: 'volumes',
   importSecret: 'container secret',
   takeOverVolume: 'copies',
@@ -96,6 +98,7 @@ const groups: readonly (readonly [RegExp, string])[] = [
     /^(desireLrp|updateLrp|desireTask):|^(plan|startUpdate|desireTaskLike):(change\.|(?=service\.))|^\w+:spec\.services\.lrp\./,
     'work:',
   ],
+  [/^setSchedule:job\.(change|task)\./, 'work:'],
   [/^(plan|startUpdate):/, 'update:'],
   [/^createVolume:|^\w+:spec\.volumes\./, 'volume:'],
   [/^(add|change)Route:|^\w+:spec\.routes\./, 'route:'],

@@ -90,7 +90,10 @@ function listRow(schedule: ScheduleView, pages: PageFactories): Row {
   return {
     key: name,
     values: {
-      ...{ name, cron, next: nextText(schedule), job: trouble ?? jobText(job) },
+      name,
+      cron,
+      next: nextText(schedule),
+      job: trouble ?? jobText(job),
       ...(last && { last: last.until ?? last.at, result: last.state }),
     },
     severity: lastBadRun(schedule)

@@ -1,0 +1,47 @@
+import { expect, test } from 'vitest';
+import { specOf, translated } from '../../../test/kit/applications/compose-apps.ts';
+import { exportApplication } from '../export/export.ts';
+
+const file = (schedule: string, name = 'dump'): string => `
+services:
+  db:
+    image: postgres:17
+    environment: {POSTGRES_PASSWORD: hunter-2}
+    x-skep:
+      schedules:
+        "${name}": {${schedule}}`;
+
+test('a schedule belongs to its service, and survives an export', () => {
+  const spec = specOf(
+    translated(file('cron: "30 2 * * *", timeZone: Europe/Berlin, in: true, command: [sh, -c, "x $$A", 5]')),
+  );
+  const wanted = {
+    name: 'dump',
+    cron: '30 2 * * *',
+    timeZone: 'Europe/Berlin',
+    startWithinMs: 3_600_000,
+    in: true,
+  };
+  expect(spec.services[0]?.schedules).toEqual([{ ...wanted, command: ['sh', '-c', 'x $A', '5'] }]);
+  expect(specOf(translated(exportApplication(spec))).services[0]?.schedules).toEqual(
+    spec.services[0]?.schedules,
+  );
+});
+
+test('a service without one sends no field that an older server would refuse', () => {
+  expect(specOf(translated('services: {db: {image: db}}')).services[0]).not.toHaveProperty('schedules');
+});
+
+test.each([
+  [file('cron: "0 0 31 2 *"'), 'dump.cron', 'its day never comes'],
+  [file('cron: never'), 'dump.cron', 'never comes'],
+  [file('cron: daily, timeZone: Mars'), 'dump.timeZone', 'is no time zone'],
+  [file('cron: daily, in: true'), 'dump', 'needs a command'],
+  [file('cron: daily, command: pg_dump -f x'), 'dump.command', 'must be a list'],
+  [file('cron: daily, every: 1h'), 'dump.every', 'does not know this key'],
+  [file('cron: daily', 'a b'), 'a b', 'may only hold'],
+  [file('cron: daily, command: [dump, hunter-2]'), 'dump.command', 'seems to hold a password'],
+])('finding %#', (text, key, words) => {
+  const finding = translated(text).findings.find((one) => one.key.includes('schedules'));
+  expect(finding).toMatchObject({ key: expect.stringContaining(key), text: expect.stringContaining(words) });
+});

@@ -1,0 +1,386 @@
+/** The handlers and the loop of schedules, with the real brain on a virtual clock. The test ends the tasks. */
+import { describe, expect, test } from 'vitest';
+import {
+  ApplicationWorld,
+  buildService,
+  buildShop,
+} from '../../../test/kit/applications/application-world.ts';
+import { buildCell } from '../../../test/kit/builders.ts';
+import type { Caller } from '../../api/access.ts';
+import type { RouteInput } from '../../api/endpoints.ts';
+import { withoutValues } from '../../api/lrps/hidden-values.ts';
+import type { CellId } from '../../model/ids.ts';
+import { isOpenTask, type Task } from '../../model/task.ts';
+import { encode } from '../../store/core/codec.ts';
+import { presenceKey, restoredKey, taskKey } from '../../store/core/keys.ts';
+import { taskProblems } from '../lrps/problems.ts';
+import { scheduleProblems } from './problems.ts';
+
+type Body = RouteInput<'setSchedule'>['body'];
+const params = { name: 'night' };
+const like = {
+  kind: 'like',
+  service: 'shop_web',
+  change: { action: { kind: 'run', args: ['report'] } },
+} as Body['job'];
+const inside: Body['job'] = { kind: 'in', service: 'shop_web', args: ['dump'] };
+const operator: Caller = { name: 'bob', actor: 'bob', roles: ['operator'], how: 'certificate', address: '' };
+
+async function begin(at = '2027-01-10T00:00') {
+  const world = await ApplicationWorld.begin();
+  const { clock } = world.server;
+  const jump = (time: string): void => clock.set(Date.parse(`${time}Z`) - clock.now());
+  jump(at);
+  await world.up(buildShop([buildService('web')]));
+  const tasks = (): Task[] => [...world.state.tasks.values()].map(({ value }) => value);
+  const runs = () => world.state.schedules.get('night')?.value.runs ?? [];
+  const time = (ms: number): string => new Date(ms).toISOString().slice(5, 16);
+  return {
+    world,
+    tasks,
+    runs,
+    add: (cron: string, more: Partial<Body> = {}) =>
+      world.call('setSchedule', { params, body: { cron, job: like, ...more } }),
+    /** Sets the clock, and lets the loop notice it. */
+    async at(moment: string): Promise<void> {
+      jump(moment);
+      await clock.advance(35_000);
+    },
+    async end(exitCode = 0): Promise<void> {
+      const failure = exitCode !== 0 && { failed: true, failureReason: `Exited with status ${exitCode}` };
+      for (const task of tasks().filter(isOpenTask)) {
+        const ended = {
+          ...task,
+          state: 'COMPLETED',
+          attempt: 'a',
+          exitCode,
+          firstCompletedAt: clock.now(),
+          ...failure,
+        } as const;
+        await world.server.put(taskKey(task.guid), encode('task', ended));
+      }
+      await clock.advance(1_000);
+    },
+    /** The oldest first, in UTC. */
+    history: () =>
+      runs()
+        .map(({ at, until, result = 'open' }) => `${time(at)}${until ? `..${time(until)}` : ''} ${result}`)
+        .reverse(),
+    problems: () => scheduleProblems(world.state, clock.now()).map(({ code, text }) => `${code}: ${text}`),
+  };
+}
+
+describe('slots', () => {
+  test('each gets one task with what the service has then, also under a new leader', async () => {
+    const { world, add, at, end, tasks, history } = await begin();
+    await add('0 3 * * *');
+    await at('2027-01-10T02:59:00');
+    expect(tasks()).toEqual([]);
+    await at('2027-01-10T03:00');
+    await end();
+    await world.elect();
+    await world.up(buildShop([buildService('web', { image: 'web:2' })]));
+    await at('2027-01-11T03:00');
+    expect(history()).toEqual(['01-10T03:00 succeeded', '01-11T03:00 open']);
+    expect(tasks().map(({ guid, image }) => `${guid} ${image}`)).toEqual([
+      'night-20270110-030000 web:1',
+      'night-20270111-030000 web:2',
+    ]);
+  });
+
+  test.each([
+    ['2027-03-28', '03-28T01:00'],
+    ['2027-10-31', '10-31T00:30'],
+  ])('02:30 in Berlin runs once on %s', async (day, slot) => {
+    const { add, at, end, history } = await begin(`${day}T00:00`);
+    await add('30 2 * * *', { timeZone: 'Europe/Berlin' });
+    for (const time of ['00:30', '01:00', '01:29', '01:30', '02:00', '02:30', '03:30']) {
+      await at(`${day}T${time}`);
+      await end();
+    }
+    expect(history()).toEqual([`${slot} succeeded`]);
+  });
+
+  test('after an outage only the newest one runs, and only within its window', async () => {
+    const { add, at, end, history, problems } = await begin();
+    await add('0 3 * * *');
+    await at('2027-01-13T03:50');
+    await end();
+    await at('2027-01-14T04:10');
+    expect(history()).toEqual([
+      '01-10T03:00..01-12T03:00 missed',
+      '01-13T03:00 succeeded',
+      '01-14T03:00 missed',
+    ]);
+    expect(problems()).toEqual([
+      expect.stringContaining('the run of 2027-01-14 03:00 UTC was missed: no server led'),
+    ]);
+  });
+
+  test('a clock that goes back repeats none', async () => {
+    const { add, at, end, history } = await begin();
+    await add('0 3 * * *');
+    for (const time of ['03:00', '02:58', '03:00']) {
+      await at(`2027-01-10T${time}`);
+      await end();
+    }
+    expect(history()).toEqual(['01-10T03:00 succeeded']);
+  });
+
+  test('a clock that was years ahead is a problem, until somebody says that it is right now', async () => {
+    const { world, add, at, end, history, problems } = await begin();
+    await add('* * * * *');
+    await at('2037-01-10T00:00');
+    await end();
+    await at('2027-01-10T01:00');
+    expect(history()).toEqual(['01-10T00:01..01-09T23:59 missed', '01-10T00:00 succeeded']);
+    expect(problems()).toEqual([
+      expect.stringMatching(/^schedule.blocked: .*nothing up to 2037-01-10 00:00/),
+    ]);
+    await world.call('resumeSchedule', { params });
+    await at('2027-01-10T01:01');
+    expect([history().at(-1), problems()]).toEqual(['01-10T01:01 open', []]);
+  });
+
+  test('a restored store does not run what may have run since its backup', async () => {
+    const { world, add, at, runs, tasks } = await begin();
+    await add('0 3 * * *');
+    const restored = {
+      from: 'backup',
+      at: Date.parse('2027-01-10T03:10Z'),
+      asOf: 0,
+      revision: 1,
+      keepUntil: 0,
+    } as const;
+    await world.server.put(restoredKey, encode('restored', { v: 1, ...restored }));
+    await at('2027-01-10T03:11');
+    expect([runs(), tasks()]).toMatchObject([
+      [{ result: 'missed', reason: expect.stringContaining('restored') }],
+      [],
+    ]);
+  });
+
+  test('one waits for the earlier run, and is missed when the next is due', async () => {
+    const { world, add, at, end, history, runs } = await begin();
+    await add('* * * * *');
+    for (const time of ['00:01', '00:02', '00:03']) await at(`2027-01-10T${time}`);
+    expect(runs()[0]?.reason).toBe('the earlier run night-20270110-000100 has not ended');
+    await expect(world.call('runSchedule', { params })).rejects.toThrow('has not ended');
+    await end();
+    expect(history()).toEqual(['01-10T00:01 succeeded', '01-10T00:02 missed', '01-10T00:03 open']);
+  });
+
+  test('runs overlap when that is wanted, ten at most', async () => {
+    const { add, at, tasks } = await begin();
+    await add('* * * * *', { overlap: true });
+    for (let minute = 10; minute < 23; minute++) await at(`2027-01-10T00:${minute}`);
+    expect(tasks().filter(isOpenTask)).toHaveLength(10);
+  });
+
+  test('neither a pause nor other times start a run for the past', async () => {
+    const { world, add, at, history } = await begin();
+    await add('0 3 * * *');
+    await world.call('pauseSchedule', { params });
+    await at('2027-01-10T03:01');
+    await world.call('resumeSchedule', { params });
+    await at('2027-01-10T04:10');
+    await add('0 4 * * *', { replace: true });
+    await at('2027-01-10T04:11');
+    expect(history()).toEqual([]);
+  });
+});
+
+describe('results', () => {
+  test('a failure is a problem of the schedule and not of its task, until a run succeeds', async () => {
+    const { world, add, at, end, problems } = await begin();
+    await add('0 3 * * *');
+    await at('2027-01-10T03:00');
+    await end(3);
+    expect(taskProblems(world.state, world.server.clock.now())).toEqual([]);
+    await at('2027-01-11T03:00');
+    expect(problems()).toEqual([
+      expect.stringMatching(/^schedule.failed: .*2027-01-10 03:00 UTC failed: .*3/),
+    ]);
+    await end();
+    expect(problems()).toEqual([]);
+  });
+
+  test('results and logs are bounded, and a failure outlives many good runs', async () => {
+    const { add, at, end, tasks, runs } = await begin();
+    await add('* * * * *');
+    for (let minute = 1; minute <= 30; minute++) {
+      await at(`2027-01-10T00:${`${minute}`.padStart(2, '0')}`);
+      await end(minute === 1 ? 1 : 0);
+    }
+    expect([runs().length, runs().at(-1)?.result]).toEqual([21, 'failed']);
+    expect(tasks().map(({ guid }) => guid.slice(-4, -2))).toEqual(['01', '26', '27', '28', '29', '30']);
+  });
+
+  test('a run that finds no place says why, and fails in the end', async () => {
+    const { world, add, at, problems } = await begin();
+    await add('0 3 * * *', { job: { kind: 'image', task: { image: 'big', memoryMb: 99_999 } } });
+    await at('2027-01-10T03:00');
+    const { runs } = await world.call('getSchedule', { params });
+    expect(runs).toMatchObject([{ state: 'waiting', reason: expect.stringContaining('memory') }]);
+    await at('2027-01-10T03:31');
+    await at('2027-01-10T03:32');
+    expect(problems()).toEqual([expect.stringMatching(/failed: it found no place: .*memory/)]);
+  });
+
+  test('a service that is stopped or gone is named before the slot and at the slot', async () => {
+    const { world, add, at, problems, runs } = await begin();
+    await add('0 3 * * *', { job: inside });
+    await world.call('updateLrp', { params: { guid: 'shop_web' }, body: { instances: 0 } });
+    expect(problems()).toEqual([
+      'schedule.blocked: schedule night cannot run: its service shop_web is stopped',
+    ]);
+    await world.call('removeLrp', { params: { guid: 'shop_web' } });
+    await at('2027-01-10T03:00');
+    expect(runs()).toMatchObject([{ result: 'failed', reason: 'its service shop_web does not exist' }]);
+  });
+
+  test('a removal deletes the logs, and leaves an open run as an ordinary task', async () => {
+    const { world, add, at, end, tasks } = await begin();
+    await add('0 3 * * *', { timeLimitMs: 60_000 });
+    await at('2027-01-10T03:00');
+    await end();
+    const { task } = await world.call('runSchedule', { params });
+    expect((await world.call('removeSchedule', { params })).running).toEqual([task]);
+    expect(tasks().map(({ guid, schedule, timeLimitMs }) => [guid, schedule, timeLimitMs])).toEqual([
+      [task, undefined, 60_000],
+    ]);
+  });
+});
+
+describe('refusals', () => {
+  test.each<[string, Partial<Body>, string]>([
+    ['0 0 31 2 *', {}, 'its day never comes'],
+    ['never', {}, 'its time never comes'],
+    ['61 * * * *', {}, 'is no schedule'],
+    ['* * * * * *', {}, 'is no schedule'],
+    ['hourly', { timeZone: 'Mars' }, 'is no time zone'],
+    ['hourly', { job: { ...inside, service: 'wob' } }, 'wob'],
+    ['hourly', { job: { kind: 'image', task: { image: 'x', secrets: [{ name: 'pw' }] } } }, 'no secret "pw"'],
+  ])('%s %j', async (cron, more, words) => {
+    await expect((await begin()).add(cron, more)).rejects.toThrow(words);
+  });
+
+  test('a name that is taken, and a change of what has changed meanwhile', async () => {
+    const { add } = await begin();
+    await add('hourly');
+    await expect(add('daily')).rejects.toThrow('exists already');
+    await expect(add('daily', { replace: true, ifChangedAt: 1 })).rejects.toThrow('has changed meanwhile');
+  });
+
+  test('a job inside an instance needs the right console, except to be paused or removed', async () => {
+    const { world, add } = await begin();
+    const body = { cron: 'hourly', job: inside, replace: true };
+    await add('hourly', body);
+    await expect(world.call('setSchedule', { params, body }, operator)).rejects.toThrow(
+      'may not enter containers',
+    );
+    await world.call('pauseSchedule', { params }, operator);
+    for (const route of ['runSchedule', 'resumeSchedule'] as const)
+      await expect(world.call(route, { params }, operator)).rejects.toThrow('may not enter containers');
+    await world.call('removeSchedule', { params }, operator);
+  });
+
+  test('a job inside an instance waits for the upgrade of an older cell', async () => {
+    const { world, add } = await begin();
+    await world.server.put(
+      presenceKey('old' as CellId),
+      encode('presence', buildCell('old', { knows: [], alsoKnows: [] })),
+    );
+    await expect(add('hourly', { job: inside })).rejects.toThrow('cell old runs an older release');
+  });
+});
+
+test('its secrets and volumes count as used, each run gets the newest version, and viewers see no value', async () => {
+  const { world, add, at, tasks } = await begin();
+  const set = (value: string) =>
+    world.call('setSecret', { params: { name: 'pw' }, body: { base64: btoa(value) } });
+  const volume = { params: { domain: 'shop', name: 'dumps' } };
+  await set('one');
+  await world.call('createVolume', { ...volume, body: {} });
+  const uses = { secrets: [{ name: 'pw' }], mounts: [{ kind: 'volume', volume: 'dumps', path: '/d' }] };
+  const hidden = { logging: { driver: 'local', options: { tag: 'MARK' } } };
+  const change = { ...uses, ...hidden, action: { kind: 'run', args: ['dump'] } };
+  await add('0 3 * * *', { job: { kind: 'like', service: 'shop_web', change } as Body['job'] });
+  await expect(world.call('removeSecret', { params: { name: 'pw' } })).rejects.toThrow(
+    'in use by schedule night',
+  );
+  await expect(world.call('removeVolume', volume)).rejects.toMatchObject({
+    hint: 'first: skep schedule rm night',
+  });
+  await set('two');
+  await at('2027-01-10T03:00');
+  expect(tasks()[0]?.secrets).toEqual([{ name: 'pw', version: 2 }]);
+  const answers = [await world.call('listSchedules', {}), await world.call('debugState', {})];
+  expect(answers.map((one) => JSON.stringify(one).includes('"doneUntil"'))).toEqual([true, true]);
+  expect(JSON.stringify(withoutValues(answers))).not.toContain('MARK');
+});
+
+describe('in an application', () => {
+  const own = { params: { name: 'shop_web_night' } };
+  const shop = (schedule?: object, lrp = {}) =>
+    buildShop([
+      {
+        ...buildService('web', lrp),
+        ...(schedule && { schedules: [{ name: 'night', cron: 'daily', command: ['report'], ...schedule }] }),
+      },
+    ]);
+
+  test('up adds and changes it, a rollback returns to it, and down removes it', async () => {
+    const { world } = await begin();
+    const cron = () => world.state.schedules.get(own.params.name)?.value.cron;
+    await world.up(shop({}));
+    expect([cron(), (await world.plan(shop({}))).hasChanges]).toEqual(['daily', false]);
+    await world.call('pauseSchedule', own);
+    expect((await world.plan(shop({ cron: 'hourly' }))).differences).toEqual([
+      { field: 'schedule shop_web_night', before: 'daily (UTC)', after: 'hourly (UTC)' },
+    ]);
+    await world.up(shop({ cron: 'hourly' }));
+    expect(await world.call('getSchedule', own)).toMatchObject({ cron: 'hourly', paused: { by: 'ann' } });
+    await world.up(shop());
+    expect(cron()).toBeUndefined();
+    await world.up({ to: 2 });
+    expect([cron(), world.started]).toEqual(['daily', ['web/0 1']]);
+    await world.call('removeApplication', { params: { name: 'shop' } });
+    await world.ended();
+    expect(cron()).toBeUndefined();
+  });
+
+  test('it keeps its command when the update of its service fails', async () => {
+    const { world } = await begin();
+    await world.up(shop({}));
+    await world.up(shop({ command: ['new'] }, { run: 'exit 1' }));
+    expect((await world.call('getSchedule', own)).job).toMatchObject({
+      change: { action: { args: ['report'] } },
+    });
+  });
+
+  test('the export has a change by hand, and the next plan takes it back', async () => {
+    const { world } = await begin();
+    await world.up(shop({}));
+    const { notes } = await world.call('setSchedule', {
+      ...own,
+      body: { cron: 'hourly', job: like, replace: true },
+    });
+    const { spec } = await world.call('getApplicationSpec', { params: { name: 'shop' } });
+    expect(notes).toEqual([expect.stringContaining('the next skep up of shop')]);
+    expect(spec.services[0]?.schedules).toMatchObject([
+      { name: 'night', cron: 'hourly', command: ['report'] },
+    ]);
+    expect((await world.plan(shop({}))).differences).toMatchObject([{ after: 'daily (UTC)' }]);
+  });
+
+  test('a file takes no schedule that somebody added, and gives no right to enter containers', async () => {
+    const { world } = await begin();
+    const wish = { spec: shop({ in: true }) };
+    const input = { params: { name: 'shop' }, body: { ...wish, basis: (await world.plan(wish)).basis } };
+    await expect(world.call('applyApplication', input, operator)).rejects.toThrow('may not enter containers');
+    await expect(world.plan(shop({ cron: '0 0 31 2 *' }))).rejects.toThrow('never comes');
+    await world.call('setSchedule', { ...own, body: { cron: 'hourly', job: like } });
+    await expect(world.plan(shop({}))).rejects.toThrow('somebody added it by hand');
+  });
+});
