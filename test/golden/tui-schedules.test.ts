@@ -90,7 +90,7 @@ test.each([
       'effect' in one && one.effect.do === 'call' && one.effect.changes ? one.effect : [],
     );
   expect(changes(keys)).toEqual([]);
-  expect(changes(`${keys} enter`)).toMatchObject([{ route, input: { params: { name } } }]);
+  expect(changes(`${keys} tab enter`)).toMatchObject([{ route, input: { params: { name } } }]);
 });
 
 test.each([

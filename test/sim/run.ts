@@ -2,7 +2,7 @@
  * `npm run sim -- --seed N [--minutes M] [--verbose]` replays one simulation; `--seeds COUNT [--first N]` runs
  * many and stops at the first that fails (`--keep-going`: tells all of them). With `--from FILE` the
  * cluster is the real one that `skep debug state FILE` wrote down. Exit status 1: safety was broken; 2: liveness.
- * Seeds from 1000000 on have volumes. Those from 2000000 on have an application, routes, a secret and autoscaling instead.
+ * Seeds from 1000000 on have volumes. Those from 2000000 on have an application, routes, a secret, autoscaling and schedules instead.
  */
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';

@@ -149,7 +149,9 @@ function itemAt(
 function taskItem(state: ClusterState, guid: TaskGuid): AssignmentItem | undefined {
   const task = state.tasks.get(guid);
   if (task === undefined) return undefined;
-  const { result: _long, ...value } = task.value;
+  const { result: _long, ...short } = task.value;
+  // The result of a command inside an instance is its log.
+  const value = task.value.inside === undefined ? short : task.value;
   return { id: guid, key: taskKey(guid), revision: task.revision, task: value };
 }
 

@@ -62,7 +62,7 @@ export const shownFields = words({
   setEdge: 'proxyFrom',
   backup: 'target schedule timeZone s3.region ssh.hostKeys backup',
   application: `spec.services.name spec.services.dependsOn.service spec.services.dialled.by
-    spec.services.schedules.name spec.services.schedules.cron spec.services.schedules.timeZone
+    spec.services.schedules.cron spec.services.schedules.timeZone
     spec.services.schedules.command spec.services.schedules.user spec.externalNetworks basis message only keep`,
   volume: 'driver.name adopt fill.folder fill.digest',
   setSchedule: 'cron timeZone job.args job.user',
