@@ -15,7 +15,7 @@ import type { CellContext } from '../cell-context.ts';
 import { whyItEnded } from '../console/program.ts';
 import { exitCause, exitReason } from '../core/exit-reason.ts';
 import { isDefinite } from '../links/links.ts';
-import type { Container, ProcessStream } from '../runtime.ts';
+import type { Container, ExecOptions, ProcessStream } from '../runtime.ts';
 import { KeptOutput } from './kept-output.ts';
 
 /** The command has its attempt in this variable. So the next agent finds one that was left. */
@@ -101,7 +101,7 @@ export class InsideTasks {
   }
 
   async #execute(task: Task, { name, unwanted }: Attempt, output: KeptOutput): Promise<TaskOutcome> {
-    const { runtime, clock, signal } = this.#cell;
+    const { clock, signal } = this.#cell;
     const container = this.#containerOf(task);
     if (container === undefined || unwanted.signal.aborted)
       throw new SkepError('NotRunning', `${task.inside?.instance} stopped before the command began`);
@@ -110,7 +110,8 @@ export class InsideTasks {
     const limit =
       task.timeLimitMs === undefined ? undefined : clock.after(task.timeLimitMs, () => late.abort());
     try {
-      const process = await runtime.exec(container.id, {
+      const stop = AbortSignal.any([late.signal, unwanted.signal]);
+      const process = await this.#begin(container, stop, {
         args: task.action.args,
         user: task.action.user,
         env: [{ name: attemptVariable, value: name }],
@@ -118,7 +119,7 @@ export class InsideTasks {
         stdin: false,
         signal: AbortSignal.any([signal, kill.signal]),
       });
-      this.#stopAt(AbortSignal.any([late.signal, unwanted.signal]), process, kill);
+      this.#stopAt(stop, process, kill);
       for await (const { stream, data } of process.output) output.add(stream, data, clock.now());
       const exitCode = await process.exitCode;
       if (!late.signal.aborted && !unwanted.signal.aborted)
@@ -130,6 +131,26 @@ export class InsideTasks {
       limit?.cancel();
       kill.abort();
     }
+  }
+
+  /** A backup pauses the instance for a moment, often at the same hour. The engine then refuses every command. */
+  async #begin({ id }: Container, stop: AbortSignal, options: ExecOptions): Promise<ProcessStream> {
+    const { runtime, clock, volumes } = this.#cell;
+    const { pauses } = volumes;
+    do {
+      if (pauses.isPausing(id)) continue;
+      const pausedMs = pauses.pausedMs(id);
+      try {
+        return await runtime.exec(id, options);
+      } catch (error) {
+        const isRefused = error instanceof SkepError && error.code === 'NotRunning';
+        if (!isRefused || pauses.pausedMs(id) === pausedMs) throw error;
+      }
+    } while (await pause(clock, retry.firstMs, AbortSignal.any([stop, options.signal])));
+    throw new SkepError(
+      'Timeout',
+      'its instance was paused for a copy of a volume, so the command did not begin',
+    );
   }
 
   /** Sends SIGTERM, and kills all its processes after the usual time. */

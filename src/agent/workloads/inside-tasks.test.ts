@@ -1,0 +1,41 @@
+/** test/sim/schedules.test.ts has the other cases, on whole cells. */
+import { expect, test } from 'vitest';
+import { buildTask } from '../../../test/kit/builders.ts';
+import { fakeProcess } from '../../../test/kit/cells/fake-process.ts';
+import { virtualClock } from '../../../test/kit/virtual-clock.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { seededRng } from '../../base/core/rng.ts';
+import { silentLog } from '../../base/log.ts';
+import type { InstanceGuid } from '../../model/ids.ts';
+import type { CellContext } from '../cell-context.ts';
+import type { Container } from '../runtime.ts';
+import { InsideTasks } from './inside-tasks.ts';
+
+test('a command waits while a backup pauses its instance, also when the pause begins just then', async () => {
+  const clock = virtualClock();
+  const { signal } = new AbortController();
+  const reports: object[] = [];
+  let pausedUntil = clock.now() + 5_000;
+  let execs = 0;
+  const exec = async () => {
+    if (++execs === 1) pausedUntil = clock.now() + 5_000;
+    if (clock.now() < pausedUntil) throw new SkepError('NotRunning', 'the container is paused');
+    return fakeProcess({ outcome: { code: 0 }, echoes: false, tty: false, signal });
+  };
+  const hider = () => (text: string) => text;
+  const cell = {
+    clock,
+    signal,
+    rng: seededRng(1),
+    log: silentLog,
+    runtime: { exec },
+    secrets: { hider, errorHider: hider },
+    links: { request: async (_method: string, params: object) => reports.push(params) },
+    volumes: { pauses: { isPausing: () => clock.now() < pausedUntil, pausedMs: () => pausedUntil } },
+  };
+  const instances = { hasListed: true, find: () => ({ id: 'c', state: 'running' }) as Container };
+  const task = buildTask({ inside: { instance: 'db/0', instanceGuid: 'i' as InstanceGuid } });
+  new InsideTasks(cell as unknown as CellContext, instances).assign(new Map([[task.guid, task]]));
+  await clock.advance(20_000);
+  expect([execs, reports.at(-1)]).toMatchObject([2, { failed: false, exitCode: 0 }]);
+});
