@@ -90,12 +90,14 @@ export class Planter {
   async plant(): Promise<void> {
     await this.#settings();
     await this.#starts();
+    await this.#schedule();
     await Promise.all([this.#updates(), this.#application(), this.#backup()]);
   }
 
   /** So that nothing goes on failing. */
   async remove(): Promise<void> {
     for (const name of ['hook', 'mail']) await this.#call('removeAlertChannel', { params: { name } });
+    await this.#call('removeSchedule', { params: { name: 'shop' } });
     await this.#call('removeApplication', { params: { name: 'shop' } });
     for (const guid of this.lrps.filter((one) => !one.startsWith('shop_')))
       await this.#call('removeLrp', { params: { guid } });
@@ -121,6 +123,18 @@ export class Planter {
   async #run(guid: string, more: Partial<RouteInput<'desireLrp'>['body']>): Promise<void> {
     this.lrps.push(guid);
     await this.#call('desireLrp', { body: { ...base, guid, restart: { delayMs: 600_000 }, ...more } });
+  }
+
+  async #schedule(): Promise<void> {
+    const params = { name: 'shop' };
+    const task = {
+      ...base,
+      action: sh(`echo ${control} $(cat /run/secrets/pw); exit 3`),
+      stopGraceMs: undefined,
+    };
+    await this.#call('setSchedule', { params, body: { cron: '0 0 29 2 *', job: { kind: 'image', task } } });
+    this.tasks.push((await this.#call('runSchedule', { params })).task);
+    await this.#until('getSchedule', { params }, 'exit 3');
   }
 
   async #settings(): Promise<void> {
