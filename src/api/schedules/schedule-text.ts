@@ -44,8 +44,9 @@ export const rulesText = ({ startWithinMs, timeLimitMs, overlap }: Omit<Schedule
     overlap === true ? 'runs may overlap' : 'no overlap',
   ].join(', ');
 
+/** For events. It leaves out the command, which may hold a password. */
 export const scheduleText = (spec: ScheduleSpec): string =>
-  `${spec.cron} (${spec.timeZone}), ${jobText(spec.job)}`;
+  `${spec.cron} (${spec.timeZone}), ${placeText(spec.job)}`;
 
 /** `the run of 2027-10-31 02:30 UTC failed: …` */
 export function runText(timeZone: string, run: Run): string {
