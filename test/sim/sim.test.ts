@@ -40,7 +40,7 @@ describe('the simulation', () => {
   });
 
   test('gives work to every leader loop, and deposes leaders while they write', async () => {
-    const options = { seed: firstApplicationSeed + 2, minutes: 3 };
+    const options = { seed: firstApplicationSeed, minutes: 3 };
     const [first, second] = [await simulate(options), await simulate(options)];
     expect([first.failure, second.digest]).toEqual([undefined, first.digest]);
     const volumes = await simulate({ seed: firstVolumeSeed + 20, minutes: 1 });
