@@ -73,6 +73,7 @@ const workloadFiles = [
   'src/model/check.ts',
   'src/model/service.ts',
   'src/model/autoscale.ts',
+  'src/model/image-watch.ts',
   'src/model/container-options.ts',
   'src/model/container-network.ts',
   'src/model/mount.ts',

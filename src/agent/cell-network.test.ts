@@ -70,6 +70,15 @@ test('an instance gets a place, and the ports that others reach it at', async ()
   await stopAgent();
 });
 
+test('a task that is like a service has its network rules', async () => {
+  const { router, servers, until, stopAgent } = await routedWorld();
+  const rules = { egress: [], mayReach: ['bank'] };
+  servers.task({ guid: 'job', domain: 'shop', image: 'app', service: rules });
+  await until(() => router.told.at(-1)?.length === 1);
+  expect(router.told.at(-1)).toMatchObject([{ application: 'shop', ...rules }]);
+  await stopAgent();
+});
+
 test('the router hears of a container before it exists, once, and again when it has ended', async () => {
   const { router, runtime, servers, until, stopAgent } = await routedWorld({
     images: { app: { createMs: 500, startMs: 500 } },

@@ -2,7 +2,7 @@
  * The interface to the container engine. `docker/` implements it for Docker and Podman. If the engine does not answer,
  * a call throws `Unavailable`.
  */
-import type { HeldImage, RegistryImage } from '../api/images/image-shapes.ts';
+import type { HeldImage, ImageNews, NewsQuestion, RegistryImage } from '../api/images/image-shapes.ts';
 import type { Source } from '../model/registry.ts';
 import type { ExposedPort } from '../model/service.ts';
 import type { EnvVar, PullPolicy } from '../model/workload.ts';
@@ -147,6 +147,8 @@ export interface Runtime {
     image: string,
     options: { readonly signal: AbortSignal; readonly sources?: readonly Source[] | undefined },
   ): Promise<RegistryImage>;
+  /** Whether the registry has a newer image. It pulls nothing, and a failure is part of the answer. */
+  imageNews(question: NewsQuestion, options: { readonly signal: AbortSignal }): Promise<ImageNews>;
   /** Throws `InvalidRequest` when the registry refuses the login, and another error when it does not answer. */
   testSource(source: Source, options: { readonly signal: AbortSignal }): Promise<void>;
   /** All images of this host. */

@@ -108,6 +108,7 @@ export const paths = {
   addAddress: { method: 'PUT', path: '/v1/addresses/:address', right: 'change' },
   removeAddress: { method: 'DELETE', path: '/v1/addresses/:address', right: 'change' },
   listImages: { method: 'GET', path: '/v1/images', right: 'read' },
+  listWatchedImages: { method: 'GET', path: '/v1/images/watched', right: 'read' },
   getPushedImage: { method: 'GET', path: '/v1/images/pushed', right: 'read' },
   removeImage: { method: 'POST', path: '/v1/images/remove', right: 'change' },
   listRouteCertificates: { method: 'GET', path: '/v1/https/certificates', right: 'read' },

@@ -91,6 +91,13 @@ export const capabilities = {
     format: newestFormat,
     fields: { route: laterRouteFields, revision: laterRouteFields.map((field) => `routes.${field}`) },
   },
+  imageWatch: {
+    servers: 'image-watch',
+    cells: 'image-watch',
+    what: 'watched images',
+    format: newestFormat,
+    fields: { desired: ['watchImage'], revision: ['services.lrp.watchImage'] },
+  },
   pathLogins: { servers: 'path-logins', cells: 'path-logins', what: 'logins for a path', format: 1 },
   requestWait: {
     servers: 'request-wait',

@@ -1,4 +1,5 @@
 /** An LRP: a long-running process that somebody wants, and how many instances of it. */
+
 import { z } from 'zod';
 import { autoscaledSchema, autoscaleSchema, withinRange } from './autoscale.ts';
 import { updatedOptionsShape } from './container-options.ts';
@@ -6,6 +7,7 @@ import { defaultDomain, defaults } from './defaults.ts';
 import { type Defined, definedBy, definitionShape, withoutDefinition } from './definition.ts';
 import { type CellId, cellIdSchema, domainNameSchema, maxInstances, processGuidSchema } from './ids.ts';
 import { imageReferenceSchema } from './image-reference.ts';
+import { watchImageSchema } from './image-watch.ts';
 import { serviceSettingsSchema } from './service.ts';
 import { utf8Length, workloadShape } from './workload.ts';
 
@@ -34,6 +36,8 @@ const specShape = {
   everyCell: z.boolean().optional(),
   /** Skep changes `instances` with the load. It leaves an LRP alone that somebody has scaled to 0. */
   autoscale: autoscaleSchema.optional(),
+  /** Skep asks the registry for a newer image of the same series, and reports it or updates to it. */
+  watchImage: watchImageSchema.optional(),
   ...askedShape,
   annotation: workloadShape.annotation,
   /** How others reach it: names, published ports, and who may connect. */
@@ -96,6 +100,8 @@ export const desiredLrpUpdateSchema = z.strictObject({
   service: serviceSettingsSchema.nullable().optional(),
   /** Replaces all of it. Null: the number of instances is fixed again. */
   autoscale: autoscaleSchema.nullable().optional(),
+  /** Replaces all of it. Null: the image is no longer watched. */
+  watchImage: watchImageSchema.nullable().optional(),
 });
 export type DesiredLrpUpdate = z.infer<typeof desiredLrpUpdateSchema>;
 
@@ -143,12 +149,14 @@ export function isDefinitionOf({ epoch }: DesiredLrp, definition: string | undef
 
 /** Applies an update. An empty update also raises the modification index, as in Diego. */
 export function updateLrp(lrp: DesiredLrp, update: DesiredLrpUpdate, now: number): DesiredLrp {
-  const { service: before, autoscale: _policy, autoscaled: _step, ...rest } = lrp;
+  const { service: before, autoscale: _policy, autoscaled: _step, watchImage: watched, ...rest } = lrp;
+  const { watchImage = watched } = update;
   const service = (update.service === undefined ? before : update.service) ?? {};
   return {
     ...rest,
     ...(Object.keys(service).length === 0 ? {} : { service }),
     ...scaledBy(lrp, update),
+    ...(watchImage && { watchImage }),
     routes: update.routes ?? lrp.routes,
     annotation: update.annotation ?? lrp.annotation,
     modificationIndex: lrp.modificationIndex + 1,

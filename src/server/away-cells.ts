@@ -1,6 +1,7 @@
 /** Cells that are away: which they are, why, and how far their records can be trusted. */
 
 import type { AwayCell } from '../api/cells/cell-shapes.ts';
+import { type FoundProblem, problemLines, withFewLines } from '../api/status/problem.ts';
 import type { Status } from '../api/status/status-shapes.ts';
 import type { ActualLrp } from '../model/actual-lrp.ts';
 import type { CellId, Millis, ProcessGuid } from '../model/ids.ts';
@@ -21,6 +22,7 @@ export function statusNotes(
   state: ClusterState,
   away: readonly AwayCell[],
   now: Millis,
+  notices: readonly FoundProblem[],
 ): Pick<Status, 'notes' | 'strays'> {
   const strays = straysOf(state, now).map((stray) =>
     state.cells.has(stray.cellId) ? stray : { ...stray, isAway: true },
@@ -36,6 +38,7 @@ export function statusNotes(
       .map(({ guid, index }) => ({ guid, index, isWanted: state.desired.has(guid as ProcessGuid) })),
   });
   notes.push(...asideNotes(state), ...imageDataNotes(state));
+  notes.push(...problemLines(withFewLines(notices, 5, (count) => `${count} more: skep image watched`)));
   return { notes, ...(strays.length === 0 ? {} : { strays: strays.slice(0, straysMax) }) };
 }
 

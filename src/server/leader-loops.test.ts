@@ -67,6 +67,11 @@ const work: Record<string, (context: ApiContext, call: Call) => Promise<unknown>
     const facts = { changedAt: 0, changedBy: 'ann', doneUntil: 0, runs: [] };
     return seed(context, call, scheduleKey('night'), { v: 1, name: 'night', ...spec, ...facts });
   },
+  // It gets its record.
+  'image-watch': (context, call) => {
+    const lrp = buildDesired({ watchImage: {} });
+    return seed(context, call, desiredKey(lrp.guid), lrp);
+  },
   async 'secret-updates'(context, call) {
     const secret = { params: { name: 'db' }, query: { kind: 'secret' } } as const;
     const set = (value: string) =>

@@ -2,6 +2,7 @@
 import { alerter } from './alerts/loop.ts';
 import { applier } from './applications/applier.ts';
 import { autoscaler } from './autoscale/loop.ts';
+import { imageWatcher } from './images/watch/loop.ts';
 import type { LeaderLoop } from './leader-loop.ts';
 import { certificateKeeper } from './routes/https/keeper.ts';
 import type { Issuing } from './routes/https/obtain.ts';
@@ -18,4 +19,5 @@ export const leaderLoops: readonly LeaderLoop<Issuing>[] = [
   secretUpdater,
   alerter,
   scheduleRunner,
+  imageWatcher,
 ];

@@ -1,6 +1,8 @@
 /** What the leader's loops must have finished some time after the last fault. It reads the store, and no server's copy. */
+
 import type { Application, Revision } from '../../src/model/application-record.ts';
 import type { Definition } from '../../src/model/definition.ts';
+import type { ImageWatch } from '../../src/model/image-watch.ts';
 import type { Route } from '../../src/model/route.ts';
 import type { RouteCertificate } from '../../src/model/route-certificate.ts';
 import type { Secret } from '../../src/model/secret.ts';
@@ -13,6 +15,7 @@ import {
   secretKey,
 } from '../../src/store/core/keys.ts';
 import type { Cluster } from './cluster.ts';
+import { laterFeed } from './images.ts';
 import { scheduleProblems } from './schedule-workload.ts';
 
 function read<T>({ store }: Cluster, key: string): T | undefined {
@@ -41,9 +44,14 @@ export const hasFailedSecret = (cluster: Cluster): boolean =>
 
 export function applicationProblems(cluster: Cluster): string[] {
   if (!cluster.hasApplications) return [];
-  return [applyProblems, secretProblems, autoscaleProblems, certificateProblems, scheduleProblems].flatMap(
-    (of) => of(cluster),
-  );
+  return [
+    applyProblems,
+    secretProblems,
+    autoscaleProblems,
+    watchProblems,
+    certificateProblems,
+    scheduleProblems,
+  ].flatMap((of) => of(cluster));
 }
 
 function applyProblems(cluster: Cluster): string[] {
@@ -84,6 +92,19 @@ function autoscaleProblems(cluster: Cluster): string[] {
     const needed = autoscale.cpuPercent < 50 ? autoscale.max : autoscale.min;
     return instances === needed ? [] : [`${guid} is scaled to ${instances} instead of ${needed}`];
   });
+}
+
+/** The later image was tried once. A fault may have made it fail, or may have kept Skep from pinning the first one. */
+function watchProblems(cluster: Cluster): string[] {
+  const feed = lrpsOf(cluster).find(({ guid }) => guid === 'feed');
+  if (feed === undefined) return [];
+  const tries = list<Definition>(cluster, 'definition/feed/').filter(
+    (one) => one.imageDigest === laterFeed.digest,
+  );
+  if (feed.imageDigest !== undefined)
+    return tries.length === 1 ? [] : [`feed got its later image ${tries.length} times`];
+  const isFound = list<ImageWatch>(cluster, 'image-watch/')[0]?.newer?.digest === laterFeed.digest;
+  return isFound ? [] : ['the later image of feed is not found'];
 }
 
 function certificateProblems(cluster: Cluster): string[] {

@@ -1,6 +1,6 @@
 /**
  * Operators who give work to the leader's loops. They apply and change the application `shop` with its routes, set the
- * secret of the LRP `reader`, and move the CPU target of the LRP `busy`.
+ * secret of the LRP `reader`, move the CPU target of the LRP `busy`, and let Skep update the image of `feed`.
  */
 import { routes } from '../../src/api/endpoints.ts';
 import { pause } from '../../src/base/clock.ts';
@@ -18,6 +18,7 @@ const hosts = ['a', 'b', 'c', 'd'].map((name) => `${name}.shop.internal`);
 const size = { memoryMb: 64, diskMb: 100, stopGraceMs: 1_000 };
 const update = { steadyMs: 1_000, watchMs: 1_000, timeoutMs: 40_000 };
 const token = { params: { name: 'token' }, query: { kind: 'secret' } } as const;
+const watchImage = { everyMs: 60_000, autoUpdate: '00:00-24:00' };
 const busy = 'busy' as ProcessGuid;
 /** An operator sees what one command did before the next. */
 const mendEveryMs = 5_000;
@@ -38,6 +39,7 @@ export class ApplicationWorkload {
     // Nothing can be planned before the cells are there.
     while (await pause(cluster.world.clock, 1_000 + Math.floor(rng.next() * 2 * meanMs), signal)) {
       const chance = rng.next();
+      if (chance < 0.2 && !this.#has('feed')) this.#run('feed', { image: 'feed:1.1', watchImage });
       if (chance < 0.4) this.#up(this.#nextShop());
       else if (chance < 0.65) this.#setToken();
       else if (chance < 0.85) this.#setTarget();

@@ -45,6 +45,7 @@ export function gatedRuntime(options: EngineGateOptions): Runtime {
     heldImage: (image, { signal }) => ask(signal, () => engine.heldImage(image, { signal })),
     testSource: (source, { signal }) => ask(signal, () => engine.testSource(source, { signal })),
     registryImage: (image, { signal }) => ask(signal, () => engine.registryImage(image, { signal })),
+    imageNews: (question, { signal }) => ask(signal, () => engine.imageNews(question, { signal })),
     images: ({ signal }) => ask(signal, () => engine.images({ signal })),
     removeImage: (id, { signal }) => ask(signal, () => engine.removeImage(id, { signal })),
     create(spec, { signal }) {

@@ -19,6 +19,10 @@ export const flakyMs = 25_000;
 const answersSoon: ImageScript = { answers: (_port, sinceMs) => (sinceMs > 2_000 ? 200 : undefined) };
 const job: ImageScript = { exits: { afterMs: 4_000, code: 0 }, pullMs: 300 };
 
+const digest = (letter: string): string => `sha256:${letter.repeat(64)}`;
+/** The registry has a later version of `feed:1.1`. */
+export const laterFeed = { tag: '1.2', digest: digest('b') };
+
 export function faultyImages(): Images {
   return {
     web: { pullMs: 500, startMs: 100 },
@@ -29,6 +33,8 @@ export function faultyImages(): Images {
     flaky: { exits: { afterMs: flakyMs, code: 1 } },
     missing: { pullError: new SkepError('ResourceNotFound', 'pull access denied for missing') },
     'missing-job': { pullError: new SkepError('ResourceNotFound', 'pull access denied for missing-job') },
+    'feed:1.1': { digest: digest('a'), later: laterFeed },
+    'feed:1.2': { digest: laterFeed.digest, pullMs: 500 },
     job,
     'failing-job': { exits: { afterMs: 2_000, code: 3 }, createMs: 200, startMs: 200 },
     'long-job': { exits: { afterMs: 45_000, code: 0 } },

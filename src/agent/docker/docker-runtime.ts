@@ -69,6 +69,8 @@ export function dockerRuntime({ dockerHost, clock, log }: DockerRuntimeOptions):
     imageHealthcheck: (id, { signal }) => imageHealthcheck(engine, id, signal),
     heldImage: (image, { signal }) => heldImage(engine, image, signal),
     registryImage: (image, { signal, sources = [] }) => tags.ask(image, sources, signal),
+    imageNews: async (question, { signal }) =>
+      (await import('./registry-watch.ts')).imageNews(engine, question, signal),
     testSource: (source, { signal }) => testSource(engine, source, signal),
     images: ({ signal }) => listImages(engine, signal),
     removeImage: (id, { signal }) => removeImage(engine, id, signal),

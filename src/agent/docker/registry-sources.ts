@@ -63,7 +63,7 @@ async function withEitherLogin<T>(
   }
 }
 
-const nameAt = ({ mirror }: Source, image: string): string =>
+export const nameAt = ({ mirror }: Source, image: string): string =>
   mirror === undefined ? splitImage(image).name : movedTo(mirror, image);
 
 async function fromSource<T>(

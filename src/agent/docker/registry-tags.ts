@@ -20,7 +20,7 @@ const registryDeadlineMs = 15_000;
 const headDeadlineMs = 1_200;
 const rememberedMax = 512;
 
-const manifestTypes = [
+export const manifestTypes = [
   'application/vnd.oci.image.index.v1+json',
   'application/vnd.oci.image.manifest.v1+json',
   'application/vnd.docker.distribution.manifest.list.v2+json',

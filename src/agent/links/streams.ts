@@ -168,6 +168,8 @@ async function serveKind(
       return await sendData(socket, {});
     case 'image':
       return await serveImage(options.runtime, socket, request, signal);
+    case 'imageNews':
+      return await sendData(socket, await options.runtime.imageNews(request, { signal }));
     case 'listeners':
       return await sendData(socket, await takenPorts(options, request.ports, signal));
     case 'address':

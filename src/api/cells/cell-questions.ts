@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { adoptedSetSchema, engineSurveySchema, type ForeignAsk } from '../applications/foreign-shapes.ts';
 import { copiesSchema } from '../images/image-copies.ts';
 import { storedImageSchema } from '../images/image-list-routes.ts';
-import { heldAnswerSchema, registryImageSchema } from '../images/image-shapes.ts';
+import { heldAnswerSchema, imageNewsSchema, registryImageSchema } from '../images/image-shapes.ts';
 import { instanceDoingSchema } from '../lrps/instance-doing.ts';
 import {
   connectionsAnswerSchema,
@@ -66,6 +66,7 @@ export const cellQuestions = {
     }),
     answer: registryImageSchema,
   },
+  imageNews: { request: ownKind('imageNews'), answer: imageNewsSchema },
   imageCopies: {
     request: ({ images }: { images: string[] }) => ({ kind: 'imageCopy', action: 'list', images }),
     answer: copiesSchema,

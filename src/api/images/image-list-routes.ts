@@ -1,6 +1,8 @@
 /** Routes that list and remove the images on cells. */
+
 import { z } from 'zod';
 import { cellIdSchema } from '../../model/ids.ts';
+import { watchImageSchema } from '../../model/image-watch.ts';
 import { paths } from '../paths.ts';
 
 /** An image as a cell lists it. */
@@ -27,7 +29,25 @@ const cellReasons = z.array(z.object({ cellId: z.string(), reason: z.string() })
 const imageListSchema = z.object({ rows: z.array(imageRowSchema), silent: cellReasons });
 export type ImageList = z.infer<typeof imageListSchema>;
 
+const watchedImageSchema = z.object({
+  guid: z.string(),
+  image: z.string(),
+  watchImage: watchImageSchema,
+  /** When Skep last asked the registry, in ms since 1970. Absent: not yet for this image. */
+  askedAt: z.number().optional(),
+  /** Why that failed. */
+  failure: z.string().optional(),
+  /** `outlook`: when Skep updates to it, or why not. Empty without `autoUpdate`. */
+  newer: z.object({ image: z.string(), digest: z.string(), outlook: z.string() }).optional(),
+});
+export type WatchedImage = z.infer<typeof watchedImageSchema>;
+
 export const imageListRoutes = {
+  /** The LRPs with `watchImage`, and what their registries said last. */
+  listWatchedImages: {
+    ...paths.listWatchedImages,
+    response: z.object({ rows: z.array(watchedImageSchema) }),
+  },
   /** Asks the cells which images they have. `silent`: the cells that did not say. */
   listImages: {
     ...paths.listImages,

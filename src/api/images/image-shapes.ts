@@ -1,5 +1,7 @@
 /** What a cell says about an image: what its host has under the name, and what the registry has. */
+
 import { z } from 'zod';
+import { digestSchema } from '../../model/image-watch.ts';
 import { sourceSchema } from '../../model/registry.ts';
 
 /** As a cell names its own: `linux`, `x64`. */
@@ -37,6 +39,26 @@ export type RegistryImage = Readonly<z.infer<typeof registryImageSchema>>;
 export const imageMaxChars = 1_024;
 const sources = z.array(sourceSchema).optional();
 
+const newsQuestionSchema = z.object({
+  image: z.string().max(imageMaxChars),
+  sources: z.array(sourceSchema),
+  /** Find the major version of a tag such as `latest`. That takes more requests. */
+  wantsMajor: z.boolean(),
+});
+export type NewsQuestion = z.infer<typeof newsQuestionSchema>;
+
+export const imageNewsSchema = z.object({
+  /** What the tag means now. Absent: the registry did not say. */
+  digest: digestSchema.optional(),
+  major: z.string().max(64).optional(),
+  /** The newest tag of the same series, if it is another one. */
+  later: z.object({ tag: z.string().regex(/^[\w.-]{1,128}$/), digest: digestSchema }).optional(),
+  failure: textSchema.optional(),
+  /** For so long the registry wants no request. */
+  retryAfterMs: z.number().min(0).optional(),
+});
+export type ImageNews = z.infer<typeof imageNewsSchema>;
+
 /** A cell asks where to pull the images of a registry, and with which logins. */
 export const sourcesRequest = {
   params: z.object({ host: z.string().max(512), repository: z.string().max(1_024).optional() }),
@@ -52,6 +74,8 @@ export const imageQuestions = [
     inRegistry: z.boolean(),
     sources,
   }),
+  /** One frame that says whether the registry has a newer image. */
+  newsQuestionSchema.extend({ kind: z.literal('imageNews') }),
   /** One frame with all images of the host. */
   z.object({ kind: z.literal('images') }),
   /** One frame that says whether the image is gone. */

@@ -24,6 +24,8 @@ const userViewSchema = z.object({
   update: z.string().optional(),
   /** Why it is `behind`, or got no signal for the newest version. */
   why: z.string().optional(),
+  /** What a new version cannot change, such as the password in the data of a database. */
+  warning: z.string().optional(),
 });
 export type SecretUserView = z.infer<typeof userViewSchema>;
 

@@ -17,6 +17,8 @@ export interface ProblemKind extends Partial<Readonly<Record<Severity, string>>>
   readonly coveredBy?: readonly string[];
   /** The first line shows its age: of a `single` one only, or of the `oldest` of several. */
   readonly age?: 'single' | 'oldest';
+  /** Nothing is broken. Alerts send it, but `skep status` has it only among its notes. */
+  readonly isNotice?: true;
 }
 
 const disk = { subject: 'host:directory', list: 'cells', error: 'disks full' } as const;
@@ -50,7 +52,17 @@ const kinds = {
     warning: 'updates wait for you',
     means: 'its update is paused, or its canary waits for you',
   },
-  'update.failed': { ...lrp, warning: 'updates have failed', means: 'its update or restart has failed' },
+  'image.rollback': {
+    ...lrp,
+    warning: 'new images have failed',
+    means: 'the newer image of a watched LRP has failed within a day. Skep has rolled back, but not the data',
+  },
+  'update.failed': {
+    ...lrp,
+    coveredBy: ['image.rollback'],
+    warning: 'updates have failed',
+    means: 'its update or restart has failed',
+  },
   'lrp.memory': {
     ...lrp,
     warning: 'LRPs are nearly out of memory',
@@ -209,6 +221,18 @@ const kinds = {
     subject: 'server',
     warning: 'servers send no alerts',
     means: 'it runs an older release, so no alert is sent while it leads',
+  },
+  'image.unchecked': {
+    ...lrp,
+    warning: 'images are not watched',
+    means: 'the registry of its watched image has never answered, or not for 12 hours',
+  },
+  'image.newer': {
+    ...lrp,
+    isNotice: true,
+    warning: 'LRPs can get a newer image',
+    means:
+      'the registry has a newer image, and Skep does not update to it. Only alerts and the notes of `skep status` have it',
   },
   'state.stale': {
     subject: 'server',

@@ -18,6 +18,8 @@ export const updateShape = {
   everyCell: z.boolean().optional(),
   /** How the number of instances follows the load. It replaces all of the old value and no instance. Null: not at all. */
   autoscale: desiredLrpUpdateSchema.shape.autoscale,
+  /** Whether the image is watched. It replaces all of the old value and no instance. Null: not at all. */
+  watchImage: desiredLrpUpdateSchema.shape.watchImage,
   /** A note for the history. */
   message: z.string().max(1_024).default(''),
   /** The definition that was shown before somebody decided. If another one should run now, nothing changes. */

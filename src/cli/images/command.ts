@@ -1,8 +1,10 @@
 /** `skep image`: the images on the cells. */
+
 import { Command } from 'commander';
 import type { Host } from '../io.ts';
 import { listCommand, removeCommand } from './list.ts';
 import { loadCommand, pushCommand } from './push.ts';
+import { watchedCommand } from './watched.ts';
 
 const manual = `
 Examples:
@@ -19,5 +21,6 @@ export function imageCommand(host: Host): Command {
     .addCommand(loadCommand(host))
     .addCommand(listCommand(host))
     .addCommand(removeCommand(host))
+    .addCommand(watchedCommand(host))
     .addHelpText('after', manual);
 }

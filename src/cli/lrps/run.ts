@@ -27,8 +27,9 @@ import { awaitEveryCell } from './await-every-cell.ts';
 import { awaitLrp } from './await-lrp.ts';
 import { type LrpFlags, lrpFieldsOf, withLrpFlags } from './lrp-flags.ts';
 import { inFlags } from './spec-flags.ts';
+import { type WatchFlags, watchImageOf, withWatchFlags } from './watch-flags.ts';
 
-interface Flags extends AutoscaleFlags, LrpFlags, RouteOption, WaitFlags {
+interface Flags extends AutoscaleFlags, LrpFlags, RouteOption, WaitFlags, WatchFlags {
   readonly instances: number;
   readonly everyCell?: boolean;
   readonly app?: string;
@@ -84,7 +85,7 @@ export function runCommand(host: Host): Command {
       '--app <app>',
       'the application that it belongs to; its containers reach each other by name (default: default)',
     );
-  withAutoscaleFlags(command);
+  withWatchFlags(withAutoscaleFlags(command));
   withLrpFlags(command).option(...standbyFlag);
   withRouteOption(command);
   withWaitFlags(command);
@@ -132,6 +133,7 @@ async function run(cli: Cli, input: Input): Promise<number> {
     ...(everyCell === true ? { everyCell } : {}),
     ...(app === undefined ? {} : { domain: app }),
     ...(autoscale && { autoscale }),
+    watchImage: watchImageOf(flags) ?? undefined,
     ...fields,
     ...(port === undefined || declared.includes(port)
       ? {}

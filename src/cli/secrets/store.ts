@@ -37,6 +37,7 @@ export async function store(
   else if (isNew) cli.print(`${secretText(id)}: version ${version} is stored`);
   else cli.print(`${secretText(id)}: version ${version} has this value already, so nothing was changed`);
   const { users } = await findSecret(cli, id);
+  for (const { warning } of isNew ? users : []) if (warning) cli.warn(`Warning: ${escapeText(warning)}`);
   if (!isNew || !update) {
     for (const user of users) if (user.state === 'behind') tell(cli, id, user);
     return exitCodes.done;

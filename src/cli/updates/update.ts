@@ -18,6 +18,7 @@ import {
 } from '../lrps/autoscale-flags.ts';
 import { type LrpFlags, lrpFieldsOf, withLrpFlags } from '../lrps/lrp-flags.ts';
 import { collect } from '../lrps/spec-flags.ts';
+import { type WatchFlags, watchImageOf, withWatchFlags, withWatchResets } from '../lrps/watch-flags.ts';
 import {
   checkRoutes,
   type RouteOption,
@@ -32,7 +33,7 @@ import { resetFields, withResetFlags } from './reset-flags.ts';
 import { type SteerFlags, steer, withSteerFlags } from './steer.ts';
 import { changeOf, unknownNames } from './update-change.ts';
 
-interface Flags extends AutoscaleFlags, LrpFlags, RouteOption, PolicyFlags, SteerFlags {
+interface Flags extends AutoscaleFlags, LrpFlags, RouteOption, PolicyFlags, SteerFlags, WatchFlags {
   readonly image?: string;
   readonly standby?: boolean;
   readonly instances?: number;
@@ -54,6 +55,7 @@ image's own command again.
 --secret and --file add or replace one too, in its newest version. NAME alone keeps its options.
 --volume adds a mount, or replaces the one at its path. An instance that writes to one stops first.
 Names, -p 8080:80, --may-reach, --egress and --autoscale change at once, and replace no instance.
+So do --watch-image and --auto-update. 'skep image watched' shows what the registries said.
 --route adds a route when the update is done. 'skep route' changes and removes routes.
 
 Shows what will happen and asks. Then Skep replaces one instance after another: a new one
@@ -90,6 +92,7 @@ export function updateCommand(host: Host): Command {
     .option('--every-cell', 'run one instance on every cell that fits, also on cells that join later')
     .option('--no-every-cell', 'run a number of instances again: as many as now, or -n');
   withAutoscaleResets(withAutoscaleFlags(command));
+  withWatchResets(withWatchFlags(command));
   withResetFlags(withLrpFlags(command).option(...standbyFlag));
   withRouteOption(command)
     .option('--env-rm <name>', 'remove this environment variable; may be repeated', collect)
@@ -182,13 +185,15 @@ function wishOf(cli: Cli, desired: DesiredLrp, args: readonly string[], flags: F
   const { service, ...change } = changeOf(desired, named);
   const autoscale = autoscaleOf(flags, desired.autoscale);
   const isSame = Object.keys(change).length === 0 && service === undefined && autoscale === undefined;
-  if (isSame && (instances ?? everyCell) === undefined) return undefined;
+  const watchImage = watchImageOf(flags, desired.watchImage);
+  if (isSame && watchImage === undefined && (instances ?? everyCell) === undefined) return undefined;
   const wish: RouteInput<'startUpdate'>['body'] = {
     change,
     ...(service === undefined ? {} : { service }),
     ...(instances === undefined ? {} : { instances }),
     ...(everyCell === undefined ? {} : { everyCell }),
     ...(autoscale === undefined ? {} : { autoscale }),
+    ...(watchImage === undefined ? {} : { watchImage }),
     ...policyOf(flags),
     ...(canary === undefined ? {} : { canary }),
     ...(before === undefined ? {} : { before: ['/bin/sh', '-c', before] }),

@@ -120,13 +120,14 @@ function fileOf(
 ): unknown {
   const lrps = spec.services.map(({ lrp }) => lrp);
   const services = spec.services.map((service) => {
-    const { priority, autoscale, guid } = service.lrp;
+    const { priority, autoscale, watchImage, guid } = service.lrp;
     const own = {
       routes: routesOf(spec, guid),
       canary: service.update.canary,
       priority: priority || undefined,
       autoscale,
       schedules: schedulesOf(service),
+      watchImage: watchImage && (Object.values(watchImage).some(Boolean) ? watchImage : true),
     };
     const extra = before && extraOf(service, before);
     return [service.name, { ...keysOf(service), 'x-skep': { ...own, ...extra } }];

@@ -23,6 +23,7 @@ export function deployFields(job: Job, member: Member, isSticky: boolean): Field
     instances: isGlobal(service) ? 1 : replicasOf(service),
     everyCell: isGlobal(service) || undefined,
     autoscale: extension.autoscale,
+    watchImage: extension.watchImage,
     priority: extension.priority,
     ...endOf(job, member),
     placement: { ...platformOf(member), ...placementOf(member), sticky: isSticky },

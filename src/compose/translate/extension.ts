@@ -1,10 +1,12 @@
 /** `x-skep`: what Compose cannot say. Its fields have the names and units of the API. */
+
 import { z } from 'zod';
 import { phrase } from '../../api/validation.ts';
 import { applicationShape } from '../../model/application.ts';
 import { serviceScheduleSchema } from '../../model/application-schedule.ts';
 import { autoscaleSchema } from '../../model/autoscale.ts';
 import { desiredLrpSpecSchema } from '../../model/desired-lrp.ts';
+import { watchImageSchema } from '../../model/image-watch.ts';
 import { prioritySchema } from '../../model/placement.ts';
 import { forwardAuthSchema, routeShape, routeTargetSchema } from '../../model/route.ts';
 import { backupSettingsSchema } from '../../model/volume-backup.ts';
@@ -80,6 +82,9 @@ export const serviceExtensionSchema = z.strictObject({
         max <= Math.max(1, min) || (requests ?? cpuPercent) !== undefined,
       'needs requests or cpuPercent: the load that one instance should take',
     )
+    .optional(),
+  watchImage: z
+    .preprocess((value) => (value === true ? {} : value || undefined), watchImageSchema.optional())
     .optional(),
   update: updateSchema.optional(),
   /** Jobs by their names. */

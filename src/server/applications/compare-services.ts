@@ -1,6 +1,7 @@
 /** Compares the services of an application with the LRPs that run. */
 
 import type { ServicePlan } from '../../api/applications/application-shapes.ts';
+import { watchDifferences } from '../../api/images/watch-text.ts';
 import { autoscaleDifferences } from '../../api/lrps/autoscale-text.ts';
 import { serviceDifferences } from '../../api/services/service-diff.ts';
 import type { Difference } from '../../api/status/plan-shapes.ts';
@@ -17,6 +18,7 @@ import { refuseAutoscale } from '../../store/core/autoscale.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { Replacing } from '../context.ts';
+import { refuseWatch } from '../images/watch/findings.ts';
 import { pinSecrets } from '../secrets/pin.ts';
 import { refuseReached } from '../services/service-refusals.ts';
 import { wishedOf } from '../updates/update-wish.ts';
@@ -108,9 +110,11 @@ function compareService(
       ...(imageDigest && { imageDigest }),
     };
     refuseAutoscale(next);
+    refuseWatch(state, next);
     const differences = [
       { field: 'image', after: lrp.image },
       { field: 'instances', after: instancesText(next) },
+      ...watchDifferences({}, next).map(({ field, after }) => ({ field, after })),
     ];
     return { ...known, action: 'create', differences, next };
   }
@@ -156,6 +160,7 @@ function lrpDifferences(before: DesiredLrp, next: DesiredLrp, { lrp }: Applicati
     ...untold,
     ...(isScaled ? differing('instances', instancesText(before), instancesText(next)) : []),
     ...autoscaleDifferences(before, next),
+    ...watchDifferences(before, next),
     ...serviceDifferences(before.service, next.service),
     ...(hasOtherNotes(before, lrp) ? [{ field: 'annotation', before: 'as it runs', after: 'changed' }] : []),
   ];

@@ -21,6 +21,7 @@ import { pinImage } from '../images/images.ts';
 import { pushedId } from '../images/pushed.ts';
 import { admitRoute, refuseSameServerName } from '../routes/handlers.ts';
 import { refuseForeignLogins } from '../routes/logins.ts';
+import { applyPasswordWarnings } from '../secrets/database-password.ts';
 import { admitService } from '../services/admit-service.ts';
 import { mountNotes } from '../volumes/notes.ts';
 import { catchUp, readBeforeWrite } from '../write.ts';
@@ -32,6 +33,7 @@ import { compareOnOneCell } from './host-data.ts';
 import { hostPathWarnings } from './host-paths.ts';
 import { compareKeepingData } from './image-volumes.ts';
 import { type Kept, keptWarnings, withKept, withoutKeptVolumes } from './kept.ts';
+import { type KeptImages, keptImages } from './kept-images.ts';
 import { admitVolumesOf, adoptionsFor } from './known-data.ts';
 import { play } from './play.ts';
 import { existingApplication, ownLrp, readRevision } from './records.ts';
@@ -79,7 +81,7 @@ export async function prepare(
   signal: AbortSignal,
 ): Promise<Prepared> {
   const { state, application, current } = await standing(context, name, signal);
-  const { spec: file, earlier } = await wished(context, name, wish, signal);
+  const { spec: file, earlier, updated } = await wished(context, name, wish, signal);
   refuseForm(state, name, file);
   const narrowing = { state, application, current, only: wish.only, keep: wish.keep };
   const { spec, kept } = withKept(file, narrowing);
@@ -93,7 +95,7 @@ export async function prepare(
   );
   const secrets = await compareSecrets(context, spec, [...running.values()], earlier, signal);
   refuseOwnedSecrets(state, name, secrets);
-  const images = { last: lastImages(current, running), kept, pull: wish.pull };
+  const images = { last: lastImages(current, running, updated), kept, pull: wish.pull };
   const digests = earlier?.digests ?? (await digestsOf(context, spec, images, signal));
   const known = asHostsKnowIt(state, spec, running);
   const asked = revisionOf(known.spec, (current?.number ?? 0) + 1, { running, secrets, digests, kept });
@@ -121,6 +123,8 @@ export async function prepare(
   ];
   const warnings = [
     ...emptied.map(emptyWarning),
+    ...(updated?.warnings ?? []),
+    ...applyPasswordWarnings(state, current, services),
     ...dataWarnings,
     ...hostWarnings,
     ...rerunWarnings(state, services),
@@ -167,8 +171,9 @@ async function wished(
   name: string,
   { spec, to }: Wish,
   signal: AbortSignal,
-): Promise<{ spec: ApplicationSpec; earlier?: Revision }> {
-  if (spec !== undefined && to === undefined) return { spec };
+): Promise<{ spec: ApplicationSpec; earlier?: Revision; updated?: KeptImages }> {
+  const updated = spec && to === undefined && keptImages(context.replica.state, spec);
+  if (updated) return { spec: updated.spec, updated };
   if (spec !== undefined || to === undefined)
     throw new SkepError('InvalidRequest', 'send either `spec` or `to`', { field: 'spec' });
   const earlier = await readRevision(context, existingApplication(context.replica.state, name), to, signal);
@@ -244,9 +249,14 @@ export function runningBasis(
 function lastImages(
   current: Revision | undefined,
   running: ReadonlyMap<string, Defined>,
+  updated: KeptImages | undefined,
 ): Map<string, Defined> {
   const ran = (current?.services ?? []).map(
-    ({ lrp }) => [lrp.guid, { ...lrp, imageDigest: current?.digests[lrp.guid] }] as const,
+    ({ lrp }) =>
+      [
+        lrp.guid,
+        { ...lrp, imageDigest: current?.digests[lrp.guid], ...updated?.images.get(lrp.guid) },
+      ] as const,
   );
   return new Map<string, Defined>([...ran, ...running]);
 }

@@ -55,6 +55,7 @@ export function updateFor(
     everyCell: lrp.everyCell === true,
     instances: isChosen ? undefined : instances,
     autoscale: lrp.autoscale ?? null,
+    watchImage: lrp.watchImage ?? null,
     service: lrp.service ?? null,
   };
   // Somebody takes back a change that hangs. The instances that it has not reached yet can stay.

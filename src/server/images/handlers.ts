@@ -1,4 +1,5 @@
 /** Lists the images of the cells, and removes one that nothing needs. */
+
 import { type ImageList, type ImageRow } from '../../api/images/image-list-routes.ts';
 import { imageTitle, isImageMeant } from '../../api/images/image-rows.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -18,6 +19,7 @@ import { noSuchCell } from '../lookup.ts';
 import { journal, write } from '../write.ts';
 import { askForCopies, batchesOf } from './holders.ts';
 import { readPushed } from './pushed.ts';
+import { listWatchedImages } from './watch/view.ts';
 
 /** For all cells together. */
 const listDeadlineMs = 8_000;
@@ -193,4 +195,4 @@ async function forgetPush(context: ApiContext, call: Call, names: readonly strin
   }
 }
 
-export const imageHandlers = { listImages, getPushedImage, removeImage };
+export const imageHandlers = { listImages, listWatchedImages, getPushedImage, removeImage };

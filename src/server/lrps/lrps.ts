@@ -1,6 +1,7 @@
 /** Creates, lists, changes and removes LRPs. */
 
 import type { LrpView, RouteOutput } from '../../api/endpoints.ts';
+import { watchChanges } from '../../api/images/watch-text.ts';
 import { autoscaleChanges } from '../../api/lrps/autoscale-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
@@ -30,6 +31,7 @@ import { asKnown } from '../away-cells.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
 import { usageField } from '../figures.ts';
 import { pinImage, pinNotes } from '../images/images.ts';
+import { refuseWatch } from '../images/watch/findings.ts';
 import { noSuchLrp } from '../lookup.ts';
 import { inOrder, pageOf } from '../paging.ts';
 import { refuseLostPort } from '../routes/ports.ts';
@@ -86,6 +88,7 @@ export async function createLrp(
   if (body.entrypoint !== undefined)
     refuseOlderHosts(context.replica.state, capabilities.definitions, 'an entrypoint');
   if (body.autoscale) refuseOlderHosts(context.replica.state, capabilities.definitions, 'autoscaling');
+  refuseWatch(context.replica.state, body);
   if (body.everyCell === true) await allowEveryCell(context, body, call);
   const notes = await admitService(context, body, undefined, call.signal);
   const key = desiredKey(body.guid);
@@ -150,6 +153,7 @@ function refuseExisting(guid: string, record: StoredRecord | undefined): void {
 export const updateLrp: Handler<'updateLrp'> = async (context, { params, query, body }, call) => {
   const key = desiredKey(params.guid);
   if (body.autoscale) refuseOlderHosts(context.replica.state, capabilities.definitions, 'autoscaling');
+  refuseWatch(context.replica.state, { watchImage: body.watchImage ?? undefined });
   const shown = context.replica.state.desired.get(params.guid)?.value;
   const scaled = { instances: body.instances, autoscale: body.autoscale ?? undefined };
   if (shown !== undefined) await admitNewVolumes(context, { ...shown, ...scaled }, shown, call.signal);
@@ -205,7 +209,7 @@ export function refuseRemoved(
 }
 
 function describeUpdate(before: DesiredLrp, next: DesiredLrp, update: DesiredLrpUpdate): string {
-  const changes = autoscaleChanges(before, next);
+  const changes = [...autoscaleChanges(before, next), ...watchChanges(before, next)];
   if (update.instances !== undefined || next.instances !== before.instances)
     changes.push(`instances ${before.instances} → ${next.instances}`);
   if (update.routes !== undefined) changes.push('routes changed');

@@ -9,6 +9,7 @@ import { activeRollout } from '../../store/core/rollouts.ts';
 import { dueSecrets, type Need, whySkipped } from '../../store/core/secrets.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { isGoing } from '../applications/records.ts';
+import { passwordWarning } from './database-password.ts';
 
 export function secretView(state: ClusterState, secret: Secret, needs: readonly Need[] = []): SecretView {
   return {
@@ -20,6 +21,7 @@ export function secretView(state: ClusterState, secret: Secret, needs: readonly 
       ...(isSchedule && { isSchedule }),
       versions: [...versions],
       ...(lrp === undefined ? { state: 'task' } : progressOf(state, secret, lrp, versions)),
+      warning: lrp && passwordWarning(state, lrp, secret),
     })),
   };
 }

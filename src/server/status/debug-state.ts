@@ -47,6 +47,7 @@ function* keysOf(state: ClusterState): Generator<string> {
   for (const map of [
     state.desired,
     state.rollouts,
+    state.imageWatches,
     state.tasks,
     state.cells,
     state.cellSpecs,
@@ -96,6 +97,8 @@ function recordAt(
       return state.desired.get(key.guid);
     case 'rollout':
       return state.rollouts.get(key.guid);
+    case 'imageWatch':
+      return state.imageWatches.get(key.guid);
     case 'actual':
       return state.actual.get(key.guid)?.get(key.index)?.[key.slot];
     case 'task':

@@ -1,4 +1,5 @@
 /** The one list of what is wrong with the cluster. Each topic decides its own problems. */
+
 import { engineProblems, recordProblems, serverProblems } from '../../api/status/cluster-problems.ts';
 import type { FoundProblem } from '../../api/status/problem.ts';
 import type { Millis } from '../../model/ids.ts';
@@ -7,6 +8,7 @@ import { alertProblems } from '../alerts/problems.ts';
 import { diskProblems, hostProblems } from '../cells/core/host-problems.ts';
 import { drainProblems, lostCellProblems, reachProblems, zoneProblems } from '../cells/problems.ts';
 import type { ApiContext } from '../context.ts';
+import { watchProblems } from '../images/watch/view.ts';
 import {
   instanceProblems,
   lrpProblems,
@@ -52,6 +54,7 @@ export function findProblems(
     ),
     ...placementProblems(state),
     ...updateProblems(state),
+    ...watchProblems(state, now),
     ...drainProblems(state),
     ...instanceProblems(state),
     ...lrpProblems(state, now),

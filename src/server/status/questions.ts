@@ -1,6 +1,7 @@
 /** The handlers of `skep why` and `skep plan`. */
 
 import { seesValues } from '../../api/access.ts';
+import { watchDifferences } from '../../api/images/watch-text.ts';
 import { autoscaleDifferences } from '../../api/lrps/autoscale-text.ts';
 import { hiddenDifference, hiddenWords } from '../../api/lrps/hidden-values.ts';
 import { serviceDifferences } from '../../api/services/service-diff.ts';
@@ -22,6 +23,7 @@ import { imageOutlook, pinWished } from '../images/images.ts';
 import { noSuchLrp } from '../lookup.ts';
 import { refuseRemoved } from '../lrps/lrps.ts';
 import { awayEdgeWarnings } from '../routes/host-state.ts';
+import { passwordWarnings } from '../secrets/database-password.ts';
 import { admitService } from '../services/admit-service.ts';
 import { mountsLeftOut, taskBefore, taskName, unfinishedTask } from '../updates/update-task.ts';
 import { wishedOf } from '../updates/update-wish.ts';
@@ -105,13 +107,16 @@ async function planUpdate(
   differences.push(...shapeDifferences(desired, next));
   const reached = serviceDifferences(desired.service, next.service);
   const isScaled = differences.length > 0;
-  differences.push(...reached, ...autoscaleDifferences(desired, next));
+  const watched = watchDifferences(desired, next);
+  differences.push(...reached, ...autoscaleDifferences(desired, next), ...watched);
   const { notes = [] } = reached.length === 0 ? {} : await admitService(context, next, desired, call.signal);
   notes.push(...autoscaleNotes(state, desired, next), ...mountNotes(state, desired, next));
+  notes.push(...passwordWarnings(state, desired, next));
   if (wish.before !== undefined) notes.push(...mountsLeftOut(next));
   const known = { definition, differences, ...(notes.length === 0 ? {} : { warnings: notes }) };
   if (isDone && next !== desired && !isScaled) {
-    const what = reached.length === 0 ? 'autoscaling changes' : 'names and published ports change';
+    const setting = watched.length === 0 ? 'autoscaling changes' : 'the watch of the image changes';
+    const what = reached.length === 0 ? setting : 'names and published ports change';
     const summary = `no instance would be replaced: ${what} at once`;
     return { summary, moves: [], stops: [], unplaced: [], tasks: 0, ...known };
   }

@@ -5,6 +5,7 @@
 import { isAsleep } from '../../api/lrps/autoscale-text.ts';
 import { firstLine } from '../../api/status/first-line.ts';
 import { problemLines, problemList } from '../../api/status/problem.ts';
+import { problemKinds } from '../../api/status/problem-codes.ts';
 import type { Problem, Status, Verdict } from '../../api/status/status-shapes.ts';
 import type { Millis } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -26,7 +27,9 @@ export const status: Handler<'status'> = async (context, _input, call) => {
   const state = await currentState(context, call.signal);
   const health = await serverHealth(context, state, call.signal);
   const now = context.clock.now();
-  const found = findProblems(context, state, health, now);
+  const all = findProblems(context, state, health, now);
+  const found = all.filter(({ code }) => problemKinds[code].isNotice !== true);
+  const notices = all.filter(({ code }) => problemKinds[code].isNotice === true);
   const problems = problemList(found);
   const leader = isLeaderless(health.statuses) ? undefined : state.leader?.value;
   const away = awayCells(state);
@@ -56,7 +59,7 @@ export const status: Handler<'status'> = async (context, _input, call) => {
     changes: runningChanges(state),
     problems: problemLines(found),
     problemList: problems,
-    ...statusNotes(state, away, now),
+    ...statusNotes(state, away, now, notices),
   };
 };
 

@@ -1,5 +1,6 @@
 /** What an update would make of an LRP, and why it is refused. The plan of an update asks the same. */
 
+import { watchDifferences } from '../../api/images/watch-text.ts';
 import { autoscaleDifferences, isAsleep } from '../../api/lrps/autoscale-text.ts';
 import { serviceDifferences } from '../../api/services/service-diff.ts';
 import type { UpdateWish } from '../../api/updates/update-shapes.ts';
@@ -21,6 +22,7 @@ import { historyOf, newNumber } from '../../store/core/definitions.ts';
 import { refuseScaling } from '../../store/core/every-cell.ts';
 import { rolloutCounts } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { refuseWatch } from '../images/watch/findings.ts';
 import { refuseLostPort } from '../routes/ports.ts';
 import { recordsOf } from '../rows.ts';
 import { pinSecrets } from '../secrets/pin.ts';
@@ -65,6 +67,7 @@ export function wishedOf(
   const isSame = number === desired.generation || (!isKnown && fields.length === 0);
   const next = isSame ? scaled : redefineLrp(awake(scaled, now), defined, number, now);
   refuseAutoscale(next);
+  if (wish.watchImage) refuseWatch(state, next);
   refuseSwitch(desired, next);
   if (next.service !== desired.service || fields.some((field) => portFields.has(field)))
     refuseReached(state, next);
@@ -93,17 +96,18 @@ const portFields: ReadonlySet<string> = new Set(['expose', 'fixedPorts', 'ports'
 /** The LRP with the instances and names that it is to have. The same object when nothing changes. */
 function scaledAs(desired: DesiredLrp, wish: UpdateWish, now: Millis): DesiredLrp {
   const before = desired.everyCell === true;
-  const { everyCell = before, instances, autoscale } = wish;
+  const { everyCell = before, instances, autoscale, watchImage } = wish;
   if (wish.instances !== undefined) refuseScaling({ guid: desired.guid, everyCell });
   const service = serviceDifferences(desired.service, wish.service ?? undefined);
   const isReached = wish.service !== undefined && service.length > 0;
   const scaled = updateLrp(
     desired,
-    { instances, autoscale, ...(isReached ? { service: wish.service } : {}) },
+    { instances, autoscale, watchImage, ...(isReached ? { service: wish.service } : {}) },
     now,
   );
   const isScaled = scaled.instances !== desired.instances || autoscaleDifferences(desired, scaled).length > 0;
-  if (everyCell === before && !isScaled && !isReached) return desired;
+  const isWatched = watchDifferences(desired, scaled).length > 0;
+  if (everyCell === before && !isScaled && !isReached && !isWatched) return desired;
   return everyCell === before ? scaled : switchEveryCell(scaled, everyCell);
 }
 

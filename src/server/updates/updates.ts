@@ -1,6 +1,7 @@
 /** Changes what an LRP runs. The brain replaces the instances and judges the new ones. */
 
 import type { RouteOutput } from '../../api/endpoints.ts';
+import { watchChanges } from '../../api/images/watch-text.ts';
 import { autoscaleChanges } from '../../api/lrps/autoscale-text.ts';
 import { serviceDifferences } from '../../api/services/service-diff.ts';
 import type { UpdateWish } from '../../api/updates/update-shapes.ts';
@@ -169,7 +170,7 @@ function scaledText(before: DesiredLrp, next: DesiredLrp): string[] {
 function describe(before: DesiredLrp, { next, fields, isDone }: Wished, { to, message }: UpdateWish): string {
   const isReached = serviceDifferences(before.service, next.service).length > 0;
   const scaled = [...scaledText(before, next), ...(isReached ? ['names and published ports changed'] : [])];
-  scaled.push(...autoscaleChanges(before, next));
+  scaled.push(...autoscaleChanges(before, next), ...watchChanges(before, next));
   if (isDone) return scaled.join(', ');
   const what = `${to === undefined ? 'update' : 'rollback'} to definition ${next.generation}`;
   const image =

@@ -40,6 +40,7 @@ export class MutableState extends SimpleRecords implements ClusterState {
   desired = new Map<ProcessGuid, Versioned<DesiredLrp>>();
   everyCellLrps = new Set<ProcessGuid>();
   autoscaleLrps = new Set<ProcessGuid>();
+  watchedLrps = new Set<ProcessGuid>();
   secretLrps = new Set<ProcessGuid>();
   secrets = new Map<string, Versioned<Secret>>();
   definitions = new Map<ProcessGuid, Map<number, Versioned<Definition>>>();
@@ -200,6 +201,7 @@ export class MutableState extends SimpleRecords implements ClusterState {
     if (record?.value.everyCell === true) this.everyCellLrps.add(key.guid);
     else this.everyCellLrps.delete(key.guid);
     this.autoscaleLrps[record?.value.autoscale === undefined ? 'delete' : 'add'](key.guid);
+    this.watchedLrps[record?.value.watchImage === undefined ? 'delete' : 'add'](key.guid);
     if (record !== undefined && hasSecrets(record.value)) this.secretLrps.add(key.guid);
     else this.secretLrps.delete(key.guid);
     this.volumes.lrps.change(key.guid, before, record?.value);

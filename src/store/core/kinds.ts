@@ -1,4 +1,5 @@
 /** One row for each kind of record. Its key, its codec and its place in the state follow from the row. */
+
 import type { z } from 'zod';
 import { type ActualLrp, actualLrpSchema } from '../../model/actual-lrp.ts';
 import { alertChannelSchema, alertMutesSchema, alertStateSchema } from '../../model/alert.ts';
@@ -9,6 +10,7 @@ import { type BrainSettings, brainSettingsSchema, cellSpecSchema } from '../../m
 import { definitionSchema } from '../../model/definition.ts';
 import { type DesiredLrp, desiredLrpSchema } from '../../model/desired-lrp.ts';
 import { journalEventSchema } from '../../model/event.ts';
+import { imageWatchSchema } from '../../model/image-watch.ts';
 import { laterOptionOf } from '../../model/later-options.ts';
 import { publicAddressesSchema } from '../../model/public-address.ts';
 import { quorumSchema } from '../../model/quorum.ts';
@@ -72,6 +74,8 @@ export const recordKinds = {
   },
   /** Restarts and updates in progress, and those that ended a short while ago. */
   rollout: { path: 'rollout/:guid', schema: rolloutSchema, state: 'rollouts' },
+  /** What the registry has said about the watched image of an LRP. */
+  imageWatch: { path: 'image-watch/:guid', schema: imageWatchSchema, state: 'imageWatches' },
   /** The addresses of an LRP with ports. */
   service: { path: 'service/:guid', schema: serviceSchema, state: 'services' },
   publicAddresses: { path: 'edge/addresses', schema: publicAddressesSchema, touches: 'edge' },

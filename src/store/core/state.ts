@@ -40,6 +40,8 @@ export interface ClusterState extends SimpleState {
   readonly everyCellLrps: ReadonlySet<ProcessGuid>;
   /** LRPs whose number of instances follows the load. */
   readonly autoscaleLrps: ReadonlySet<ProcessGuid>;
+  /** LRPs whose image is watched. */
+  readonly watchedLrps: ReadonlySet<ProcessGuid>;
   /** LRPs that are to have secrets or files. */
   readonly secretLrps: ReadonlySet<ProcessGuid>;
   /** Secrets and files by their keys, without values. */

@@ -7,9 +7,10 @@ import { onTestFinished } from 'vitest';
 import type { Caller } from '../../../src/api/access.ts';
 import type { ApplicationPlan, ApplicationView } from '../../../src/api/applications/application-shapes.ts';
 import type { DockerVolume } from '../../../src/api/applications/foreign-shapes.ts';
+import type { StreamRequest } from '../../../src/api/cells/cell-protocol.ts';
 import { packFrame } from '../../../src/api/cells/stream-frames.ts';
 import { type RouteInput, type RouteName, type RouteOutput, routes } from '../../../src/api/endpoints.ts';
-import type { HeldImage } from '../../../src/api/images/image-shapes.ts';
+import type { HeldImage, ImageNews } from '../../../src/api/images/image-shapes.ts';
 import { seededRng } from '../../../src/base/core/rng.ts';
 import { silentLog } from '../../../src/base/log.ts';
 import type { ActualLrp } from '../../../src/model/actual-lrp.ts';
@@ -28,6 +29,7 @@ import {
 } from '../../../src/server/dispatcher/cell-instances.ts';
 import { operations } from '../../../src/server/http/operations.ts';
 import { AskingDesk } from '../../../src/server/images/images.ts';
+import { imageWatcher } from '../../../src/server/images/watch/loop.ts';
 import { scheduleRunner } from '../../../src/server/schedules/loop.ts';
 import { secretUpdater } from '../../../src/server/secrets/updater.ts';
 import { encode } from '../../../src/store/core/codec.ts';
@@ -87,6 +89,12 @@ export class ApplicationWorld {
   readonly imageVolumes = new Map<string, string[] | undefined>();
   /** The TCP ports that images name. */
   readonly imagePorts = new Map<string, number[]>();
+  /** What a registry says about an image. All other images are only on the hosts. */
+  readonly registry = new Map<string, ImageNews>();
+  /** The image of each question for a newer one. */
+  readonly newsQuestions: string[] = [];
+  /** Their containers exit with 1. */
+  readonly badImages = new Set<string>();
   /** So many of the next questions about an image get no answer. */
   missedImageQuestions = 0;
   /** What cell `a` says about Docker's own volumes. */
@@ -113,7 +121,9 @@ export class ApplicationWorld {
             : request.kind === 'volume' && request.ask.action === 'joined'
               ? { owner: this.joined.get(request.ask.below) }
               : { taken: [], hostname: cellId, volumes: cellId === 'a' ? this.dockerVolumes : [] };
-        await right.send(packFrame('stdout', Buffer.from(JSON.stringify(answer))));
+        await right.send(
+          packFrame('stdout', Buffer.from(JSON.stringify(this.#fromRegistry(request) ?? answer))),
+        );
         return left;
       },
       acceptStream: () => undefined,
@@ -133,10 +143,26 @@ export class ApplicationWorld {
     this.#context = { ...context, images: new AskingDesk(context) };
   }
 
+  #fromRegistry(request: StreamRequest): object | undefined {
+    if (request.kind === 'image' && request.inRegistry)
+      return { ...this.registry.get(request.image), platforms: [] };
+    if (request.kind !== 'imageNews') return undefined;
+    this.newsQuestions.push(request.image);
+    return this.registry.get(request.image) ?? { failure: 'manifest unknown' };
+  }
+
   #held(image: string): HeldImage | undefined {
     const volumes = this.imageVolumes.has(image) ? this.imageVolumes.get(image) : [];
     const platform = { os: 'linux', arch: 'x64' };
-    return volumes && { id: 'sha256:1', isFromRegistry: false, entrypoint: [], volumes, platform };
+    return (
+      volumes && {
+        id: 'sha256:1',
+        isFromRegistry: this.registry.has(image),
+        entrypoint: [],
+        volumes,
+        platform,
+      }
+    );
   }
 
   static async begin(): Promise<ApplicationWorld> {
@@ -197,6 +223,7 @@ export class ApplicationWorld {
     void applier.run(this.#context, signal);
     void secretUpdater.run(this.#context, signal);
     void scheduleRunner.run(this.#context, signal);
+    void imageWatcher.run(this.#context, signal);
   }
 
   /** Calls a handler as the HTTP server would. */
@@ -270,9 +297,10 @@ export class ApplicationWorld {
     }
     if (!this.#seen.has(instanceGuid)) this.started.push(name);
     this.#seen.add(instanceGuid);
-    const [verb, status] = lrpOf(this.state, lrp)?.action.args ?? [];
+    const { image = '', action } = lrpOf(this.state, lrp) ?? {};
+    const [verb, status] = this.badImages.has(image) ? ['exit', '1'] : (action?.args ?? []);
     const crashCause = { code: 'exited', status: Number(status) };
-    const exposed = this.imagePorts.get(lrpOf(this.state, lrp)?.image ?? '')?.map((containerPort) => ({
+    const exposed = this.imagePorts.get(image)?.map((containerPort) => ({
       containerPort,
       hostPort: 30_000 + containerPort,
       protocol: 'tcp' as const,

@@ -25,6 +25,8 @@ export interface ImageScript {
   readonly pullError?: SkepError;
   /** What its registry answers, after `registryMs`. Without a digest the registry does not know it. */
   readonly digest?: string;
+  /** The newest tag of its series. */
+  readonly later?: { readonly tag: string; readonly digest: string };
   readonly registryMs?: number;
   /** Somebody loaded it on the host. */
   readonly isLocal?: boolean;

@@ -123,6 +123,12 @@ class MemoryRuntime implements FakeRuntime {
     return await this.#images.inRegistry(image, signal);
   }
 
+  imageNews: Runtime['imageNews'] = async ({ image }, { signal }) => {
+    await this.#reach('imageNews', signal);
+    const { digest, later } = this.#script(image) ?? {};
+    return digest === undefined ? { failure: 'manifest unknown' } : { digest, later };
+  };
+
   async images({ signal }: { readonly signal: AbortSignal }) {
     await this.#reach('images', signal);
     return this.#images.list(this.#usedImages());

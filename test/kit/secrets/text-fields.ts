@@ -39,7 +39,7 @@ export const shownFields = words({
     placement.os placement.arch
     placement.tags placement.runtime placement.volumeDrivers placement.spreadBy placement.constraints
     annotation service.name service.aliases service.publish.allowFrom service.egress.destinations routes.*
-    resultFile`,
+    resultFile watchImage.autoUpdate watchImage.timeZone`,
   update: 'zone message',
   cordonCell: 'reason',
   labelCell: 'set.* remove',
@@ -95,7 +95,7 @@ const names: readonly z.ZodType[] = [
 /** Several routes take the same fields. The first pattern that matches gives their group. */
 const groups: readonly (readonly [RegExp, string])[] = [
   [
-    /^(desireLrp|updateLrp|desireTask):|^(plan|startUpdate|desireTaskLike):(change\.|(?=service\.))|^\w+:spec\.services\.lrp\./,
+    /^(desireLrp|updateLrp|desireTask):|^(plan|startUpdate|desireTaskLike):(change\.|(?=service\.|watchImage\.))|^\w+:spec\.services\.lrp\./,
     'work:',
   ],
   [/^setSchedule:job\.(change|task)\./, 'work:'],

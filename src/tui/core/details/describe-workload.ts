@@ -1,6 +1,7 @@
 /** Describes LRPs and tasks in words and with units. The raw page has the exact records. */
 
 import type { LrpView } from '../../../api/endpoints.ts';
+import { watchText } from '../../../api/images/watch-text.ts';
 import { asleepWords, autoscaleText, isAsleep } from '../../../api/lrps/autoscale-text.ts';
 import { shownEnv } from '../../../api/lrps/hidden-values.ts';
 import { healthcheckText, optionFacts } from '../../../api/lrps/option-facts.ts';
@@ -39,6 +40,7 @@ export function lrpLines({ desired, counts }: LrpView, context: PageContext): re
     fact('state', isAsleep(desired) ? asleepWords : undefined),
     fact('autoscale', desired.autoscale && autoscaleText(desired.autoscale)),
     fact('last step', desired.autoscaled?.text),
+    fact('watch image', desired.watchImage && watchText(desired.watchImage)),
     ...workloadLines(desired),
     { key: 'all together', text: `${amount(memoryMb * instances)} of memory` },
     ...lrpOnlyLines(desired),

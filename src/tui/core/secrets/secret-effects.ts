@@ -53,6 +53,7 @@ function returnDialog(secret: SecretView, from: number): Page {
           ({ guid, state }) =>
             `${guid} gets ${state === 'signal' ? 'its signal' : 'an update, unless that deletes data'}`,
         ),
+        ...lrps.flatMap(({ warning }) => warning ?? []),
       ),
       undo: say(`skep ${kind} rollback ${name} ${versions[0].number}`),
     }),

@@ -1,0 +1,27 @@
+/** The setting `watchImage` in words. */
+import { spanOf } from '../../base/core/words.ts';
+import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import type { WatchImage } from '../../model/image-watch.ts';
+import type { Difference } from '../status/plan-shapes.ts';
+
+export const hoursText = ({ autoUpdate, timeZone = 'UTC' }: WatchImage): string =>
+  `${autoUpdate} (${timeZone})`;
+
+export function watchText(watch: WatchImage | undefined): string {
+  if (watch === undefined) return 'off';
+  const what = watch.autoUpdate === undefined ? 'report new images' : `update at ${hoursText(watch)}`;
+  return watch.everyMs === undefined ? what : `${what}, ask every ${spanOf(watch.everyMs)}`;
+}
+
+type Watching = Pick<DesiredLrp, 'watchImage'>;
+
+export function watchDifferences(
+  { watchImage: old }: Watching,
+  { watchImage: next }: Watching,
+): Difference[] {
+  const [before, after] = [watchText(old), watchText(next)];
+  return before === after && old?.everyMs === next?.everyMs ? [] : [{ field: 'watch image', before, after }];
+}
+
+export const watchChanges = (before: Watching, next: Watching): string[] =>
+  watchDifferences(before, next).map(({ field, after }) => `${field}: ${after}`);

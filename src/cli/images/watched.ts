@@ -1,0 +1,48 @@
+/** `skep image watched`. */
+import { Command } from 'commander';
+import type { WatchedImage } from '../../api/images/image-list-routes.ts';
+import { hoursText } from '../../api/images/watch-text.ts';
+import { spanOf } from '../../base/core/words.ts';
+import { type Cli, printListing, runCli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { exitCodes } from '../core/exit-codes.ts';
+import { withGlobals } from '../flags.ts';
+import type { Host } from '../io.ts';
+
+export function watchedCommand(host: Host): Command {
+  const command = new Command('watched')
+    .summary('list the watched images, and the newer ones')
+    .description('Lists the LRPs that run with --watch-image, and what their registries said last.')
+    .action(() => runCli(host, command, list));
+  return withGlobals(command);
+}
+
+function findingOf({ image, askedAt, failure, newer }: WatchedImage): string {
+  const news = newer && (newer.image === image ? 'the tag has moved' : `${newer.image} exists`);
+  const parts = [news, newer?.outlook, failure && `cannot ask: ${failure}`].filter(Boolean);
+  return parts.join('. ') || (askedAt === undefined ? 'not asked yet' : 'up to date');
+}
+
+async function list(cli: Cli): Promise<number> {
+  const { rows } = await cli.client.call('listWatchedImages', {}, { signal: cli.signal });
+  const now = cli.io.clock.now();
+  await printListing(cli, {
+    columns: [
+      { title: 'NAME', cell: (row) => row.guid },
+      { title: 'IMAGE', cell: (row) => escapeText(row.image) },
+      {
+        title: 'UPDATES',
+        cell: ({ watchImage }) => (watchImage.autoUpdate ? escapeText(hoursText(watchImage)) : '-'),
+      },
+      {
+        title: 'ASKED',
+        cell: ({ askedAt }) => (askedAt ? `${spanOf(Math.max(0, now - askedAt))} ago` : '-'),
+      },
+      { title: 'RESULT', cell: (row) => escapeText(findingOf(row)) },
+    ],
+    rows,
+    nameOf: (row) => row.guid,
+    none: 'No image is watched. To watch one: skep update NAME --watch-image',
+  });
+  return exitCodes.done;
+}

@@ -1,0 +1,47 @@
+/** `--watch-image` and its options, for `skep run` and `skep update`. */
+import { type Command, Option } from 'commander';
+import { SkepError } from '../../base/core/errors.ts';
+import type { WatchImage } from '../../model/image-watch.ts';
+import { parseDurationMs } from '../core/quantity.ts';
+
+/** `false` comes from `--no-…`. */
+export interface WatchFlags {
+  readonly watchImage?: boolean;
+  readonly watchImageEvery?: number;
+  readonly autoUpdate?: string | false;
+  readonly timeZone?: string;
+}
+
+export function withWatchFlags(command: Command): Command {
+  return command
+    .option('--watch-image', 'report when the registry has a newer image of the same series')
+    .option('--watch-image-every <duration>', 'how often to ask the registry (default: 6h)', (text) =>
+      parseDurationMs('--watch-image-every', text),
+    )
+    .option('--auto-update <hours>', 'also update to a newer image, within hours such as 02:00-05:00')
+    .option('--time-zone <zone>', 'of these hours, such as Europe/Berlin (default: that of this machine)');
+}
+
+export function withWatchResets(command: Command): Command {
+  return command
+    .option('--no-watch-image', 'stop watching the image')
+    .addOption(new Option('--no-auto-update').hideHelp());
+}
+
+/** The setting with what the flags change. Undefined: they name nothing. Null: none from now on. */
+export function watchImageOf(flags: WatchFlags, before?: WatchImage): WatchImage | null | undefined {
+  const { watchImage, watchImageEvery, autoUpdate = before?.autoUpdate, timeZone } = flags;
+  const hasOptions = Boolean(watchImageEvery ?? timeZone) || typeof flags.autoUpdate === 'string';
+  if (watchImage === false && hasOptions)
+    throw new SkepError('InvalidRequest', '--no-watch-image takes no options', { field: '--no-watch-image' });
+  if (watchImage === false) return null;
+  if (watchImage === undefined && !hasOptions && (flags.autoUpdate === undefined || before === undefined))
+    return undefined;
+  const everyMs = watchImageEvery ?? before?.everyMs;
+  if (autoUpdate === undefined || autoUpdate === false) {
+    if (timeZone === undefined) return { everyMs };
+    throw new SkepError('InvalidRequest', '--time-zone needs --auto-update', { field: '--time-zone' });
+  }
+  const own = before?.autoUpdate === undefined ? new Intl.DateTimeFormat().resolvedOptions() : before;
+  return { everyMs, autoUpdate, timeZone: timeZone ?? own.timeZone };
+}

@@ -1,0 +1,110 @@
+/** Decides when to ask about a watched image, what an answer means, and whether Skep may update. All of it is pure. */
+import type { ImageNews } from '../../../api/images/image-shapes.ts';
+import { watchText } from '../../../api/images/watch-text.ts';
+import { SkepError } from '../../../base/core/errors.ts';
+import { capabilities } from '../../../model/capabilities.ts';
+import type { Definition } from '../../../model/definition.ts';
+import type { DesiredLrp } from '../../../model/desired-lrp.ts';
+import type { Millis } from '../../../model/ids.ts';
+import { isBuiltName, isExact, registryHostOf, splitImage } from '../../../model/image-name.ts';
+import { majorOf } from '../../../model/image-series.ts';
+import { clockTime, type ImageWatch, watchEveryMs } from '../../../model/image-watch.ts';
+import { historyOf } from '../../../store/core/definitions.ts';
+import { refuseOlderHosts } from '../../../store/core/older-hosts.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
+
+const retryMs = { least: 60_000, most: 3_600_000 };
+
+/** Throws why the cluster cannot take the setting. */
+export function refuseWatch(state: ClusterState, { watchImage }: Pick<DesiredLrp, 'watchImage'>): void {
+  if (watchImage === undefined) return;
+  refuseOlderHosts(state, capabilities.imageWatch);
+  try {
+    clockTime(0, watchImage.timeZone);
+  } catch {
+    throw new SkepError('InvalidRequest', `${JSON.stringify(watchImage.timeZone)} is no time zone`, {
+      field: 'watchImage.timeZone',
+      hint: 'write it like Europe/Berlin or UTC',
+    });
+  }
+}
+
+export const isAbout = (watch: ImageWatch, { image, imageDigest }: DesiredLrp): boolean =>
+  watch.image === image && watch.imageDigest === imageDigest;
+
+/** The record for what the LRP runs now. Old findings go, because they may be older than this image. */
+export function watchOf(lrp: DesiredLrp, old: ImageWatch | undefined): ImageWatch {
+  if (old !== undefined && isAbout(old, lrp)) return old;
+  const { guid, domain, image, imageDigest } = lrp;
+  const { tried = [], replaced = [] } = old ?? {};
+  const notBefore = old && registryHostOf(old.image) === registryHostOf(image) ? old.notBefore : undefined;
+  return { v: 1, guid, domain, image, imageDigest, notBefore, tried, replaced };
+}
+
+/** After a failure the pauses grow. */
+export function askAt(
+  { askedAt, askedFor, failure }: ImageWatch,
+  { watchImage }: DesiredLrp,
+  now: Millis,
+): Millis {
+  if (watchText(askedFor) !== watchText(watchImage)) return 0;
+  // A clock that was set back must not stop the questions.
+  if (askedAt === undefined || askedAt > now + retryMs.most) return 0;
+  const everyMs = watchImage?.everyMs ?? watchEveryMs;
+  if (failure === undefined) return askedAt + everyMs;
+  return askedAt + Math.min(Math.max(askedAt - failure.since, retryMs.least), retryMs.most, everyMs);
+}
+
+/** Why no registry can know a newer image. */
+export function whyUnwatchable({ image, pull }: DesiredLrp, isPushed: boolean): string | undefined {
+  if (isExact(image)) return 'its name has a digest, so it always means the same image';
+  if (isPushed || isBuiltName(image)) return 'it was built or pushed, and comes from no registry';
+  return pull === 'never' ? 'its pull policy is never' : undefined;
+}
+
+/** A failure keeps what earlier answers have found. */
+export function withNews(watch: ImageWatch, news: ImageNews, now: Millis): ImageWatch {
+  const { digest, later, failure, retryAfterMs } = news;
+  const asked = {
+    ...watch,
+    askedAt: now,
+    notBefore: retryAfterMs === undefined ? undefined : now + retryAfterMs,
+    failure: failure === undefined ? undefined : { since: watch.failure?.since ?? now, text: failure },
+  };
+  if (digest === undefined || (failure !== undefined && watch.newer !== undefined)) return asked;
+  const { name, tag = 'latest' } = splitImage(watch.image);
+  const own = watch.imageDigest ?? watch.running?.digest ?? digest;
+  const major = majorOf(tag) ?? news.major;
+  const running = {
+    digest: own,
+    major: majorOf(tag) ?? (own === digest ? major : undefined) ?? watch.running?.major,
+  };
+  const newest = later
+    ? { image: `${name}:${later.tag}`, digest: later.digest }
+    : { image: watch.image, digest };
+  if (newest.digest === own) return { ...asked, running, newer: undefined };
+  const known = watch.newer?.digest === newest.digest ? watch.newer : undefined;
+  return { ...asked, running, newer: { since: now, ...known, ...newest, major } };
+}
+
+/** An earlier definition that had the newer image. */
+export function triedIn(state: ClusterState, lrp: DesiredLrp, { newer }: ImageWatch): Definition | undefined {
+  return newer && historyOf(state, lrp).find(({ imageDigest }) => imageDigest === newer.digest);
+}
+
+/** Why Skep does not update to the newer image by itself, although the user has allowed updates. */
+export function whyNoUpdate(state: ClusterState, lrp: DesiredLrp, watch: ImageWatch): string | undefined {
+  const { newer, running, tried } = watch;
+  if (newer === undefined) return undefined;
+  const earlier = triedIn(state, lrp, watch);
+  if (earlier?.failed !== undefined) return 'this image has failed before';
+  if (earlier !== undefined || tried.includes(newer.digest)) return `${lrp.guid} has run this image before`;
+  // A local image may have the name of a stranger's image in a registry.
+  if (lrp.imageDigest === undefined) return 'it does not know which exact image runs';
+  if (newer.major === undefined || running?.major === undefined)
+    return 'no version tag shows that the major version stays the same';
+  if (newer.major !== running.major)
+    return `the major version would change from ${running.major} to ${newer.major}`;
+  if (lrp.completes === 'must') return `${lrp.guid} would run again`;
+  return newer.refusal?.definition === lrp.generation ? newer.refusal.text : undefined;
+}

@@ -1,0 +1,113 @@
+/** The leader's loop for watched images: it asks the registries through one cell, and begins the allowed updates. */
+import type { ImageNews } from '../../../api/images/image-shapes.ts';
+import { messageOf } from '../../../base/core/errors.ts';
+import { capabilities, cellKnows } from '../../../model/capabilities.ts';
+import type { DesiredLrp } from '../../../model/desired-lrp.ts';
+import { fullImageName, registryHostOf, repositoryOf } from '../../../model/image-name.ts';
+import { keyOf } from '../../../store/core/keys.ts';
+import { activeRollout } from '../../../store/core/rollouts.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
+import { askCell } from '../../ask-cell.ts';
+import type { ApiContext, Call } from '../../context.ts';
+import { leaderLoop } from '../../leader-loop.ts';
+import { write } from '../../write.ts';
+import { askable, runningImages } from '../images.ts';
+import { pushedId } from '../pushed.ts';
+import { sourcesOf } from '../registry-sources.ts';
+import { askAt, isAbout, watchOf, whyUnwatchable, withNews } from './findings.ts';
+import { changeWatch, type Watched, watchedIn } from './records.ts';
+import { beginDueUpdate } from './update.ts';
+
+/** For all mirrors and all pages of a long list of tags. */
+const answerDeadlineMs = 120_000;
+
+export const imageWatcher = leaderLoop({
+  name: 'image-watch',
+  everyMs: 30_000,
+  debounceMs: 200,
+  maxDelayMs: 2_000,
+  isNeeded: ({ watchedLrps, imageWatches }) => watchedLrps.size + imageWatches.size > 0,
+  wakesOn: ({ definitions }) => definitions,
+  begin:
+    (context, { call }) =>
+    async () => {
+      await followLrps(context, call);
+      const { state } = context.replica;
+      const byRegistry = Map.groupBy(watchedIn(state), ({ lrp }) => registryHostOf(lrp.image));
+      const asking = [...byRegistry.values()].map((watched) => askRegistry(context, watched, call));
+      // After an error the next pass must not ask beside this one.
+      await Promise.allSettled(asking);
+      await Promise.all(asking);
+      await beginDueUpdate(context, call);
+    },
+});
+
+/** A record outlives the watch and the LRP while its application may need it: see `keptImages`. */
+async function followLrps(context: ApiContext, call: Call): Promise<void> {
+  const { state } = context.replica;
+  for (const guid of new Set([...state.watchedLrps, ...state.imageWatches.keys()])) {
+    const lrp = state.desired.get(guid)?.value;
+    const watch = state.imageWatches.get(guid)?.value;
+    const isKept = watch !== undefined && watch.replaced.length > 0 && state.applications.has(watch.domain);
+    const key = keyOf('imageWatch', { guid });
+    if (state.corrupt.has(key) || activeRollout(state, guid)?.change !== undefined) continue;
+    if (lrp?.watchImage === undefined && !isKept)
+      await write(context, call, [key], () => ({ deletes: [key], result: undefined }));
+    else if (lrp !== undefined && (watch === undefined || !isAbout(watch, lrp)))
+      await changeWatch(context, call, guid, (old) => watchOf(lrp, old));
+  }
+}
+
+/** One image after the other, and each only once. A `Retry-After` stops all questions to the registry. */
+async function askRegistry(context: ApiContext, watched: readonly Watched[], call: Call): Promise<void> {
+  const { clock, replica } = context;
+  if (watched.some(({ watch }) => (watch.notBefore ?? 0) > clock.now())) return;
+  for (const group of Map.groupBy(watched, ({ lrp }) => fullImageName(lrp.image)).values()) {
+    const now = clock.now();
+    const due = group.find(({ lrp, watch }) => askAt(watch, lrp, now) <= now);
+    if (due === undefined) continue;
+    const isPushed = (await pushedId(context, due.lrp.image, call.signal)) !== undefined;
+    const asking = group.filter(({ lrp }) => whyUnwatchable(lrp, isPushed) === undefined);
+    const news = asking[0] && (await ask(context, replica.state, asking, asking[0], call.signal));
+    for (const { lrp } of group) {
+      const failure = whyUnwatchable(lrp, isPushed);
+      const own = failure === undefined ? news : { failure };
+      if (own === undefined) continue;
+      await changeWatch(context, call, lrp.guid, (old) => ({
+        ...withNews(watchOf(lrp, old), own, clock.now()),
+        askedFor: lrp.watchImage,
+      }));
+    }
+    if (news?.retryAfterMs !== undefined) return;
+  }
+}
+
+/** Undefined: no cell is connected yet. Other problems report a cluster without cells. */
+async function ask(
+  context: ApiContext,
+  state: ClusterState,
+  group: readonly Watched[],
+  { lrp, watch }: Watched,
+  signal: AbortSignal,
+): Promise<ImageNews | undefined> {
+  const cellId = cellFor(context, state, lrp, watch.failure !== undefined);
+  if (cellId === undefined) return undefined;
+  const wantsMajor = group.some((one) => one.lrp.watchImage?.autoUpdate !== undefined);
+  try {
+    const sources = await sourcesOf(context, repositoryOf(lrp.image), signal);
+    const question = { image: lrp.image, sources, wantsMajor };
+    return await askCell(context, cellId, 'imageNews', question, signal, answerDeadlineMs);
+  } catch (error) {
+    signal.throwIfAborted();
+    return { failure: `cell ${cellId} could not ask: ${messageOf(error)}` };
+  }
+}
+
+/** A cell that has pulled the image reaches its registry. After a failure any cell may try. */
+function cellFor(context: ApiContext, state: ClusterState, lrp: DesiredLrp, hasFailed: boolean) {
+  const cells = askable(context, state).filter((id) =>
+    cellKnows(state.cells.get(id)?.value, capabilities.imageWatch),
+  );
+  const [own] = runningImages(state, lrp).find(([cellId]) => cells.includes(cellId)) ?? [];
+  return (hasFailed ? undefined : own) ?? cells[Math.floor(context.rng.next() * cells.length)];
+}

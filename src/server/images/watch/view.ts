@@ -1,0 +1,111 @@
+/** What users hear about watched images: the list, and the problems. */
+import type { WatchedImage } from '../../../api/images/image-list-routes.ts';
+import { hoursText } from '../../../api/images/watch-text.ts';
+import { type FoundProblem, problem } from '../../../api/status/problem.ts';
+import type { Definition } from '../../../model/definition.ts';
+import type { DesiredLrp } from '../../../model/desired-lrp.ts';
+import type { Millis } from '../../../model/ids.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
+import { currentState, type Handler } from '../../context.ts';
+import { triedIn, whyNoUpdate } from './findings.ts';
+import { type Watched, watchedIn } from './records.ts';
+import { whyNotNow } from './update.ts';
+
+const hourMs = 3_600_000;
+/** A registry that has answered before may be away for so long without a problem. */
+const patienceMs = 12 * hourMs;
+/** For so long a rollback is a warning. Then it is a notice. */
+const rollbackNewsMs = 24 * hourMs;
+/** By then an allowed update has missed its hours. */
+const overdueMs = 48 * hourMs;
+
+const newName = ({ lrp, watch }: Watched): string =>
+  watch.newer?.image === lrp.image ? `a new image of ${lrp.image}` : `${watch.newer?.image}`;
+
+/** Why the newer image does not run yet. `isPlanned`: Skep will update without the user. */
+function outlookOf(state: ClusterState, { lrp, setting, watch }: Watched) {
+  if (setting.autoUpdate === undefined) return { text: '', isPlanned: false };
+  const never = whyNoUpdate(state, lrp, watch);
+  if (never !== undefined) return { text: `Skep does not update it, because ${never}`, isPlanned: false };
+  const waits = whyNotNow(state, lrp);
+  return {
+    text: `Skep updates it at ${hoursText(setting)}${waits ? `, but ${waits}` : ''}`,
+    isPlanned: true,
+  };
+}
+
+export function watchProblems(state: ClusterState, now: Millis): FoundProblem[] {
+  return watchedIn(state).flatMap((one) => [...failureProblem(one, now), ...newerProblem(state, one, now)]);
+}
+
+function failureProblem({ lrp: { guid, image }, watch }: Watched, now: Millis): FoundProblem[] {
+  const { failure, running } = watch;
+  if (failure === undefined || (running !== undefined && now - failure.since < patienceMs)) return [];
+  return [
+    problem('image.unchecked', {
+      subject: guid,
+      concerns: { lrp: guid },
+      since: failure.since,
+      short: `the image of ${guid} is not watched`,
+      text: `${guid}: Skep cannot look for a newer image than ${image}: ${failure.text}`,
+      hint: `see the logins: skep registry ls. To stop watching: skep update ${guid} --no-watch-image`,
+    }),
+  ];
+}
+
+function newerProblem(state: ClusterState, watched: Watched, now: Millis): FoundProblem[] {
+  const { lrp, watch } = watched;
+  const { guid } = lrp;
+  if (watch.newer === undefined) return [];
+  const about = { subject: guid, concerns: { lrp: guid } };
+  const tried = triedIn(state, lrp, watch);
+  if (tried?.failed !== undefined && now - tried.failed.at < rollbackNewsMs) {
+    const data = dataText(lrp, tried);
+    const text = `${guid}: ${newName(watched)} failed, because ${tried.failed.text}. Skep has rolled back, and does not try this image again${data.text}`;
+    const short = `the new image of ${guid} has failed`;
+    return [problem('image.rollback', { ...about, since: tried.failed.at, short, text, hint: data.hint })];
+  }
+  const outlook = outlookOf(state, watched);
+  if (outlook.isPlanned && now - watch.newer.since < overdueMs) return [];
+  return [
+    problem('image.newer', {
+      ...about,
+      since: watch.newer.since,
+      short: `${guid} can get ${newName(watched)}`,
+      text: [`${guid} runs ${lrp.image}, and the registry has ${newName(watched)}`, outlook.text]
+        .filter(Boolean)
+        .join('. '),
+      hint: `to update it: skep update ${guid} --image ${watch.newer.image}`,
+    }),
+  ];
+}
+
+function dataText({ guid }: DesiredLrp, { mounts = [] }: Definition): { text: string; hint: string } {
+  const written = mounts.filter(({ readOnly }) => readOnly !== true).map(({ path }) => path);
+  const history = `skep history ${guid}`;
+  if (written.length === 0)
+    return { text: '. Any data that it wrote elsewhere did not return', hint: history };
+  return {
+    text: `. The data did not return: the new image may have changed the files in ${written.join(' and ')}`,
+    hint: `if the data is damaged, return to a snapshot: skep rollback ${guid} --data. Without one: skep volume restore VOLUME`,
+  };
+}
+
+export const listWatchedImages: Handler<'listWatchedImages'> = async (context, _input, { signal }) => {
+  const state = await currentState(context, signal);
+  const known = new Map(watchedIn(state).map((one) => [one.lrp.guid, one]));
+  const rows = [...state.watchedLrps].sort().flatMap((guid): WatchedImage[] => {
+    const { image = '', watchImage } = state.desired.get(guid)?.value ?? {};
+    if (watchImage === undefined) return [];
+    const watched = known.get(guid);
+    if (watched === undefined) return [{ guid, image, watchImage }];
+    const { askedAt, failure, newer } = watched.watch;
+    const news = newer && {
+      image: newer.image,
+      digest: newer.digest,
+      outlook: outlookOf(state, watched).text,
+    };
+    return [{ guid, image, watchImage, askedAt, failure: failure?.text, newer: news }];
+  });
+  return { rows };
+};

@@ -1,0 +1,160 @@
+/** Watched images with the real handlers, brain and loop on a virtual clock. */
+import { expect, test } from 'vitest';
+import {
+  ApplicationWorld,
+  buildService,
+  buildShop,
+} from '../../../../test/kit/applications/application-world.ts';
+import type { WatchImage } from '../../../model/image-watch.ts';
+import { clockTime } from '../../../model/image-watch.ts';
+import { watchProblems } from './view.ts';
+
+const digest = (letter: string): string => `sha256:${letter.repeat(64)}`;
+const always = { autoUpdate: '00:00-24:00', everyMs: 60_000 };
+const minute = 60_000;
+const data = { kind: 'volume', volume: 'data', path: '/data' } as const;
+
+type Lrp = Parameters<typeof buildService>[1];
+const shopOf = (watchImage?: WatchImage, lrp: Lrp = {}) =>
+  buildShop([buildService('db', { image: 'db:17.2', watchImage, ...lrp })]);
+
+async function running(watchImage?: WatchImage, lrp: Lrp = {}): Promise<ApplicationWorld> {
+  const world = await ApplicationWorld.begin();
+  world.registry.set(lrp.image ?? 'db:17.2', { digest: digest('a'), major: '17' });
+  await world.up(shopOf(watchImage, lrp));
+  await world.pass(3_000);
+  return world;
+}
+
+function publish(world: ApplicationWorld, tag = '17.4', letter = 'b'): void {
+  const later = { tag, digest: digest(letter) };
+  world.registry.set(`db:${tag}`, { digest: later.digest });
+  world.registry.set('db:17.2', { digest: digest('a'), later });
+}
+
+const problems = (world: ApplicationWorld, laterMs = 0): string[] =>
+  watchProblems(world.state, world.server.clock.now() + laterMs).map(({ code, text }) => `${code} ${text}`);
+
+test('to begin or stop watching replaces no instance, and a newer version is only a notice', async () => {
+  const world = await running();
+  publish(world);
+  const plan = await world.plan(shopOf({}));
+  expect(plan.services[0]?.differences).toEqual([
+    { field: 'watch image', before: 'off', after: 'report new images' },
+  ]);
+  await world.up(shopOf({}));
+  await world.pass(2 * minute);
+  expect(problems(world)).toEqual(['image.newer shop_db runs db:17.2, and the registry has db:17.4']);
+  expect(world.newsQuestions).toEqual(['db:17.2']);
+  const status = await world.call('status', {});
+  expect([status.verdict?.level, status.problems, status.problemList]).toEqual(['ok', [], []]);
+  expect(status.notes?.join()).toContain('skep update shop_db --image db:17.4');
+  await world.call('startUpdate', { params: { guid: 'shop_db' }, body: { watchImage: null } });
+  await world.pass(3_000);
+  expect([world.started, world.state.imageWatches.size, problems(world)]).toEqual([['db/0 1'], 0, []]);
+});
+
+test('it updates only within the hours, and no `skep up` of the old file takes that back', async () => {
+  const world = await running();
+  const now = world.server.clock.now();
+  const timeZone = 'Asia/Kolkata';
+  const hours = { autoUpdate: [3, 30].map((n) => clockTime(now + n * minute, timeZone)).join('-'), timeZone };
+  publish(world);
+  await world.up(shopOf(hours));
+  await world.pass(minute);
+  expect([world.lrp('db')?.image, problems(world)]).toEqual(['db:17.2', []]);
+  expect(problems(world, 49 * 60 * minute)).toEqual([
+    expect.stringMatching(/^image.newer .*Skep updates it at/),
+  ]);
+  await world.elect();
+  await world.pass(3 * minute);
+  expect(world.lrp('db')).toMatchObject({ image: 'db:17.4', imageDigest: digest('b') });
+  expect(world.started).toEqual(['db/0 1', 'db/0 2']);
+  expect(await world.plan(shopOf(hours))).toMatchObject({
+    hasChanges: false,
+    warnings: [expect.stringContaining('service db keeps db:17.4')],
+  });
+  expect((await world.plan(shopOf(hours, { image: 'db:17.1' }))).services[0]?.differences[0]?.after).toMatch(
+    /17\.1/,
+  );
+
+  await world.call('removeApplication', { params: { name: 'shop' } });
+  await world.ended();
+  await world.pass(minute);
+  await world.up(shopOf());
+  expect(world.lrp('db')).toMatchObject({ image: 'db:17.4', imageDigest: digest('b') });
+  await world.call('removeApplication', { params: { name: 'shop' }, query: { forget: 'true' } });
+  await world.pass(minute);
+  expect(world.state.imageWatches.size).toBe(0);
+});
+
+test('a bad version is rolled back, is reported with its data, and is never tried again', async () => {
+  const world = await running(always, { mounts: [data] });
+  world.badImages.add('db:17.4');
+  publish(world);
+  await world.pass(5 * minute);
+  expect(world.lrp('db')?.image).toBe('db:17.2');
+  expect(problems(world)).toEqual([
+    expect.stringMatching(/^image.rollback .*The data did not return.* \/data/),
+  ]);
+  expect(problems(world, 25 * 60 * minute)).toEqual([
+    expect.stringMatching(/^image.newer .*has failed before/),
+  ]);
+  const starts = world.started.length;
+  await world.elect();
+  await world.pass(3 * minute);
+  expect(world.started).toHaveLength(starts);
+  publish(world, '17.5', 'c');
+  await world.pass(2 * minute);
+  expect([world.lrp('db')?.image, problems(world)]).toEqual(['db:17.5', []]);
+});
+
+test('it does not update a service that has data in a VOLUME of its image', async () => {
+  const world = await running(always);
+  world.imageVolumes.set(`db:17.2@${digest('a')}`, ['/var/lib/db']);
+  publish(world);
+  await world.pass(3 * minute);
+  expect(world.started).toEqual(['db/0 1']);
+  expect(problems(world)).toEqual([
+    expect.stringMatching(/^image.newer .*without the data in \/var\/lib\/db/),
+  ]);
+});
+
+test.each([
+  ['17', undefined],
+  ['18', 'would change from 17 to 18'],
+  [undefined, 'no version tag shows'],
+])('latest moves from 17 to major version %s', async (major, refusal) => {
+  const world = await running(always, { image: 'db:latest' });
+  world.registry.set('db:latest', { digest: digest('b'), major });
+  await world.pass(2 * minute);
+  expect(world.lrp('db')?.imageDigest).toBe(digest(refusal ? 'a' : 'b'));
+  expect(problems(world)).toEqual(refusal ? [expect.stringContaining(refusal)] : []);
+});
+
+test('one question serves all LRPs of an image, and Retry-After holds for the registry and the next leader', async () => {
+  const world = await running({ everyMs: minute });
+  for (const [guid, image] of Object.entries({ twin: 'docker.io/library/db:17.2', web: 'web:1' }))
+    await world.call('desireLrp', { body: { guid, image, watchImage: { everyMs: minute } } });
+  await world.pass(3_000);
+  world.registry.set('db:17.2', { failure: 'too many requests', retryAfterMs: 5 * minute });
+  world.newsQuestions.length = 0;
+  await world.until(() => world.newsQuestions.length > 0);
+  await world.pass(1_000);
+  await world.elect();
+  await world.pass(4.5 * minute);
+  expect(world.newsQuestions).toEqual(['db:17.2']);
+  await world.pass(1.5 * minute);
+  expect(world.newsQuestions).toEqual(['db:17.2', 'db:17.2']);
+  const unchecked = (laterMs: number) => problems(world, laterMs).filter((text) => text.includes(' shop_db'));
+  expect(unchecked(0)).toEqual([]);
+  expect(unchecked(12 * 60 * minute)).toEqual([
+    expect.stringMatching(/^image.unchecked .*too many requests/),
+  ]);
+});
+
+test('an image that cannot be watched is a problem at once, and an unknown time zone is refused', async () => {
+  const world = await running({}, { image: `db@${digest('a')}` });
+  expect([problems(world), world.newsQuestions]).toEqual([[expect.stringContaining('has a digest')], []]);
+  await expect(world.plan(shopOf({ ...always, timeZone: 'Mars/Base' }))).rejects.toThrow(/is no time zone/);
+});

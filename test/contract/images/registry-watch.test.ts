@@ -1,0 +1,141 @@
+/** How a cell asks a real registry for a newer image. A proxy before the registry notes each request. */
+import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { createServer, type RequestListener, request } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { imageNews } from '../../../src/agent/docker/registry-watch.ts';
+import { silentLog } from '../../../src/base/log.ts';
+import { systemClock } from '../../../src/base/node/system-clock.ts';
+import type { Source } from '../../../src/model/registry.ts';
+import { type DockerRegistry, dockerRegistry, noRegistry } from '../../kit/images/docker-registry.ts';
+import { because } from '../../kit/skips.ts';
+
+const login = { username: 'ann', password: 'secret' };
+const digestOf = (text: string): string => `sha256:${createHash('sha256').update(text).digest('hex')}`;
+const mediaType = 'application/vnd.oci.image.index.v1+json';
+/** An index without images is the smallest thing that a tag can name. */
+const manifest = (name: string) =>
+  JSON.stringify({ schemaVersion: 2, mediaType, manifests: [], annotations: { name } });
+const of = (name: string): string => digestOf(manifest(name));
+
+const ask = (image: string, sources: Source[], wantsMajor = false) =>
+  imageNews(
+    { clock: systemClock, log: silentLog },
+    { image, sources, wantsMajor },
+    new AbortController().signal,
+  );
+
+async function serve(listener: RequestListener): Promise<string> {
+  const server = createServer(listener);
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  onTestFinished(() => void server.close());
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+describe.skipIf(because(noRegistry))('docker-registry', () => {
+  let registry: DockerRegistry;
+  beforeAll(async () => {
+    registry = await dockerRegistry({ wantsLogin: true });
+    const headers = { authorization: `Basic ${btoa('ann:secret')}`, 'content-type': mediaType };
+    const tags = {
+      '17.2': 'a',
+      '17.4': 'b',
+      '17.5-rc1': 'c',
+      '17.6-alpine': 'd',
+      '18.0': 'e',
+      17: 'b',
+      latest: 'b',
+    };
+    for (const [tag, name] of Object.entries(tags)) {
+      const url = `http://${registry.host}/v2/db/manifests/${tag}`;
+      expect((await fetch(url, { method: 'PUT', headers, body: manifest(name) })).status).toBe(201);
+    }
+  });
+  afterAll(() => registry.close());
+
+  async function counted() {
+    const seen: string[] = [];
+    const host = await serve((asked, answer) => {
+      const { method, url, headers } = asked;
+      if (headers.authorization) seen.push(`${method} ${url?.replace('/v2/db/', '')}`);
+      request(`http://${registry.host}${url}`, { method, headers }, (real) =>
+        real.pipe(answer.writeHead(real.statusCode ?? 0, real.headers)),
+      ).end();
+    });
+    return { host, seen };
+  }
+
+  test('a version tag costs two HEADs and the list of tags, and no GET of a manifest', async () => {
+    const { host, seen } = await counted();
+    expect(await ask(`${host}/db:17.2`, [{ host, login }])).toEqual({
+      digest: of('a'),
+      later: { tag: '17.4', digest: of('b') },
+    });
+    expect(seen).toEqual(['HEAD manifests/17.2', 'GET tags/list?n=1000', 'HEAD manifests/17.4']);
+  });
+
+  test('a moving tag costs one HEAD, and more only to find the major version of latest', async () => {
+    const { host, seen } = await counted();
+    expect(await ask(`${host}/db:17`, [{ host, login }], true)).toEqual({ digest: of('b') });
+    expect(await ask(`${host}/db`, [{ host, login }])).toEqual({ digest: of('b') });
+    expect(seen.splice(0)).toEqual(['HEAD manifests/17', 'HEAD manifests/latest']);
+    expect(await ask(`${host}/db`, [{ host, login }], true)).toEqual({ digest: of('b'), major: '17' });
+    expect(seen.filter((line) => !line.startsWith('HEAD'))).toEqual(['GET tags/list?n=1000']);
+  });
+
+  test('a mirror answers first, and the registry when the mirror fails', async () => {
+    const { host, seen } = await counted();
+    const broken = await serve((_asked, answer) => answer.writeHead(500).end());
+    const mirror = { host: registry.host, mirror: registry.host, login };
+    expect((await ask(`${host}/db:17`, [mirror, { host, login }])).digest).toBe(of('b'));
+    expect(seen).toEqual([]);
+    expect(
+      await ask(`${host}/db:17`, [
+        { host: broken, mirror: broken },
+        { host, login },
+      ]),
+    ).toEqual({ digest: of('b') });
+  });
+
+  test('a wrong login is a failure without the password', async () => {
+    const { host } = registry;
+    const { failure } = await ask(`${host}/db:17`, [{ host, login: { ...login, password: 'wrong' } }]);
+    expect(failure).toBe(
+      `${host}: it answers the request for the tag 17 with HTTP status 401, so it needs a valid login`,
+    );
+  });
+
+  test('it trusts the CA of the cluster', async () => {
+    const secure = await dockerRegistry({ hasTls: true });
+    onTestFinished(() => secure.close());
+    const { host } = secure;
+    expect((await ask(`${host}/db:17`, [{ host, ca: readFileSync(secure.ca, 'utf8') }])).failure).toMatch(
+      /404/,
+    );
+    expect((await ask(`${host}/db:17`, [{ host, plainHttp: false }])).failure).toMatch(/certificate|CA/);
+  });
+});
+
+test.each([
+  [{ 'retry-after': '120' }, 120_000],
+  [{ 'retry-after': '99999999999' }, 7 * 86_400_000],
+  [{ 'retry-after': 'Fri, 01 Jan 2100 00:00:00 GMT' }, 7 * 86_400_000],
+  [{}, 3_600_000],
+])('status 429 with %j means a pause of %i ms', async (headers, retryAfterMs) => {
+  const host = await serve((_asked, answer) => answer.writeHead(429, headers).end());
+  expect(await ask(`${host}/db:17.2`, [])).toMatchObject({ retryAfterMs });
+});
+
+test.each([
+  [3, { later: { tag: '17.3', digest: of('a') } }],
+  [Infinity, { failure: expect.stringContaining('more than 50 pages') }],
+])('a list of %d pages', async (pages, news) => {
+  const host = await serve(({ method, url = '' }, answer) => {
+    if (method === 'HEAD') return void answer.writeHead(200, { 'docker-content-digest': of('a') }).end();
+    const page = Number(/last=(\d+)/.exec(url)?.[1] ?? 0) + 1;
+    const link = page < pages ? { link: `</v2/db/tags/list?last=${page}>; rel="next"` } : {};
+    answer.writeHead(200, link).end(JSON.stringify({ tags: [`17.${page}`] }));
+  });
+  expect(await ask(`${host}/db:17.1`, [])).toMatchObject({ digest: of('a'), ...news });
+});
