@@ -118,7 +118,7 @@ groups:
           summary: Service {{ $labels.subject }} has too few ready instances
           description: For the reason, type skep why NAME.
       - alert: SkepUpdateFailed
-        expr: max by (cluster, code, subject) (skep_problems{code="update.failed"})
+        expr: max by (cluster, code, subject) (skep_problems{code=~"update.failed|image.rollback"})
         for: 10s
         labels: { severity: warning }
         annotations:
@@ -203,7 +203,7 @@ groups:
           summary: Skep reports the error {{ $labels.code }} {{ $labels.subject }}
           description: For the reason and the next command, type skep status.
       - alert: SkepWarning
-        expr: max by (cluster, code, subject) (skep_problems{severity="warning", code!~"lrp.unhealthy|update.failed|volume.backup-late|volume.standby|certificate.unhealthy|certificate.authority|certificate.host|disk.filling|disk.usage|leader.none|state.stale|server.agent"})
+        expr: max by (cluster, code, subject) (skep_problems{severity="warning", code!~"lrp.unhealthy|update.failed|image.rollback|volume.backup-late|volume.standby|certificate.unhealthy|certificate.authority|certificate.host|disk.filling|disk.usage|leader.none|state.stale|server.agent"})
         for: 2m
         labels: { severity: warning }
         annotations:

@@ -2,19 +2,18 @@
 
 import { plural } from '../../base/core/text.ts';
 import { countOf } from './problem.ts';
-import { type ProblemKind, problemKinds } from './problem-codes.ts';
+import { kindOfCode, problemKinds } from './problem-codes.ts';
 import type { Problem, Status, Verdict } from './status-shapes.ts';
 
 type Item = Verdict['items'][number];
 
-const kinds: Readonly<Record<string, ProblemKind | undefined>> = problemKinds;
-const ranks = new Map(Object.keys(kinds).map((code, at) => [code, at]));
+const ranks = new Map(Object.keys(problemKinds).map((code, at) => [code, at]));
 
 /** The host, LRP or volume of a subject such as `host-b:/var/lib/skep`. */
 const ownerOf = ({ subject }: Problem): string => subject.split(':')[0] ?? '';
 
 function isCovered(one: Problem, all: readonly Problem[]): boolean {
-  const coveredBy = kinds[one.code]?.coveredBy;
+  const coveredBy = kindOfCode(one.code)?.coveredBy;
   if (coveredBy === undefined) return false;
   return all.some(
     (other) =>
@@ -33,7 +32,7 @@ export function firstLine(problems: readonly Problem[], calm: readonly string[])
         (ranks.get(a.code) ?? 0) - (ranks.get(b.code) ?? 0),
     );
   // Kinds with the same words are counted together.
-  const groups = Map.groupBy(shown, ({ code, severity }) => kinds[code]?.[severity] || code);
+  const groups = Map.groupBy(shown, ({ code, severity }) => kindOfCode(code)?.[severity] || code);
   const troubles = [...groups].flatMap(([words, group]) => itemOf(words, group));
   const items = troubles.length > 0 ? troubles : calm.map((text): Item => ({ level: 'ok', text }));
   const of = (name: string) => levelOf(items.filter(({ list }) => list === name));
@@ -48,7 +47,7 @@ export function firstLine(problems: readonly Problem[], calm: readonly string[])
 function itemOf(words: string, group: readonly Problem[]): Item[] {
   const [first] = group;
   if (first === undefined) return [];
-  const { list, age } = kinds[first.code] ?? {};
+  const { list, age } = kindOfCode(first.code) ?? {};
   const owners = new Set(group.filter(({ count }) => count === undefined).map(ownerOf));
   const all = owners.size + countOf(group.filter(({ count }) => count !== undefined));
   const starts =

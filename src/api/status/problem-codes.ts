@@ -287,3 +287,7 @@ const kinds = {
 
 export type ProblemCode = keyof typeof kinds;
 export const problemKinds: Readonly<Record<ProblemCode, ProblemKind>> = kinds;
+
+/** Undefined: a newer release has that code. */
+export const kindOfCode = (code: string): ProblemKind | undefined =>
+  Object.hasOwn(kinds, code) ? problemKinds[code as ProblemCode] : undefined;

@@ -8,6 +8,7 @@ import type { ApiContext } from '../../../src/server/context.ts';
 import type { ServerHealth } from '../../../src/server/quorum/server-health.ts';
 import { findProblems } from '../../../src/server/status/problems.ts';
 import { eventKey, leaderKey, rolloutKey, routeKey } from '../../../src/store/core/keys.ts';
+import type { ClusterState } from '../../../src/store/core/state.ts';
 import {
   type ActualChange,
   buildActual,
@@ -105,17 +106,16 @@ export interface Surroundings {
   readonly servers?: Readonly<Record<string, string>>;
 }
 
-export function look(
-  parts: readonly ClusterRecords[],
-  { afterMs = 0, context, servers = {} }: Surroundings = {},
-) {
-  const replica = stateReplica(joined(parts));
-  const [{ state }, now] = [replica, builtAt + afterMs];
+export const look = (parts: readonly ClusterRecords[], around: Surroundings = {}) =>
+  lookAt(stateReplica(joined(parts)).state, builtAt + (around.afterMs ?? 0), around);
+
+export function lookAt(state: ClusterState, now: number, { context, servers = {} }: Surroundings = {}) {
   const health = {
     servers: Object.entries(servers).map(([server, one]) => ({ server, memberId: server, health: one })),
     statuses: new Map(),
     reason: '',
   } as unknown as ServerHealth;
+  const replica = { state, staleReason: '' };
   const api = { server: 'a', replica, dispatcher: {}, ...context } as unknown as ApiContext;
   const problems = findProblems(api, state, health, now);
   return { state, now, problems, incidents: incidentsOf(state, problems, now) };

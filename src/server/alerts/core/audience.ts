@@ -1,5 +1,5 @@
 /** Which channels want an alert, and which mutes hold it back. */
-import { type ProblemKind, problemKinds } from '../../../api/status/problem-codes.ts';
+import { kindOfCode } from '../../../api/status/problem-codes.ts';
 import type { AlertChannel, AlertFacts, Mute } from '../../../model/alert.ts';
 import type { Millis } from '../../../model/ids.ts';
 
@@ -18,14 +18,12 @@ const skewMs = 600_000;
 export const mutesInForce = (mutes: readonly Mute[], now: Millis): Mute[] =>
   mutes.filter(({ at, until }) => at - skewMs <= now && now < until);
 
-const kinds: Readonly<Record<string, ProblemKind | undefined>> = problemKinds;
-
 /** The mute of an application hides nothing that also concerns another one, or a host. */
 export function isMuted(
   mutes: readonly Pick<Mute, 'target'>[],
   { code, subject = '', applications }: About,
 ): boolean {
-  const isOfHost = /^(host|server|zone)/.test(kinds[code]?.subject ?? '');
+  const isOfHost = /^(host|server|zone)/.test(kindOfCode(code)?.subject ?? '');
   const isNamed = (name: string): boolean => mutes.some(({ target }) => target === name);
   return (
     mutes.some(

@@ -200,3 +200,11 @@ test('thousands of warnings and events keep the record small, and delay no error
   play.tokens = 1;
   expect(play.for(25, ...many, web).got['all']).toEqual(['error 200 problems', 'error web']);
 });
+
+test('notices that stay for weeks crowd out no event', () => {
+  const notices = Array.from({ length: firingMax }, (_, n) =>
+    incident(`w${n}`, { code: 'image.newer', severity: 'warning', isEvent: true }),
+  );
+  const play = new Play().for(30, ...notices).for(30, ...notices, incident('job', { isEvent: true }));
+  expect(play.got['all']?.at(-1)).toBe('error job');
+});

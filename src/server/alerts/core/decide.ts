@@ -1,4 +1,5 @@
 /** Decides which incidents become alerts, when an alert is over, and which channel must hear of it. */
+import { kindOfCode } from '../../../api/status/problem-codes.ts';
 import { type Rng, randomName } from '../../../base/core/rng.ts';
 import { andMore } from '../../../base/core/text.ts';
 import {
@@ -20,7 +21,7 @@ export interface Situation<T extends Observed = Observed> {
   readonly mayResolve: boolean;
 }
 
-/** For errors, warnings and events each, so that none crowds out the others. More incidents wait until there is room. */
+/** For errors, warnings, events and notices each, so that none crowds out the others. More incidents wait until there is room. */
 export const firingMax = 100;
 const overMax = 200;
 /** For so long a channel that fails may still get the end of an alert. */
@@ -122,7 +123,8 @@ function isKept({ key, isOver, channels }: Alert, history: History): boolean {
   return !isOver || absentMs < (Object.keys(channels).length > 0 ? keptMs : calmMaxMs);
 }
 
-const groupOf = ({ isEvent, severity }: Alert | Observed) => (isEvent ? 'event' : severity);
+const groupOf = ({ code, isEvent, severity }: Alert | Observed) =>
+  kindOfCode(code)?.isNotice ? 'notice' : isEvent ? 'event' : severity;
 
 export function decide(state: AlertState, situation: Situation, rng: Rng): AlertState {
   const { history, channels } = situation;
@@ -132,7 +134,7 @@ export function decide(state: AlertState, situation: Situation, rng: Rng): Alert
     return track === undefined ? alert : followed(alert, track, situation, covered.has(alert.key), rng);
   });
   const known = new Set(alerts.map(({ key }) => key));
-  const room = { error: firingMax, warning: firingMax, event: firingMax };
+  const room = { error: firingMax, warning: firingMax, event: firingMax, notice: firingMax };
   for (const alert of alerts) if (!alert.isOver) room[groupOf(alert)] -= 1;
   for (const [key, track] of history) {
     const incident = known.has(key) || covered.has(key) ? undefined : lasting(track);

@@ -94,6 +94,10 @@ export class Causes {
     if (code === 'cells.none') return this.#all('cell.lost');
     if (code === 'update.waiting')
       return [this.#find(['lrp.unhealthy'], subject)].filter((lrp) => lrp?.severity === 'error');
+    // A later update of the same LRP has another time.
+    if (code === 'update.failed')
+      return [this.#find(['image.rollback'], subject)].filter((image) => image?.since === one.since);
+    if (code === 'schedule.blocked') return [this.#find(['schedule.failed'], subject)];
     if (code === 'instance.stuck') return [this.#ofStuck(one)];
     if (code === 'task.failed' || code === 'task.unplaced') return [this.#ofTask(one)];
     if (code === 'route.errors' || code === 'route.login') return [this.#ofRoute(one)];

@@ -1,11 +1,12 @@
 /** What somebody asked for is no incident, until it takes too long. */
 import type { FoundProblem } from '../../../api/status/problem.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
-import type { CellId, Millis, ProcessGuid } from '../../../model/ids.ts';
+import type { CellId, Millis, ProcessGuid, TaskGuid } from '../../../model/ids.ts';
 import { isTurn, serves } from '../../../model/trouble.ts';
 import { activeRollout } from '../../../store/core/rollouts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { volumesOn } from '../../../store/core/volumes.ts';
+import { triedIn } from '../../images/watch/findings.ts';
 import { type UnwellInstance, unwellInstances } from '../../lrps/unwell.ts';
 import { patienceMs } from './policy.ts';
 
@@ -69,9 +70,20 @@ export function isExpected(
     const { by, problem } = activeRollout(state, subject as ProcessGuid)?.change?.pause ?? {};
     return (by !== undefined || problem?.code === 'canary') && lastsLess(patienceMs.decision);
   }
+  // The run fails when it has waited too long, and its schedule then says why.
+  if (code === 'task.unplaced') return state.tasks.get(subject as TaskGuid)?.value.schedule !== undefined;
+  if (code === 'image.newer') return hasTriedNewer(state, subject as ProcessGuid);
+  if (code === 'image.rollback')
+    return state.rollouts.get(subject as ProcessGuid)?.value.change?.back?.problem.code === 'aborted';
   if (code === 'server.silent' || code === 'server.agent') {
     const drain = state.cellSpecs.get(subject as CellId)?.value.drain;
     return drain !== undefined && lastsLess(patienceMs.maintenance, since ?? drain.doneAt ?? drain.at);
   }
   return false;
+}
+
+/** Then its rollback was sent, or somebody has chosen the older image. */
+function hasTriedNewer(state: ClusterState, guid: ProcessGuid): boolean {
+  const [lrp, watch] = [state.desired.get(guid)?.value, state.imageWatches.get(guid)?.value];
+  return lrp !== undefined && watch !== undefined && triedIn(state, lrp, watch) !== undefined;
 }

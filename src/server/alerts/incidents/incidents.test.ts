@@ -54,7 +54,10 @@ function firstUp(state: string, endedAt?: number): ClusterRecords {
     name: 'shop',
     history: [{ number: 1, at: builtAt, by: 'ann', message: '', changes: [] }],
     services: [{ name: 'web', guid: 'shop_web', needs: [] }],
-    ...{ routes: [], secrets: [], filled: {}, middlewares: [] },
+    routes: [],
+    secrets: [],
+    filled: {},
+    middlewares: [],
     apply: { id: 'x', kind: 'up', at: builtAt, by: 'ann', steps, endedAt },
   });
 }
@@ -126,6 +129,12 @@ describe('one cause is one incident', () => {
       ['record.corrupt n'],
     ],
     [
+      'a job whose service is gone',
+      [],
+      found(['schedule.failed', 'night'], ['schedule.blocked', 'night'], ['schedule.blocked', 'noon']),
+      ['schedule.blocked noon', 'schedule.failed night'],
+    ],
+    [
       'but not a crash beside a lost host',
       [lostHosts(['b']), lrp('web', [suspect, crashedOn('a')])],
       {},
@@ -145,13 +154,11 @@ describe('one cause is one incident', () => {
     ],
   ])('%s', (_name, parts, around, wanted) => expect(keys(parts, around).sort()).toEqual(wanted));
 
-  test('a rollback says that the data did not return', () => {
+  test('a rollback says that the data did not return, and nothing repeats that later', () => {
     const writers = [{ lrp: 'web', lrpEpoch: 'epoch', definition: 2, update: 'u1' }];
-    const { incidents } = look([
-      lrp('web', [claimed]),
-      update('web', back),
-      volume('data', 'a', { writers }),
-    ]);
+    const changed = [update('web', back), volume('data', 'a', { writers })];
+    expect(keys([lrp('web', [running]), ...changed], { afterMs: 120 * minute })).toEqual([]);
+    const { incidents } = look([lrp('web', [claimed]), ...changed]);
     expect(incidents).toMatchObject([
       { key: `update.failed web ${builtAt}`, isEvent: true, covers: ['volume.changed data'] },
     ]);
@@ -204,6 +211,7 @@ test.each<readonly [string, ClusterRecords[]]>([
     'an old instance that serves in a drain',
     [lrp('web', [[{ ...running, presence: 'EVACUATING' }, noRoom]])],
   ],
+  ['a job that waits for a place', [{ tasks: [buildTask({ ...noRoom, schedule: 'night' })] }]],
   ["yesterday's failed task", [failedTask({ firstCompletedAt: builtAt - 120 * minute })]],
 ])('%s is no incident', (_name, parts) => expect(keys(parts, { afterMs: 2 * minute })).toEqual([]));
 
@@ -235,6 +243,11 @@ test.each<readonly [string, ClusterRecords[], object]>([
     { text: 'task job failed: exit 2', isEvent: true, logOf: { task: 'job' } },
   ],
 ])('%s is sent at once', (_name, parts, wanted) => expect(look(parts).incidents).toMatchObject([wanted]));
+
+test('a new image whose update somebody has aborted is no incident', () => {
+  const aborted = { back: { at: builtAt, by: 'ann', problem: { code: 'aborted', text: '' } } };
+  expect(keys([lrp('web', [running]), update('web', aborted)], found(['image.rollback', 'web']))).toEqual([]);
+});
 
 test('a crash loop is the same incident in each of its phases', () => {
   const phases = [{}, { state: 'UNCLAIMED' }, claimed, { ...running, routable: false }, running] as const;

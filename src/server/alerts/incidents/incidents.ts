@@ -7,7 +7,7 @@ import { haveTimeToReturn } from '../../away-cells.ts';
 import { Causes, type Scene } from './causes.ts';
 import { failingInstances, isExpected } from './expected.ts';
 import { type Incident, incidentKey, outageMark } from './incident.ts';
-import { eventNewsMs, patienceMs, policyOf } from './policy.ts';
+import { isOldEvent, patienceMs, policyOf } from './policy.ts';
 import { applicationsOf, lrpOf, taskOf } from './subjects.ts';
 
 export type { Incident } from './incident.ts';
@@ -26,8 +26,12 @@ export function incidentsOf(state: ClusterState, found: readonly FoundProblem[],
   const problems = worthSending(scene, found);
   const causes = new Causes(scene, problems);
   const effects = new Map<FoundProblem, FoundProblem[]>();
-  for (const one of problems) {
-    for (const root of causes.rootsOf(one)) {
+  const isNews = (one: FoundProblem): boolean => !isOldEvent(one, now);
+  for (const one of problems.filter(isNews)) {
+    const roots = causes.rootsOf(one).filter(isNews);
+    // An event is as old as its cause. Anything else that outlasts an old event needs its own message.
+    if (roots.length === 0 && !policyOf(one.code, one.severity).isEvent) roots.push(one);
+    for (const root of roots) {
       const known = effects.get(root) ?? [];
       effects.set(root, known);
       if (root !== one) known.push(one);
@@ -45,9 +49,8 @@ function keyOf({ code, subject, severity, since }: FoundProblem): string {
 function worthSending({ state, now, failing }: Scene, found: readonly FoundProblem[]): FoundProblem[] {
   const unique = new Map<string, FoundProblem>();
   for (const one of found) {
-    const { isSummary, isEvent } = policyOf(one.code, one.severity);
-    const isOld = isEvent && now - (one.since ?? now) >= eventNewsMs;
-    if (isSummary || isOld || failing.get(one)?.length === 0 || isExpected(state, one, now)) continue;
+    const { isSummary } = policyOf(one.code, one.severity);
+    if (isSummary || failing.get(one)?.length === 0 || isExpected(state, one, now)) continue;
     if (!unique.has(keyOf(one))) unique.set(keyOf(one), one);
   }
   const all = [...unique.values()];
@@ -143,6 +146,8 @@ function affectedBy(
       : [];
   const routes = new Set([root, ...effects].flatMap(routesOf));
   const named = effects
+    // Its cause, the rollback of an image, says the same.
+    .filter(({ code }) => code !== 'update.failed')
     .filter(({ code, subject }) => code !== 'route.errors' || !routes.has(subject))
     .sort((a, b) => rank(a) - rank(b))
     // These wait for a decision, and their hint has the command.
@@ -167,7 +172,7 @@ function logOfProblem(state: ClusterState, one: FoundProblem): Incident['logOf']
   if (lrp === undefined) return undefined;
   if (one.code === 'lrp.unhealthy') return { lrp };
   if (one.code === 'route.errors') return { lrp, which: 'serving' };
-  if (one.code !== 'update.failed' && one.code !== 'update.waiting') return undefined;
+  if (!['update.failed', 'update.waiting', 'image.rollback'].includes(one.code)) return undefined;
   const { before, back } = state.rollouts.get(lrp)?.value.change ?? {};
   return before && back?.problem.code === 'before' ? { task: before.task } : { lrp, which: 'update' };
 }

@@ -1,5 +1,7 @@
 /** How each kind of problem is sent. A code without a row gets the default of its severity. */
-import type { ProblemCode, Severity } from '../../../api/status/problem-codes.ts';
+import type { FoundProblem } from '../../../api/status/problem.ts';
+import { type ProblemCode, problemKinds, type Severity } from '../../../api/status/problem-codes.ts';
+import type { Millis } from '../../../model/ids.ts';
 
 const [second, minute] = [1_000, 60_000];
 
@@ -23,6 +25,8 @@ const policies: Readonly<Partial<Record<ProblemCode, Policy>>> = {
   // Whoever waits for the task at a terminal has read its log by then, and that ends the problem.
   'task.failed': { isEvent: true, afterMs: 10 * second },
   'update.failed': { isEvent: true, afterMs: 10 * second },
+  'image.rollback': { isEvent: true, afterMs: 10 * second },
+  'image.newer': { isEvent: true },
   'volume.changed': { isEvent: true, afterMs: 10 * second },
   // On a host that runs only a server, this is how its loss shows.
   'server.silent': { afterMs: 40 * second },
@@ -39,8 +43,11 @@ export function policyOf(code: ProblemCode, severity: Severity) {
   return { afterMs, isEvent, isSummary };
 }
 
-/** A channel that is added today gets no events of yesterday. */
-export const eventNewsMs = 60 * minute;
+const eventNewsMs = 60 * minute;
+
+/** A channel that is added today gets no events of yesterday. A notice stays true, and may appear days after its time. */
+export const isOldEvent = ({ code, severity, since }: FoundProblem, now: Millis): boolean =>
+  policyOf(code, severity).isEvent && !problemKinds[code].isNotice && now - (since ?? now) >= eventNewsMs;
 
 /** For so long these are expected. After that they hang, and are sent. */
 export const patienceMs = {

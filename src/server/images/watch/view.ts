@@ -61,7 +61,8 @@ function newerProblem(state: ClusterState, watched: Watched, now: Millis): Found
   const tried = triedIn(state, lrp, watch);
   if (tried?.failed !== undefined && now - tried.failed.at < rollbackNewsMs) {
     const data = dataText(lrp, tried);
-    const text = `${guid}: ${newName(watched)} failed, because ${tried.failed.text}. Skep has rolled back, and does not try this image again${data.text}`;
+    // The reason comes last, because a channel may cut a long text.
+    const text = `${guid}: ${newName(watched)} has failed. Skep has rolled back, and does not try this image again${data.text}. The reason: ${tried.failed.text}`;
     const short = `the new image of ${guid} has failed`;
     return [problem('image.rollback', { ...about, since: tried.failed.at, short, text, hint: data.hint })];
   }

@@ -1,5 +1,6 @@
 /** Watched images with the real handlers, brain and loop on a virtual clock. */
 import { expect, test } from 'vitest';
+import { lookAt } from '../../../../test/kit/alerts/troubled-cluster.ts';
 import {
   ApplicationWorld,
   buildService,
@@ -34,6 +35,9 @@ function publish(world: ApplicationWorld, tag = '17.4', letter = 'b'): void {
 
 const problems = (world: ApplicationWorld, laterMs = 0): string[] =>
   watchProblems(world.state, world.server.clock.now() + laterMs).map(({ code, text }) => `${code} ${text}`);
+
+const incidents = (world: ApplicationWorld, laterMs = 0) =>
+  lookAt(world.state, world.server.clock.now() + laterMs).incidents;
 
 test('to begin or stop watching replaces no instance, and a newer version is only a notice', async () => {
   const world = await running();
@@ -107,6 +111,43 @@ test('a bad version is rolled back, is reported with its data, and is never trie
   publish(world, '17.5', 'c');
   await world.pass(2 * minute);
   expect([world.lrp('db')?.image, problems(world)]).toEqual(['db:17.5', []]);
+});
+
+test('a rollback is one alert, which says that the data did not return', async () => {
+  const world = await running(always, { mounts: [data] });
+  world.badImages.add('db:17.4');
+  publish(world);
+  const keys = new Set<string>();
+  for (let look = 0; look < 60; look++) {
+    await world.pass(5_000);
+    for (const { key } of incidents(world)) keys.add(key);
+  }
+  expect([...keys]).toEqual([expect.stringMatching(/^image.rollback shop_db /)]);
+  expect(incidents(world)).toMatchObject([
+    {
+      isEvent: true,
+      text: expect.stringMatching(/The data did not return.*crashed/),
+      logOf: { lrp: 'shop_db', which: 'update' },
+    },
+  ]);
+  for (const hours of [2, 25]) expect(incidents(world, hours * 60 * minute)).toEqual([]);
+
+  world.badImages.add('db:16');
+  await world.call('startUpdate', { params: { guid: 'shop_db' }, body: { change: { image: 'db:16' } } });
+  await world.pass(5 * minute);
+  expect(incidents(world).map(({ code }) => code)).toContain('update.failed');
+});
+
+test('each newer image is one alert without an end, however long ago it was found', async () => {
+  const world = await running({ everyMs: minute });
+  publish(world);
+  await world.pass(2 * minute);
+  const first = incidents(world);
+  expect(first).toMatchObject([{ code: 'image.newer', isEvent: true, applications: ['shop'] }]);
+  expect(incidents(world, 49 * 60 * minute)).toEqual(first);
+  publish(world, '17.5', 'c');
+  await world.pass(2 * minute);
+  expect(incidents(world).filter(({ key }) => key !== first[0]?.key)).toHaveLength(1);
 });
 
 test('it does not update a service that has data in a VOLUME of its image', async () => {
