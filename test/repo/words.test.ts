@@ -48,7 +48,7 @@ const read = (...globs: string[]): Source[] =>
   globSync(globs, { cwd: root }).map((path) => ({ path, text: readFileSync(join(root, path), 'utf8') }));
 
 test('the manual and the reference use no replaced word', () => {
-  const pages = read('*.md', 'docs/**/*.md').filter(({ path }) => path !== 'docs/benchmarks.md');
+  const pages = read('*.md', 'docs/**/*.md');
   expect(pages.length).toBeGreaterThan(30);
   expect(pages.flatMap(oldWordsIn)).toEqual([]);
 });

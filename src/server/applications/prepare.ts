@@ -1,6 +1,5 @@
 /** Compares what somebody wishes with what runs. The plan shows the result, and the apply stores it. */
 
-import { createHash } from 'node:crypto';
 import type { Adoption } from '../../api/applications/adoption.ts';
 import type { Difference } from '../../api/status/plan-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -8,13 +7,10 @@ import { type ApplicationSpec, inDependencyOrder } from '../../model/application
 import type { Application, Revision } from '../../model/application-record.ts';
 import type { Defined } from '../../model/definition.ts';
 import type { DesiredLrp, DesiredLrpSpec } from '../../model/desired-lrp.ts';
-import type { ProcessGuid } from '../../model/ids.ts';
 import { isExact } from '../../model/image-name.ts';
-import { needsConsent } from '../../model/one-shot.ts';
 import { routeName } from '../../model/route.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import { applicationKey, secretKey } from '../../store/core/keys.ts';
-import { secretOf } from '../../store/core/secrets.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, currentState, type HandlerInput } from '../context.ts';
 import { pinImage } from '../images/images.ts';
@@ -26,6 +22,7 @@ import { admitService } from '../services/admit-service.ts';
 import { mountNotes } from '../volumes/notes.ts';
 import { catchUp, readBeforeWrite } from '../write.ts';
 import { withAdopted } from './adopt.ts';
+import { basisOf, guidsOf, plannedBasis } from './basis.ts';
 import { checkedRoute, compareRoutes, goneRoutes, type RouteChange } from './compare-routes.ts';
 import { refusalOf, type ServiceChange } from './compare-services.ts';
 import { idleWarnings, rerunWarnings, sparingCompleted } from './completed.ts';
@@ -191,58 +188,6 @@ export function specOf({
   ...rest
 }: Revision): ApplicationSpec {
   return { ...rest, secrets: secrets.map(({ version: _version, ...secret }) => secret) };
-}
-
-const guidsOf = (
-  application: Application | undefined,
-  { services }: Pick<ApplicationSpec, 'services'>,
-): Set<ProcessGuid> =>
-  new Set([...(application?.services ?? []), ...services.map(({ lrp }) => lrp)].map(({ guid }) => guid));
-
-const hashOf = (facts: unknown): string =>
-  createHash('sha256').update(JSON.stringify(facts)).digest('hex').slice(0, 24);
-
-/** Changes when somebody changes the application. It is made of numbers of versions, and of no value. */
-function basisOf(state: ClusterState, application: Application | undefined, spec: ApplicationSpec): string {
-  const versions = spec.secrets.map((one) => secretOf(state, one)?.versions[0].number);
-  return `${runningBasis(state, application, spec)}-${hashOf(versions)}`;
-}
-
-/**
- * The apply compares again, and must not do more than the plan said. An image that was pushed since would update a
- * service, and a one-shot service that has failed since would run again.
- */
-function plannedBasis(
-  services: readonly ServiceChange[],
-  adoptions: readonly Adoption[],
-  schedules: readonly ScheduleChange[],
-): string {
-  const touched = services.map(
-    ({ action, next }) => action === 'update' || (action === 'repeat' && needsConsent(next)),
-  );
-  return hashOf([
-    touched,
-    adoptions.map((one) => [one.name, one.cellId]),
-    ...schedules.map(({ name }) => name),
-  ]).slice(0, 12);
-}
-
-/** The part of the basis that stays the same while an apply stores its secrets. */
-export function runningBasis(
-  state: ClusterState,
-  application: Application | undefined,
-  spec: Pick<ApplicationSpec, 'services' | 'routes'>,
-): string {
-  const lrps = [...guidsOf(application, spec)].sort().map((guid) => {
-    const lrp = state.desired.get(guid)?.value;
-    if (lrp === undefined || lrp.removedAt !== undefined) return guid;
-    // Skep itself changes the number of instances of these.
-    const number = lrp.everyCell ?? lrp.autoscale ?? lrp.instances;
-    return [guid, lrp.epoch, lrp.generation, number, lrp.service];
-  });
-  const names = new Set([...(application?.routes ?? []), ...spec.routes.map(routeName)]);
-  const routes = [...names].sort().map((name) => [name, state.edge.routes.get(name)?.revision]);
-  return hashOf([application?.apply.id, lrps, routes]);
 }
 
 /** By LRP: what runs. After `skep down` it is what ran, so that a database does not meet its data in a newer version. */

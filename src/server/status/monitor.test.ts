@@ -10,7 +10,7 @@ import {
   route,
   running,
 } from '../../../test/kit/alerts/troubled-cluster.ts';
-import { buildCell, builtAt, type ClusterRecords } from '../../../test/kit/builders.ts';
+import { buildCell, builtAt } from '../../../test/kit/builders.ts';
 import { stateReplica } from '../../../test/kit/store/state-replica.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { buildVolume, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
@@ -30,7 +30,7 @@ import { readProblems } from './problem-metrics.ts';
 const [minute, hour, day] = [60_000, 3_600_000, 86_400_000];
 
 describe('a disk', () => {
-  /** What is said at each sample. || @param percentAt by the hour */
+  /** What is said at each sample. `percentAt` takes the hour. */
   function watch(hours: number, percentAt: (at: number) => number, disk = 'containers') {
     const trends = new DiskTrends();
     return Array.from({ length: hours * 12 }, (_, step) => {

@@ -1,0 +1,69 @@
+/** The basis of a plan: a hash of what it assumed. An apply is refused when the basis has changed. */
+
+import { createHash } from 'node:crypto';
+import type { Adoption } from '../../api/applications/adoption.ts';
+import type { ApplicationSpec } from '../../model/application.ts';
+import type { Application } from '../../model/application-record.ts';
+import type { ProcessGuid } from '../../model/ids.ts';
+import { needsConsent } from '../../model/one-shot.ts';
+import { routeName } from '../../model/route.ts';
+import { secretOf } from '../../store/core/secrets.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import type { ServiceChange } from './compare-services.ts';
+import type { ScheduleChange } from './schedules.ts';
+
+export const guidsOf = (
+  application: Application | undefined,
+  { services }: Pick<ApplicationSpec, 'services'>,
+): Set<ProcessGuid> =>
+  new Set([...(application?.services ?? []), ...services.map(({ lrp }) => lrp)].map(({ guid }) => guid));
+
+const hashOf = (facts: unknown): string =>
+  createHash('sha256').update(JSON.stringify(facts)).digest('hex').slice(0, 24);
+
+/** Changes when somebody changes the application. It is made of numbers of versions, and of no value. */
+export function basisOf(
+  state: ClusterState,
+  application: Application | undefined,
+  spec: ApplicationSpec,
+): string {
+  const versions = spec.secrets.map((one) => secretOf(state, one)?.versions[0].number);
+  return `${runningBasis(state, application, spec)}-${hashOf(versions)}`;
+}
+
+/**
+ * The apply compares again, and must not do more than the plan said. An image that was pushed since would update a
+ * service, and a one-shot service that has failed since would run again.
+ */
+export function plannedBasis(
+  services: readonly ServiceChange[],
+  adoptions: readonly Adoption[],
+  schedules: readonly ScheduleChange[],
+): string {
+  const touched = services.map(
+    ({ action, next }) => action === 'update' || (action === 'repeat' && needsConsent(next)),
+  );
+  return hashOf([
+    touched,
+    adoptions.map((one) => [one.name, one.cellId]),
+    ...schedules.map(({ name }) => name),
+  ]).slice(0, 12);
+}
+
+/** The part of the basis that stays the same while an apply stores its secrets. */
+export function runningBasis(
+  state: ClusterState,
+  application: Application | undefined,
+  spec: Pick<ApplicationSpec, 'services' | 'routes'>,
+): string {
+  const lrps = [...guidsOf(application, spec)].sort().map((guid) => {
+    const lrp = state.desired.get(guid)?.value;
+    if (lrp === undefined || lrp.removedAt !== undefined) return guid;
+    // Skep itself changes the number of instances of these.
+    const number = lrp.everyCell ?? lrp.autoscale ?? lrp.instances;
+    return [guid, lrp.epoch, lrp.generation, number, lrp.service];
+  });
+  const names = new Set([...(application?.routes ?? []), ...spec.routes.map(routeName)]);
+  const routes = [...names].sort().map((name) => [name, state.edge.routes.get(name)?.revision]);
+  return hashOf([application?.apply.id, lrps, routes]);
+}
