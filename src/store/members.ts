@@ -84,4 +84,6 @@ export interface MemberStatus {
    * not count. Absent: not checked.
    */
   readonly keepsUp?: boolean;
+  /** A member has used up its quota, so all of them refuse writes. */
+  readonly isFull?: boolean;
 }

@@ -34,6 +34,7 @@ const kinds = {
   // Without a majority no command helps, so a narrow line must show that.
   'quorum.lost': { error: '', means: 'no majority of the servers answers, so nothing can be changed' },
   'leader.slow': { error: '', means: 'most servers follow a leader that answers them late' },
+  'store.full': { error: '', means: 'the store has used up its quota, so nothing can be changed' },
   // This comes early, because nothing gets better until somebody decides.
   'volume.takeover': {
     subject: 'volume',

@@ -55,8 +55,10 @@ function begin(context: ApiContext, { call, wake }: Term): Pass {
     if (!isCurrent()) return;
     const [now, at] = [clock.now(), clock.monotonic()];
     if (health !== undefined) {
-      // A copy that is current proves a majority, even if the members answer late.
-      const problems = findProblems(context, state, health, now).filter(({ code }) => code !== 'quorum.lost');
+      // A copy that is current proves a majority, even if the members answer late. majority.ts sends both of these.
+      const problems = findProblems(context, state, health, now).filter(
+        ({ code }) => code !== 'quorum.lost' && code !== 'store.full',
+      );
       const incidents = incidentsOf(state, problems, now);
       const isUnknown = (key: string): boolean =>
         mayLast(state, incidents, key, now) || (health.reason !== '' && key.startsWith('server.'));

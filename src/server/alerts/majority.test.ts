@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
-import { AlertWorld, urlOf } from '../../../test/kit/alerts/alert-world.ts';
+import { AlertWorld, fullDisk, urlOf } from '../../../test/kit/alerts/alert-world.ts';
 import { openValue, randomKey, sealValue } from '../../base/node/sealing.ts';
+import { StoreFailure } from '../../store/core/failure.ts';
+import { leaderKey } from '../../store/core/keys.ts';
 import type { MemberStatus } from '../../store/members.ts';
 import type { ApiContext } from '../context.ts';
 import { operations } from '../http/operations.ts';
@@ -140,4 +142,49 @@ test('a new key of the secrets encrypts the copy again', async () => {
   world.startServer('s2', { vault });
   await world.seconds(50);
   expect(world.got('ops')).toEqual([lost]);
+});
+
+async function withFullStore() {
+  const etcd = { isFull: true, answers: true };
+  const memberStatuses = async () => {
+    if (!etcd.answers) throw new Error('no answer');
+    return new Map([['m1', { leaderId: 'm1', isFull: etcd.isFull } as MemberStatus]]);
+  };
+  const world = await AlertWorld.start({ memberStatuses });
+  await world.add('ops');
+  await world.seconds(2);
+  const commit = world.bbs.commit.bind(world.bbs);
+  world.bbs.commit = (...args) =>
+    etcd.isFull
+      ? Promise.reject(new StoreFailure('final', 'Unavailable', 'space exceeded'))
+      : commit(...args);
+  return { world, etcd, memberStatuses };
+}
+
+test('the leader says once that the store is full, and sends what has waited when it has room', async () => {
+  const { world, etcd, memberStatuses } = await withFullStore();
+  world.troubles = [fullDisk()];
+  await world.seconds(45);
+  expect(world.messages('ops')).toMatchObject([
+    { code: 'store.full', server: 's1', severity: 'error', hint: expect.stringContaining('defrag') },
+  ]);
+  world.stopServer('s1');
+  world.startServer('s1', { memberStatuses });
+  etcd.answers = false;
+  await world.seconds(600);
+  etcd.answers = true;
+  await world.seconds(600);
+  expect(world.got('ops')).toEqual(['firing store.full']);
+  etcd.isFull = false;
+  world.elect('s2');
+  await world.seconds(300);
+  expect(world.got('ops')).toEqual(['firing store.full', 'firing disk.full', 'resolved store.full']);
+});
+
+test('a full store lets no server become the leader, so then each says so', async () => {
+  const { world } = await withFullStore();
+  world.stopServer('s1');
+  world.bbs.store.commit([{ compare: [], puts: [], deletes: [leaderKey] }], undefined);
+  await world.seconds(600);
+  expect(world.messages('ops')).toMatchObject([{ code: 'store.full', server: 's2' }]);
 });

@@ -1,5 +1,6 @@
 /**
  * What every server does for alerts. Without a majority nobody leads, so each server that remains says so itself, once.
+ * A full store takes no writes either, so it is reported here too.
  * It decides as the leader does, but keeps the channels and what it has sent on its own disk.
  */
 import { isDeepStrictEqual } from 'node:util';
@@ -9,16 +10,20 @@ import { someOf } from '../../base/core/text.ts';
 import { startLoop } from '../../base/loop.ts';
 import type { AlertFacts, AlertState } from '../../model/alert.ts';
 import type { ApiContext } from '../context.ts';
+import { storeFullProblems } from '../quorum/problems.ts';
 import { type AlertSender, SendError } from './channels/sender.ts';
 import { ChannelCopy, type CopyFile } from './copy.ts';
 import { isMuted, mutesInForce } from './core/audience.ts';
 import { decide, type Situation } from './core/decide.ts';
 import { type History, observe } from './core/history.ts';
 import type { Incident } from './incidents/incidents.ts';
+import { policyOf } from './incidents/policy.ts';
 import { Outbox, withResults } from './outbox.ts';
 
 /** Longer than an election, or than the restart of a server. */
 const lostAfterMs = 30_000;
+/** The leader's loop has asked the members within this time, so the question costs nothing. */
+const statusAgeMs = 10_000;
 const askDeadlineMs = 2_000;
 const saveDeadlineMs = 2_000;
 const refreshDeadlineMs = 20_000;
@@ -61,6 +66,14 @@ export async function watchMajority(context: ApiContext, file: CopyFile, signal:
   unsubscribe();
 }
 
+const ofCluster = {
+  severity: 'error',
+  applications: [],
+  affected: [],
+  covers: [],
+  isEvent: false,
+} satisfies Partial<Incident>;
+
 interface Watch {
   readonly context: ApiContext;
   readonly copy: ChannelCopy;
@@ -94,15 +107,20 @@ function looking(watch: Watch): () => Promise<void> {
   let history: History<Incident> = new Map();
   let lookedAt = clock.monotonic();
   return async () => {
-    const incidents = await lostMajority(watch);
+    const lost = await lostMajority(watch);
+    const full = await fullStore(watch);
     const [now, at] = [clock.now(), clock.monotonic()];
     const { alerts } = copy.state;
-    history = observe(history, { incidents, alerts, isUnknown: () => false, stepMs: at - lookedAt, now });
+    const incidents = [...lost, ...(full ?? [])];
+    const isUnknown = (key: string): boolean => key === 'store.full' && full === undefined;
+    history = observe(history, { incidents, alerts, isUnknown, stepMs: at - lookedAt, now });
     lookedAt = at;
     const mutes = mutesInForce(copy.content?.mutes ?? [], now);
     // The others had a leader meanwhile, so only this server was cut off. That leader has reported it.
-    const wasAlone = ({ since }: AlertFacts): boolean =>
-      replica.staleReason === '' && (replica.state.leader?.value.since ?? Infinity) < since + lostAfterMs;
+    const wasAlone = ({ code, since }: AlertFacts): boolean =>
+      code === 'quorum.lost' &&
+      replica.staleReason === '' &&
+      (replica.state.leader?.value.since ?? Infinity) < since + lostAfterMs;
     const situation: Situation<Incident> = {
       history,
       channels: copy.content?.channels.map(({ channel }) => channel) ?? [],
@@ -114,6 +132,28 @@ function looking(watch: Watch): () => Promise<void> {
     await save(next);
     outbox.send(next, situation, results);
   };
+}
+
+/** The leader reports it. A full store lets nobody become the leader, and then each server does. Undefined: not known. */
+async function fullStore({ context, copy, signal }: Watch): Promise<Incident[] | undefined> {
+  const { replica, clock, server, memberStatuses: ask } = context;
+  if (replica.staleReason !== '') return undefined;
+  const isOpen = copy.state.alerts.some(({ key, isOver }) => key === 'store.full' && !isOver);
+  const leader = replica.state.leader?.value.server ?? server;
+  if (ask === undefined || (leader !== server && !isOpen)) return [];
+  const statuses = await withDeadline(clock, askDeadlineMs, signal, late, (inner) =>
+    ask({ signal: inner, maxAgeMs: statusAgeMs }),
+  ).catch(() => undefined);
+  if (statuses === undefined || statuses.size === 0) return undefined;
+  return storeFullProblems(statuses).map(({ code, severity, short, text, hint }) => ({
+    ...ofCluster,
+    key: code,
+    code,
+    title: short,
+    text: `${text}, and no other alert is sent`,
+    hint,
+    afterMs: policyOf(code, severity).afterMs,
+  }));
 }
 
 async function lostMajority({ context, copy, signal }: Watch): Promise<Incident[]> {
@@ -133,20 +173,16 @@ async function lostMajority({ context, copy, signal }: Watch): Promise<Incident[
       ? `etcd does not answer on ${someOf(silent, 7)} (${silent.length} of ${all.length} servers)`
       : `the store does not answer server ${server}`;
   const incident: Incident = {
+    ...ofCluster,
     key: 'quorum.lost',
     code: 'quorum.lost',
-    severity: 'error',
-    applications: [],
     title: `server ${server} reaches no majority of the servers`,
     text: `${reason}. Containers continue. Without a majority nothing is changed or replaced, and no other alert is sent`,
     hint:
       ask === undefined
         ? 'look at your etcd'
         : 'on each silent server: systemctl start skep. If a majority is gone for good: skep server recover',
-    affected: [],
-    covers: [],
     afterMs: lostAfterMs,
-    isEvent: false,
   };
   return [incident];
 }

@@ -1,6 +1,18 @@
-/** Servers whose last backup of the store has failed. */
+/** The problems of the store: it is full, or a server's last backup of it has failed. */
 import { type FoundProblem, problem } from '../../api/status/problem.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import type { ServerHealth } from './server-health.ts';
+
+export function storeFullProblems(statuses: ServerHealth['statuses']): FoundProblem[] {
+  if (![...(statuses?.values() ?? [])].some(({ isFull }) => isFull === true)) return [];
+  return [
+    problem('store.full', {
+      short: 'the store is full',
+      text: 'the store has used up its quota. Containers continue, but nothing is changed or replaced',
+      hint: 'remove what you do not need, wait five minutes, then: skep server defrag',
+    }),
+  ];
+}
 
 export function storeBackupProblems({ lastBackups, servers }: ClusterState): FoundProblem[] {
   return [...lastBackups.values()]

@@ -16,7 +16,7 @@ import {
   placementProblems,
   taskProblems,
 } from '../lrps/problems.ts';
-import { storeBackupProblems } from '../quorum/problems.ts';
+import { storeBackupProblems, storeFullProblems } from '../quorum/problems.ts';
 import { followedLeader, isLeaderless, type ServerHealth } from '../quorum/server-health.ts';
 import { addressProblems, certificateProblems, loginProblems } from '../routes/problems.ts';
 import { scheduleProblems } from '../schedules/problems.ts';
@@ -34,6 +34,7 @@ export function findProblems(
   const cells = [...state.cells.values()].map(({ value }) => value);
   return [
     ...hostProblems(troubledHosts?.() ?? []),
+    ...storeFullProblems(statuses),
     ...serverProblems({
       server,
       stale: replica.staleReason ?? '',

@@ -111,8 +111,9 @@ export function memberStatus(options: {
       const askedAtMs = options.clock.monotonic();
       if (last !== undefined && askedAtMs - last.askedAtMs < maxAgeMs) return last.status;
       const call = { clock: options.clock, signal, deadlineMs: defaults.etcdProbeMs, what };
-      const { header, ...told } = await client.call(maintenance.status, {}, call);
-      const status = { ...told, memberId: header.memberId };
+      const { header, errors, ...rest } = await client.call(maintenance.status, {}, call);
+      const isFull = errors.some((one) => one.includes('NOSPACE'));
+      const status = { ...rest, memberId: header.memberId, isFull };
       last = { askedAtMs, status };
       return status;
     },

@@ -34,5 +34,6 @@ it('reads members and a status, with zero for what does not come', () => {
     raftIndex: 0,
     raftTerm: 8,
     learner: false,
+    errors: [],
   });
 });

@@ -89,6 +89,8 @@ const status = message({
   raftIndex: [etcd.StatusResponse.raftIndex, number],
   raftTerm: [etcd.StatusResponse.raftTerm, number],
   learner: [etcd.StatusResponse.isLearner, flag],
+  /** Has the alarms of all members, such as `memberID:7 alarm:NOSPACE`. */
+  errors: [etcd.StatusResponse.errors, texts],
 });
 
 export const { AlarmAction: alarmAction, AlarmType: alarmType } = etcd;

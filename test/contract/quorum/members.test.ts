@@ -157,7 +157,11 @@ test('a member that refuses changes for want of space takes them again once it i
   await expect(write()).rejects.toMatchObject({
     hint: expect.stringContaining('skep server defrag') as string,
   });
+  const status = memberStatus({ clientUrl: first.clientUrl, clock: systemClock });
+  expect((await status.read(options.signal)).isFull).toBe(true);
   const { beforeBytes, afterBytes } = await members.defragment('one', options);
+  expect((await status.read(options.signal)).isFull).toBe(false);
+  status.close();
   expect(beforeBytes).toBeGreaterThan(0);
   expect(afterBytes).toBeLessThanOrEqual(beforeBytes);
   expect(await write()).toMatchObject([{ committed: true }]);
