@@ -4,6 +4,8 @@ import { type Millis, processGuidSchema } from './ids.ts';
 
 const minuteMs = 60_000;
 export const watchEveryMs = 6 * 60 * minuteMs;
+/** The longest pause that a registry may ask for. */
+export const pauseMaxMs = 7 * 1_440 * minuteMs;
 
 const hoursForm = /^([01]\d|2[0-3]):([0-5]\d)-(?!\1:\2$)(?:([01]\d|2[0-3]):([0-5]\d)|24:00)$/;
 

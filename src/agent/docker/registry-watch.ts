@@ -10,7 +10,7 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { isLoopback, splitPort } from '../../model/address.ts';
 import { registryHostOf, repositoryOf, splitImage } from '../../model/image-name.ts';
 import { hasSeries, latestTag, likelyVersions, majorOf } from '../../model/image-series.ts';
-import { digestSchema } from '../../model/image-watch.ts';
+import { digestSchema, pauseMaxMs } from '../../model/image-watch.ts';
 import type { Source } from '../../model/registry.ts';
 import { connectionAdvice } from './docker-errors.ts';
 import type { Engine } from './engine.ts';
@@ -25,8 +25,8 @@ const pagesMax = 50;
 const pageMaxChars = 4_000_000;
 /** How many version tags are compared with a tag such as `latest`. */
 const versionsMax = 10;
-/** The pause after a 429 without `Retry-After`, and the longest pause. */
-const pauseMs = { usual: 3_600_000, max: 7 * 86_400_000 };
+/** The pause after a 429 without `Retry-After`. */
+const usualPauseMs = 3_600_000;
 
 const pageSchema = z.object({ tags: z.array(z.string()).nullish() });
 
@@ -41,8 +41,8 @@ class Refusal extends Error {
     super(`it answers the request for ${what} with HTTP status ${statusCode}${reason}`);
     const said = headers['retry-after'] ?? '';
     const ms = /^\d+$/.test(said) ? Number(said) * 1_000 : Date.parse(said) - now;
-    const usual = statusCode === 429 ? pauseMs.usual : undefined;
-    this.retryAfterMs = ms >= 0 ? Math.min(ms, pauseMs.max) : usual;
+    const usual = statusCode === 429 ? usualPauseMs : undefined;
+    this.retryAfterMs = ms >= 0 ? Math.min(ms, pauseMaxMs) : usual;
   }
 }
 

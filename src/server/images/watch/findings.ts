@@ -8,7 +8,7 @@ import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import type { Millis } from '../../../model/ids.ts';
 import { isBuiltName, isExact, registryHostOf, splitImage } from '../../../model/image-name.ts';
 import { majorOf } from '../../../model/image-series.ts';
-import { clockTime, type ImageWatch, watchEveryMs } from '../../../model/image-watch.ts';
+import { clockTime, type ImageWatch, pauseMaxMs, watchEveryMs } from '../../../model/image-watch.ts';
 import { historyOf } from '../../../store/core/definitions.ts';
 import { refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
@@ -54,6 +54,10 @@ export function askAt(
   if (failure === undefined) return askedAt + everyMs;
   return askedAt + Math.min(Math.max(askedAt - failure.since, retryMs.least), retryMs.most, everyMs);
 }
+
+/** A pause that ends later than any can was noted by a wrong clock. */
+export const isPaused = ({ notBefore = 0 }: ImageWatch, now: Millis): boolean =>
+  now < notBefore && notBefore <= now + pauseMaxMs + retryMs.most;
 
 /** Why no registry can know a newer image. */
 export function whyUnwatchable({ image, pull }: DesiredLrp, isPushed: boolean): string | undefined {

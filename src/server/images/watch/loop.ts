@@ -14,7 +14,7 @@ import { write } from '../../write.ts';
 import { askable, runningImages } from '../images.ts';
 import { pushedId } from '../pushed.ts';
 import { sourcesOf } from '../registry-sources.ts';
-import { askAt, isAbout, watchOf, whyUnwatchable, withNews } from './findings.ts';
+import { askAt, isAbout, isPaused, watchOf, whyUnwatchable, withNews } from './findings.ts';
 import { changeWatch, type Watched, watchedIn } from './records.ts';
 import { beginDueUpdate } from './update.ts';
 
@@ -61,7 +61,7 @@ async function followLrps(context: ApiContext, call: Call): Promise<void> {
 /** One image after the other, and each only once. A `Retry-After` stops all questions to the registry. */
 async function askRegistry(context: ApiContext, watched: readonly Watched[], call: Call): Promise<void> {
   const { clock, replica } = context;
-  if (watched.some(({ watch }) => (watch.notBefore ?? 0) > clock.now())) return;
+  if (watched.some(({ watch }) => isPaused(watch, clock.now()))) return;
   for (const group of Map.groupBy(watched, ({ lrp }) => fullImageName(lrp.image)).values()) {
     const now = clock.now();
     const due = group.find(({ lrp, watch }) => askAt(watch, lrp, now) <= now);

@@ -194,6 +194,18 @@ test('one question serves all LRPs of an image, and Retry-After holds for the re
   ]);
 });
 
+test('a pause that began while the clock was a year ahead does not stop the questions', async () => {
+  const world = await running({ everyMs: minute });
+  const yearMs = 365 * 1_440 * minute;
+  world.registry.set('db:17.2', { failure: 'too many requests', retryAfterMs: 5 * minute });
+  world.server.clock.set(yearMs);
+  await world.pass(minute);
+  world.server.clock.set(-yearMs);
+  publish(world);
+  await world.pass(2 * minute);
+  expect(problems(world)).toEqual([expect.stringMatching(/^image.newer /)]);
+});
+
 test('an image that cannot be watched is a problem at once, and an unknown time zone is refused', async () => {
   const world = await running({}, { image: `db@${digest('a')}` });
   expect([problems(world), world.newsQuestions]).toEqual([[expect.stringContaining('has a digest')], []]);
