@@ -24,6 +24,10 @@ export function formatMb(mb: number): string {
 /** `1 instance`, `2 instances`. */
 export const plural = (count: number, word: string): string => `${count} ${word}${count === 1 ? '' : 's'}`;
 
+/** At most `max` characters. It cuts no surrogate pair in two. */
+export const clipped = (text: string, max: number): string =>
+  text.length <= max ? text : `${text.slice(0, max - 1).replace(/\p{Cs}$/u, '')}…`;
+
 /** The end of a list that leaves `rest` items out: ` and 3 more`, or nothing. */
 export const andMore = (rest: number): string => (rest > 0 ? ` and ${rest} more` : '');
 

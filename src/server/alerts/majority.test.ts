@@ -181,6 +181,17 @@ test('the leader says once that the store is full, and sends what has waited whe
   expect(world.got('ops')).toEqual(['firing store.full', 'firing disk.full', 'resolved store.full']);
 });
 
+test('the heartbeat stops while an alert waits for a full store', async () => {
+  const { world, etcd } = await withFullStore();
+  etcd.isFull = false;
+  await world.add('ping', { kind: 'heartbeat' });
+  await world.seconds(10);
+  etcd.isFull = true;
+  world.troubles = [fullDisk()];
+  await world.seconds(600);
+  expect(world.messages('ping')).toHaveLength(1);
+});
+
 test('a full store lets no server become the leader, so then each says so', async () => {
   const { world } = await withFullStore();
   world.stopServer('s1');

@@ -33,6 +33,8 @@ function isKnown(state: ClusterState, target: string): boolean {
     Object.hasOwn(problemKinds, target) ||
     state.desired.has(target as ProcessGuid) ||
     state.tasks.has(target as TaskGuid) ||
+    state.schedules.has(target) ||
+    state.alertChannels.has(target) ||
     state.cells.has(target as CellId) ||
     state.servers.has(target) ||
     state.edge.routes.has(target) ||

@@ -31,6 +31,11 @@ test('a failed run is one alert with its log', async () => {
   expect(incidents()).toMatchObject([{ ...failed, logOf: { task: 'night-20270110-030000' } }]);
 });
 
+test('a mute may name a schedule', async () => {
+  const { world } = await atNight('01:00');
+  expect((await world.call('muteAlerts', { body: { target: 'night', forMs: minute } })).notes).toEqual([]);
+});
+
 test('a missed run is one alert', async () => {
   const { incidents } = await atNight('05:00');
   expect(incidents()).toMatchObject([{ ...failed, title: 'job night was missed' }]);

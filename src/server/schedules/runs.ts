@@ -1,5 +1,6 @@
 /** The runs in the record of a schedule: how they ended, and which of them stay. All of it is pure. */
 import { lastCrashText } from '../../api/lrps/crash-text.ts';
+import { clipped } from '../../base/core/text.ts';
 import type { Millis, TaskGuid } from '../../model/ids.ts';
 import { isBad, type Run, type Schedule, scheduleLimits } from '../../model/schedule.ts';
 import { isOpenTask, type Task } from '../../model/task.ts';
@@ -7,8 +8,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 
 const reasonMaxChars = 400;
 
-export const shortReason = (text: string): string =>
-  text.length > reasonMaxChars ? `${text.slice(0, reasonMaxChars - 1)}…` : text;
+export const shortReason = (text: string): string => clipped(text, reasonMaxChars);
 
 /** Undefined: it has none any more. Somebody may have given its name to another task. */
 export function taskOf({ tasks }: ClusterState, { name }: Schedule, run: Run): Task | undefined {

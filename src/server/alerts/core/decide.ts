@@ -1,7 +1,7 @@
 /** Decides which incidents become alerts, when an alert is over, and which channel must hear of it. */
 import { kindOfCode } from '../../../api/status/problem-codes.ts';
 import { type Rng, randomName } from '../../../base/core/rng.ts';
-import { andMore } from '../../../base/core/text.ts';
+import { andMore, clipped } from '../../../base/core/text.ts';
 import {
   type Alert,
   type AlertChannel,
@@ -28,9 +28,6 @@ const overMax = 200;
 const keptMs = 86_400_000;
 const affectedMax = 5;
 
-const clip = (text: string, max: number): string =>
-  text.length <= max ? text : `${text.slice(0, max - 1)}…`;
-
 export const factsOf = (incident: Observed, since: Millis): AlertFacts =>
   alertFactsSchema.parse({ ...incident, since });
 
@@ -39,10 +36,10 @@ function shortened({ title, text, hint, affected, ...facts }: AlertFacts): Alert
   const rest = affected.length > affectedMax ? [andMore(affected.length - affectedMax).trim()] : [];
   return {
     ...facts,
-    title: clip(title, 200),
-    text: clip(text, 500),
-    ...(hint !== undefined && { hint: clip(hint, 300) }),
-    affected: [...affected.slice(0, affectedMax).map((one) => clip(one, 80)), ...rest],
+    title: clipped(title, 200),
+    text: clipped(text, 500),
+    ...(hint !== undefined && { hint: clipped(hint, 300) }),
+    affected: [...affected.slice(0, affectedMax).map((one) => clipped(one, 80)), ...rest],
   };
 }
 

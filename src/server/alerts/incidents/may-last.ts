@@ -1,5 +1,5 @@
 /** An incident can leave the list although its cause lasts. Then nobody should read that it is resolved. */
-import { type ProblemCode, problemKinds } from '../../../api/status/problem-codes.ts';
+import { kindOfCode, type ProblemCode, problemKinds } from '../../../api/status/problem-codes.ts';
 import type { CellId, Millis, ProcessGuid } from '../../../model/ids.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { diskSampleMs, longestViewMs } from '../../cells/core/disk-trend.ts';
@@ -31,7 +31,7 @@ export function mayLast(
   }
   const [word = '', ...rest] = key.split(' ');
   // A newer server may have sent a code that this one does not know.
-  if (!Object.hasOwn(problemKinds, word)) return false;
+  if (kindOfCode(word) === undefined) return false;
   const one = { code: word as ProblemCode, subject: rest.join(' ') };
   const { code, subject } = one;
   if (subject.startsWith('*:')) return false;

@@ -1,15 +1,12 @@
 /** An alert as bounded text without control characters. Each channel puts these parts into its own form. */
 import type { AlertMessage } from '../../../../api/alerts/alert-message.ts';
 import { withTimes } from '../../../../api/moments.ts';
-import { andMore, plural } from '../../../../base/core/text.ts';
+import { andMore, clipped, plural } from '../../../../base/core/text.ts';
 import { spanOf } from '../../../../base/core/words.ts';
 
 const terminalCodes = /\p{Cc}\[[\d;:?]*[A-Za-z]/gu;
 /** Also what changes the direction of text. The joiners stay, because emoji and Persian need them. */
 const invisible = /[[\p{Cc}\p{Cf}\p{Cs}\u2028\u2029]--[\n\u200c\u200d]]/gv;
-
-const clipped = (text: string, max: number): string =>
-  text.length <= max ? text : `${text.slice(0, max - 1).replace(/\p{Cs}$/u, '')}…`;
 
 /** At most `max` characters, with newlines as the only control characters. */
 export function cleanText(text: string, max: number): string {
