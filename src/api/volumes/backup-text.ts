@@ -63,7 +63,7 @@ export function backupProblems(volume: Volume, homeAddress: string | undefined):
     problems.push({
       severity: 'error',
       text: `its last backup failed: ${failure}`,
-      hint: `mend that, then: ${command}`,
+      hint: `fix the cause, then run: ${command}`,
     });
   if (warning !== undefined)
     problems.push({

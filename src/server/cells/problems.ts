@@ -87,7 +87,7 @@ function replacingText(state: ClusterState, cells: readonly Lost[]): Sentence {
   const count = cells.reduce((sum, { cellId }) => sum + toReplace(state, cellId), 0);
   const what = `${plural(count, 'instance')} on lost ${cells.length === 1 ? 'cell' : 'cells'} ${namesOf(cells)}`;
   const text = `${what}: ${count === 1 ? 'its replacement does' : 'their replacements do'} not run yet`;
-  return { text, hint: startIt, tail: '' };
+  return { text, hint: `${startIt}. To see what a replacement waits for: skep why NAME`, tail: '' };
 }
 
 function awayText(cells: readonly Lost[], now: Millis): string {

@@ -91,8 +91,8 @@ function shakenProblem(state: ClusterState, guid: ProcessGuid): FoundProblem {
 const readMax = 20;
 
 /**
- * When the last instance was lost with its cell, or began to wait for a place. Each start and crash overwrites the
- * time in a record, so after one of them nobody knows.
+ * When the last instance was lost with its cell, began to wait for a place, or to fail its check. Each start and crash
+ * overwrites the time in a record, so after one of them nobody knows.
  */
 function downSince(state: ClusterState, guid: ProcessGuid): Millis | undefined {
   const wanted = wantedOf(state, guid);
@@ -102,7 +102,8 @@ function downSince(state: ClusterState, guid: ProcessGuid): Millis | undefined {
     const cellId = suspect?.value.cellId;
     if (cellId !== undefined) return state.roster?.value.cells[cellId]?.lostAt;
     const record = ordinary?.value;
-    return record?.state === 'UNCLAIMED' && record.crashCount === 0 ? record.since : undefined;
+    const isWaiting = record?.state === 'UNCLAIMED' && record.crashCount === 0;
+    return isWaiting ? record.since : state.lrpWatch.unreadySince(guid, index);
   });
   return starts.every((at) => at !== undefined) ? Math.max(...starts) : undefined;
 }

@@ -139,7 +139,7 @@ export function allVolumeProblems(state: ClusterState, now: Millis): FoundProble
     const lostAt = volume.home === undefined ? undefined : state.roster?.value.cells[volume.home]?.lostAt;
     for (const [code, one] of codedProblems(state, volume, now)) {
       const name = volumeText(volume);
-      const draft = { ...draftOf(name, one), since: code === 'volume.home' ? lostAt : undefined };
+      const draft = { ...draftOf(code, name, one), since: code === 'volume.home' ? lostAt : undefined };
       problems.push(problem(code, draft));
       if (one.canTakeOver === true && one.severity === 'error')
         takeovers.push(
@@ -150,17 +150,30 @@ export function allVolumeProblems(state: ClusterState, now: Millis): FoundProble
   for (const set of foundSets(state)) {
     const name = volumeText(set);
     const subject = `${name}:${set.cellId}:${set.id}`;
-    problems.push(problem('volume.unknown', { ...draftOf(name, foundProblem(set)), subject }));
+    problems.push(
+      problem('volume.unknown', { ...draftOf('volume.unknown', name, foundProblem(set)), subject }),
+    );
   }
   problems.sort((a, b) => Number(b.severity === 'error') - Number(a.severity === 'error'));
   const more = (count: number): string => `${count} more problems of volumes: skep volumes`;
   return [...takeovers, ...withFewLines(problems, shownMax, more)];
 }
 
-const draftOf = (name: string, { severity, text, hint }: VolumeProblem): Draft => ({
+/** A phone shows only this, and "has a problem" would read as damaged data. */
+const shortOf: Readonly<Partial<Record<ProblemCode, (volume: string) => string>>> = {
+  'volume.backup': (volume) => `backup of ${volume} failed`,
+  'volume.backup-late': (volume) => `backup of ${volume} is late`,
+  'volume.backup-target': (volume) => `backups of ${volume} need another place`,
+  'volume.incomplete': (volume) => `backups of ${volume} lack data`,
+  'volume.standby': (volume) => `standby copy of ${volume} needs a look`,
+};
+
+const draftOf = (code: ProblemCode, name: string, { severity, text, hint }: VolumeProblem): Draft => ({
   subject: name,
   severity,
-  short: `volume ${name} ${severity === 'error' ? 'has a problem' : 'needs a look'}`,
+  short:
+    shortOf[code]?.(`volume ${name}`) ??
+    `volume ${name} ${severity === 'error' ? 'has a problem' : 'needs a look'}`,
   text: `volume ${name}: ${text}`,
   hint,
 });

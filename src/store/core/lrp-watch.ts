@@ -3,6 +3,7 @@
  * record costs one step, however many instances there are.
  */
 
+import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { hasCrashedOften } from '../../model/crash-loop.ts';
 import { defaults } from '../../model/defaults.ts';
 import { type DesiredLrp, wantedInstances } from '../../model/desired-lrp.ts';
@@ -21,6 +22,8 @@ interface Unwell {
   /** Made when the first index needs it. */
   troubled?: Set<number>;
   crashedOften?: Set<number>;
+  /** When each index that was ready began to fail its check. No record says so, so a new copy of the state lacks it. */
+  unreadyAt?: Map<number, Millis>;
 }
 
 /** Where to look for the reason of a problem. */
@@ -88,6 +91,9 @@ export class LrpWatch {
     const last = record ?? (before?.ordinary ?? before?.suspect ?? before?.evacuating)?.value;
     if (last !== undefined)
       note(unwell, last.index, is.trouble, record !== undefined && hasCrashedOften(record));
+    if (record !== undefined && is.trouble === 'unready' && wasReady(before, record))
+      unwell.unreadyAt = (unwell.unreadyAt ?? new Map()).set(record.index, record.updatedAt);
+    else if (last !== undefined) unwell.unreadyAt?.delete(last.index);
     this.#sort(guid, unwell, last?.updatedAt ?? 0);
     // An instance that has run for long and then fails its readiness check is not starting.
     const startsSince = this.#starting.get(guid);
@@ -98,6 +104,11 @@ export class LrpWatch {
   /** Since when some of its instances have been starting, without a break. */
   startingSince(guid: ProcessGuid): Millis | undefined {
     return this.#starting.get(guid);
+  }
+
+  /** Undefined: the instance was never ready, or this server has not seen that. */
+  unreadySince(guid: ProcessGuid, index: number): Millis | undefined {
+    return this.#unwell.get(guid)?.unreadyAt?.get(index);
   }
 
   indexes(guid: ProcessGuid): UnwellIndexes {
@@ -170,6 +181,13 @@ export class LrpWatch {
 }
 
 const wantedOf = (lrp: DesiredLrp | undefined): number => (lrp === undefined ? 0 : wantedInstances(lrp));
+
+/** The same container was ready a moment ago, and Skep has not turned clients away from it. */
+function wasReady(before: ActualSlots | undefined, record: ActualLrp): boolean {
+  const old = before?.ordinary?.value;
+  const isSame = old?.instanceGuid === record.instanceGuid && old?.since === record.since;
+  return isSame && old?.routable === true && record.turnedAwayAt === undefined;
+}
 
 interface Condition {
   readonly trouble: Trouble | undefined;

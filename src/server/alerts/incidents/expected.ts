@@ -31,6 +31,7 @@ function expectedUntil(state: ClusterState, desired: DesiredLrp, instance: Unwel
     if (code === 'volume-held') return since + patienceMs.volumeHold;
     return code === 'volume-in-use' && said === undefined ? since + patienceMs.start : change;
   }
+  if (state.lrpWatch.unreadySince(desired.guid, instance.index) !== undefined) return change;
   if (ordinary.state === 'RUNNING') return Math.max(change, (turnedAwayAt ?? since) + patienceMs.start);
   // The brain moves a start that hangs, and each move changes `since`.
   const begunAt = Math.min(since, state.lrpWatch.startingSince(desired.guid) ?? since);

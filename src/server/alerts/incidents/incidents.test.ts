@@ -3,7 +3,9 @@ import { describe, expect, test } from 'vitest';
 import {
   crashedOn,
   event,
+  joined,
   look,
+  lookAt,
   lostHosts,
   lrp,
   raw,
@@ -20,11 +22,13 @@ import {
   builtAt,
   type ClusterRecords,
 } from '../../../../test/kit/builders.ts';
+import { stateReplica } from '../../../../test/kit/store/state-replica.ts';
 import { buildVolume, mountOf, volumeTexts } from '../../../../test/kit/volumes/volume-play.ts';
 import { type Draft, problem } from '../../../api/status/problem.ts';
 import type { ProblemCode } from '../../../api/status/problem-codes.ts';
 import { intBetween, seededRng } from '../../../base/core/rng.ts';
 import type { CellId } from '../../../model/ids.ts';
+import { volumeBackupSchema } from '../../../model/volume-backup.ts';
 import { applicationKey, serverKey } from '../../../store/core/keys.ts';
 import { mayLast } from './incidents.ts';
 
@@ -247,6 +251,35 @@ test.each<readonly [string, ClusterRecords[], object]>([
 test('a new image whose update somebody has aborted is no incident', () => {
   const aborted = { back: { at: builtAt, by: 'ann', problem: { code: 'aborted', text: '' } } };
   expect(keys([lrp('web', [running]), update('web', aborted)], found(['image.rollback', 'web']))).toEqual([]);
+});
+
+test('a new instance that was ready and then fails its check gets no more time, and has the true start', () => {
+  const replica = stateReplica(joined([lrp('web', [running])]));
+  const failedAt = builtAt + 7_000;
+  const after = (change: object) => {
+    replica.put({ actual: lrp('web', [{ ...running, routable: false, ...change }]).actual ?? [] });
+    return lookAt(replica.state, builtAt + minute).incidents;
+  };
+  const down = [{ key: 'lrp.unhealthy web', severity: 'error', since: failedAt }];
+  expect(after({ updatedAt: failedAt })).toMatchObject(down);
+  expect(after({ updatedAt: failedAt + 2_000, checkOutput: 'no' })).toMatchObject(down);
+  expect(after({ routable: true })).toEqual([]);
+  expect(after({ instanceGuid: 'next' })).toEqual([]);
+});
+
+test('the title of a failed backup says that', () => {
+  const ended = { backup: { id: 'j', at: builtAt, outcome: 'failed', text: 'exit 1' } } as const;
+  const backup = volumeBackupSchema.parse({
+    target: 'sftp:ann@far:/b',
+    schedule: 'never',
+    timeZone: 'UTC',
+    pauseLimitMs: 1_000,
+    keep: { last: 1 },
+    since: builtAt,
+  });
+  expect(look([volume('data', 'a', { backup, ended })]).incidents).toMatchObject([
+    { title: 'backup of volume data failed' },
+  ]);
 });
 
 test('a crash loop is the same incident in each of its phases', () => {

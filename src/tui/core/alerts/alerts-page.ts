@@ -42,7 +42,7 @@ function alertRow(alert: AlertView, context: PageContext): Row {
         spoken(text, context),
         hint && `Next: ${hint}`,
         `Message: ${deliveryText(alert)}`,
-        affected.length > 0 ? `Affected: ${affected.join(', ')}` : '',
+        affected.length > 0 ? `Affected: ${affected.join('; ')}` : '',
       ),
     keys: {
       muteAlerts: asks(() => muteDialog(name)),

@@ -20,7 +20,7 @@ test('a message says what, why, the last lines and the next command', () => {
     topic: 'ops',
     title: 'Error: shop-web is down',
     message: `Exited with status 1; next try at 2026-03-01 03:06 UTC
-Affected: shop-web, shop-db
+Affected: shop-web; shop-db
 Since 2026-03-01 03:00 UTC
 2 more alerts came at the same time: skep alert ls
 
@@ -167,3 +167,8 @@ test.each([
   ['soon', undefined],
   ['9'.repeat(400), undefined],
 ])('Retry-After: %s', (header, waitMs) => expect(retryAfterMs(header, 1_000)).toBe(waitMs));
+
+test('the end of a problem does not repeat what was down', () => {
+  const { text } = mailBody(anAlert({ state: 'resolved', affected: ['d1 is down'] }));
+  expect(text).not.toContain('d1 is down');
+});

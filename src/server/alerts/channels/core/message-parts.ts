@@ -45,11 +45,12 @@ export const toneOf = ({ state, severity }: AlertMessage): keyof typeof stateWor
 
 const affectedMax = 25;
 
-function affectedText({ affected, code }: AlertMessage): string {
-  if (affected.length === 0) return '';
+function affectedText({ affected, code, state }: AlertMessage): string {
+  // "web is down" would be untrue at the end. An effect that lasts gets a message of its own.
+  if (affected.length === 0 || (state === 'resolved' && code !== 'alert.many')) return '';
   const names = affected.slice(0, affectedMax).map((name) => cleanLine(name, 100));
   // A message that stands for many has their titles here.
-  const list = code === 'alert.many' ? names.join('\n') : `Affected: ${names.join(', ')}`;
+  const list = code === 'alert.many' ? names.join('\n') : `Affected: ${names.join('; ')}`;
   return list + andMore(affected.length - affectedMax);
 }
 
