@@ -2,21 +2,26 @@
  * What the cluster says reaches the terminal of an operator through the terminal UI: every string of every row, record,
  * event, log line and error holds what a terminal would obey, and no frame of any page holds anything of it.
  */
+
 import { expect, test } from 'vitest';
 import type { DefinitionView } from '../../src/api/updates/rollout-routes.ts';
 import { type ViewRow, viewKinds } from '../../src/api/views/view-shapes.ts';
+import { alertsPage } from '../../src/tui/core/alerts/alerts-page.ts';
 import { wantsOf } from '../../src/tui/core/app/app.ts';
 import { applicationsPage } from '../../src/tui/core/applications/application-pages.ts';
 import type { Data, Page, Want } from '../../src/tui/core/page.ts';
 import type { PageFactories } from '../../src/tui/core/pages.ts';
+import { runsPage, schedulesPage } from '../../src/tui/core/schedules/schedule-pages.ts';
 import { secretsPage } from '../../src/tui/core/secrets/secrets-page.ts';
 import { pageKinds } from '../../src/tui/core/subject.ts';
 import { volumePage, volumesPage } from '../../src/tui/core/volumes/volume-pages.ts';
 import { keyOf } from '../kit/tui/page-driver.ts';
+import { alertsAnswer } from '../kit/tui/tui-alerts.ts';
 import { driveTui } from '../kit/tui/tui-app.ts';
 import { applicationData } from '../kit/tui/tui-applications.ts';
 import { clusterStatus, now, viewData } from '../kit/tui/tui-data.ts';
 import { detailData } from '../kit/tui/tui-details-data.ts';
+import { scheduleRows } from '../kit/tui/tui-schedules.ts';
 import { definitions, updateData } from '../kit/tui/tui-update.ts';
 import { obeyed, trick } from './poison.ts';
 
@@ -33,6 +38,10 @@ const structural = new Set([
   'stream',
   'channel',
   'code',
+  'severity',
+  'result',
+  // The server stores only names that exist.
+  'timeZone',
 ]);
 
 /** Of each list. */
@@ -76,6 +85,9 @@ const pagesOf = (pages: PageFactories): Page[] => [
   pages.application('shop'),
   volumesPage('', pages),
   volumePage({ domain: 'shop', name: 'db' }, pages),
+  alertsPage(''),
+  schedulesPage('', pages),
+  runsPage('dump', pages),
   pages.pulses(),
   pages.cell('host-05'),
   pages.instance(instance),
@@ -107,6 +119,9 @@ const answers: Readonly<Record<string, unknown>> = {
   routes,
   images: { rows: [image], silent: [{ cellId: 'host-06', reason: 'it is away' }] },
   secrets: { rows: [secret] },
+  alerts: alertsAnswer,
+  schedules: { rows: scheduleRows },
+  schedule: scheduleRows[1],
 };
 
 function dataOf(want: Want): readonly Data[] {
@@ -161,7 +176,7 @@ test.each(Array.from({ length: targetsOf(kinds).length }, (_, i) => i))('dialog 
 
 test('the tricks are drawn, made visible', () => {
   expect([...drawn.values()].filter(Boolean).length).toBeGreaterThan(10);
-  for (const title of ['images', 'secrets and files', 'volumes', 'applications'])
+  for (const title of ['images', 'secrets and files', 'volumes', 'applications', 'alerts', 'schedules'])
     expect(drawn.get(title), title).toBe(true);
 });
 

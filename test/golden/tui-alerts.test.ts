@@ -1,61 +1,14 @@
 /** The page of alerts in the whole UI. After a change: `npm run golden -- -u`, then read the difference. */
+
 import { expect, test } from 'vitest';
-import type { RouteOutput } from '../../src/api/endpoints.ts';
 import { frameText } from '../../src/tui/core/screen/frame.ts';
 import { unicodeGlyphs } from '../../src/tui/core/screen/theme.ts';
 import { roleTheme, screenText } from '../kit/tui/screen-text.ts';
+import { alertsAnswer } from '../kit/tui/tui-alerts.ts';
 import { driveTui } from '../kit/tui/tui-app.ts';
 import { clusterNow, clusterRows } from '../kit/tui/tui-cluster.ts';
 
-const ago = (minutes: number): number => clusterNow - minutes * 60_000;
-const channel = {
-  applications: [],
-  severity: 'warning' as const,
-  addedAt: ago(3_000),
-  addedBy: 'ann',
-  waiting: 0,
-};
-
-const answer: RouteOutput<'listAlerts'> = {
-  firing: [
-    {
-      code: 'lrp.down',
-      subject: 'shop_web',
-      severity: 'error',
-      applications: ['shop'],
-      title: 'shop_web is down',
-      text: 'Exited with status 1: \u001b[2Jno database',
-      hint: 'skep why shop_web',
-      affected: [],
-      since: ago(5),
-      isMuted: false,
-      sentTo: ['phone'],
-      waitsFor: ['mail'],
-    },
-  ],
-  channels: [
-    {
-      ...channel,
-      name: 'phone',
-      kind: 'ntfy',
-      shown: 'https://ntfy.example.com/...',
-      health: 'ok',
-      sentAt: ago(4),
-    },
-    {
-      ...channel,
-      name: 'mail',
-      kind: 'mail',
-      shown: 'smtp://mail.example.com',
-      health: 'failing',
-      failure: { since: ago(4), reason: 'no answer within 15 s' },
-      waiting: 1,
-    },
-  ],
-  mutes: [{ target: 'host-c', at: ago(10), until: ago(-50), by: 'ann', reason: 'new disk' }],
-};
-
-function open(keys = '', value = answer) {
+function open(keys = '', value = alertsAnswer) {
   const app = driveTui({
     size: { columns: 80, rows: 24 },
     now: clusterNow,
@@ -110,8 +63,10 @@ test.each([
 });
 
 test('t also works on the alert about a channel', () => {
-  const firing = answer.firing.map((alert) => ({ ...alert, code: 'alert.channel', subject: 'mail' }));
-  expect(open('t', { ...answer, firing }).calls()).toMatchObject([{ input: { params: { name: 'mail' } } }]);
+  const firing = alertsAnswer.firing.map((alert) => ({ ...alert, code: 'alert.channel', subject: 'mail' }));
+  expect(open('t', { ...alertsAnswer, firing }).calls()).toMatchObject([
+    { input: { params: { name: 'mail' } } },
+  ]);
 });
 
 test('a command with the URL of a channel stays out of the history', () => {

@@ -90,7 +90,7 @@ const keys: Keys = {
 
 const advice = `Note: ${noChannelText}. To add one, press n and Enter. Skep then asks for its URL.`;
 
-const alertsPage = (filter: string): Page =>
+export const alertsPage = (filter: string): Page =>
   rowsPage<RouteOutput<'listAlerts'>>(
     {
       kind: 'alerts',

@@ -111,7 +111,7 @@ function listRow(schedule: ScheduleView, pages: PageFactories): Row {
   };
 }
 
-const schedulesPage = (filter: string, pages: PageFactories): Page =>
+export const schedulesPage = (filter: string, pages: PageFactories): Page =>
   rowsPage<RouteOutput<'listSchedules'>>(
     {
       kind: 'schedules',
@@ -156,7 +156,7 @@ function runRow(timeZone: string, run: RunView, pages: PageFactories): Row {
   };
 }
 
-const runsPage = (name: string, pages: PageFactories): Page =>
+export const runsPage = (name: string, pages: PageFactories): Page =>
   rowsPage<ScheduleView>({
     kind: 'schedules',
     crumb: `schedule(${name})`,
