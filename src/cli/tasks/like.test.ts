@@ -2,6 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { buildDesired } from '../../../test/kit/builders.ts';
 import { cliScene, runningPut } from '../../../test/kit/cli/cli-scene.ts';
+import { packFrame } from '../../api/cells/stream-frames.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import { placementSchema } from '../../model/placement.ts';
@@ -145,4 +146,27 @@ test('-i leaves no task that waits for a cell, and refuses what it cannot do', a
   expect(await run.code).toBe(5);
   expect(tasks()).toMatchObject([{ interactive: true, state: 'COMPLETED', cause: { code: 'asked' } }]);
   expect((await skep(['task', 'logs', '-f', 't'])).err).toMatch(/has no log/);
+});
+
+const whole = { kind: 'exit', code: 0 };
+
+test.each([
+  [0, { text: 'plain' }, whole, false],
+  [9, { text: 'PGDMP\uFFFD' }, whole, false],
+  [0, { text: 'PGDMP\uFFFD' }, whole, true],
+  [9, { text: 'OWNER TO [secret db_user];' }, whole, false],
+  [9, { text: '[variable PASSWORD]' }, whole, false],
+  [9, { text: '[password of the command]' }, whole, false],
+  [9, { text: 'plain', isAfterGap: true }, whole, false],
+  [9, { text: 'plain' }, { kind: 'error', code: 'NotRunning', message: 'its container has gone' }, false],
+])('it exits with %i after the line %j and %j; terminal: %s', async (code, frame, end, terminal) => {
+  await service();
+  const run = start(['task', 'run', 't', '--like', 'db', '--', 'pg_dump'], { terminal });
+  await until(() => expect(tasks()).toHaveLength(1));
+  await change({ state: 'COMPLETED', cellId: 'c-0', attempt: 'a1' });
+  await until(() => expect(scene.api.opened).toHaveLength(1));
+  const { cell } = scene.api.opened[0] ?? {};
+  await cell?.send(packFrame('stdout', Buffer.from(JSON.stringify({ at: 1, ...frame }))));
+  await cell?.send(packFrame('control', Buffer.from(JSON.stringify(end))));
+  expect([await run.code, /not exact.*add -i/.test(run.err.text)]).toEqual([code, code === 9]);
 });

@@ -17,6 +17,9 @@ export function passOn(stream: OutStream, text: string): void {
   stream.write(stream.isTTY === true ? escapeLines(text) : text);
 }
 
+/** What stands in a log for bytes that are no text, and for a secret or password. */
+const replaced = /\uFFFD|\[(secret [\w.-]+|variable [^\]\s]+|password of the command)\]/;
+
 export class TaskOutput {
   readonly #cli: Cli;
   readonly #guid: string;
@@ -25,10 +28,16 @@ export class TaskOutput {
   #isOpen = false;
   #isOver = false;
   #isChanged = false;
+  #hasGap = false;
 
   constructor(cli: Cli, guid: string) {
     this.#cli = cli;
     this.#guid = guid;
+  }
+
+  /** A file or a program did not get what the task wrote to standard output, or not all of it. */
+  get isDamaged(): boolean {
+    return this.#isChanged || (this.#hasGap && this.#cli.io.stdout.isTTY !== true);
   }
 
   /** Starts reading when the task runs. Calling it again does nothing. */
@@ -53,6 +62,7 @@ export class TaskOutput {
         await this.#read(false);
       });
     } catch (error) {
+      this.#hasGap = true;
       if (signal.aborted) return;
       const reason = escapeText(messageOf(error));
       this.#cli.warn(
@@ -65,6 +75,7 @@ export class TaskOutput {
 
   #print(stream: OutStream, { text, goesOn, ending = '\n', isAfterGap }: LogFrame): void {
     if (isAfterGap === true) this.#cli.warn(`-- ${gapNote} --`);
+    this.#hasGap ||= isAfterGap === true;
     const isTerminal = stream.isTTY === true;
     if (!isTerminal && stream === this.#cli.io.stdout) this.#warnOfChange(text);
     const shown = isTerminal ? escapeLogLine(text, this.#cli.colour) : text;
@@ -74,7 +85,7 @@ export class TaskOutput {
 
   /** A dump that went through the log looks whole, but cannot be restored. */
   #warnOfChange(text: string): void {
-    if (this.#isChanged || !/\uFFFD|\[secret [\w.-]+\]/.test(text)) return;
+    if (this.#isChanged || !replaced.test(text)) return;
     this.#isChanged = true;
     this.#cli.warn(
       `The log of ${this.#guid} hides secrets and keeps only text. For the exact output, add -i.`,

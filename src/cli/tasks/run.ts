@@ -39,7 +39,8 @@ terminal. Such a task has no log, ends when you disconnect, and needs the right 
 
 Without -i, files and pipes get the text unchanged; a terminal gets control characters as
 ^[, except colours. Skep keeps only UTF-8 text: other bytes are lost. For binary data, use
--i or encode it, for example with base64.
+-i or encode it, for example with base64. With --like, the exit status is 9 when the command
+succeeded, but a file or pipe got output with lost bytes, lost lines or a hidden secret.
 
 Examples:
   $ skep task run hello busybox -- echo hello
@@ -154,7 +155,11 @@ async function run(cli: Cli, input: Input): Promise<number> {
     const output = showsOutput ? new TaskOutput(cli, task.guid) : undefined;
     const isLike = flags.like !== undefined;
     const options = { endsUnplaced: true, waitsForHolds: isLike, waitsForEnd: isLike, output };
-    return await awaitTask(cli, task.guid, flags.timeout, options);
+    const code = await awaitTask(cli, task.guid, flags.timeout, options);
+    // Without --like, scripts rely on the status of the command, as older releases gave it.
+    if (code !== exitCodes.done || !isLike || output?.isDamaged !== true) return code;
+    cli.warn(`The command succeeded, but its output here is not exact. To keep or pipe a dump, add -i.`);
+    return exitCodes.partial;
   }
   if (isData(cli)) await printData(cli, task);
   else cli.note(`${task.guid} was accepted: skep task wait ${task.guid} waits for its end.`);
