@@ -5,7 +5,7 @@ import { withoutQuotedOptions } from '../../model/quoted-options.ts';
 import { shownLine } from '../../model/shown-command.ts';
 import type { Volume } from '../../model/volume.ts';
 import type { EnvVar } from '../../model/workload.ts';
-import { type Hide, hiderOf, type Work } from '../secrets/core/hide-secrets.ts';
+import { type Hide, hiderOf, spelledIn, type Work } from '../secrets/core/hide-secrets.ts';
 
 export type WithOptions = Pick<ContainerOptions, 'logging'> & Work & { readonly env: readonly EnvVar[] };
 
@@ -38,12 +38,21 @@ export function optionHider(work: WithOptions, volumes: readonly Pick<Volume, 'd
     ),
     ...env.map(({ name, value }) => ({ kind: 'variable', name, text: `${name}=${value}`, isRef: true })),
   ]);
-  // The engine quotes a program that it does not find. By mistake that may be a whole command line.
+  const hideLine = lineHider(work);
+  return (text) => withoutQuotedOptions(hide(hideLine(text)));
+}
+
+/** The engine quotes a program that it does not find. By mistake that may be a whole command line. */
+function lineHider(work: Work): Hide {
   const [line = ''] = [...(work.entrypoint ?? []), ...(work.action?.args ?? [])];
   const forms = /\s/.test(line) ? [line, JSON.stringify(line).slice(1, -1)] : [];
-  const hideLine = (text: string): string =>
-    forms.reduce((rest, form) => rest.replaceAll(form, () => shownLine([line])), text);
-  return (text) => withoutQuotedOptions(hide(hideLine(text)));
+  return (text) => forms.reduce((rest, form) => rest.replaceAll(form, () => shownLine([line])), text);
+}
+
+/** For the output of a command inside an instance. The engine writes there too when it does not find the program. */
+export function ownCommandHider(work: Work): Hide {
+  const [hideLine, hide] = [lineHider(work), hiderOf(spelledIn(work))];
+  return (text) => hide(hideLine(text));
 }
 
 /** For the output of a command around a backup. Viewers do not see the command, but its error may quote it. */

@@ -39,3 +39,35 @@ test('a command waits while a backup pauses its instance, also when the pause be
   await clock.advance(20_000);
   expect([execs, reports.at(-1)]).toMatchObject([2, { failed: false, exitCode: 0 }]);
 });
+
+test.each([
+  [['psql', 'postgres://ann:hunter2@db'], 'postgres://ann:[password of the command]@db'],
+  [['dump hunter2'], 'dump (hidden)'],
+])('the output and the reason of a failure hide the password in %j', async (args, shown) => {
+  const quoted = `cannot use ${args.at(-1)}`;
+  const printed = () =>
+    fakeProcess({ outcome: { code: 1, output: quoted }, echoes: false, tty: false, signal });
+  const { signal } = new AbortController();
+  for (const exec of [async () => printed(), () => Promise.reject(new SkepError('InvalidRequest', quoted))]) {
+    const clock = virtualClock();
+    const reports: object[] = [];
+    const hider = () => (text: string) => text;
+    const cell = {
+      clock,
+      signal,
+      rng: seededRng(1),
+      log: silentLog,
+      runtime: { exec, inspect: async () => ({ state: 'running' }) },
+      secrets: { hider, errorHider: hider },
+      links: { request: async (_method: string, params: object) => reports.push(params) },
+      volumes: { pauses: { isPausing: () => false, pausedMs: () => 0 } },
+    };
+    const instances = { hasListed: true, find: () => ({ id: 'c', state: 'running' }) as Container };
+    const inside = { instance: 'db/0', instanceGuid: 'i' as InstanceGuid };
+    const task = buildTask({ inside, action: { kind: 'run', args } });
+    new InsideTasks(cell as unknown as CellContext, instances).assign(new Map([[task.guid, task]]));
+    await clock.advance(20_000);
+    expect(JSON.stringify(reports)).toContain(shown);
+    expect(JSON.stringify(reports)).not.toContain('hunter2');
+  }
+});

@@ -14,6 +14,7 @@ import { isOpenTask, type Task, type TaskOutcome } from '../../model/task.ts';
 import type { CellContext } from '../cell-context.ts';
 import { whyItEnded } from '../console/program.ts';
 import { exitCause, exitReason } from '../core/exit-reason.ts';
+import { ownCommandHider } from '../core/hide-options.ts';
 import { isDefinite } from '../links/links.ts';
 import type { Container, ExecOptions, ProcessStream } from '../runtime.ts';
 import { KeptOutput } from './kept-output.ts';
@@ -84,7 +85,8 @@ export class InsideTasks {
     const { secrets, clock, signal } = this.#cell;
     const { guid } = task;
     const instanceGuid = task.inside?.instanceGuid ?? '';
-    const output = new KeptOutput(secrets.hider(instanceGuid));
+    const [hide, hideOwn] = [secrets.hider(instanceGuid), ownCommandHider(task)];
+    const output = new KeptOutput((text) => hideOwn(hide(text)));
     attempt.output = output;
     if (!(await this.#report(attempt, 'startTask', { guid, attempt: attempt.name }))) {
       output.end(clock.now());
@@ -93,7 +95,7 @@ export class InsideTasks {
     }
     const outcome = await this.#execute(task, attempt, output).catch((error: unknown) => ({
       failed: true,
-      failureReason: secrets.errorHider(instanceGuid)(messageOf(error)),
+      failureReason: hideOwn(secrets.errorHider(instanceGuid)(messageOf(error))),
     }));
     output.end(clock.now());
     if (!signal.aborted)

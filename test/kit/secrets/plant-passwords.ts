@@ -36,6 +36,7 @@ const guarded = {
   requestHeaders: [{ name: 'x-key', value: mark('header') }],
 };
 
+const rarely = '0 0 29 2 *';
 const prints = `echo ${control} $(cat /run/secrets/pw) $PASSWORD $DSN --requirepass ${mark('flag')}`;
 
 const base = {
@@ -79,6 +80,7 @@ export class Planter {
   readonly planted = new Set<string>();
   readonly lrps: string[] = [];
   readonly tasks: string[] = [];
+  readonly #scheduled: string[] = [];
   readonly #client: Client;
   readonly #places: Places;
 
@@ -90,14 +92,13 @@ export class Planter {
   async plant(): Promise<void> {
     await this.#settings();
     await this.#starts();
-    await this.#schedule();
-    await Promise.all([this.#updates(), this.#application(), this.#backup()]);
+    await Promise.all([this.#schedules(), this.#updates(), this.#application(), this.#backup()]);
   }
 
   /** So that nothing goes on failing. */
   async remove(): Promise<void> {
     for (const name of ['hook', 'mail']) await this.#call('removeAlertChannel', { params: { name } });
-    await this.#call('removeSchedule', { params: { name: 'shop' } });
+    for (const name of this.#scheduled) await this.#call('removeSchedule', { params: { name } });
     await this.#call('removeApplication', { params: { name: 'shop' } });
     for (const guid of this.lrps.filter((one) => !one.startsWith('shop_')))
       await this.#call('removeLrp', { params: { guid } });
@@ -125,16 +126,29 @@ export class Planter {
     await this.#call('desireLrp', { body: { ...base, guid, restart: { delayMs: 600_000 }, ...more } });
   }
 
-  async #schedule(): Promise<void> {
-    const params = { name: 'shop' };
-    const task = {
-      ...base,
-      action: sh(`echo ${control} $(cat /run/secrets/pw); exit 3`),
-      stopGraceMs: undefined,
-    };
-    await this.#call('setSchedule', { params, body: { cron: '0 0 29 2 *', job: { kind: 'image', task } } });
-    this.tasks.push((await this.#call('runSchedule', { params })).task);
-    await this.#until('getSchedule', { params }, 'exit 3');
+  async #schedules(): Promise<void> {
+    const service = 'worker';
+    await this.#run(service, {});
+    await this.#until('listInstances', { query: { guid: service } }, '"RUNNING"');
+    const action = sh(`echo ${control} $(cat /run/secrets/pw) postgres://ann:${mark('job')}@db ; exit 3`);
+    const { stopGraceMs: _, ...task } = base;
+    const jobs = {
+      shop: [{ kind: 'image', task: { ...task, action } }, 'exit 3'],
+      like: [{ kind: 'like', service, change: { action } }, 'exit 3'],
+      in: [{ kind: 'in', service, args: action.args }, 'exit 3'],
+      'in-line': [{ kind: 'in', service, args: [`serve ${mark('line')}`] }, '"state":"failed"'],
+    } satisfies Record<string, [RouteInput<'setSchedule'>['body']['job'], string]>;
+    for (const [name, [job, words]] of Object.entries(jobs)) {
+      const params = { name };
+      this.#scheduled.push(name);
+      await this.#call('setSchedule', { params, body: { cron: rarely, job } });
+      this.tasks.push((await this.#call('runSchedule', { params })).task);
+      await this.#until('getSchedule', { params }, words);
+    }
+    this.tasks.push('task-like');
+    const body = { guid: 'task-like', change: { action } };
+    await this.#call('desireTaskLike', { params: { guid: service }, body });
+    await this.#until('why', { params: { guid: 'task-like' } }, 'exit 3');
   }
 
   async #settings(): Promise<void> {
@@ -245,7 +259,15 @@ export class Planter {
     const lrp = { ...base, guid: 'shop_db', domain: 'shop', secrets, mounts: mount('share'), ports: [80] };
     const spec = {
       name: 'shop',
-      services: [{ name: 'db', lrp }],
+      services: [
+        { name: 'db', lrp },
+        // Only a service that starts gets its schedules.
+        {
+          name: 'app',
+          lrp: { ...base, guid: 'shop_app', domain: 'shop', secrets },
+          schedules: [{ name: 'night', cron: rarely, command: ['report', mark('command')] }],
+        },
+      ],
       volumes: [{ name: 'share', driver: share }],
       routes: [
         { host: 'shop.test', https: 'off' as const, targets: [{ guid: 'shop_db', port: 80 }], ...guarded },
@@ -255,7 +277,8 @@ export class Planter {
     };
     const { basis } = await this.#call('planApplication', { params, body: { spec } });
     await this.#call('applyApplication', { params, body: { spec, basis, message: control } });
-    this.lrps.push('shop_db');
+    this.lrps.push('shop_db', 'shop_app');
+    await this.#until('listSchedules', {}, 'shop_app_night');
     await this.#until('getApplication', { params }, '"outcome":"failed"');
   }
 

@@ -20,7 +20,8 @@ export const hiddenFields = words({
   volume: 'driver.options.*',
   route: 'users.hash requestHeaders.value forwardAuth.path',
   backup: 'before after password s3.keyId s3.secret ssh.key',
-  application: 'spec.secrets.base64 spec.middlewares.*.*',
+  application: 'spec.secrets.base64 spec.middlewares.*.* spec.services.schedules.command',
+  setSchedule: 'job.args',
   setSecret: 'base64',
   setRegistry: 'login.password',
   addRouteCertificate: 'key',
@@ -63,9 +64,9 @@ export const shownFields = words({
   backup: 'target schedule timeZone s3.region ssh.hostKeys backup',
   application: `spec.services.name spec.services.dependsOn.service spec.services.dialled.by
     spec.services.schedules.cron spec.services.schedules.timeZone
-    spec.services.schedules.command spec.services.schedules.user spec.externalNetworks basis message only keep`,
+    spec.services.schedules.user spec.externalNetworks basis message only keep`,
   volume: 'driver.name adopt fill.folder fill.digest',
-  setSchedule: 'cron timeZone job.args job.user',
+  setSchedule: 'cron timeZone job.user',
   surveyEngines: 'volumes',
   importSecret: 'container secret',
   takeOverVolume: 'copies',
