@@ -228,7 +228,7 @@ class RunningCell implements Cell {
         ...this.#options,
         links: this.#links,
         units: () => [this.#instances, this.#tasks],
-        volumes: () => this.#assigned.volumes.records,
+        assigned: () => this.#assigned,
       }),
       volumes,
       adopted: new AdoptedVolumes(this.#options.foreign, () => this.#cell),

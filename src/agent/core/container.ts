@@ -30,6 +30,8 @@ export interface ContainerIdentity {
   readonly volumes?: readonly MountedSet[] | undefined;
   /** The `VOLUME`s of its image that lie in a volume above them. Absent: none. */
   readonly joined?: readonly string[] | undefined;
+  /** What the cell must know to show its log: values of secrets, or only the passwords that its definition spells out. */
+  readonly hides?: 'secrets' | 'passwords' | undefined;
 }
 
 export interface MountedSet {

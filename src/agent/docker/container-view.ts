@@ -23,6 +23,7 @@ const names = {
   volumes: 'skep.volumes',
   /** One path in each line. */
   joined: 'skep.joined',
+  hides: 'skep.hides',
 } as const;
 
 /** `30001:80/tcp 30002:53/udp`: ports of the host, and where in the container the rules of the kernel lead. */
@@ -43,6 +44,7 @@ export function labelsOf(identity: ContainerIdentity): Record<string, string> {
     ...(identity.mac === undefined ? {} : { [names.mac]: identity.mac }),
     ...(identity.volumes === undefined ? {} : { [names.volumes]: identity.volumes.map(setText).join(' ') }),
     ...(identity.joined === undefined ? {} : { [names.joined]: identity.joined.join('\n') }),
+    ...(identity.hides === undefined ? {} : { [names.hides]: identity.hides }),
   };
 }
 
@@ -106,6 +108,7 @@ export function identityOf(
   const mac = labels[names.mac] ?? '';
   const volumes = labels[names.volumes];
   const joined = labels[names.joined];
+  const hides = labels[names.hides];
   return {
     clusterId,
     cellId,
@@ -120,6 +123,7 @@ export function identityOf(
     ...(/^[\da-f]{2}(:[\da-f]{2}){5}$/.test(mac) ? { mac } : {}),
     ...(volumes ? { volumes: setsOf(volumes) } : {}),
     ...(joined ? { joined: joined.split('\n') } : {}),
+    ...(hides ? { hides: hides === 'passwords' ? hides : 'secrets' } : {}),
   };
 }
 

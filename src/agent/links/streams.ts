@@ -22,7 +22,7 @@ import { hiddenError } from '../core/start-error.ts';
 import { takenBesideSwarm } from '../core/swarm.ts';
 import type { Witness } from '../host.ts';
 import type { ProcessStream, Runtime } from '../runtime.ts';
-import type { Hide } from '../secrets/core/hide-secrets.ts';
+import type { CellSecrets } from '../secrets/cell-secrets.ts';
 import { type ServerRole, serveOrder } from '../server-role.ts';
 import { drain, sendControl, sendData, sendError } from './send.ts';
 
@@ -43,7 +43,7 @@ export interface StreamsOptions {
   readonly signal: AbortSignal;
   readonly stats: StreamService<StatsRequest>;
   readonly consoles: StreamService<ConsoleRequest>;
-  readonly secrets: Record<'hider' | 'errorHider', (instanceGuid: string) => Hide>;
+  readonly secrets: Pick<CellSecrets, 'logHider' | 'errorHider'>;
   readonly upgrades: StreamService<UpgradeRequest>;
   readonly images?: StreamService<Extract<StreamRequest, { kind: 'imageCopy' }>> | undefined;
   readonly volumes?: StreamService<VolumeAsk> | undefined;
@@ -267,11 +267,11 @@ async function serveLogs(
   request: LogsRequest,
   signal: AbortSignal,
 ): Promise<void> {
+  const hide = await options.secrets.logHider(container, signal);
   await sendControl(socket, { kind: 'opened', startedAt: container.startedAt });
   const { follow, tail, since } = request;
   const encoder = new TextEncoder();
   void drain(socket);
-  const hide = options.secrets.hider(container.identity.instanceGuid);
   for await (const line of options.runtime.logs(container.id, { follow, tail, since, signal })) {
     const { stream, ...frame } = { ...line, text: hide(line.text) };
     await socket.send(packFrame(stream, encoder.encode(JSON.stringify(frame))));

@@ -3,7 +3,6 @@
  * crashed instance can restart while no server answers.
  */
 import type { InstanceDoing } from '../../api/lrps/instance-doing.ts';
-import type { ToldVolume } from '../../api/volumes/volume-protocol.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Rng } from '../../base/core/rng.ts';
@@ -11,10 +10,12 @@ import { type FolderEntry, unpackFolder } from '../../base/folder-archive.ts';
 import type { Log } from '../../base/log.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
 import { defaults } from '../../model/defaults.ts';
+import { definitionOf } from '../../model/desired-lrp.ts';
 import { hasSecrets, type KnownUse, type SecretUser, secretText, usesOf } from '../../model/secret-use.ts';
 import { isSameVolume, type Mounting, volumesOf } from '../../model/volume-use.ts';
 import { clipReason } from '../../model/workload.ts';
-import type { ContainerSpec } from '../core/container.ts';
+import type { Assigned } from '../core/assignments.ts';
+import type { Container, ContainerIdentity, ContainerSpec } from '../core/container.ts';
 import { optionHider, type WithOptions } from '../core/hide-options.ts';
 import type { InstanceView } from '../core/instance-step.ts';
 import { isDefinite, type Links } from '../links/links.ts';
@@ -45,7 +46,7 @@ interface Options {
   readonly log: Log;
   readonly signal: AbortSignal;
   units(): readonly [Instances, Owners];
-  volumes(): readonly ToldVolume[];
+  assigned(): Assigned;
 }
 
 /** `owner` is the instance guid of a container, or the attempt of a task. */
@@ -79,8 +80,47 @@ export class CellSecrets {
   }
 
   /** The container with what `ensure` has fetched. */
-  addTo(spec: ContainerSpec, work: SecretUser): ContainerSpec {
-    return hasSecrets(work) ? this.#heldBy(spec.identity.instanceGuid).addTo(spec, usesOf(work)) : spec;
+  addTo(spec: ContainerSpec, work: SecretUser & Work): ContainerSpec {
+    const hides = this.#hidesOf(work);
+    const marked = hides === undefined ? spec : { ...spec, identity: { ...spec.identity, hides } };
+    return hasSecrets(work) ? this.#heldBy(spec.identity.instanceGuid).addTo(marked, usesOf(work)) : marked;
+  }
+
+  #hidesOf(work: SecretUser & Work): ContainerIdentity['hides'] {
+    if (work.secrets?.length) return 'secrets';
+    return this.#options.secretFolder !== undefined && spelledIn(work).length > 0 ? 'passwords' : undefined;
+  }
+
+  /**
+   * A host that restarts forgets the secrets of its containers, but keeps their logs. So this gets the values again,
+   * and throws when it cannot.
+   */
+  async logHider({ id, identity }: Container, signal: AbortSignal): Promise<Hide> {
+    const owner = identity.instanceGuid;
+    const work = this.#workOf(identity);
+    // The containers of older releases have no such label.
+    const hides = identity.hides ?? (work && this.#hidesOf(work));
+    if (hides === undefined || this.#held.get(owner)?.knows(hides)) return this.hider(owner);
+    const refusal = (why: string): SkepError =>
+      new SkepError(
+        'InvalidStateTransition',
+        `its host restarted and forgot the secrets that this log must hide, and ${why}`,
+        { hint: `root reads the log with its secrets on ${identity.cellId}: docker logs ${id.slice(0, 12)}` },
+      );
+    if (work === undefined) throw refusal('nothing runs there with the same definition now');
+    await this.ensure(owner, work, signal).catch((error: unknown) => {
+      throw refusal(messageOf(error));
+    });
+    return this.hider(owner);
+  }
+
+  /** The task of a container, or the definition of its LRP while an instance on this cell has that. */
+  #workOf({ kind, guid, instanceGuid, definition }: ContainerIdentity): (SecretUser & Work) | undefined {
+    const { tasks, lrps } = this.#options.assigned();
+    if (kind === 'task') return [...tasks.values()].find(({ attempt }) => attempt === instanceGuid);
+    return [...lrps.values()].find(
+      ({ desired }) => desired.guid === guid && definitionOf(desired) === definition,
+    )?.desired;
   }
 
   /** Fills in the references of a check. The values outlive the agent, so this needs no server. */
@@ -109,7 +149,9 @@ export class CellSecrets {
     const work = task ?? this.#options.units()[0].get(owner)?.desired;
     if (work === undefined) return hide;
     const uses = volumesOf(work);
-    const volumes = this.#options.volumes().filter((one) => uses.some((use) => isSameVolume(one, use)));
+    const volumes = this.#options
+      .assigned()
+      .volumes.records.filter((one) => uses.some((use) => isSameVolume(one, use)));
     return (text) => optionHider(work, volumes)(hide(text));
   }
 

@@ -81,6 +81,10 @@ export class HeldSecrets {
     return this.#note?.stamp;
   }
 
+  knows(what: 'secrets' | 'passwords'): boolean {
+    return what === 'secrets' ? this.#note !== undefined : this.#spelled.length > 0;
+  }
+
   has(uses: readonly KnownUse[]): boolean {
     return (
       this.#note !== undefined && uses.every((_, at) => this.#folder.read(this.#owner, `${at}`) !== undefined)

@@ -17,16 +17,17 @@ const linesMax = 40;
 /** If the log cannot be read in time, the end is reported without it. */
 export async function readLastLines(
   cell: CellContext,
-  { id: containerId, identity }: Container,
+  container: Container,
   work: SecretUser = {},
 ): Promise<LogLine[]> {
+  const { id: containerId, identity } = container;
   const lines: LogLine[] = [];
   const late = (): SkepError => new SkepError('Timeout', 'the log could not be read in time');
   try {
     await withDeadline(cell.clock, deadlineMs, cell.signal, late, async (signal) => {
       // After a restart of the host the values are gone, but the log is not.
       await cell.secrets.ensure(identity.instanceGuid, work, signal);
-      const hide = cell.secrets.hider(identity.instanceGuid);
+      const hide = await cell.secrets.logHider(container, signal);
       for await (const line of cell.runtime.logs(containerId, { follow: false, tail: linesMax, signal }))
         lines.push({ ...line, text: hide(line.text) });
     });

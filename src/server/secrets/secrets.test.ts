@@ -82,7 +82,14 @@ test('a cell gets only the versions that its instances and tasks name', async ()
   const task = { ...buildTask({ cellId: 'c-2' }), secrets: [{ name: 'db', version: 2 }] };
   await scene.seed({ tasks: [task] });
   expect([await ask('c-1', 'db', 1), await ask('c-2', 'db', 2)]).toEqual(['one', 'two']);
-  await scene.seed({ tasks: [{ ...task, state: 'COMPLETED', failed: true }] });
+  // Its cell keeps the log of a failed task, and must hide the value in that.
+  const failed = { ...task, state: 'COMPLETED', failed: true, attempt: 'a', createdAt: Date.now() } as const;
+  await scene.seed({ tasks: [failed] });
+  expect(await ask('c-2', 'db', 2)).toBe('two');
+  // A secret that was removed and set again has other values under the same numbers.
+  await scene.seed({ tasks: [{ ...failed, createdAt: 1 }] });
+  await expect(ask('c-2', 'db', 2)).rejects.toThrow('no version 2');
+  await scene.seed({ tasks: [{ ...failed, failed: false }] });
   const refused: Parameters<typeof ask>[] = [
     ['c-1', 'db', 2],
     ['c-1', 'db'],

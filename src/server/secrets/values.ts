@@ -4,7 +4,7 @@ import type { CellRequestParams } from '../../api/cells/cell-protocol.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Application } from '../../model/application-record.ts';
 import type { Secret } from '../../model/secret.ts';
-import { type SecretId, secretText, usesOfOne } from '../../model/secret-use.ts';
+import { type SecretId, type SecretUser, secretText, usesOfOne } from '../../model/secret-use.ts';
 import type { Put } from '../../store/bbs.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import { secretKey, secretValueKey } from '../../store/core/keys.ts';
@@ -56,7 +56,7 @@ export async function putValue(
   return { key, value: await vaultOf(store).seal(key, value, { signal }) };
 }
 
-/** A cell gets only the versions that its instances and tasks name. */
+/** A cell gets only the versions that its instances and tasks name, and those that it must hide in the log of a task. */
 export async function valueForCell(context: CellContext, asked: CellRequestParams<'secret'>) {
   const {
     cellId,
@@ -67,9 +67,15 @@ export async function valueForCell(context: CellContext, asked: CellRequestParam
     ...[...(state.claimsByCell.get(cellId)?.values() ?? [])].map(({ record }) => lrpOf(state, record.value)),
     ...[...(state.tasksByCell.get(cellId) ?? [])].map((guid) => state.tasks.get(guid)?.value),
   ];
-  const user = work.find(
-    (one) => one && usesOfOne(one, asked).some(({ version }) => version === asked.version),
-  );
+  const isUser = (one: SecretUser | undefined): boolean =>
+    one !== undefined && usesOfOne(one, asked).some(({ version }) => version === asked.version);
+  const open = work.find(isUser);
+  const ended = open
+    ? []
+    : [...(state.failedByCell.get(cellId) ?? [])]
+        .flatMap((guid) => state.tasks.get(guid)?.value ?? [])
+        .filter(isUser);
+  const user = open ?? ended[0];
   if (user === undefined) {
     // No final refusal: the cell may have its assignment from a server whose copy is newer.
     throw new SkepError(
@@ -79,6 +85,14 @@ export async function valueForCell(context: CellContext, asked: CellRequestParam
   }
   const version = asked.version ?? (await readSecret(context, asked, signal))?.versions[0].number;
   if (version === undefined) throw noSuchSecret(state, asked);
+  if (ended.length > 0) {
+    // Somebody may have removed the secret and set it again. Its numbers then mean other values.
+    const known = (await readSecret(context, asked, signal))?.versions.find(
+      ({ number }) => number === version,
+    );
+    if (known === undefined || ended.some(({ createdAt }) => createdAt < known.at))
+      throw noSuchVersion(asked, version);
+  }
   const base64 = (await readValue(context, asked, version, signal)).toString('base64');
   return { base64, ...namesOf(state.applications.get(user.domain)?.value, asked) };
 }

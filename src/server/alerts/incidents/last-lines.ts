@@ -44,7 +44,7 @@ async function readLog(
     within.addEventListener('abort', stop, { once: true });
     try {
       const { lines, startedAt } = await logOn(socket);
-      // A host that restarts forgets the secrets of ended containers, so it cannot hide them any more.
+      // A host that restarts forgets the secrets of ended containers, and an older release then hides nothing.
       return hadSecrets === true && startedAt < cell.registeredAt ? [] : lines;
     } finally {
       within.removeEventListener('abort', stop);

@@ -1,0 +1,104 @@
+/** A host that restarts forgets the secrets of its containers, but keeps their logs. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { expect, onTestFinished, test } from 'vitest';
+import { cellWorld } from '../../../test/kit/cells/cell-world.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { DesiredLrpInput } from '../../model/desired-lrp.ts';
+import { identityOf, labelsOf } from '../docker/container-view.ts';
+import { secretFolder } from '../host/secret-folder.ts';
+
+const withSecret = { secrets: [{ name: 'db', version: 1 }] };
+const withPassword = { env: [{ name: 'PASSWORD', value: 'value of db' }] };
+const refusal = /forgot the secrets.*docker logs c1/;
+
+async function scene() {
+  const dataDir = mkdtempSync('/dev/shm/skep-test-');
+  const folder = secretFolder({ socket: join(dataDir, 'skep.sock'), dataDir });
+  const world = await cellWorld({ secretFolder: folder, images: { app: { writes: ['got value of db'] } } });
+  onTestFinished(async () => {
+    await world.stopAgent();
+    rmSync(dataDir, { recursive: true });
+  });
+  const { servers, clock, runtime } = world;
+  return {
+    ...world,
+    async crash(lrp: Partial<DesiredLrpInput>) {
+      servers.desire({ guid: 'web', image: 'app', ...lrp });
+      servers.claim('web');
+      await world.until(() => servers.actual('web').state === 'RUNNING');
+      runtime.exit('c1', 1);
+      await world.until(() => servers.actual('web').crashCount === 1);
+    },
+    async restartHost() {
+      await world.stopAgent();
+      for (const owner of folder.owners()) folder.remove(owner);
+      world.startAgent();
+      await clock.advance(10_000);
+    },
+    /** @param attempt absent: the container of web/0 that crashed */
+    async log(attempt?: string) {
+      const of = attempt
+        ? { instanceGuid: attempt, previous: false }
+        : { instanceGuid: '', previous: true, instance: { guid: 'web', index: 0 } };
+      const stream = await servers.open({ kind: 'logs', follow: false, ...of });
+      const frames = Readable.from(stream.messages).toArray();
+      await clock.advance(1_000);
+      return (await frames).map((data) => Buffer.from(data).toString()).join();
+    },
+  };
+}
+
+test.each([
+  [withSecret, 'got [secret db]'],
+  [withPassword, 'got [variable PASSWORD]'],
+])('the cell learns again what to hide while it runs the same definition: %#', async (lrp, line) => {
+  const world = await scene();
+  await world.crash(lrp);
+  world.servers.claim('web');
+  await world.until(() => world.servers.actual('web').state === 'RUNNING');
+  await world.restartHost();
+  expect(await world.log()).toContain(line);
+});
+
+test.each([
+  [withSecret, refusal],
+  [withPassword, refusal],
+  [{}, /got value of db/],
+])('without the definition it shows only a log that had nothing to hide: %#', async (lrp, answer) => {
+  const world = await scene();
+  await world.crash(lrp);
+  world.servers.desire({ guid: 'other', image: 'app' });
+  await world.restartHost();
+  expect(await world.log()).toMatch(answer);
+});
+
+test('the log of a task that has ended is refused until a server gives its secret again', async () => {
+  const world = await scene();
+  const { servers } = world;
+  servers.keepsFailures = true;
+  servers.task({ guid: 'job', image: 'app', ...withSecret });
+  await world.until(() => world.runtime.running().length === 1);
+  world.runtime.exit('c1', 1);
+  await world.until(() => servers.taskOf('job').state === 'COMPLETED');
+  await world.restartHost();
+  servers.secret = () => {
+    throw new SkepError('Unavailable', 'the key is missing');
+  };
+  expect(await world.log(servers.taskOf('job').attempt)).toMatch(/forgot the secrets.*the key is missing/);
+  servers.secret = () => 'value of db';
+  expect(await world.log(servers.taskOf('job').attempt)).toContain('got [secret db]');
+});
+
+test.each([
+  [withSecret, 'secrets'],
+  [withPassword, 'passwords'],
+  [{}, undefined],
+])('a label of the container says what its log must hide: %#', async (lrp, hides) => {
+  const world = await scene();
+  world.servers.task({ guid: 'job', image: 'app', ...lrp });
+  await world.until(() => world.runtime.running().length === 1);
+  const read = world.runtime.running().map(({ spec }) => identityOf(labelsOf(spec.identity))?.hides);
+  expect(read).toEqual([hides]);
+});
