@@ -51,6 +51,7 @@ export function taskOfService(lrp: DesiredLrp, place: LikePlace): UnnamedTask {
     ...program,
     ...limits,
     ...options,
+    ...withoutOwnNames(lrp),
     annotation: '',
     ...(!place.isRunning && { gpus, devices }),
     secrets: lrp.secrets?.map(withoutSignal),
@@ -58,6 +59,16 @@ export function taskOfService(lrp: DesiredLrp, place: LikePlace): UnnamedTask {
     mounts: lrp.mounts?.map((mount) => mountAt(lrp, mount, place)),
     placement: placementAt(lrp, place),
     ...((mayReach ?? egress) && { service: { mayReach, egress } }),
+  };
+}
+
+/** In an instance, the names of its service may mean that instance. In a task they must mean the service. */
+function withoutOwnNames({ guid, service, hostname, extraHosts = [] }: DesiredLrp) {
+  const names = [guid, service?.name ?? [], service?.aliases ?? []].flat().map((name) => name.toLowerCase());
+  const others = extraHosts.filter(({ address }) => address !== 'self');
+  return {
+    hostname: names.includes(hostname?.toLowerCase() ?? '') ? undefined : hostname,
+    extraHosts: others.length > 0 ? others : undefined,
   };
 }
 

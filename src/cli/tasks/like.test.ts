@@ -60,6 +60,19 @@ test('the task gets what the service has, without its ports, checks and terminal
   expect([task.service, task.tty]).toEqual([rules, undefined]);
 });
 
+test.each([
+  ['db', undefined],
+  ['pg', undefined],
+  ['Old-Name', undefined],
+  ['box', 'box'],
+])('the names of the service mean the service, and not the task; host name: %s', async (hostname, kept) => {
+  const mail = { name: 'mail', address: '192.0.2.1' };
+  const extraHosts = [{ name: 'pg', address: 'self' }, mail];
+  await service({ extraHosts, hostname, service: { name: 'pg', aliases: ['old-name'] } });
+  const task = await like('--like', 'db', '--', 'psql', '-h', 'pg');
+  expect([task.extraHosts, task.hostname]).toEqual([[mail], kept]);
+});
+
 test('only a word before -- is a name, and no command means that of the service', async () => {
   await service();
   expect(await like('one', '--like', 'db', '--', 'ls')).toMatchObject({
