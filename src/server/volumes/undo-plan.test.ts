@@ -8,7 +8,7 @@ import { encode } from '../../store/core/codec.ts';
 import { inlineDefinition } from '../../store/core/definitions.ts';
 import { definitionKey } from '../../store/core/keys.ts';
 import { snapshotDue, type Writing, withWriter } from './core/volume-snapshots.ts';
-import { dataAfterReturn, snapshotOutlook, undoPlan } from './undo-plan.ts';
+import { dataAfterReturn, dataReturnHint, snapshotOutlook, undoPlan } from './undo-plan.ts';
 
 const db = { lrp: 'db', lrpEpoch: 'epoch' };
 const policy = { steadyMs: 0, watchMs: 0, stopFirst: false };
@@ -125,4 +125,14 @@ test('an update that returns says that the data has not, if its definition wrote
   expect(said(written('data', 2, [snapshot(1, 2)]))).toContain('skep rollback db --data');
   expect(said(written('data', 2, [], 'ext4'))).toContain('skep volume restore data');
   expect(said(written('data', 1))).toBeUndefined();
+});
+
+test('the advice after a failed image names only a way that exists', () => {
+  const hint = (volume: Volume) => {
+    const { state, desired } = scene(1, [volume]);
+    return dataReturnHint(state, desired, 2);
+  };
+  const plain = written('data', 2, [], 'ext4');
+  expect(hint(written('data', 2, [snapshot(1, 2)]))).toMatch(/skep rollback db --data$/);
+  expect(hint(plain)).toMatch(/Volume data has no snapshot and no backup/);
 });

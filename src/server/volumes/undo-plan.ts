@@ -205,3 +205,18 @@ export function dataAfterReturn(state: ClusterState, rollout: Rollout): string |
   const [first] = changed;
   return first && `${listed(changed.map(({ volume }) => volume))}: ${first.text}; ${first.hint}`;
 }
+
+/** How the data from before a definition can return. Undefined: the LRP writes to no volume. */
+export function dataReturnHint(state: ClusterState, lrp: DesiredLrp, definition: number): string | undefined {
+  const written = volumesUsedBy(state, lrp).filter((volume) => writesTo(lrp, volume));
+  if (written.length === 0) return undefined;
+  const without = written.find(
+    (volume) => !snapshotsOf(volume, lrp).some(({ before }) => before.to === definition),
+  );
+  if (without === undefined)
+    return `if the data is damaged, return to its snapshot: skep rollback ${lrp.guid} --data`;
+  const name = volumeText(without);
+  return without.backup === undefined
+    ? `check the data. Volume ${name} has no snapshot and no backup to return to`
+    : `if the data is damaged, restore a backup: skep volume restore ${name}`;
+}

@@ -7,6 +7,7 @@ import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import type { Millis } from '../../../model/ids.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { currentState, type Handler } from '../../context.ts';
+import { dataReturnHint } from '../../volumes/undo-plan.ts';
 import { triedIn, whyNoUpdate } from './findings.ts';
 import { type Watched, watchedIn } from './records.ts';
 import { whyNotNow } from './update.ts';
@@ -60,7 +61,7 @@ function newerProblem(state: ClusterState, watched: Watched, now: Millis): Found
   const about = { subject: guid, concerns: { lrp: guid } };
   const tried = triedIn(state, lrp, watch);
   if (tried?.failed !== undefined && now - tried.failed.at < rollbackNewsMs) {
-    const data = dataText(lrp, tried);
+    const data = dataText(state, lrp, tried);
     // The reason comes last, because a channel may cut a long text.
     const text = `${guid}: ${newName(watched)} has failed. Skep has rolled back, and does not try this image again${data.text}. The reason: ${tried.failed.text}`;
     const short = `the new image of ${guid} has failed`;
@@ -81,14 +82,14 @@ function newerProblem(state: ClusterState, watched: Watched, now: Millis): Found
   ];
 }
 
-function dataText({ guid }: DesiredLrp, { mounts = [] }: Definition): { text: string; hint: string } {
+function dataText(state: ClusterState, lrp: DesiredLrp, { mounts = [], number }: Definition) {
   const written = mounts.filter(({ readOnly }) => readOnly !== true).map(({ path }) => path);
-  const history = `skep history ${guid}`;
+  const history = `skep history ${lrp.guid}`;
   if (written.length === 0)
     return { text: '. Any data that it wrote elsewhere did not return', hint: history };
   return {
     text: `. The data did not return: the new image may have changed the files in ${written.join(' and ')}`,
-    hint: `if the data is damaged, return to a snapshot: skep rollback ${guid} --data. Without one: skep volume restore VOLUME`,
+    hint: dataReturnHint(state, lrp, number) ?? history,
   };
 }
 
