@@ -4,6 +4,7 @@ import { gapNote, type LogFrame } from '../../api/cells/stream-frames.ts';
 import { withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type LogListener, readLog } from '../../client/log-source.ts';
+import { defaults } from '../../model/defaults.ts';
 import type { Cli } from '../cli.ts';
 import { escapeLines, escapeLogLine, escapeText } from '../core/escape.ts';
 import type { OutStream } from '../io.ts';
@@ -23,6 +24,7 @@ const replaced = /\uFFFD|\[(secret [\w.-]+|variable [^\]\s]+|password of the com
 export class TaskOutput {
   readonly #cli: Cli;
   readonly #guid: string;
+  readonly #advice: string;
   readonly #stop = new AbortController();
   #following: Promise<void> | undefined;
   #isOpen = false;
@@ -30,7 +32,9 @@ export class TaskOutput {
   #isChanged = false;
   #hasGap = false;
 
-  constructor(cli: Cli, guid: string) {
+  /** @param advice how to get the exact output, if the command has a way */
+  constructor(cli: Cli, guid: string, advice = '') {
+    this.#advice = advice;
     this.#cli = cli;
     this.#guid = guid;
   }
@@ -49,13 +53,16 @@ export class TaskOutput {
 
   /**
    * Call this when the task is over. Resolves when everything is printed, or with a note that says what is missing.
+   *
+   * @param isStopped Skep has ended the task. It counts as over at once, but its command gets time to stop
    */
-  async finish(): Promise<void> {
+  async finish(isStopped: boolean): Promise<void> {
+    const waitMs = drainMs + (isStopped ? defaults.stopGraceMs : 0);
     this.#isOver = true;
     const { io, signal } = this.#cli;
-    const late = (): Error => new SkepError('Timeout', `its log did not end within ${drainMs / 1_000} s`);
+    const late = (): Error => new SkepError('Timeout', `its log did not end within ${waitMs / 1_000} s`);
     try {
-      await withDeadline(io.clock, drainMs, signal, late, async () => {
+      await withDeadline(io.clock, waitMs, signal, late, async () => {
         if (this.#isOpen) return await this.#following;
         // The task ended before its log could be opened.
         this.#stop.abort();
@@ -87,9 +94,7 @@ export class TaskOutput {
   #warnOfChange(text: string): void {
     if (this.#isChanged || !replaced.test(text)) return;
     this.#isChanged = true;
-    this.#cli.warn(
-      `The log of ${this.#guid} hides secrets and keeps only text. For the exact output, add -i.`,
-    );
+    this.#cli.warn(`The log of ${this.#guid} hides secrets and keeps only text. ${this.#advice}`.trim());
   }
 
   async #read(follow: boolean): Promise<void> {

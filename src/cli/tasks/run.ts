@@ -152,7 +152,7 @@ async function run(cli: Cli, input: Input): Promise<number> {
   if (cli.format === 'name') cli.print(task.guid);
   if (flags.detach !== true) {
     const showsOutput = flags.resultFile === undefined && cli.format === 'table';
-    const output = showsOutput ? new TaskOutput(cli, task.guid) : undefined;
+    const output = showsOutput ? new TaskOutput(cli, task.guid, 'For the exact output, add -i.') : undefined;
     const isLike = flags.like !== undefined;
     const options = { endsUnplaced: true, waitsForHolds: isLike, waitsForEnd: isLike, output };
     const code = await awaitTask(cli, task.guid, flags.timeout, options);
@@ -184,7 +184,7 @@ export async function awaitTask(
   });
   switch (end.kind) {
     case 'over':
-      if (end.task.cellId !== undefined) await options.output?.finish();
+      if (end.task.cellId !== undefined) await options.output?.finish(end.task.cause !== undefined);
       return await tellEnd(cli, end.task, options.output !== undefined);
     case 'unplaced':
       cli.warn(`${guid} cannot be placed: ${escapeText(taskReason(end.task))}`);

@@ -2,6 +2,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import { buildTask } from '../../../test/kit/builders.ts';
 import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import type { TaskGuid } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
@@ -123,6 +124,18 @@ describe('tasks', () => {
     await scene.api.opened[0]?.cell.send(packFrame('control', Buffer.from(JSON.stringify(error))));
     expect(await run.code).toBe(0);
     expect(run.err.text).toMatch(/missing here: its container has gone. To see all: skep task logs t1/);
+  });
+
+  test('the output of a task that Skep has stopped may end later than that of others', async () => {
+    const clock = virtualClock();
+    const run = start(['task', 'run', 't1', 'busybox'], { clock });
+    await until(() => expect(scene.api.replica.state.tasks.size).toBe(1));
+    const stopped = { failed: true, cause: { code: 'task-limit' } };
+    await scene.api.seed(put({ state: 'COMPLETED', cellId: 'c-1', attempt: 'a1', ...stopped }));
+    await until(() => expect(scene.api.opened).toHaveLength(1));
+    await clock.advance(10_000);
+    await scene.api.opened[0]?.cell.send(packFrame('control', Buffer.from('{"kind":"exit"}')));
+    expect([await run.code, run.err.text.includes('missing')]).toEqual([1, false]);
   });
 
   test('ls, show, cancel, wait and rm', async () => {

@@ -29,7 +29,7 @@ export function schedulesOf(
       place
         .at('command')
         .warn(
-          'This seems to hold a password, and viewers can read it. Use a variable of the service: sh -c "… $$NAME".',
+          'This seems to hold a password. Skep stores it without encryption, and operators can read it. Use a variable of the service: sh -c "… $$NAME".',
         );
     return { name, ...schedule };
   });

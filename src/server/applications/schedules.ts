@@ -5,8 +5,9 @@ import type { Difference } from '../../api/status/plan-shapes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import type { Application, Revision, Step } from '../../model/application-record.ts';
-import { schedulesOf, serviceScheduleOf } from '../../model/application-schedule.ts';
+import { scheduleNameOf, schedulesOf, serviceScheduleOf } from '../../model/application-schedule.ts';
 import { type Schedule, type ScheduleSpec, serviceOf, specOfSchedule } from '../../model/schedule.ts';
+import { volumeMounts } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { deleteSchedule, refuseUnusable, storeSchedule } from '../schedules/records.ts';
@@ -51,6 +52,18 @@ function refuseForeign(application: string, before: Schedule | undefined): void 
   });
 }
 
+/** Each run would be refused for this. A service without instances, or one that ends, may be meant as the job. */
+function refuseSecondWriter({ lrp, schedules = [] }: Service): void {
+  const bare = schedules.find(({ command }) => command === undefined);
+  const written = volumeMounts(lrp).find(({ readOnly }) => readOnly !== true);
+  if (bare === undefined || written === undefined || lrp.instances === 0 || lrp.completes === 'must') return;
+  throw new SkepError(
+    'InvalidRequest',
+    `schedule ${scheduleNameOf(lrp.guid, bare.name)} has no command, and a second copy of the program of ${lrp.guid} could damage volume ${written.volume}`,
+    { hint: 'give the schedule a command in the Compose file' },
+  );
+}
+
 /** Throws what speaks against them. Services that the apply leaves alone keep their schedules as they are. */
 export function compareSchedules(
   state: ClusterState,
@@ -59,6 +72,7 @@ export function compareSchedules(
   now: number,
 ): ScheduleChange[] {
   const changes = changesOf(state, target).filter(({ guid }) => !kept.lrps.has(guid ?? ''));
+  for (const service of target.services) if (!kept.lrps.has(service.lrp.guid)) refuseSecondWriter(service);
   for (const { before, after } of changes) {
     refuseForeign(target.name, before);
     if (after !== undefined) refuseUnusable(state, after, now);

@@ -77,6 +77,6 @@ function refuseSecondWriter(service: ProcessGuid, own: UnnamedTask, task: Unname
   throw new SkepError(
     'ResourceConflict',
     `${service} runs, and a second copy of its program could damage volume ${volumeText(shared)}`,
-    { hint: `name the command after "--", or stop the service first: skep scale ${service} 0` },
+    { hint: `give the job a command, or stop the service first: skep scale ${service} 0` },
   );
 }

@@ -350,6 +350,16 @@ describe('in an application', () => {
     expect(cron()).toBeUndefined();
   });
 
+  test('a second copy of a service that writes a volume is refused in the plan, and not in the night', async () => {
+    const { world } = await begin();
+    const mounts = [{ kind: 'volume', volume: 'data', path: '/data' }];
+    const plan = (schedule: object, lrp: object = {}) =>
+      world.plan({ ...shop(schedule, { mounts, ...lrp }), volumes: [{ name: 'data' }] });
+    await expect(plan({ command: undefined })).rejects.toThrow(/shop_web_night has no command.*volume data/);
+    expect((await plan({})).hasChanges).toBe(true);
+    expect((await plan({ command: undefined }, { instances: 0 })).hasChanges).toBe(true);
+  });
+
   test('it keeps its command when the update of its service fails', async () => {
     const { world } = await begin();
     await world.up(shop({}));
