@@ -270,8 +270,8 @@ export const clusterVerbs: readonly Verb[] = [
     name: 'image',
     summary: 'send images to cells without a registry',
     group: cluster,
-    commands: ['push', 'load', 'ls', 'rm'],
-    reads: ['ls'],
+    commands: ['push', 'load', 'ls', 'rm', 'watched'],
+    reads: ['ls', 'watched'],
     load: async () => (await import('./images/command.ts')).imageCommand,
   },
   {

@@ -246,7 +246,7 @@ describe('an agent refuses to start', () => {
   it('a second one on the same data folder', async () => {
     const result = await agentWith(`dataDir: ${agent.folder}/data\n`);
     expect(result.code).not.toBe(0);
-    expect(result.stderr).toMatch(/another agent already uses the data folder/);
+    expect(result.stderr).toMatch(/another agent already uses the data directory/);
     expect(result.stderr).toContain(String(agent.process?.pid));
   });
 

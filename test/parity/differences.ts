@@ -46,7 +46,7 @@ export const differences: readonly Difference[] = [
   {
     fact: 'network, a service that is not healthy yet',
     skep: 'fails',
-    finding: 'leads only to healthy instances',
+    finding: 'routes only to healthy instances',
     manual: 'Then the instance gets connections',
   },
   {
@@ -70,7 +70,7 @@ export const differences: readonly Difference[] = [
   {
     fact: 'variables, others',
     skep: 'CF_INSTANCE_ADDR|CF_INSTANCE_GUID|CF_INSTANCE_INDEX|CF_INSTANCE_IP|CF_INSTANCE_PORT|CF_INSTANCE_PORTS|HOME|HOSTNAME|INSTANCE_GUID|PATH',
-    finding: 'also gets the variables INSTANCE_INDEX, INSTANCE_GUID and CF_INSTANCE_*',
+    finding: 'also gets the environment variables INSTANCE_INDEX, INSTANCE_GUID and CF_INSTANCE_*',
     manual: '`CF_INSTANCE_*`',
   },
 ];

@@ -27,7 +27,7 @@ export function defaultLines(project: Project, { services }: ApplicationSpec): s
     services.some(({ lrp }) => !lrp.noRestart) &&
       'Unlike Compose, Skep makes a new container at each restart. To keep files, put them into a volume',
     services.length > 1 &&
-      'The address of a service leads only to healthy instances, answers no ping, and may hide who dials it.',
+      'The address of a service routes only to healthy instances, answers no ping, and may hide who dials it.',
     'Each container also gets the environment variables INSTANCE_INDEX, INSTANCE_GUID and CF_INSTANCE_*.',
   ].filter((line) => line !== false);
 }
