@@ -64,8 +64,12 @@ export const resultText = ({ state, by, reason }: RunView): string =>
   `${state}${by === undefined ? '' : ' (by hand)'}${reason === undefined ? '' : `: ${reason}`}`;
 
 /** What somebody should know at a glance. */
-export const troubleText = (schedule: ScheduleView): string | undefined =>
-  schedule.obstacle ?? schedule.runs[0]?.reason ?? lastBadRun(schedule)?.reason;
+export function troubleText(schedule: ScheduleView): string | undefined {
+  const bad = lastBadRun(schedule);
+  const earlier =
+    bad?.reason && `an earlier run ${bad.result === 'missed' ? 'was missed' : 'failed'}: ${bad.reason}`;
+  return schedule.obstacle ?? schedule.runs[0]?.reason ?? earlier;
+}
 
 /** The newest task whose log is kept. */
 export const newestLog = ({ runs }: ScheduleView): string | undefined =>

@@ -4,8 +4,10 @@ import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import { defaults } from '../../model/defaults.ts';
 import { wantedInstances } from '../../model/desired-lrp.ts';
 import type { Millis, ProcessGuid } from '../../model/ids.ts';
+import { phaseOf } from '../../model/rollout.ts';
 import { type Job, type Run, type Schedule, scheduleLimits } from '../../model/schedule.ts';
 import { isOpenTask } from '../../model/task.ts';
+import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { taskOf } from './runs.ts';
 
@@ -47,7 +49,16 @@ export function obstacleOf(state: ClusterState, schedule: Schedule, now: Millis)
   if (open[0] !== undefined && overlap !== true) return `the earlier run ${open[0].task} has not ended`;
   if (open.length >= scheduleLimits.openRuns) return `${open.length} earlier runs have not ended`;
   if (job.kind !== 'in' || serviceFault(state, job) !== undefined) return undefined;
-  return instanceFor(state, job.service) === undefined ? `${job.service} has no ready instance` : undefined;
+  const instance = instanceFor(state, job.service);
+  if (instance === undefined) return `${job.service} has no ready instance`;
+  return isNextInUpdate(state, instance) ? `${job.service} is being updated` : undefined;
+}
+
+/** An update will replace it soon. One that waits for an operator may take days, so it does not count. */
+function isNextInUpdate(state: ClusterState, { guid, definition = 1 }: ActualLrp): boolean {
+  const rollout = activeRollout(state, guid);
+  if (rollout === undefined || ['paused', 'canary'].includes(phaseOf(rollout))) return false;
+  return definition !== state.desired.get(guid)?.value.generation;
 }
 
 const clockSlackMs = 5 * 60_000;

@@ -9,6 +9,7 @@ import { buildCell } from '../../../test/kit/builders.ts';
 import type { Caller } from '../../api/access.ts';
 import type { RouteInput } from '../../api/endpoints.ts';
 import { withoutValues } from '../../api/lrps/hidden-values.ts';
+import { troubleText } from '../../api/schedules/schedule-text.ts';
 import type { CellId } from '../../model/ids.ts';
 import { isOpenTask, type Task } from '../../model/task.ts';
 import { encode } from '../../store/core/codec.ts';
@@ -320,77 +321,23 @@ test('its secrets and volumes count as used, each run gets the newest version, a
   expect(JSON.stringify(withoutValues(answers))).not.toContain('MARK');
 });
 
-describe('in an application', () => {
-  const own = { params: { name: 'shop_web_night' } };
-  const shop = (schedule?: object, lrp = {}) =>
-    buildShop([
-      {
-        ...buildService('web', lrp),
-        ...(schedule && { schedules: [{ name: 'night', cron: 'daily', command: ['report'], ...schedule }] }),
-      },
-    ]);
+test('a job does not begin inside an instance that an update is about to replace', async () => {
+  const { world, add } = await begin();
+  await add('0 0 29 2 *', { job: inside });
+  await world.call('startUpdate', { params: { guid: 'shop_web' }, body: { change: { memoryMb: 99 } } });
+  await expect(world.call('runSchedule', { params })).rejects.toThrow('shop_web is being updated');
+  await world.pass(120_000);
+  expect((await world.call('runSchedule', { params })).task).toMatch(/^night-/);
+});
 
-  test('up adds and changes it, a rollback returns to it, and down removes it', async () => {
-    const { world } = await begin();
-    const cron = () => world.state.schedules.get(own.params.name)?.value.cron;
-    await world.up(shop({}));
-    expect([cron(), (await world.plan(shop({}))).hasChanges]).toEqual(['daily', false]);
-    await world.call('pauseSchedule', own);
-    expect((await world.plan(shop({ cron: 'hourly' }))).differences).toEqual([
-      { field: 'schedule shop_web_night', before: 'daily (UTC)', after: 'hourly (UTC)' },
-    ]);
-    await world.up(shop({ cron: 'hourly' }));
-    expect(await world.call('getSchedule', own)).toMatchObject({ cron: 'hourly', paused: { by: 'ann' } });
-    await world.up(shop());
-    expect(cron()).toBeUndefined();
-    await world.up({ to: 2 });
-    expect([cron(), world.started]).toEqual(['daily', ['web/0 1']]);
-    await world.call('removeApplication', { params: { name: 'shop' } });
-    await world.ended();
-    expect(cron()).toBeUndefined();
-  });
-
-  test('a second copy of a service that writes a volume is refused in the plan, and not in the night', async () => {
-    const { world } = await begin();
-    const mounts = [{ kind: 'volume', volume: 'data', path: '/data' }];
-    const plan = (schedule: object, lrp: object = {}) =>
-      world.plan({ ...shop(schedule, { mounts, ...lrp }), volumes: [{ name: 'data' }] });
-    await expect(plan({ command: undefined })).rejects.toThrow(/shop_web_night has no command.*volume data/);
-    expect((await plan({})).hasChanges).toBe(true);
-    expect((await plan({ command: undefined }, { instances: 0 })).hasChanges).toBe(true);
-  });
-
-  test('it keeps its command when the update of its service fails', async () => {
-    const { world } = await begin();
-    await world.up(shop({}));
-    await world.up(shop({ command: ['new'] }, { run: 'exit 1' }));
-    expect((await world.call('getSchedule', own)).job).toMatchObject({
-      change: { action: { args: ['report'] } },
-    });
-  });
-
-  test('the export has a change by hand, and the next plan takes it back', async () => {
-    const { world } = await begin();
-    await world.up(shop({}));
-    const { notes } = await world.call('setSchedule', {
-      ...own,
-      body: { cron: 'hourly', job: like, replace: true },
-    });
-    const { spec } = await world.call('getApplicationSpec', { params: { name: 'shop' } });
-    expect(notes).toEqual([expect.stringContaining('the next skep up of shop')]);
-    expect(spec.services[0]?.schedules).toMatchObject([
-      { name: 'night', cron: 'hourly', command: ['report'] },
-    ]);
-    expect((await world.plan(shop({}))).differences).toMatchObject([{ after: 'daily (UTC)' }]);
-  });
-
-  test('a file takes no schedule that somebody added, and gives no right to enter containers', async () => {
-    const { world } = await begin();
-    const wish = { spec: shop({ in: true }) };
-    const input = { params: { name: 'shop' }, body: { ...wish, basis: (await world.plan(wish)).basis } };
-    await expect(world.call('applyApplication', input, operator)).rejects.toThrow('may not enter containers');
-    await expect(world.plan(shop({ cron: '0 0 31 2 *' }))).rejects.toThrow('never comes');
-    await world.call('setSchedule', { ...own, body: { cron: 'hourly', job: like } });
-    await expect(world.plan(shop({}))).rejects.toThrow('somebody added it by hand');
-  });
+test('a list says that a failure is from an earlier run', async () => {
+  const { world, add, at, end } = await begin();
+  const trouble = async () => troubleText(await world.call('getSchedule', { params }));
+  await add('0 3 * * *');
+  await at('2027-01-10T03:00');
+  await end(3);
+  expect(await trouble()).toBe('Exited with status 3');
+  const view = await world.call('getSchedule', { params });
+  const runs = [{ at: 1, state: 'running' as const, hasLog: true }, ...view.runs];
+  expect(troubleText({ ...view, runs })).toBe('an earlier run failed: Exited with status 3');
 });

@@ -2,6 +2,7 @@
 import { isAsleep } from '../../../api/lrps/autoscale-text.ts';
 import { type UpdateWish, updateWishSchema } from '../../../api/updates/update-shapes.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
+import type { ActualLrp } from '../../../model/actual-lrp.ts';
 import { type DesiredLrp, wantedIndexes } from '../../../model/desired-lrp.ts';
 import type { Millis } from '../../../model/ids.ts';
 import { type ImageWatch, isUpdateTime } from '../../../model/image-watch.ts';
@@ -61,11 +62,17 @@ export function whyNotNow(state: ClusterState, lrp: DesiredLrp): string | undefi
         mountersOf(state, use).some((one) => one.instance === undefined),
     );
     if (isUsed) return 'a task, a copy or a backup uses its volume';
+    if (hasJobInside(state, instance)) return 'a job runs inside it';
   }
   return undefined;
 }
 
-/** False: it is refused, and the record says why. */
+function hasJobInside({ tasks, tasksByCell }: ClusterState, { cellId, instanceGuid }: ActualLrp): boolean {
+  const open = [...((cellId && tasksByCell.get(cellId)) ?? [])];
+  return open.some((guid) => tasks.get(guid)?.value.inside?.instanceGuid === instanceGuid);
+}
+
+/** False: it must wait after all, or it is refused and the record says why. */
 async function begin(context: ApiContext, { lrp, watch }: Watched, call: Call): Promise<boolean> {
   const { newer } = watch;
   if (newer === undefined) return false;
@@ -82,6 +89,8 @@ async function begin(context: ApiContext, { lrp, watch }: Watched, call: Call): 
       `the new container would start without the data in ${folders.join(', ')}, a VOLUME of the image`,
     );
   const wish = { ...(await policyOf(context, lrp, call.signal)), change: { image: newer.image } };
+  // A job may have begun while the cells were asked.
+  if (whyNotNow(context.replica.state, lrp) !== undefined) return false;
   // This comes first, so that no `skep up` can meet the new image without it.
   await change((old) => ({ ...old, replaced: withOne(old.replaced, lrp.image) }));
   try {

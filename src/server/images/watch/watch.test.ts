@@ -211,3 +211,18 @@ test('an image that cannot be watched is a problem at once, and an unknown time 
   expect([problems(world), world.newsQuestions]).toEqual([[expect.stringContaining('has a digest')], []]);
   await expect(world.plan(shopOf({ ...always, timeZone: 'Mars/Base' }))).rejects.toThrow(/is no time zone/);
 });
+
+test('it waits for a job inside an instance, which the update would end', async () => {
+  const world = await running(always);
+  const params = { name: 'dump' };
+  const job = { kind: 'in' as const, service: 'shop_db', args: ['dump'] };
+  await world.call('setSchedule', { params, body: { cron: '0 0 29 2 *', job } });
+  const { task } = await world.call('runSchedule', { params });
+  publish(world);
+  await world.pass(3 * minute);
+  expect(world.lrp('db')?.image).toBe('db:17.2');
+  expect(problems(world, 49 * 60 * minute)).toEqual([expect.stringContaining('a job runs inside it')]);
+  await world.call('cancelTask', { params: { guid: task } });
+  await world.pass(3 * minute);
+  expect(world.lrp('db')?.image).toBe('db:17.4');
+});
