@@ -26,6 +26,8 @@ export type ChannelView = z.infer<typeof channelViewSchema>;
 
 const alertViewSchema = alertFactsSchema.extend({
   isMuted: z.boolean(),
+  /** The problem is gone. Its end is sent when it has stayed away long enough. */
+  isEnding: z.boolean(),
   /** Names of channels. */
   sentTo: z.array(z.string()),
   waitsFor: z.array(z.string()),

@@ -28,8 +28,9 @@ export function healthText({ kind, failure, sentAt, waiting }: ChannelView, now:
 }
 
 /** Who knows of an alert. */
-export function deliveryText({ sentTo, waitsFor, isMuted }: AlertView): string {
+export function deliveryText({ sentTo, waitsFor, isMuted, isEnding }: AlertView): string {
   const parts = [
+    isEnding && 'gone, and ends if it stays away',
     sentTo.length > 0 && `sent to ${sentTo.join(', ')}`,
     isMuted && 'muted',
     !isMuted && waitsFor.length > 0 && `waits for ${waitsFor.join(', ')}`,

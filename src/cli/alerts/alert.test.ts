@@ -132,12 +132,14 @@ test('ls shows what fires and what is muted, until it is unmuted', async () => {
     since: Date.now(),
     key: 'k',
     id: 'i',
-    isEvent: false,
+    isEvent: true,
     isOver: false,
     calmMs: 60_000,
   };
+  const web = { ...facts, ...lists, ...rest };
+  const gone = { ...web, key: 'db', subject: 'db', title: 'db is down', isEvent: false };
   await scene.api.seed({
-    puts: [put(alertStateKey, { v: 1, alerts: [{ ...facts, ...lists, ...rest }], health: {} })],
+    puts: [put(alertStateKey, { v: 1, alerts: [web, gone], health: {} })],
   });
   expect((await skep('alert mute web --for 2h --reason repair')).err).toBe(
     'Muted alerts about web for 2h. To end it: skep alert unmute web\n',
@@ -145,9 +147,13 @@ test('ls shows what fires and what is muted, until it is unmuted', async () => {
   expect((await skep('alert mute wbe')).err).toContain('is called wbe');
   const { out } = await skep('alert ls');
   expect(out).toMatch(/^error +\w+ +muted +web \^\[\[2J is down$/m);
+  expect(out).toMatch(/^ending +\w+ +gone, and ends if it stays away +db is down$/m);
   expect(out).toMatch(/^web +(1h59m|2h) .* repair$/m);
   await skep('alert unmute web');
-  expect(await listed()).toMatchObject({ firing: [{ isMuted: false }], mutes: [{ target: 'wbe' }] });
+  expect(await listed()).toMatchObject({
+    firing: [{ isMuted: false }, { isEnding: true }],
+    mutes: [{ target: 'wbe' }],
+  });
 });
 
 test('rm asks first, and the doctor advises a channel without changing its exit status', async () => {

@@ -40,7 +40,7 @@ const sentText = ({ kind, sentAt }: ChannelView, now: number): string =>
   kind === 'heartbeat' || sentAt === undefined ? '' : formatAge(sentAt, now);
 
 const alertColumns = (now: number): Column<AlertView>[] => [
-  { title: 'FIRING', cell: (row) => row.severity },
+  { title: 'FIRING', cell: (row) => (row.isEnding ? 'ending' : row.severity) },
   { title: 'SINCE', align: 'right', cell: (row) => formatAge(row.since, now) },
   { title: 'CODE', wideOnly: true, cell: (row) => row.code },
   { title: 'SUBJECT', wideOnly: true, cell: (row) => row.subject ?? '' },

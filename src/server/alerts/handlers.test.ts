@@ -131,3 +131,12 @@ test('a heartbeat takes no filter, and a CA must be a certificate', async () => 
     'there is no application shop yet',
   ]);
 });
+
+test('a second channel with the same URL gets a note', async () => {
+  const world = await AlertWorld.start();
+  await world.add('ops');
+  expect((await world.add('ops', { replace: true })).notes).toEqual([]);
+  expect((await world.add('twin', { url: urlOf('ops') })).notes).toEqual([
+    'channel ops has the same URL, so a message may come twice',
+  ]);
+});

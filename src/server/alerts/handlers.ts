@@ -9,14 +9,14 @@ import { capabilities } from '../../model/capabilities.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
+import { serverHealth } from '../quorum/server-health.ts';
 import { readCertificates } from '../routes/https/chain.ts';
 import { sealedPut } from '../routes/https/sealed.ts';
-import { findProblems } from '../status/problems.ts';
 import { latestState, nounOf, put, write } from '../write.ts';
 import { type AlertTarget, SendError } from './channels/sender.ts';
 import { withHealth } from './core/health.ts';
 import { ownMessage } from './core/messages.ts';
-import { type Incident, incidentsOf } from './incidents/incidents.ts';
+import { lookAt } from './look.ts';
 import { auditEvents, isApplication, muteHandlers } from './mutes.ts';
 import {
   alertStateIn,
@@ -37,17 +37,6 @@ const notFound = (name: string): SkepError =>
     hint: '`skep alert ls` lists the channels',
   });
 
-/** It asks no other server, so it lacks the incidents of servers. */
-function currentIncidents(context: ApiContext, state: ClusterState): Incident[] {
-  const now = context.clock.now();
-  if (alertStateOf(state).alerts.length === 0) return [];
-  return incidentsOf(
-    state,
-    findProblems(context, state, { servers: [], statuses: undefined, reason: '' }, now),
-    now,
-  );
-}
-
 const listAlerts: Handler<'listAlerts'> = async (context, _input, call) => {
   const state = await currentState(context, call.signal);
   const [alerts, channels, mutes] = [
@@ -55,9 +44,13 @@ const listAlerts: Handler<'listAlerts'> = async (context, _input, call) => {
     channelsOf(state),
     mutesOf(state, context.clock.now()),
   ];
+  const health = alerts.alerts.every(({ isOver }) => isOver)
+    ? undefined
+    : await serverHealth(context, state, call.signal);
+  const seen = health && lookAt(context, state, health, context.clock.now());
   return {
     channels: channels.map((channel) => channelView(channel, alerts)),
-    firing: firingViews(alerts, channels, mutes, currentIncidents(context, state)),
+    firing: seen === undefined ? [] : firingViews(alerts, channels, mutes, seen),
     mutes,
   };
 };
@@ -69,21 +62,22 @@ const knownTarget = (context: ApiContext, name: string, { signal }: Call) =>
     throw error;
   });
 
-/** A command that runs twice must not double every message. */
-async function freeName(
-  context: ApiContext,
-  state: ClusterState,
-  body: NewChannel,
-  kind: string,
-  call: Call,
-) {
-  for (const { name, applications } of channelsOf(state)) {
+/** Another channel that gets the same messages at the same address. */
+async function twinOf(context: ApiContext, state: ClusterState, body: NewChannel, call: Call) {
+  for (const { name, applications } of channelsOf(state).filter((one) => one.name !== body.name)) {
     const { url, to } = (await knownTarget(context, name, call)) ?? {};
-    if (isDeepStrictEqual([url, to ?? [], applications], [body.url, body.to ?? [], body.applications])) {
-      throw new SkepError('ResourceExists', `channel ${name} already has this URL`, {
-        hint: `to change it, add: --name ${name} --replace`,
-      });
-    }
+    if (isDeepStrictEqual([url, to ?? [], applications], [body.url, body.to ?? [], body.applications]))
+      return name;
+  }
+  return undefined;
+}
+
+/** A command that runs twice must not double every message. */
+function freeName(state: ClusterState, kind: string, twin: string | undefined): string {
+  if (twin !== undefined) {
+    throw new SkepError('ResourceExists', `channel ${twin} already has this URL`, {
+      hint: `to change it, add: --name ${twin} --replace`,
+    });
   }
   let name = kind;
   for (let number = 2; state.alertChannels.has(name); number++) name = `${kind}-${number}`;
@@ -111,7 +105,8 @@ const addAlertChannel: Handler<'addAlertChannel'> = async (context, { body }, ca
   const ca = body.ca === undefined ? undefined : readCertificates(body.ca, 'CA').join('');
   const state = await latestState(context, call.signal);
   refuseOlderHosts(state, capabilities.alerts);
-  const name = body.name ?? (await freeName(context, state, body, kind, call));
+  const twin = await twinOf(context, state, body, call);
+  const name = body.name ?? freeName(state, kind, twin);
   const keptKey = body.replace ? (await knownTarget(context, name, call))?.signingKey : undefined;
   const signingKey =
     kind === 'webhook' ? (keptKey ?? `whsec_${randomBytes(32).toString('base64')}`) : undefined;
@@ -144,6 +139,7 @@ const addAlertChannel: Handler<'addAlertChannel'> = async (context, { body }, ca
   const notes = applications.flatMap((one) =>
     isApplication(state, one) ? [] : `there is no application ${one} yet`,
   );
+  if (twin !== undefined) notes.push(`channel ${twin} has the same URL, so a message may come twice`);
   return { revision, channel: result, ...(signingKey !== keptKey && signingKey && { signingKey }), notes };
 };
 

@@ -34,6 +34,18 @@ test('a problem is sent once within a minute, and once when it is over', async (
   ]);
 });
 
+test('the list marks an alert whose problem is gone, and no channel waits for it', async () => {
+  const world = await withChannel();
+  world.troubles = [fullDisk()];
+  await world.seconds(60);
+  expect((await world.list()).firing).toMatchObject([{ isEnding: false }]);
+  world.troubles = [];
+  await world.seconds(10);
+  await world.add('late');
+  await world.seconds(10);
+  expect((await world.list()).firing).toMatchObject([{ isEnding: true, sentTo: ['ops'], waitsFor: [] }]);
+});
+
 test('nothing is written while all is well, while a problem stays, or for heartbeats', async () => {
   const world = await withChannel();
   await world.add('ping', { kind: 'heartbeat' });

@@ -4,13 +4,13 @@ import type { AlertState } from '../../model/alert.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { leaderLoop, type Pass, type Term } from '../leader-loop.ts';
 import { serverHealth } from '../quorum/server-health.ts';
-import { findProblems } from '../status/problems.ts';
 import { put, write } from '../write.ts';
 import { isMuted } from './core/audience.ts';
 import { decide, type Situation } from './core/decide.ts';
 import { type History, observe } from './core/history.ts';
-import { type Incident, incidentsOf, mayLast } from './incidents/incidents.ts';
+import type { Incident } from './incidents/incidents.ts';
 import { lastLinesOf } from './incidents/last-lines.ts';
+import { lookAt } from './look.ts';
 import { auditEvents } from './mutes.ts';
 import { Outbox, type Result, withResults } from './outbox.ts';
 import { alertStateIn, alertStateKey, alertStateOf, channelsOf, mutesOf, readTarget } from './records.ts';
@@ -55,15 +55,9 @@ function begin(context: ApiContext, { call, wake }: Term): Pass {
     if (!isCurrent()) return;
     const [now, at] = [clock.now(), clock.monotonic()];
     if (health !== undefined) {
-      // A copy that is current proves a majority, even if the members answer late. majority.ts sends both of these.
-      const problems = findProblems(context, state, health, now).filter(
-        ({ code }) => code !== 'quorum.lost' && code !== 'store.full',
-      );
-      const incidents = incidentsOf(state, problems, now);
-      const isUnknown = (key: string): boolean =>
-        mayLast(state, incidents, key, now) || (health.reason !== '' && key.startsWith('server.'));
+      const seen = lookAt(context, state, health, now);
       const stepMs = lookedAt === undefined ? undefined : at - lookedAt;
-      history = observe(history, { incidents, alerts: alertStateOf(state).alerts, isUnknown, stepMs, now });
+      history = observe(history, { ...seen, alerts: alertStateOf(state).alerts, stepMs, now });
       lookedAt = at;
     }
     const mutes = mutesOf(state, now);

@@ -3,7 +3,7 @@ import type { AlertView, ChannelView } from '../../api/alerts/alert-routes.ts';
 import { type AlertChannel, type AlertState, alertFactsSchema, type Mute } from '../../model/alert.ts';
 import { isMuted } from './core/audience.ts';
 import { factsOf } from './core/decide.ts';
-import type { Observed } from './core/history.ts';
+import type { Look, Observed } from './core/history.ts';
 
 export function channelView({ v: _v, id, ...channel }: AlertChannel, state: AlertState): ChannelView {
   const { sentAt, failure } = state.health[id] ?? {};
@@ -21,21 +21,23 @@ export function firingViews(
   state: AlertState,
   channels: readonly AlertChannel[],
   mutes: readonly Mute[],
-  incidents: readonly Observed[],
+  { incidents, isUnknown }: Pick<Look<Observed>, 'incidents' | 'isUnknown'>,
 ): AlertView[] {
   return state.alerts
     .filter(({ isOver }) => !isOver)
     .sort((a, b) => a.severity.localeCompare(b.severity) || a.since - b.since)
     .map((alert) => {
       const incident = incidents.find(({ key }) => key === alert.key);
+      const isEnding = incident === undefined && !alert.isEvent && !isUnknown(alert.key);
       const namesOf = (step: string): string[] =>
         channels.flatMap(({ id, name }) => (alert.channels[id] === step ? name : []));
       return {
         ...(incident === undefined ? alertFactsSchema.parse(alert) : factsOf(incident, alert.since)),
         severity: alert.severity,
         isMuted: isMuted(mutes, alert),
+        isEnding,
         sentTo: namesOf('sent'),
-        waitsFor: namesOf('due'),
+        waitsFor: isEnding ? [] : namesOf('due'),
       };
     });
 }

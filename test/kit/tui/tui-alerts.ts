@@ -26,6 +26,7 @@ export const alertsAnswer: RouteOutput<'listAlerts'> = {
       isMuted: false,
       sentTo: ['phone'],
       waitsFor: ['mail'],
+      isEnding: false,
     },
   ],
   channels: [

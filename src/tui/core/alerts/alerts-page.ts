@@ -31,11 +31,16 @@ const linesOf = (...texts: (string | undefined)[]): TextLine[] =>
   texts.flatMap((text) => (text ? { text } : []));
 
 function alertRow(alert: AlertView, context: PageContext): Row {
-  const { code, subject, severity, title, text, hint, affected, isMuted } = alert;
+  const { code, subject, severity, title, text, hint, affected, isMuted, isEnding } = alert;
   const name = subject || code;
   return {
     key: `alert ${code} ${subject} ${alert.since}`,
-    values: { name, kind: severity, at: alert.since, state: isMuted ? `muted: ${title}` : title },
+    values: {
+      name,
+      kind: isEnding ? 'ending' : severity,
+      at: alert.since,
+      state: isMuted ? `muted: ${title}` : title,
+    },
     severity: severity === 'error' ? 'bad' : 'warn',
     details: () =>
       linesOf(
