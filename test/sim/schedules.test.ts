@@ -114,6 +114,19 @@ test('the time limit stops the container of a job', async () => {
   expect([run()?.reason, jobs()]).toEqual(['it reached its time limit', []]);
 });
 
+test.each([
+  [30_000, 'running', 1],
+  [120_000, 'failed', 0],
+])('after an agent was away for %i ms, a run in a container of its own is %s', async (ms, state, count) => {
+  const { scene, host, run } = await sceneWith({ kind: 'like', service: 'lrp1', change: {} });
+  host.killAgent();
+  await scene.advance(ms);
+  host.startAgent();
+  await scene.advance(120_000);
+  const jobs = host.engine.running().filter(({ spec }) => spec.identity.kind === 'task');
+  expect([run()?.state, jobs.length]).toEqual([state, count]);
+});
+
 test('the container of a good run stays for its log, until the schedule is removed', async () => {
   const { scene, host, run } = await sceneWith({ kind: 'image', task: { image: 'job' } });
   const jobs = () => [...host.engine.containers.values()].filter(({ spec }) => spec.identity.kind === 'task');

@@ -104,13 +104,29 @@ function running({ state, now, paused }: ConvergeContext, task: Versioned<Task>)
   const { cellId } = task.value;
   if (isLost(state, cellId)) {
     // The cell may come back, and the task may still run there.
-    const waits = cellId !== undefined && paused.has(cellId);
-    return waits ? { pending: false } : { decision: lost(task), pending: false };
+    if (cellId !== undefined && paused.has(cellId)) return { pending: false };
+    const dueAt = givenUpAt(state, task.value, now);
+    return dueAt > now ? { pending: false, dueAt } : { decision: lost(task), pending: false };
   }
   const drain = drainOf(state, cellId);
   if (drain === undefined || cellId === undefined) return { pending: false };
   if (cutShort(drain, cellId, now) === undefined) return { pending: false, dueAt: drain.deadlineAt };
   return { decision: fail(task, 'task-drained'), pending: false };
+}
+
+/** Long enough for a restart of an agent on a busy host. */
+const runPatienceMs = 60_000;
+
+/** Nothing replaces a scheduled run, so there is no hurry. A command inside an instance ends with its agent. */
+function givenUpAt(
+  { roster }: ConvergeContext['state'],
+  { cellId, schedule, inside }: Task,
+  now: Millis,
+): Millis {
+  const member = cellId && roster?.value.cells[cellId];
+  if (schedule === undefined || inside !== undefined || !member || member.settled === true) return now;
+  // The roster may note the loss only after this pass.
+  return member.lostAt === undefined ? now + 1_000 : member.lostAt + runPatienceMs;
 }
 
 function fail(task: Versioned<Task>, code: MoveCode): TaskDecision {
