@@ -76,6 +76,8 @@ function pageOf(state: State): Page {
 }
 
 function changeOf(table: LocalTable, event: PageEvent, visible: number): Partial<State> {
+  // Saving the page to a file has an answer too.
+  if ((event.kind === 'answer' || event.kind === 'failed') && event.id !== 'images') return {};
   const news = event.kind === 'data' ? event.data : event;
   switch (news.kind) {
     case 'answer': {

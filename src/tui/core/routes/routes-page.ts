@@ -91,6 +91,8 @@ function pageOf(state: State): Page {
 }
 
 function changeOf({ table, guids }: State, event: PageEvent, visible: number): Partial<State> {
+  // Saving the page to a file has an answer too.
+  if ((event.kind === 'answer' || event.kind === 'failed') && event.id !== 'routes') return {};
   const news = event.kind === 'data' ? event.data : event;
   switch (news.kind) {
     case 'answer': {
