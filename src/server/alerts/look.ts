@@ -1,5 +1,7 @@
 /** The incidents that this server sees now, for the leader's loop and for `skep alert ls`. */
-import type { Millis } from '../../model/ids.ts';
+import { isAsleep } from '../../api/lrps/autoscale-text.ts';
+import type { AlertFacts } from '../../model/alert.ts';
+import type { Millis, ProcessGuid } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext } from '../context.ts';
 import type { ServerHealth } from '../quorum/server-health.ts';
@@ -15,4 +17,14 @@ export function lookAt(context: ApiContext, state: ClusterState, health: ServerH
   const isUnknown = (key: string): boolean =>
     mayLast(state, incidents, key, now) || (health.reason !== '' && key.startsWith('server.'));
   return { incidents, isUnknown };
+}
+
+/** "Resolved: web is down" would say that it runs again. */
+export function endTitle(state: ClusterState, { code, subject = '' }: AlertFacts): string | undefined {
+  if (code.startsWith('schedule.'))
+    return state.schedules.has(subject) ? undefined : `schedule ${subject} was removed`;
+  if (code !== 'lrp.unhealthy' || subject.startsWith('*:')) return undefined;
+  const lrp = state.desired.get(subject as ProcessGuid)?.value;
+  if (lrp === undefined || lrp.removedAt !== undefined) return `${subject} was removed`;
+  return lrp.instances === 0 && !isAsleep(lrp) ? `${subject} was stopped` : undefined;
 }

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
 import { AlertWorld, fullDisk, urlOf } from '../../../test/kit/alerts/alert-world.ts';
+import { crashedOn, lrp } from '../../../test/kit/alerts/troubled-cluster.ts';
+import { type ClusterRecords, clusterRecords } from '../../../test/kit/builders.ts';
 import { operations } from '../http/operations.ts';
 import { alertStateKey } from './records.ts';
 
@@ -44,6 +46,20 @@ test('the list marks an alert whose problem is gone, and no channel waits for it
   await world.add('late');
   await world.seconds(10);
   expect((await world.list()).firing).toMatchObject([{ isEnding: true, sentTo: ['ops'], waitsFor: [] }]);
+});
+
+test.each(['removed', 'stopped'])('the end of a service that was %s says so', async (how) => {
+  const world = await withChannel();
+  const store = (records: ClusterRecords) =>
+    world.store(...clusterRecords(records).map(([key, value]) => ({ key, value })));
+  store(lrp('web', [crashedOn('a')]));
+  await world.seconds(60);
+  store(lrp('web', [], how === 'removed' ? { removedAt: world.clock.now() } : {}));
+  await world.seconds(120);
+  expect(world.messages('ops').map(({ state, title }) => [state, title])).toEqual([
+    ['firing', expect.stringContaining('web')],
+    ['resolved', `web was ${how}`],
+  ]);
 });
 
 test('nothing is written while all is well, while a problem stays, or for heartbeats', async () => {

@@ -10,7 +10,7 @@ import { decide, type Situation } from './core/decide.ts';
 import { type History, observe } from './core/history.ts';
 import type { Incident } from './incidents/incidents.ts';
 import { lastLinesOf } from './incidents/last-lines.ts';
-import { lookAt } from './look.ts';
+import { endTitle, lookAt } from './look.ts';
 import { auditEvents } from './mutes.ts';
 import { Outbox, type Result, withResults } from './outbox.ts';
 import { alertStateIn, alertStateKey, alertStateOf, channelsOf, mutesOf, readTarget } from './records.ts';
@@ -66,6 +66,7 @@ function begin(context: ApiContext, { call, wake }: Term): Pass {
       channels: channelsOf(state),
       isMuted: (alert) => isMuted(mutes, alert),
       mayResolve: at - began >= warmUpMs,
+      endTitle: (alert) => endTitle(state, alert),
     };
     const { results } = outbox;
     const { revision, result } = await store(context, call, situation, results);

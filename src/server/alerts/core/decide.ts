@@ -19,6 +19,8 @@ export interface Situation<T extends Observed = Observed> {
   readonly isMuted: (alert: AlertFacts) => boolean;
   /** False while this server may not have heard enough to call anything over. */
   readonly mayResolve: boolean;
+  /** The title of an end that is no recovery. */
+  readonly endTitle?: (alert: AlertFacts) => string | undefined;
 }
 
 /** For errors, warnings, events and notices each, so that none crowds out the others. More incidents wait until there is room. */

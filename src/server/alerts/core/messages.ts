@@ -56,9 +56,8 @@ function dueMessage(
 ): Outgoing[] {
   if (step === 'ending') {
     const id = endId(alert);
-    return [
-      { message: { ...headOf(origin), ...alertFactsSchema.parse(alert), id, state: 'resolved' }, ids: [id] },
-    ];
+    const facts = { ...alertFactsSchema.parse(alert), title: situation.endTitle?.(alert) ?? alert.title };
+    return [{ message: { ...headOf(origin), ...facts, id, state: 'resolved' }, ids: [id] }];
   }
   const incident = presentIn(situation.history, alert.key);
   // A retry must not announce what has stopped meanwhile.
