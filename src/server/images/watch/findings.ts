@@ -60,9 +60,9 @@ export const isPaused = ({ notBefore = 0 }: ImageWatch, now: Millis): boolean =>
   now < notBefore && notBefore <= now + pauseMaxMs + retryMs.most;
 
 /** Why no registry can know a newer image. */
-export function whyUnwatchable({ image, pull }: DesiredLrp, isPushed: boolean): string | undefined {
+export function whyUnwatchable({ image, pull }: DesiredLrp, isOwn: boolean): string | undefined {
   if (isExact(image)) return 'its name has a digest, so it always means the same image';
-  if (isPushed || isBuiltName(image)) return 'it was built or pushed, and comes from no registry';
+  if (isOwn || isBuiltName(image)) return 'it was built, loaded or pushed, and comes from no registry';
   return pull === 'never' ? 'its pull policy is never' : undefined;
 }
 

@@ -11,7 +11,8 @@ import { askCell } from '../../ask-cell.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import { leaderLoop } from '../../leader-loop.ts';
 import { write } from '../../write.ts';
-import { askable, runningImages } from '../images.ts';
+import { isOnlyOnHosts } from '../core/image-outlook.ts';
+import { AskingDesk, askable, runningImages } from '../images.ts';
 import { pushedId } from '../pushed.ts';
 import { sourcesOf } from '../registry-sources.ts';
 import { askAt, isAbout, isPaused, watchOf, whyUnwatchable, withNews } from './findings.ts';
@@ -66,11 +67,11 @@ async function askRegistry(context: ApiContext, watched: readonly Watched[], cal
     const now = clock.now();
     const due = group.find(({ lrp, watch }) => askAt(watch, lrp, now) <= now);
     if (due === undefined) continue;
-    const isPushed = (await pushedId(context, due.lrp.image, call.signal)) !== undefined;
-    const asking = group.filter(({ lrp }) => whyUnwatchable(lrp, isPushed) === undefined);
+    const isOwn = await isOwnImage(context, due.lrp, call.signal);
+    const asking = group.filter(({ lrp }) => whyUnwatchable(lrp, isOwn) === undefined);
     const news = asking[0] && (await ask(context, replica.state, asking, asking[0], call.signal));
     for (const { lrp } of group) {
-      const failure = whyUnwatchable(lrp, isPushed);
+      const failure = whyUnwatchable(lrp, isOwn);
       const own = failure === undefined ? news : { failure };
       if (own === undefined) continue;
       await changeWatch(context, call, lrp.guid, (old) => ({
@@ -80,6 +81,15 @@ async function askRegistry(context: ApiContext, watched: readonly Watched[], cal
     }
     if (news?.retryAfterMs !== undefined) return;
   }
+}
+
+/** It was pushed, or loaded on a host. A registry may have a stranger's image of that name. */
+async function isOwnImage(context: ApiContext, lrp: DesiredLrp, signal: AbortSignal): Promise<boolean> {
+  if ((await pushedId(context, lrp.image, signal)) !== undefined) return true;
+  // Only a registry gives a digest.
+  if (lrp.imageDigest !== undefined) return false;
+  const cells = askable(context, context.replica.state);
+  return isOnlyOnHosts(await new AskingDesk(context).held(cells, lrp.image, signal));
 }
 
 /** Undefined: no cell is connected yet. Other problems report a cluster without cells. */

@@ -226,3 +226,12 @@ test('it waits for a job inside an instance, which the update would end', async 
   await world.pass(3 * minute);
   expect(world.lrp('db')?.image).toBe('db:17.4');
 });
+
+test('no registry hears the name of an image that was only loaded on the hosts', async () => {
+  const world = await ApplicationWorld.begin();
+  await world.up(shopOf());
+  await world.up(shopOf({}));
+  await world.pass(2 * minute);
+  expect(world.newsQuestions).toEqual([]);
+  expect(problems(world)).toEqual([expect.stringMatching(/^image.unchecked .*comes from no registry/)]);
+});
