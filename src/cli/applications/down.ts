@@ -11,6 +11,7 @@ import { edgeInForce } from '../in-force.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
 import { tellLostLogins } from '../routes/of-login.ts';
+import { tellLostSchedules } from '../schedules/of-application.ts';
 import { tellImageData } from '../volumes/image-data.ts';
 import type { ApplyFlags } from './apply.ts';
 import { findApplication } from './find.ts';
@@ -49,10 +50,9 @@ async function down(
   const { state, services, wanted, volumes, addresses } = await findApplication(cli, name);
   const runs = `${plural(services.length, 'service')} with ${plural(wanted, 'instance')}`;
   await tellImageData(cli, { domain: name }, { container: leavesText });
-  await tellLostLogins(
-    cli,
-    services.map(({ guid }) => guid),
-  );
+  const guids = services.map(({ guid }) => guid);
+  await tellLostLogins(cli, guids);
+  await tellLostSchedules(cli, name, guids);
   if (state !== 'down')
     await confirm(cli, `Take ${name} down (${runs})${forget ? ', and delete its history and secrets' : ''}?`);
   else if (forget) await confirm(cli, `Delete the history and the secrets of ${name}?`);

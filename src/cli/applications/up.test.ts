@@ -7,6 +7,9 @@ import { knowingCell } from '../../../test/kit/applications/application-world.ts
 import { buildDesired } from '../../../test/kit/builders.ts';
 import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
+import { scheduleSchema } from '../../model/schedule.ts';
+import { scheduleKey } from '../../server/schedules/records.ts';
+import { put } from '../../server/write.ts';
 import { applicationKey } from '../../store/core/keys.ts';
 
 const scene = cliScene();
@@ -209,4 +212,18 @@ services:
     expect(err).toContain('tool stays as it is, because its profile is off');
     expect(out).toContain('unchanged: tool');
   });
+});
+
+test('down names the schedules that go with it, and those that will fail', async () => {
+  await up('--yes -d');
+  const schedule = (name: string, service: string, more = {}) => {
+    const job = { kind: 'in', service, args: ['dump'] };
+    const record = { v: 1, name, cron: 'daily', job, changedAt: 1, changedBy: 'ann', doneUntil: 1, runs: [] };
+    return put(scheduleKey(name), scheduleSchema.parse({ ...record, ...more }));
+  };
+  const own = schedule('shop_web_night', 'shop_web', { application: 'shop' });
+  await scene.api.seed({ puts: [own, schedule('dump', 'shop_web'), schedule('other', 'mail')] });
+  const { err } = await scene.skep(['down', 'shop', '--yes', '-d']);
+  expect(err).toContain('results and logs: shop_web_night\n');
+  expect(err).toMatch(/will fail.*: dump\. /);
 });

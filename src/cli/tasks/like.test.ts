@@ -135,6 +135,16 @@ test('it says that the devices stay with the instance', async () => {
   expect(tasks()[0]?.gpus).toBeUndefined();
 });
 
+test('a task and a schedule say that they do not get the data in a VOLUME of the image', async () => {
+  await service({}, []);
+  const imageData = { cellId: 'c-0', folders: [{ path: '/data', place: 'container' }] };
+  await scene.api.seed({ puts: [runningPut(db, 0, { cellId: 'c-0', imageData })] });
+  const said = async (line: string) => (await skep(`${line} --like db -- tar /data`.split(' '))).err;
+  for (const line of ['task run -d', 'schedule add night daily'])
+    expect(await said(line)).toMatch(/does not get the data of db in \/data.*--in/);
+  expect(await said('task run -d -v other:/data')).not.toContain('does not get');
+});
+
 const change = (fields: object) =>
   scene.api.seed({ puts: [put(taskKey('t' as TaskGuid), { ...(tasks()[0] as Task), ...fields })] });
 const refusal = (cause: object) => ({ placementError: { message: 'no', cells: 1, counts: {}, cause } });

@@ -5,9 +5,10 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { cellOfIndex, type DesiredLrp, isWanted, wantedIndexes } from '../../model/desired-lrp.ts';
 import type { ProcessGuid, TaskGuid } from '../../model/ids.ts';
+import { foldersAt } from '../../model/image-data.ts';
 import { type TaskSpec, taskSpecSchema } from '../../model/task.ts';
 import { changedTask, type LikeChange, taskOfService, type UnnamedTask } from '../../model/task-like.ts';
-import { volumesOf, volumeText } from '../../model/volume-use.ts';
+import { unmounted, volumesOf, volumeText } from '../../model/volume-use.ts';
 import { claimant } from '../../store/core/claims.ts';
 import { lrpOf, lrpToStart } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -49,10 +50,16 @@ export function specLike(state: ClusterState, { guid, service, index: named, cha
   if (isRunning && !change.action?.args.length && change.entrypoint === undefined)
     refuseSecondWriter(service, own, task);
   const lacksDevices = (lrp.gpus ?? lrp.devices) !== undefined && (task.gpus ?? task.devices) === undefined;
+  const folders = (['container', 'joining'] as const).flatMap((place) => foldersAt(instance ?? {}, place));
+  const empty = unmounted(folders, task).join(' and ');
+  const noData = `the task does not get the data of ${service} in ${empty}, which is in no volume. Use skep exec, or a schedule with --in`;
   return {
     // JSON drops the fields that are undefined.
     spec: validate(taskSpecSchema, JSON.parse(JSON.stringify({ ...task, guid })), 'body'),
-    notes: lacksDevices ? [`the task gets no GPU or device, because ${service} uses them`] : [],
+    notes: [
+      ...(lacksDevices ? [`the task gets no GPU or device, because ${service} uses them`] : []),
+      ...(empty === '' ? [] : [noData]),
+    ],
   };
 }
 

@@ -5,6 +5,7 @@ import type { TaskGuid } from '../../model/ids.ts';
 import { type Job, runName, type Schedule } from '../../model/schedule.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { noSuchLrp } from '../lookup.ts';
+import { specLike } from '../lrps/task-like.ts';
 import { journal, latestState, nounOf, put, write } from '../write.ts';
 import { taskOfRun } from './job-task.ts';
 import { isAheadOfClock, obstacleOf } from './obstacles.ts';
@@ -51,6 +52,7 @@ const setSchedule: Handler<'setSchedule'> = async (context, { params: { name }, 
   if (job.kind !== 'image' && !state.desired.has(job.service)) throw noSuchLrp(state, job.service);
   // What the first run would refuse in the night is refused now.
   if (job.kind !== 'in') await taskOfRun(context, { name, job }, name as TaskGuid, call.signal);
+  const lacks = job.kind === 'like' ? specLike(state, { ...job, guid: name as TaskGuid }).notes : [];
   const check = (before: Schedule | undefined): void => {
     if (before !== undefined && replace !== true) {
       const hint = `to change it: skep schedule set ${name}, or add --replace`;
@@ -63,7 +65,11 @@ const setSchedule: Handler<'setSchedule'> = async (context, { params: { name }, 
   const notes = application
     ? [`the next skep up of ${application} returns it to what the Compose file says`]
     : [];
-  return { revision, schedule: scheduleView(state, result, context.clock.now()), notes };
+  return {
+    revision,
+    schedule: scheduleView(state, result, context.clock.now()),
+    notes: [...lacks, ...notes],
+  };
 };
 
 /** @param change returns undefined when there is nothing to do */
