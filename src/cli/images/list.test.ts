@@ -3,7 +3,10 @@ import { buildActual, buildCell, buildDesired } from '../../../test/kit/builders
 import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
 import { sendData, sendError } from '../../agent/links/send.ts';
 import { newFields } from '../../model/cell.ts';
+import { scheduleSchema } from '../../model/schedule.ts';
 import { readPushed } from '../../server/images/pushed.ts';
+import { scheduleKey } from '../../server/schedules/records.ts';
+import { put } from '../../server/write.ts';
 import { definitionKey, pushedImageKey } from '../../store/core/keys.ts';
 
 const scene = cliScene();
@@ -54,6 +57,22 @@ test('the list names the users, and the cell that did not answer', async () => {
   const { code, out, err } = await skep('image ls');
   expect(out).toMatch(/c-1 +web:4 +4{12} +5\S+ +kept for web\n.*web:5 .* {2}web\n.*web:6 .* a container\n/);
   expect({ code, err }).toEqual({ code: 9, err: 'Cell c-2 is missing from this list: no engine\n' });
+});
+
+test('the refusal names a schedule that needs the image', async () => {
+  const job = { kind: 'image', task: { image: 'web:2' } };
+  const record = {
+    v: 1,
+    name: 'night',
+    cron: 'daily',
+    job,
+    changedAt: 1,
+    changedBy: '',
+    doneUntil: 1,
+    runs: [],
+  };
+  await scene.api.seed({ puts: [put(scheduleKey('night'), scheduleSchema.parse(record))] });
+  expect((await skep('image rm web:2 --yes')).err).toContain('needed by web, schedule night');
 });
 
 test.each([

@@ -159,7 +159,12 @@ async function refuseNeeded(
   const refusal = (why: string, hint: string) =>
     new SkepError('InvalidStateTransition', `image ${image} stays: ${why}`, { hint });
   const { needed, older } = await inSlices(neededImages(replica.state, names), clock, signal);
-  const who = [...new Set(rows.flatMap((row) => [...row.usedBy, ...row.keptFor]))]
+  const schedules = [...replica.state.schedules.values()].flatMap(({ value: { name, job } }) =>
+    job.kind === 'image' && needed.map(fullImageName).includes(fullImageName(job.task.image))
+      ? `schedule ${name}`
+      : [],
+  );
+  const who = [...new Set([...rows.flatMap((row) => [...row.usedBy, ...row.keptFor]), ...schedules])]
     .slice(0, namedMax)
     .join(', ');
   if (needed.length > 0)
