@@ -73,7 +73,7 @@ test.each([
   expect([task.extraHosts, task.hostname]).toEqual([[mail], kept]);
 });
 
-test('only a word before -- is a name, and no command means that of the service', async () => {
+test('a word before the flags or before -- is a name, and no command means that of the service', async () => {
   await service();
   expect(await like('one', '--like', 'db', '--', 'ls')).toMatchObject({
     guid: 'one',
@@ -81,6 +81,7 @@ test('only a word before -- is a name, and no command means that of the service'
   });
   expect((await like('--like', 'db', 'ls', 'x')).action.args).toEqual(['ls', 'x']);
   expect((await like('--like', 'db')).action.args).toEqual(['postgres']);
+  expect((await skep(['task', 'run', 'second', '--like', 'db', '-d', '-o', 'name'])).out).toBe('second\n');
   const wrong = await skep(['task', 'run', 'two', 'busybox', '--like', 'db', '--', 'ls']);
   expect([wrong.code, wrong.err]).toEqual([2, expect.stringMatching(/takes the image/)]);
   expect((await skep(['task', 'run', '--like', 'dv'])).err).toMatch(/no LRP "dv"[^]*db/);
@@ -101,8 +102,10 @@ test('flags replace single entries, and an entrypoint drops the command of the s
   expect([task.mounts, task.secrets]).toEqual([[{ ...data, volume: 'other' }], undefined]);
 });
 
-test('a second copy of a program that writes a volume is refused while the first one runs', async () => {
-  await service({ mounts: [data] }, []);
+test('a second copy of a program that writes a volume is refused, because the first one runs or may start', async () => {
+  await service({ mounts: [data], instances: 0 }, []);
+  expect((await skep(['task', 'run', '-d', '--like', 'db'])).code).toBe(4);
+  await service({ mounts: [data], completes: 'must' }, []);
   expect((await like('--like', 'db')).action.args).toEqual(['postgres']);
   await service({ mounts: [data] });
   const { code, err } = await skep(['task', 'run', '--like', 'db']);

@@ -99,7 +99,7 @@ interface Input {
   readonly flags: RunFlags;
 }
 
-/** With --like there is no image, and only a word before `--` is a name. */
+/** With --like there is no image, and only a word before the flags or before `--` is a name. */
 function inputOf(command: Command): Input {
   const flags = command.opts<RunFlags>();
   if (flags.like === undefined) {
@@ -109,7 +109,10 @@ function inputOf(command: Command): Input {
     return command.error(missing, { code: 'commander.missingArgument' });
   }
   const typed = (command.parent?.parent as { readonly rawArgs?: string[] } | undefined)?.rawArgs ?? [];
-  const names = typed.includes('--') ? command.args.length - (typed.length - 1 - typed.indexOf('--')) : 0;
+  const isFirst = command.args.length > 0 && typed[typed.indexOf('run') + 1] === command.args[0];
+  const names = typed.includes('--')
+    ? command.args.length - (typed.length - 1 - typed.indexOf('--'))
+    : Number(isFirst);
   if (names > 1 || flags.app !== undefined) {
     throw new SkepError('InvalidRequest', '--like takes the image and the application from the service', {
       field: '--like',

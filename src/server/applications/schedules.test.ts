@@ -58,7 +58,7 @@ describe('in an application', () => {
       world.plan({ ...shop(schedule, { mounts, ...lrp }), volumes: [{ name: 'data' }] });
     await expect(plan({ command: undefined })).rejects.toThrow(/shop_web_night has no command.*volume data/);
     expect((await plan({})).hasChanges).toBe(true);
-    expect((await plan({ command: undefined }, { instances: 0 })).hasChanges).toBe(true);
+    expect((await plan({ command: undefined }, { completes: 'must' })).hasChanges).toBe(true);
   });
 
   test('it keeps its command when the update of its service fails', async () => {

@@ -52,11 +52,11 @@ function refuseForeign(application: string, before: Schedule | undefined): void 
   });
 }
 
-/** Each run would be refused for this. A service without instances, or one that ends, may be meant as the job. */
+/** Each run would be refused for this. A service that must end may be meant as the job. */
 function refuseSecondWriter({ lrp, schedules = [] }: Service): void {
   const bare = schedules.find(({ command }) => command === undefined);
   const written = volumeMounts(lrp).find(({ readOnly }) => readOnly !== true);
-  if (bare === undefined || written === undefined || lrp.instances === 0 || lrp.completes === 'must') return;
+  if (bare === undefined || written === undefined || lrp.completes === 'must') return;
   throw new SkepError(
     'InvalidRequest',
     `schedule ${scheduleNameOf(lrp.guid, bare.name)} has no command, and a second copy of the program of ${lrp.guid} could damage volume ${written.volume}`,

@@ -47,7 +47,12 @@ export function specLike(state: ClusterState, { guid, service, index: named, cha
   const lastCell = cellId ?? cellOfIndex(desired, index) ?? instance?.completed?.cellId;
   const own = taskOfService(lrp, { index, cellId: lastCell, isRunning });
   const task = changedTask(own, change);
-  if (isRunning && !change.action?.args.length && change.entrypoint === undefined)
+  // A stopped service may start at any time, and nothing makes it wait for the task.
+  if (
+    (isRunning || lrp.completes !== 'must') &&
+    !change.action?.args.length &&
+    change.entrypoint === undefined
+  )
     refuseSecondWriter(service, own, task);
   const lacksDevices = (lrp.gpus ?? lrp.devices) !== undefined && (task.gpus ?? task.devices) === undefined;
   const folders = (['container', 'joining'] as const).flatMap((place) => foldersAt(instance ?? {}, place));
@@ -83,7 +88,7 @@ function refuseSecondWriter(service: ProcessGuid, own: UnnamedTask, task: Unname
   if (shared === undefined) return;
   throw new SkepError(
     'ResourceConflict',
-    `${service} runs, and a second copy of its program could damage volume ${volumeText(shared)}`,
-    { hint: `give the job a command, or stop the service first: skep scale ${service} 0` },
+    `${service} runs or may start, and a second copy of its program could damage volume ${volumeText(shared)}`,
+    { hint: 'give the job a command of its own' },
   );
 }
