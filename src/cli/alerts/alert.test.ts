@@ -6,7 +6,7 @@ import type { CliOptions } from '../../../test/kit/cli/cli-run.ts';
 import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
 import { systemClock } from '../../base/node/system-clock.ts';
 import { nodeSender } from '../../server/alerts/channels/node/node-sender.ts';
-import { alertStateKey } from '../../server/alerts/records.ts';
+import { alertStateKey, channelKey } from '../../server/alerts/records.ts';
 import { put } from '../../server/write.ts';
 
 const scene = cliScene({ alertSender: nodeSender(systemClock) });
@@ -138,8 +138,13 @@ test('ls shows what fires and what is muted, until it is unmuted', async () => {
   };
   const web = { ...facts, ...lists, ...rest };
   const gone = { ...web, key: 'db', subject: 'db', title: 'db is down', isEvent: false };
+  const ended = { ...gone, key: 'old', isOver: true, channels: { ops: 'ending' } } as const;
+  const ops = { name: 'ops', id: 'ops', shown: '', applications: [], addedAt: 0, addedBy: 'ann' };
   await scene.api.seed({
-    puts: [put(alertStateKey, { v: 1, alerts: [web, gone], health: {} })],
+    puts: [
+      put(alertStateKey, { v: 1, alerts: [web, gone, ended], health: {} }),
+      put(channelKey('ops'), { v: 1, kind: 'ntfy', severity: 'warning', ...ops }),
+    ],
   });
   expect((await skep('alert mute web --for 2h --reason repair')).err).toBe(
     'Muted alerts about web for 2h. To end it: skep alert unmute web\n',
@@ -148,6 +153,7 @@ test('ls shows what fires and what is muted, until it is unmuted', async () => {
   const { out } = await skep('alert ls');
   expect(out).toMatch(/^error +\w+ +muted +web \^\[\[2J is down$/m);
   expect(out).toMatch(/^ending +\w+ +gone, and ends if it stays away +db is down$/m);
+  expect(out).toMatch(/^ops .* unused, 1 waiting /m);
   expect(out).toMatch(/^web +(1h59m|2h) .* repair$/m);
   await skep('alert unmute web');
   expect(await listed()).toMatchObject({

@@ -31,7 +31,10 @@ const channelColumns = (now: number): Column<ChannelView>[] => [
   { title: 'GETS', cell: filterText },
   { title: 'ADDED', wideOnly: true, align: 'right', cell: (row) => formatAge(row.addedAt, now) },
   { title: 'BY', wideOnly: true, cell: (row) => row.addedBy },
-  { title: 'HEALTH', cell: (row) => row.health },
+  {
+    title: 'HEALTH',
+    cell: ({ health, waiting }) => (waiting === 0 ? health : `${health}, ${waiting} waiting`),
+  },
   { title: 'SENT', align: 'right', cell: (row) => sentText(row, now) },
 ];
 
