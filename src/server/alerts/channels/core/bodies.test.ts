@@ -172,3 +172,7 @@ test('the end of a problem does not repeat what was down', () => {
   const { text } = mailBody(anAlert({ state: 'resolved', affected: ['d1 is down'] }));
   expect(text).not.toContain('d1 is down');
 });
+
+test('the end of many problems does not call its explanation a past reason', () => {
+  expect(mailBody(anAlert({ state: 'resolved', code: 'alert.many' })).text).not.toContain('It was:');
+});

@@ -63,7 +63,7 @@ export function partsOf(message: AlertMessage, share = 1): Parts {
   const facts = [
     // Not "it lasted": a problem must stay away for a while before it counts as over.
     since !== undefined && isOver ? `It began ${spanOf(at - since)} ago, and is over.` : '',
-    isOver && reason !== '' ? `It was: ${reason}` : reason,
+    isOver && reason !== '' && message.code !== 'alert.many' ? `It was: ${reason}` : reason,
     clipped(affectedText(message), room(1_000)),
     since !== undefined && !isOver ? `Since ${utc(since)}` : '',
     more > 0 ? `${plural(more, 'more alert')} came at the same time: skep alert ls` : '',
