@@ -92,6 +92,8 @@ describe('one cause is one incident', () => {
         since: builtAt,
       },
     ]);
+    expect(incidents[0]?.text).toContain('No replacement starts without the data of volume shop/data');
+    expect(incidents[0]?.hint).toMatch(/^for volume shop\/data: .*skep volume takeover/);
     expect(incidents[0]?.affected).toEqual([
       'shop_db is down',
       expect.stringMatching(/^volume shop\/data can be taken over: .*skep volume takeover/),

@@ -84,7 +84,7 @@ function lostWork({ events, roster, desired }: ClusterState): Scene['ranOn'] {
 
 function incidentOf(scene: Scene, root: FoundProblem, effects: readonly FoundProblem[]): Incident {
   const { state, now } = scene;
-  const { code, subject, text, hint, since } = root;
+  const { code, subject, since } = root;
   const all = [root, ...effects];
   const isLoop = scene.failing.get(root)?.some(({ isLooping }) => isLooping) === true;
   const isOutage = (one: FoundProblem) => one.severity === 'error' || isLoopOfAll(scene, one);
@@ -114,14 +114,23 @@ function incidentOf(scene: Scene, root: FoundProblem, effects: readonly FoundPro
       : code === 'cell.lost'
         ? `host ${subject} is lost`
         : root.short,
-    text,
-    hint,
+    ...sentenceOf(root, effects),
     affected: affectedBy(state, root, effects, moved),
     covers: (isEscalated ? all : effects).map(keyOf),
     ...(since !== undefined && { since }),
     afterMs: isAwaited ? patienceMs.start : policy.afterMs,
     isEvent: policy.isEvent,
     ...(logOf && { logOf }),
+  };
+}
+
+/** A lost host promises replacements, but what has its data there waits for a decision. */
+function sentenceOf({ code, text, hint }: FoundProblem, effects: readonly FoundProblem[]) {
+  const volume = effects.find((one) => one.code === 'volume.home' && one.severity === 'error');
+  if (code !== 'cell.lost' || volume === undefined) return { text, hint };
+  return {
+    text: `${text}. No replacement starts without the data of volume ${volume.subject}, which is on that host`,
+    hint: `for volume ${volume.subject}: ${volume.hint}`,
   };
 }
 
