@@ -55,7 +55,8 @@ case $action in
   stop)
     if alive; then
       kill -s TERM "$pid"
-      within 30 dead || kill -s KILL "$pid"
+      # A start right after this would take a process that is still dying for a running one.
+      within 30 dead || { kill -s KILL "$pid" && within 30 dead; }
     fi
     ;;
   kill)

@@ -117,9 +117,7 @@ test("references are filled in and never shown, a folder arrives, and the image'
   cluster.start(agent);
   expect(await shows('ps cache -o json', 'refused [secret pw]')).not.toContain('open-sesame');
   await skep('exec cache/0', { script: 'touch /sick' });
-  expect(await shows('ps cache -o json', "test ! -e /sick' exited with status 1")).not.toContain(
-    'open-sesame',
-  );
+  expect(await shows('ps cache -o json', "test (hidden)' exited with status 1")).not.toContain('open-sesame');
 
   await skep(`run lost ${testImage} -d --secret pw,ref=PW --entrypoint \${PW}`);
   expect(await shows('ps lost -o json', '[secret pw]')).not.toContain('open-sesame');
