@@ -15,7 +15,7 @@ const postgres = at('/var/lib/postgresql/data');
 const secret = { name: 'shop_pw' };
 
 async function withData(world: ApplicationWorld): Promise<void> {
-  for (const { key, value } of [...world.state.volumes.all.values()])
+  for (const { key, value } of Array.from(world.state.volumes.all.values()))
     await world.server.put(key, encode('volume', { ...value, isNew: undefined }));
   await world.pass(250);
 }
