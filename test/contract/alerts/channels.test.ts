@@ -189,7 +189,9 @@ describe('mail', () => {
       onRcptTo: ({ address }, _session, done) => done(address === to[0] ? null : new Error('unknown user')),
     });
     const target = { kind: 'mail', url: `smtp://${host}`, to } as const;
-    expect(await send(target, anAlert({ state: 'test' }))).toContain('refuses 1 of 2 recipients');
+    expect(await send(target, anAlert({ state: 'test' }))).toMatch(
+      /refuses 1 of 2 recipients, first number \d of --to$/,
+    );
     expect(await send(target)).toBe('sent');
     expect(await send({ ...target, to: to.slice(1) })).toContain(
       'refuses the recipients (--to): 550 unknown user',

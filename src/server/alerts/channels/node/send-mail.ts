@@ -41,8 +41,10 @@ export async function sendMail(attempt: Attempt, signal: AbortSignal): Promise<v
     });
     // A retry of a real alert would send it to the other recipients again and again.
     if (rejected.length > 0 && message.state === 'test') {
+      // Viewers read this reason, so it names no address.
+      const first = to.findIndex((address) => rejected.includes(address)) + 1;
       throw new SendError(
-        `the mail server refuses ${rejected.length} of ${to.length} recipients: ${rejected[0]}`,
+        `the mail server refuses ${rejected.length} of ${to.length} recipients, first number ${first} of --to`,
       );
     }
   } catch (error) {
