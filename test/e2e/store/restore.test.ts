@@ -104,7 +104,10 @@ it('what the backup does not know is named, and ends with its LRP on every host'
     expect(await containersOf('late')).toEqual([]);
   });
   expect(await Promise.all(ports.map(isTaken))).toEqual([false, false, false]);
-  const status = await cluster.client().call('status', {}, call());
-  expect(status.strays).toBeUndefined();
-  expect(status.notes).toEqual([]);
+  // The cell reports the end only after the container has gone.
+  await eventually('the servers know that', 60_000, async () => {
+    const status = await cluster.client().call('status', {}, call());
+    expect(status.strays).toBeUndefined();
+    expect(status.notes).toEqual([]);
+  });
 });
