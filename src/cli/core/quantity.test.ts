@@ -6,7 +6,6 @@ import {
   parseFixedPort,
   parseLabel,
   parseMebibytes,
-  parseSince,
   parseWhole,
 } from './quantity.ts';
 
@@ -108,33 +107,6 @@ describe('checks', () => {
   ])('%s is refused with what to write', (text, remedy) => {
     expect(() => parseCheck('--check', text)).toThrow(remedy);
   });
-});
-
-describe('times', () => {
-  const now = Date.parse('2023-11-14T22:13:20Z');
-  /** Berlin, where the clocks went back an hour on 2023-10-29 at 01:00 UTC. */
-  const clock = { now, offsetMinutes: (at: number) => (at < Date.parse('2023-10-29T01:00Z') ? -120 : -60) };
-
-  test.each([
-    ['15m', '2023-11-14T21:58:20Z'],
-    ['1700000000', '2023-11-14T22:13:20Z'],
-    ['2023-11-14T22:13:20Z', '2023-11-14T22:13:20Z'],
-    ['2023-11-14T22:13:20+09:00', '2023-11-14T13:13:20Z'],
-    ['2023-11-14', '2023-11-13T23:00:00Z'],
-    ['2023-11-14 12:00', '2023-11-14T11:00:00Z'],
-    ['2023-11-14T12:00:00.500', '2023-11-14T11:00:00.500Z'],
-    ['2023-10-29', '2023-10-28T22:00:00Z'],
-    ['2023-10-30', '2023-10-29T23:00:00Z'],
-  ])('%s', (text, at) => expect(parseSince('--since', text, clock)).toBe(Date.parse(at)));
-
-  test.each(['yesterday', '2023-13-01', '2023-02-30', '2023-02-30T10:00Z', '2023-11-14T'])(
-    'refuses %j',
-    (text) => {
-      expect(() => parseSince('--since', text, clock)).toThrow(
-        `--since: ${JSON.stringify(text)} is not a time`,
-      );
-    },
-  );
 });
 
 test('a fixed port names the container and the host', () => {

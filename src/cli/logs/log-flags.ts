@@ -6,7 +6,8 @@ import { loadLinear } from '../../client/linear-expression.ts';
 import type { LogReader } from '../../client/log-source.ts';
 import type { Cli } from '../cli.ts';
 import { formatTime } from '../core/format.ts';
-import { parseOneOf, parseSince, parseWhole } from '../core/quantity.ts';
+import { parseTime } from '../core/period.ts';
+import { parseOneOf, parseWhole } from '../core/quantity.ts';
 import type { PrinterOptions } from './log-printer.ts';
 
 export const logReader = ({ client, signal, io }: Cli): LogReader => ({
@@ -68,7 +69,7 @@ export async function printerOptionsOf(cli: Cli, flags: LogFlags): Promise<Print
 export function sinceOf({ io, note }: Cli, { since }: Pick<LogFlags, 'since'>): number | undefined {
   if (since === undefined) return undefined;
   const now = io.clock.now();
-  const at = parseSince('--since', since, { now, offsetMinutes: io.offsetMinutes });
+  const at = parseTime('--since', since, { now, offsetMinutes: io.offsetMinutes });
   if (at > now) note(`--since: ${formatTime(at, io.offsetMinutes(at))} is still to come: nothing is newer.`);
   return at;
 }
