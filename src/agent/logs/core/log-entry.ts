@@ -1,0 +1,79 @@
+/** What a stored log holds, and how each entry is written as one line of text: `TIME KIND TEXT`. */
+
+export interface StoredLine {
+  readonly kind: 'line';
+  /** In ms since 1970. Times are not always in order, even within one log. */
+  readonly at: number;
+  readonly stream: 'stdout' | 'stderr';
+  /** Secrets are hidden already. It has no newline, but may end with a carriage return. */
+  readonly text: string;
+  /** The line was split, and the next one of this stream continues it. */
+  readonly goesOn?: boolean;
+}
+
+const gapTexts = {
+  rotated: 'the container engine deleted them before Skep had read them',
+  removed: 'the container was removed before Skep had read them',
+  secrets: 'the cell could not get the secrets that it must hide in them',
+  disk: 'the cell could not write them to its disk',
+  damaged: 'a log file is damaged',
+  deleted: 'the cell deleted them, because they were too old or its logs took too much disk space',
+} as const;
+
+export type GapReason = keyof typeof gapTexts;
+
+/** Lines may be missing between `from` and `at`. */
+export interface LogGap {
+  readonly kind: 'gap';
+  readonly at: number;
+  readonly from: number;
+  readonly reason: GapReason;
+  /** A sentence for people. */
+  readonly text: string;
+}
+
+/** The container has passed a rate limit, so the rest of this second was dropped. */
+export interface LogDrop {
+  readonly kind: 'dropped';
+  readonly at: number;
+  /** A sentence for people. */
+  readonly text: string;
+}
+
+export type LogEntry = StoredLine | LogGap | LogDrop;
+
+export const gapOf = (reason: GapReason, from: number, at: number): LogGap => ({
+  kind: 'gap',
+  at,
+  from: Math.min(from, at),
+  reason,
+  text: `lines may be missing here: ${gapTexts[reason]}`,
+});
+
+/** KIND is `o` or `e` for a line, `O` or `E` for one that continues, `!` for a gap and `-` for dropped lines. */
+export function entryText(entry: LogEntry): string {
+  if (entry.kind === 'gap') return `${entry.at} ! ${entry.reason} ${entry.from}\n`;
+  if (entry.kind === 'dropped') return `${entry.at} - ${entry.text}\n`;
+  const letters = entry.goesOn === true ? 'OE' : 'oe';
+  return `${entry.at} ${letters[entry.stream === 'stdout' ? 0 : 1]} ${entry.text}\n`;
+}
+
+/** @param line without its newline */
+export function parseEntry(line: string): LogEntry {
+  const space = line.indexOf(' ');
+  const at = Number(line.slice(0, space));
+  const letter = line[space + 1];
+  const text = line.slice(space + 3);
+  if (letter === '-') return { kind: 'dropped', at, text };
+  if (letter === '!') {
+    const [reason = '', from] = text.split(' ');
+    return gapOf(Object.hasOwn(gapTexts, reason) ? (reason as GapReason) : 'damaged', Number(from), at);
+  }
+  const stream = letter === 'o' || letter === 'O' ? 'stdout' : 'stderr';
+  return letter === 'O' || letter === 'E'
+    ? { kind: 'line', at, stream, text, goesOn: true }
+    : { kind: 'line', at, stream, text };
+}
+
+/** @param text of a block */
+export const parseEntries = (text: string): LogEntry[] => text.split('\n').slice(0, -1).map(parseEntry);

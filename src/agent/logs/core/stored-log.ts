@@ -1,0 +1,82 @@
+/** Whose lines a stored log has, and what is known about it without reading them. */
+import { z } from 'zod';
+
+const sourceSchema = z.object({
+  kind: z.enum(['lrp', 'task']),
+  /** Name of the LRP or task. */
+  guid: z.string(),
+  /** 0 for a task. */
+  index: z.number(),
+  /** The instance guid, or the attempt of a task. */
+  instanceGuid: z.string(),
+  /** The domain of the LRP or task. */
+  application: z.string().optional(),
+  definition: z.string().optional(),
+  /** The lines are those of this sidecar of the instance. */
+  sidecar: z.string().optional(),
+  /** The lines are not from a container's main process, but from this step or other source. */
+  step: z.string().optional(),
+});
+
+export type LogSource = z.infer<typeof sourceSchema>;
+
+/** The name of a log, and of its directory. */
+export function logKey({ instanceGuid, sidecar, step }: LogSource): string {
+  const safe = (name: string): string => name.replace(/[^\w-]/g, (char) => `%${char.charCodeAt(0)}%`);
+  const ofSidecar = sidecar === undefined ? '' : `.${safe(sidecar)}`;
+  return `${safe(instanceGuid)}${ofSidecar}${step === undefined ? '' : `+${safe(step)}`}`;
+}
+
+/** `log.json`. It is written when a log begins, when one of its files is closed, and when it ends. */
+export const logNoteSchema = z.object({
+  source: sourceSchema,
+  /** Absent for lines that are not from the engine. */
+  containerId: z.string().optional(),
+  /** The position after the closed files. */
+  next: z.number(),
+  /** Where the collector continues after the closed files. */
+  cursor: z.string(),
+  /** The lowest and the highest time of all closed files, also of deleted ones. */
+  firstAt: z.number(),
+  lastAt: z.number(),
+  isEnded: z.boolean(),
+});
+
+export type LogNote = z.infer<typeof logNoteSchema>;
+
+/** One file of a log. A position counts the entries of a log from 0, and never changes. */
+export interface Segment {
+  /** The position of its first entry. */
+  readonly first: number;
+  /** The lowest and the highest time in it. Absent: the file is still open. */
+  readonly times?: { readonly from: number; readonly to: number } | undefined;
+}
+
+export function segmentName({ first, times }: Segment): string {
+  return `${String(first).padStart(12, '0')}${times ? `-${times.from}-${times.to}` : ''}.zst`;
+}
+
+/** The files of a log in order. While a file is being closed it has two names, and the closed one counts. */
+export function segmentsOf(names: readonly string[]): Segment[] {
+  const found = new Map<number, Segment>();
+  for (const name of names) {
+    const [, first, from, to] = /^(\d{12,})(?:-(\d+)-(\d+))?\.zst$/.exec(name) ?? [];
+    if (first === undefined || found.get(Number(first))?.times !== undefined) continue;
+    const times = from === undefined ? undefined : { from: Number(from), to: Number(to) };
+    found.set(Number(first), { first: Number(first), times });
+  }
+  return [...found.values()].sort((a, b) => a.first - b.first);
+}
+
+export interface StoredLog extends LogSource {
+  readonly key: string;
+  /** The lowest and the highest time of its lines, also of deleted ones. Until it ends, newer lines may wait in the engine. */
+  readonly firstAt: number;
+  readonly lastAt: number;
+  /** The cell has deleted the lines before this time. Absent: it has deleted none. */
+  readonly deletedBefore?: number | undefined;
+  /** The position after its last entry so far. */
+  readonly next: number;
+  /** It gets no more lines. */
+  readonly isEnded: boolean;
+}

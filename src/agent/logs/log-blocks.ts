@@ -1,0 +1,93 @@
+/**
+ * The format of a log file: a row of blocks. Each is a skippable zstd frame (the head) and a normal one with entries
+ * as text. So `zstdcat` reads the file, and the heads are its index.
+ */
+import { constants, crc32, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
+
+const magic = 0x184d2a50;
+/** Where the fields of a head begin. The checksum covers all that follows it in the head. */
+const field = {
+  headRest: 4,
+  checksum: 8,
+  body: 12,
+  count: 16,
+  marks: 20,
+  first: 24,
+  from: 32,
+  to: 40,
+  cursor: 48,
+};
+const zstd = { params: { [constants.ZSTD_c_compressionLevel]: 3, [constants.ZSTD_c_checksumFlag]: 1 } };
+
+export interface BlockHead {
+  /** The position of its first entry. */
+  readonly first: number;
+  readonly count: number;
+  /** How many of its entries are gaps or say that lines were dropped. */
+  readonly marks: number;
+  /** The lowest and the highest time of its entries, and of the beginnings of its gaps. */
+  readonly from: number;
+  readonly to: number;
+  /** Where the collector continues after it. Lines and cursor are one write, so a crash loses both or neither. */
+  readonly cursor: string;
+}
+
+export interface Block extends BlockHead {
+  readonly body: Buffer;
+  /** Where it ends in its file. */
+  readonly end: number;
+}
+
+export function packBlock(of: BlockHead, text: string | Buffer): Buffer {
+  const body = zstdCompressSync(text, zstd);
+  const head = Buffer.alloc(field.cursor + Buffer.byteLength(of.cursor));
+  head.writeUInt32LE(magic, 0);
+  head.writeUInt32LE(head.length - field.checksum, field.headRest);
+  head.writeUInt32LE(body.length, field.body);
+  for (const name of ['count', 'marks'] as const) head.writeUInt32LE(of[name], field[name]);
+  for (const name of ['first', 'from', 'to'] as const) head.writeDoubleLE(of[name], field[name]);
+  head.write(of.cursor, field.cursor);
+  head.writeUInt32LE(crc32(head.subarray(field.body)), field.checksum);
+  return Buffer.concat([head, body]);
+}
+
+function blockAt(file: Buffer, at: number): Block | undefined {
+  if (at + field.cursor > file.length || file.readUInt32LE(at) !== magic) return undefined;
+  const bodyAt = at + field.checksum + file.readUInt32LE(at + field.headRest);
+  const end = bodyAt + file.readUInt32LE(at + field.body);
+  if (end > file.length || bodyAt < at + field.cursor) return undefined;
+  if (file.readUInt32LE(at + field.checksum) !== crc32(file.subarray(at + field.body, bodyAt)))
+    return undefined;
+  return {
+    first: file.readDoubleLE(at + field.first),
+    count: file.readUInt32LE(at + field.count),
+    marks: file.readUInt32LE(at + field.marks),
+    from: file.readDoubleLE(at + field.from),
+    to: file.readDoubleLE(at + field.to),
+    cursor: file.toString('utf8', at + field.cursor, bodyAt),
+    body: file.subarray(bodyAt, end),
+    end,
+  };
+}
+
+/** The blocks of a file whose heads are whole. After a damaged one it looks for the next. */
+export function blocksIn(file: Buffer): Block[] {
+  const blocks: Block[] = [];
+  for (let at = 0; at >= 0 && at < file.length; ) {
+    const block = blockAt(file, at);
+    if (block !== undefined) blocks.push(block);
+    at = block?.end ?? file.indexOf(magic & 0xff, at + 1);
+  }
+  return blocks;
+}
+
+/** Its entries, each with a newline. Undefined: the block is damaged. */
+export function blockText({ body, count }: Block): Buffer | undefined {
+  try {
+    // One chunk for the whole text saves a copy.
+    const text = zstdDecompressSync(body, { chunkSize: Math.min(384 * 1024, 1024 + 16 * body.length) });
+    return count === 0 || text.at(-1) === 10 ? text : undefined;
+  } catch {
+    return undefined;
+  }
+}
