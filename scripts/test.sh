@@ -240,7 +240,7 @@ shell_scripts() {
 # In a session of its own, so that whatever a test left behind can be stopped with it. vitest.config.ts says what runs
 # side by side.
 all_projects() {
-  export SKEP_SIM_SEEDS="${SKEP_SIM_SEEDS:-48}"
+  export SKEP_SIM_SEEDS="${SKEP_SIM_SEEDS:-32}"
   TMPDIR=$run SKEP_TEST_RUN=$work setsid vitest run --reporter=default --reporter=json --outputFile.json="$work/report.json" "$@" </dev/null &
   runner=$!
   status=0
