@@ -11,15 +11,17 @@ import { systemClock } from '../base/node/system-clock.ts';
 import { systemRng } from '../base/node/system-rng.ts';
 import { withPort } from '../model/address.ts';
 import { authoritiesSchema } from '../model/auth.ts';
+import { putJson } from '../server/auth/records.ts';
 import { type BackupFile, readBackup } from '../store/backup-file.ts';
 import type { Put } from '../store/bbs.ts';
 import type { EtcdMemberConfig } from '../store/core/etcd-args.ts';
-import { authoritiesKey } from '../store/core/keys.ts';
+import { authoritiesKey, trustKey } from '../store/core/keys.ts';
 import { type EtcdBbs, etcdBbs } from '../store/etcd/etcd-bbs.ts';
 import { endEtcd, findEtcd } from '../store/etcd/etcd-process.ts';
 import { startEtcd } from '../store/etcd/supervisor.ts';
 import { renewStore } from './certificates.ts';
 import type { AgentConfig } from './core/agent-config.ts';
+import { restoredTrust, type TrustNote } from './core/restored-trust.ts';
 import { lockDataFolder, prepareDataFolder } from './data-folder.ts';
 import { selfSigned } from './found.ts';
 import { HostCertificates } from './host-certificates.ts';
@@ -41,14 +43,19 @@ async function repairCertificates(config: AgentConfig): Promise<HostCertificates
   return certificates;
 }
 
+interface Adoption {
+  readonly puts: readonly Put[];
+  readonly note?: TrustNote | undefined;
+}
+
 /**
  * Makes this host a server of the cluster in the backup. It signs its own certificates with the CAs in the
  * backup. Returns what to write to the store about that.
  */
-export async function adoptAuthorities(config: AgentConfig, file: BackupFile): Promise<readonly Put[]> {
-  if (config.insecure) return [];
-  const authorities = await authoritiesIn(file);
-  if (authorities === undefined) {
+export async function adoptAuthorities(config: AgentConfig, file: BackupFile): Promise<Adoption> {
+  if (config.insecure) return { puts: [] };
+  const saved = await authoritiesIn(file);
+  if (saved === undefined) {
     throw new SkepError('InvalidRequest', `${file.path} is of a cluster without TLS`, {
       field: 'insecure',
       hint: 'set "insecure: true" in the settings of this host',
@@ -56,10 +63,14 @@ export async function adoptAuthorities(config: AgentConfig, file: BackupFile): P
   }
   const folder = new PkiFolder(config.dataDir);
   const known = folder.readHost();
-  if (known?.store !== undefined && known.cluster.ca === authorities.cluster.certificate) return [];
+  const own = known && { clusterId: known.clusterId, epoch: known.trust ?? 0, ca: known.cluster.ca };
+  const { authorities, trust, note } = restoredTrust(saved, own, systemClock.now());
+  const newer = trust === undefined ? [] : [putJson(authoritiesKey, authorities), putJson(trustKey, trust)];
+  if (known?.store !== undefined && known.cluster.ca === authorities.cluster.certificate)
+    return { puts: newer, note };
   const { host, puts } = await selfSigned({ config, clock: systemClock }, authorities);
   folder.writeHost(host);
-  return puts;
+  return { puts: [...newer, ...puts], note };
 }
 
 async function authoritiesIn(file: BackupFile) {

@@ -18,6 +18,7 @@ import { eventKey } from '../store/core/keys.ts';
 import { type RestoredRecords, restoreRecords } from '../store/restore-records.ts';
 import { keysFor, type SecretWishes, secretsIn } from './backup-secrets.ts';
 import type { AgentConfig } from './core/agent-config.ts';
+import type { TrustNote } from './core/restored-trust.ts';
 import { checkBackup, type RestoreWishes, restoredRecord, stampOf } from './core/restoring.ts';
 import { readClusterId, writeClusterId } from './data-folder.ts';
 import { adoptAuthorities, endLeftEtcd, etcdFolderOf, holdServer, withEtcd } from './new-store.ts';
@@ -39,6 +40,7 @@ export interface Restoration extends RestoredRecords {
   /** The new place of the old store; undefined: there was none. */
   readonly movedTo: string | undefined;
   readonly restored: Restored;
+  readonly trustNote: TrustNote | undefined;
 }
 
 /** @throws SkepError with the reason; nothing has changed then, unless it says so */
@@ -76,12 +78,12 @@ interface Building {
 }
 
 /** Builds the new store in a directory of its own. If that fails, it removes the directory. */
-async function build({ request, backup, staging, restored }: Building): Promise<RestoredRecords> {
+async function build({ request, backup, staging, restored }: Building) {
   const { config, signal, say } = request;
   const how = { dataDir: staging, initialClusterState: 'new', clusterToken: randomName(systemRng) } as const;
   const skip = new Set(backup.corrupt.map(({ key }) => key));
   let toldAt = systemClock.monotonic();
-  const aboutTrust = await adoptAuthorities(config, backup);
+  const { puts: aboutTrust, note: trustNote } = await adoptAuthorities(config, backup);
   try {
     return await withEtcd(config, how, signal, async (bbs) => {
       const onProgress = (records: number): void => {
@@ -93,7 +95,7 @@ async function build({ request, backup, staging, restored }: Building): Promise<
       const built = await restoreRecords({ bbs, file: backup, skip, restored, server, signal, onProgress });
       if (aboutTrust.length > 0) await bbs.commit([{ compare: [], puts: aboutTrust }], { signal });
       await note(bbs, server, { backup, restored, signal });
-      return built;
+      return { ...built, trustNote };
     });
   } catch (error) {
     await rm(staging, { recursive: true, force: true });

@@ -53,7 +53,9 @@ export async function examine(cli: Cli, configPath: string | undefined): Promise
   const answered = new Set<string>();
   if (status !== undefined) offsets.push({ server: status.server, offsetMs, errorMs });
   for (const group of await Promise.all(
-    (status?.servers ?? []).map((server) => serverGroup(cli, config, server)),
+    (status?.servers ?? []).map((server) =>
+      serverGroup(cli, config, server, server.server === status?.server),
+    ),
   )) {
     groups.push({ name: group.name, checks: group.checks });
     if (group.offset !== undefined) answered.add(group.name);
@@ -148,13 +150,14 @@ async function serverGroup(
   cli: Cli,
   config: AgentConfig | undefined,
   { server, apiAddress }: Status['servers'][number],
+  isAsked: boolean,
 ): Promise<ServerGroup> {
   const { io, signal } = cli;
   const name = `server ${server}`;
   if (apiAddress === '') return { name, checks: [unjoinedCheck(server)], offset: undefined };
   try {
     const { dial, clock, prove } = io;
-    const client: Client = createClient({ ...wayTo(cli, config, apiAddress), dial, clock, prove });
+    const client: Client = createClient({ ...wayTo(cli, config, apiAddress, isAsked), dial, clock, prove });
     const asked = io.clock.now();
     const { now } = await client.call('status', {}, { signal, deadlineMs: statusDeadlineMs });
     const errorMs = (io.clock.now() - asked) / 2;
@@ -169,11 +172,12 @@ async function serverGroup(
 }
 
 /** A user of the local socket is known only to this server. The others know this host, if we may read its key. */
-function wayTo(cli: Cli, config: AgentConfig | undefined, apiAddress: string): Address {
+function wayTo(cli: Cli, config: AgentConfig | undefined, apiAddress: string, isAsked: boolean): Address {
   const way = anotherServer(cli.address, apiAddress);
   if (!('socketPath' in way)) return way;
   const tls = config === undefined ? undefined : hostCertificates(config);
-  return tls === undefined ? { baseUrl: `http://${apiAddress}` } : { servers: [apiAddress], tls };
+  if (tls !== undefined) return { servers: [apiAddress], tls };
+  return isAsked ? way : { baseUrl: `http://${apiAddress}` };
 }
 
 interface HostQuestion {

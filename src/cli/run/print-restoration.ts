@@ -41,9 +41,16 @@ export function rejoinLines({ config, others }: RejoinOptions): string[] {
   ];
 }
 
+const trustWarnings = {
+  open: 'this backup is from the middle of a CA rotation. If that has finished since, the other hosts trust only the new CAs. Then finish it again before you start the other servers: skep cert rotate-ca finish',
+  replaced:
+    'the CAs were replaced after this backup, and its old ones count again. Each other host must move its directory pki away and join with a new token, and each user needs a new context. Then replace the CAs again: skep cert rotate-ca start',
+};
+
 export async function printRestoration(cli: Cli, config: AgentConfig, done: Restoration): Promise<void> {
   const { backup, records, leftOut, servers, skipped, unreadable, movedTo, restored } = done;
   const others = servers.filter((name) => name !== config.name);
+  if (done.trustNote !== undefined) cli.warn(trustWarnings[done.trustNote]);
   if (cli.format !== 'table') {
     const { header, path } = backup;
     const data = { file: path, header, records, leftOut, skipped, unreadable, movedTo, restored, others };
