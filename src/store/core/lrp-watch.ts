@@ -132,7 +132,9 @@ export class LrpWatch {
         unwell !== undefined &&
         unwell.count.recovered > 0 &&
         now - unwell.recoveredAt < defaults.crashResetAfterMs;
-      if (now - since < defaults.startLateMs && !hasCrashed) continue;
+      // An instance that was ready has started, however young it is.
+      const hasFailed = hasCrashed || (unwell?.unreadyAt?.size ?? 0) > 0;
+      if (now - since < defaults.startLateMs && !hasFailed) continue;
       const isDown = unwell !== undefined && unwell.missing >= unwell.wanted;
       (isDown ? down : shaken).push(guid);
     }
