@@ -1,9 +1,11 @@
 /** Which alerts the runs of a schedule cause, with the real brain on a virtual clock. */
 import { expect, test } from 'vitest';
-import { lookAt } from '../../../test/kit/alerts/troubled-cluster.ts';
+import { look, lookAt, lrp, raw } from '../../../test/kit/alerts/troubled-cluster.ts';
 import { ApplicationWorld } from '../../../test/kit/applications/application-world.ts';
+import { scheduleSchema } from '../../model/schedule.ts';
 import { encode } from '../../store/core/codec.ts';
-import { taskKey } from '../../store/core/keys.ts';
+import { leaderKey, taskKey } from '../../store/core/keys.ts';
+import { dueSlots } from './slots.ts';
 
 const minute = 60_000;
 
@@ -47,4 +49,20 @@ test('a run without a place is one alert, when it gives up', async () => {
   clock.set(30 * minute);
   await clock.advance(minute);
   expect(incidents()).toMatchObject([{ ...failed, text: expect.stringContaining('it found no place') }]);
+});
+
+test('what a new leader finds in the way does not explain the slots before its time', () => {
+  const since = Date.parse('2027-01-10T10:03:18Z');
+  const { state } = look([raw(leaderKey, { server: 'a', since, raftTerm: 2 }), lrp('web', [{}])]);
+  const job = { kind: 'in', service: 'web', args: ['true'] };
+  const record = { v: 1, name: 'm', cron: '* * * * *', job, changedAt: 0, changedBy: '', runs: [] };
+  const missed = (afterMs: number, more = {}) =>
+    dueSlots(
+      state,
+      scheduleSchema.parse({ ...record, doneUntil: since - 2 * minute, ...more }),
+      since + afterMs,
+    ).missed.map(({ at, reason }) => `${new Date(at).getUTCMinutes()} ${reason?.slice(0, 13)}`);
+  expect(missed(0)).toEqual(['2 no server led']);
+  expect(missed(minute)).toEqual(['2 no server led', '3 web has no re']);
+  expect(missed(0, { startWithinMs: 10_000, doneUntil: since - minute })).toEqual(['3 no server led']);
 });

@@ -10,7 +10,7 @@ import { specLike } from '../lrps/task-like.ts';
 import { admitTask } from '../lrps/tasks.ts';
 import { pinSecrets } from '../secrets/pin.ts';
 import { admitTaskMounts } from '../volumes/admit.ts';
-import { instanceFor, serviceFault } from './obstacles.ts';
+import { instanceFor, noInstanceText, serviceFault } from './obstacles.ts';
 
 /** Throws why the job cannot run. */
 export async function taskOfRun(
@@ -39,7 +39,7 @@ function taskInside(
   const actual = instanceFor(state, job.service);
   const lrp = actual && lrpOf(state, actual);
   if (actual?.instanceGuid === undefined || lrp === undefined)
-    throw new SkepError('Unavailable', `${job.service} has no ready instance`);
+    throw new SkepError('Unavailable', noInstanceText(job.service));
   const { cellId, index, instanceGuid } = actual;
   const action = { kind: 'run', args: job.args, user: job.user };
   const spec = taskSpecSchema.parse({

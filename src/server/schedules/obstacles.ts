@@ -42,15 +42,19 @@ function mayStillRun(state: ClusterState, schedule: Schedule, run: Run, now: Mil
   return isOpenTask(task) || (isStopped && Math.abs(now - (task.firstCompletedAt ?? 0)) < stoppingMs);
 }
 
+// Alerts find the cause of a missed run by these reasons.
+export const earlierRunText = (task: Run['task']): string => `the earlier run ${task} has not ended`;
+export const noInstanceText = (service: ProcessGuid): string => `${service} has no ready instance`;
+
 /** What a run can wait for. */
 export function obstacleOf(state: ClusterState, schedule: Schedule, now: Millis): string | undefined {
   const { job, overlap, runs } = schedule;
   const open = runs.filter((run) => mayStillRun(state, schedule, run, now));
-  if (open[0] !== undefined && overlap !== true) return `the earlier run ${open[0].task} has not ended`;
+  if (open[0] !== undefined && overlap !== true) return earlierRunText(open[0].task);
   if (open.length >= scheduleLimits.openRuns) return `${open.length} earlier runs have not ended`;
   if (job.kind !== 'in' || serviceFault(state, job) !== undefined) return undefined;
   const instance = instanceFor(state, job.service);
-  if (instance === undefined) return `${job.service} has no ready instance`;
+  if (instance === undefined) return noInstanceText(job.service);
   return isNextInUpdate(state, instance) ? `${job.service} is being updated` : undefined;
 }
 

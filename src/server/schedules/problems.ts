@@ -15,8 +15,14 @@ export function scheduleProblems(state: ClusterState, now: Millis): FoundProblem
   return withFewLines(found, 3, (count) => `${count} more problems of schedules: skep schedule ls`);
 }
 
-function applicationOf({ desired }: ClusterState, { application, job }: Schedule): string | undefined {
-  return application ?? (job.kind === 'image' ? job.task.domain : desired.get(job.service)?.value.domain);
+/** When its service is gone, the tasks of its runs still know the application. */
+function applicationOf(state: ClusterState, schedule: Schedule): string | undefined {
+  const { application, job, runs } = schedule;
+  return (
+    application ??
+    (job.kind === 'image' ? job.task.domain : state.desired.get(job.service)?.value.domain) ??
+    runs.map((run) => taskOf(state, schedule, run)?.domain).find(Boolean)
+  );
 }
 
 function failureOf(state: ClusterState, schedule: Schedule): FoundProblem | undefined {

@@ -53,6 +53,13 @@ export function dueSlots(state: ClusterState, schedule: Schedule, now: Millis): 
   if (newest === undefined) return { missed };
   const obstacle = obstacleOf(state, schedule, now);
   const isLate = now - newest > schedule.startWithinMs;
-  missUntil(isLate ? newest : newest - 1, obstacle ?? lateReason);
+  const end = isLate ? newest : newest - 1;
+  // The present obstacle does not explain the slots whose time had run out before this leader began.
+  const ledSince = Math.min(state.leader?.value.since ?? 0, now);
+  if (ledSince > done) {
+    const replaced = (lastRun(calendar, done, ledSince) ?? done) - 1;
+    missUntil(Math.min(end, Math.max(replaced, ledSince - schedule.startWithinMs)), lateReason);
+  }
+  missUntil(end, obstacle ?? lateReason);
   return isLate || obstacle !== undefined ? { missed } : { missed, slot: newest };
 }
