@@ -62,6 +62,8 @@ const alertSchema = alertFactsSchema.extend({
   isOver: z.boolean(),
   /** It is over when it has been away for so long. This grows when it flaps. */
   calmMs: z.number(),
+  /** The outages that its messages have named. Another one is worth another message. */
+  outages: z.array(z.string()).optional(),
   /** By the id of a channel. `due`: it waits for the message. `ending`: it waits for the message that resolves it. */
   channels: z.record(z.string(), z.enum(['due', 'sent', 'ending'])),
 });

@@ -216,7 +216,8 @@ const kinds = {
   'alert.channel': {
     subject: 'channel',
     error: 'alert channels fail',
-    means: 'three messages in a row, or its last test, have not arrived',
+    means:
+      'three messages in a row, its first one or its last test have not arrived, or its URL cannot be read',
   },
   'alert.server': {
     subject: 'server',

@@ -1,22 +1,45 @@
 /** The incidents that this server sees now, for the leader's loop and for `skep alert ls`. */
 import { isAsleep } from '../../api/lrps/autoscale-text.ts';
+import { atText } from '../../api/moments.ts';
 import type { AlertFacts } from '../../model/alert.ts';
 import type { Millis, ProcessGuid } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext } from '../context.ts';
 import type { ServerHealth } from '../quorum/server-health.ts';
 import { findProblems } from '../status/problems.ts';
-import { incidentsOf, mayLast } from './incidents/incidents.ts';
+import { restoredCode } from './core/audience.ts';
+import { type Incident, incidentsOf, mayLast } from './incidents/incidents.ts';
+import { eventNewsMs } from './incidents/policy.ts';
 
 export function lookAt(context: ApiContext, state: ClusterState, health: ServerHealth, now: Millis) {
   // majority.ts sends these two. A copy that is current proves a majority, even if the members answer late.
   const problems = findProblems(context, state, health, now).filter(
     ({ code }) => code !== 'quorum.lost' && code !== 'store.full',
   );
-  const incidents = incidentsOf(state, problems, now);
+  const incidents = [...incidentsOf(state, problems, now), ...restoreOf(state, now)];
   const isUnknown = (key: string): boolean =>
     mayLast(state, incidents, key, now) || (health.reason !== '' && key.startsWith('server.'));
   return { incidents, isUnknown };
+}
+
+function restoreOf({ restored }: ClusterState, now: Millis): Incident[] {
+  if (restored?.value.from !== 'backup' || now - restored.value.at >= eventNewsMs) return [];
+  const { at, asOf } = restored.value;
+  const incident: Incident = {
+    key: `${restoredCode} ${at}`,
+    code: restoredCode,
+    severity: 'warning',
+    applications: [],
+    title: 'the store was restored from a backup',
+    text: `The backup was made ${atText(asOf)}. An alert that began after that gets no end. If its problem lasts, it is sent again`,
+    hint: 'skep status',
+    affected: [],
+    covers: [],
+    since: at,
+    afterMs: 0,
+    isEvent: true,
+  };
+  return [incident];
 }
 
 /** "Resolved: web is down" would say that it runs again. */

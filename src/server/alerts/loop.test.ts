@@ -2,8 +2,11 @@ import { expect, test } from 'vitest';
 import { AlertWorld, fullDisk, urlOf } from '../../../test/kit/alerts/alert-world.ts';
 import { crashedOn, lrp } from '../../../test/kit/alerts/troubled-cluster.ts';
 import { type ClusterRecords, clusterRecords } from '../../../test/kit/builders.ts';
+import { restoredKey } from '../../store/core/keys.ts';
 import { operations } from '../http/operations.ts';
-import { alertStateKey } from './records.ts';
+import { put } from '../write.ts';
+import { alertProblems } from './problems.ts';
+import { alertStateKey, targetKey } from './records.ts';
 
 const both = ['firing disk.full', 'resolved disk.full'];
 
@@ -173,11 +176,53 @@ test.each(['hang', 'refuse', 'redirect'] as const)(
 
 test('one lost message is no failing channel, and Retry-After counts', async () => {
   const world = await withChannel();
+  await world.done(operations.testAlertChannel(world.context, { params: { name: 'ops' } }, world.call));
   world.sender.behave(urlOf('ops'), { does: 'refuse', retryAfterMs: 200_000 });
   world.troubles = [fullDisk()];
   await world.seconds(200);
-  expect(world.sender.attempts).toHaveLength(1);
-  expect((await world.list()).channels).toMatchObject([{ health: 'unused' }]);
+  expect(world.sender.attempts).toHaveLength(2);
+  expect((await world.list()).channels).toMatchObject([{ health: 'ok', waiting: 1 }]);
+});
+
+test('a channel that has never worked fails with its first message', async () => {
+  const world = await withChannel();
+  world.sender.behave(urlOf('ops'), { does: 'refuse', retryAfterMs: 200_000 });
+  world.troubles = [fullDisk()];
+  await world.seconds(60);
+  expect((await world.list()).channels).toMatchObject([{ health: 'failing' }]);
+});
+
+test('a leader without the key of a channel says so before any message, until it has the key', async () => {
+  const world = await withChannel();
+  await world.done(operations.testAlertChannel(world.context, { params: { name: 'ops' } }, world.call));
+  const value = world.bbs.store.get(targetKey('ops'))?.value ?? '';
+  world.store({ key: targetKey('ops'), value: '1.0123456789abcdef.AAAA' });
+  world.elect('s2');
+  await world.seconds(10);
+  expect((await world.list()).channels).toMatchObject([{ health: 'failing' }]);
+  expect(alertProblems(world.context.replica.state)).toMatchObject([
+    { code: 'alert.channel', hint: 'skep alert add URL --name ops --replace' },
+  ]);
+  const { revision } = world.bbs.store;
+  await world.seconds(5);
+  expect(world.bbs.store.revision).toBe(revision);
+  world.store({ key: targetKey('ops'), value });
+  world.elect('s1');
+  await world.seconds(10);
+  expect((await world.list()).channels).toMatchObject([{ health: 'ok' }]);
+});
+
+test('every channel gets one message about a restore of the store, because it has forgotten alerts', async () => {
+  const world = await withChannel();
+  await world.add('pager', { severity: 'error', applications: ['shop'] });
+  const at = world.clock.now();
+  world.store(put(restoredKey, { v: 1, from: 'backup', at, asOf: 0, revision: 1, keepUntil: at }));
+  await world.seconds(30);
+  expect(world.messages('ops')).toMatchObject([{ text: expect.stringContaining('gets no end') }]);
+  world.elect('s2');
+  await world.seconds(3_700);
+  expect([world.got('ops'), world.got('pager')]).toEqual(Array(2).fill(['firing store.restored']));
+  expect((await world.list()).firing).toEqual([]);
 });
 
 test('a channel that was down during a whole problem gets only its end', async () => {

@@ -1,12 +1,14 @@
 /** The leader's loop: it finds incidents, stores what must be sent, and only then sends it. */
 import { isDeepStrictEqual } from 'node:util';
-import type { AlertState } from '../../model/alert.ts';
+import type { AlertChannel, AlertState } from '../../model/alert.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { leaderLoop, type Pass, type Term } from '../leader-loop.ts';
 import { serverHealth } from '../quorum/server-health.ts';
 import { put, write } from '../write.ts';
+import { SendError } from './channels/sender.ts';
 import { isMuted } from './core/audience.ts';
 import { decide, type Situation } from './core/decide.ts';
+import { isClosed, type Opened, withOpened } from './core/health.ts';
 import { type History, observe } from './core/history.ts';
 import type { Incident } from './incidents/incidents.ts';
 import { lastLinesOf } from './incidents/last-lines.ts';
@@ -41,6 +43,7 @@ function begin(context: ApiContext, { call, wake }: Term): Pass {
     linesOf: (incident) => lastLinesOf(context, incident, signal),
   });
   const began = clock.monotonic();
+  const readable = new WeakSet<AlertChannel>();
   let history: History<Incident> = new Map();
   let lookedAt: number | undefined;
   let writtenAt = 0;
@@ -50,6 +53,7 @@ function begin(context: ApiContext, { call, wake }: Term): Pass {
   return async ({ sweep }) => {
     const isLook = sweep || lookedAt === undefined;
     const health = isLook ? await serverHealth(context, replica.state, signal) : undefined;
+    const opened = isLook && isCurrent() ? await openNew(context, readable, signal) : [];
     await replica.untilCurrent();
     const { state } = replica;
     if (!isCurrent()) return;
@@ -69,15 +73,41 @@ function begin(context: ApiContext, { call, wake }: Term): Pass {
       endTitle: (alert) => endTitle(state, alert),
     };
     const { results } = outbox;
-    const { revision, result } = await store(context, call, situation, results);
+    const { revision, result } = await store(context, call, situation, results, opened);
     writtenAt = revision;
     if (isCurrent()) outbox.send(result, situation, results);
   };
 }
 
-async function store(context: ApiContext, call: Call, situation: Situation, results: readonly Result[]) {
+/** After a restore without the key no channel can send. Nobody should learn that only from the first outage. */
+async function openNew(context: ApiContext, readable: WeakSet<AlertChannel>, signal: AbortSignal) {
+  const { state } = context.replica;
+  const unproven = channelsOf(state).filter(
+    (one) => !readable.has(one) || isClosed(alertStateOf(state), one.id),
+  );
+  const tries = unproven.map(async (channel): Promise<Opened[]> => {
+    const at = context.clock.now();
+    try {
+      await readTarget(context, channel.name, signal);
+      readable.add(channel);
+      return [{ channel, at, failure: undefined }];
+    } catch (error) {
+      // A store that does not answer says nothing about the channel.
+      return error instanceof SendError ? [{ channel, at, failure: error.message }] : [];
+    }
+  });
+  return (await Promise.all(tries)).flat();
+}
+
+async function store(
+  context: ApiContext,
+  call: Call,
+  situation: Situation,
+  results: readonly Result[],
+  opened: readonly Opened[],
+) {
   const nextOf = (state: AlertState): AlertState =>
-    decide(withResults(state, results), situation, context.rng);
+    decide(withResults(opened.reduce(withOpened, state), results), situation, context.rng);
   const known = alertStateOf(context.replica.state);
   if (isDeepStrictEqual(nextOf(known), known)) return { revision: 0, result: known };
   const events = results.flatMap(({ channel, outgoing: { message, ids }, failure }) => {

@@ -199,3 +199,20 @@ test('a full store lets no server become the leader, so then each says so', asyn
   await world.seconds(600);
   expect(world.messages('ops')).toMatchObject([{ code: 'store.full', server: 's2' }]);
 });
+
+test('an earlier loss that was muted does not delay the message that the majority is back', async () => {
+  const world = await withoutMajority({}, (it) =>
+    it.done(operations.muteAlerts(it.context, { body: { forMs: 200_000 } }, it.call)),
+  );
+  await world.seconds(120);
+  world.bbs.setAvailable(true);
+  await world.seconds(100);
+  world.bbs.setAvailable(false);
+  await world.seconds(50);
+  world.stopServer('s2');
+  world.startServer('s2');
+  await world.seconds(50);
+  world.bbs.setAvailable(true);
+  await world.seconds(80);
+  expect(world.got('ops')).toEqual([lost, back]);
+});

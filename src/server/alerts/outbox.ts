@@ -13,7 +13,7 @@ import type { Incident } from './incidents/incidents.ts';
 
 const retries = { firstMs: 5_000, maxMs: 120_000 };
 const retryAfterMaxMs = 600_000;
-/** One lost message is no failing channel. */
+/** One lost message is no failing channel, unless it has never worked. */
 const failingAfter = 3;
 /** The next look may come 5 s later. */
 const heartbeatMs = 55_000;
@@ -37,6 +37,7 @@ interface Lane {
   /** Of the channel. One that was replaced starts without a back-off. */
   addedAt: Millis;
   isSending: boolean;
+  hasWorked: boolean;
   failures: number;
   failedId: string | undefined;
   notBefore: number;
@@ -86,13 +87,14 @@ export class Outbox {
           : nextMessage(state, channel, situation, lane, origin);
       if (outgoing === undefined) continue;
       lane.isSending = true;
+      lane.hasWorked = state.health[channel.id]?.sentAt !== undefined;
       void this.#deliver(channel, lane, outgoing, presentIn(situation.history, outgoing.key ?? ''));
     }
   }
 
   #laneOf({ id, addedAt }: AlertChannel): Lane {
     const now = this.#options.clock.monotonic();
-    const fresh = { addedAt, failures: 0, failedId: undefined, notBefore: now };
+    const fresh = { addedAt, hasWorked: false, failures: 0, failedId: undefined, notBefore: now };
     const lane = this.#lanes.get(id) ?? { ...fresh, isSending: false, tokens: burstMax, filledAt: now };
     if (lane.addedAt !== addedAt) Object.assign(lane, fresh);
     lane.tokens = Math.min(burstMax, lane.tokens + (now - lane.filledAt) / refillMs);
@@ -122,7 +124,7 @@ export class Outbox {
     } catch (error) {
       if (signal.aborted) return;
       failure = this.#failed(channel, lane, message.id, error);
-      if (lane.failures < failingAfter) return;
+      if (lane.hasWorked && lane.failures < failingAfter) return;
     } finally {
       lane.isSending = false;
     }

@@ -3,20 +3,21 @@ import { type FoundProblem, problem } from '../../api/status/problem.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import { olderServer } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { isClosed } from './core/health.ts';
 import { alertStateOf, channelsOf } from './records.ts';
 
 export function alertProblems(state: ClusterState): FoundProblem[] {
   const channels = channelsOf(state);
-  const { health } = alertStateOf(state);
+  const alerts = alertStateOf(state);
   const failing = channels.flatMap(({ id, name, shown }) => {
-    const failure = health[id]?.failure;
+    const failure = alerts.health[id]?.failure;
     if (failure === undefined) return [];
     return problem('alert.channel', {
       subject: name,
       since: failure.since,
       short: `alert channel ${name} fails`,
       text: `the alert channel ${name} (${shown}) fails: ${failure.reason}`,
-      hint: `skep alert test ${name}`,
+      hint: isClosed(alerts, id) ? `skep alert add URL --name ${name} --replace` : `skep alert test ${name}`,
     });
   });
   const older = channels.length === 0 ? undefined : olderServer(state, capabilities.alerts);

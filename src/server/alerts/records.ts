@@ -9,6 +9,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext } from '../context.ts';
 import { type AlertTarget, SendError } from './channels/sender.ts';
 import { mutesInForce } from './core/audience.ts';
+import { closedText } from './core/health.ts';
 
 export const channelKey = (name: string): string => keyOf('alertChannel', { name });
 /** `skep secret` and containers name only keys below `sealed/secret/`. */
@@ -43,11 +44,12 @@ export async function openTarget(
   record: StoredRecord | undefined,
   signal: AbortSignal,
 ): Promise<AlertTarget> {
-  if (record === undefined || vault === undefined) throw new SendError('its URL is missing in the store');
+  if (record === undefined || vault === undefined)
+    throw new SendError(`${closedText}: it is missing in the store`);
   try {
     return JSON.parse(new TextDecoder().decode(await vault.open(record.key, record.value, { signal })));
   } catch (error) {
     signal.throwIfAborted();
-    throw new SendError(error instanceof SkepError ? error.message : 'its stored URL is damaged');
+    throw new SendError(`${closedText}: ${error instanceof SkepError ? error.message : 'it is damaged'}`);
   }
 }

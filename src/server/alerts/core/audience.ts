@@ -5,8 +5,12 @@ import type { Millis } from '../../../model/ids.ts';
 
 type About = Pick<AlertFacts, 'code' | 'subject' | 'severity' | 'applications'>;
 
+/** It is no problem. Every channel gets it, because each may wait for the end of a forgotten alert. */
+export const restoredCode = 'store.restored';
+
 export function wants(channel: AlertChannel, { code, subject, severity, applications }: About): boolean {
   if (channel.kind === 'heartbeat' || (code === 'alert.channel' && subject === channel.name)) return false;
+  if (code === restoredCode) return true;
   if (channel.severity === 'error' && severity !== 'error') return false;
   return channel.applications.length === 0 || channel.applications.some((one) => applications.includes(one));
 }

@@ -149,6 +149,48 @@ test('an alert is not resolved because a cause covers it now', () => {
   ]);
 });
 
+const lostWith = (...outages: string[]): Observed => ({ ...host, covers: outages, outages });
+
+test('a host that is lost again is sent again if it takes more down, also by a new leader, and only once', () => {
+  const play = new Play().for(60, lostWith('web')).for(40).for(60, lostWith('web')).for(40);
+  expect(play.got['all']).toEqual(['error h1']);
+  play.history = undefined;
+  play.for(30, lostWith('db', 'takeover'));
+  expect(play.got['all']).toEqual(['error h1', 'error h1']);
+  for (let n = 0; n < 10; n++) play.for(30).for(40, lostWith('web', 'db')).for(40, lostWith('takeover'));
+  expect(play.for(300).got['all']).toEqual(['error h1', 'error h1', 'resolved h1']);
+});
+
+test('an alert is not worse for an outage that is short, muted, or in another message', () => {
+  const other = { ...lostWith('both'), key: 'h2', title: 'h2' };
+  const play = new Play().for(60, lostWith()).for(60, incident('db'), lostWith());
+  play.for(15, lostWith('short')).for(60, lostWith('db', 'both'), other).for(60, lostWith('db'));
+  expect(play.got['all']).toEqual(['error h1', 'error db', 'error h2', 'resolved h2']);
+  play.mutes = [{}];
+  expect(play.for(60, lostWith('db', 'more')).got['all']).toHaveLength(4);
+  play.mutes = [];
+  expect(play.for(60, lostWith('db', 'more')).got['all']?.slice(4)).toEqual(['error h1']);
+});
+
+test('a service that has moved from one lost host to another is down again, and that is sent', () => {
+  const other = (...outages: string[]) => ({ ...lostWith(...outages), key: 'h2', title: 'h2' });
+  const play = new Play().for(60, lostWith('web'), other()).for(40, lostWith());
+  expect(play.for(30, lostWith(), other('web')).got['all']).toEqual(['error h1', 'error h2', 'error h2']);
+});
+
+test('an alert that spreads to another application reaches its channel once, and ends nowhere', () => {
+  const play = new Play(['shop', 'blog'].map((name) => channel(name, { applications: [name] })));
+  play.for(60, lostWith('web')).for(60, { ...lostWith('blog'), applications: ['blog'] });
+  expect(play.got).toEqual({ shop: ['error h1', 'error h1'], blog: ['error h1'] });
+});
+
+test('a second outage is over after five minutes, and only a third one after fifteen', () => {
+  const play = new Play().for(60, web).for(600).for(200, web);
+  expect(play.for(305).got['all']).toEqual([...once, ...once]);
+  expect(play.for(300).for(60, web).for(890).got['all']).toHaveLength(5);
+  expect(play.for(15).got['all']).toHaveLength(6);
+});
+
 test('an event has no end', () => {
   const event = incident('web', { isEvent: true, afterMs: 0 });
   expect(new Play().for(600, event).for(600).got['all']).toEqual(['error web']);

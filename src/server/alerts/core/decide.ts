@@ -29,6 +29,10 @@ const overMax = 200;
 /** For so long a channel that fails may still get the end of an alert. */
 const keptMs = 86_400_000;
 const affectedMax = 5;
+/** An alert that has named so many outages is not sent again for more. */
+const outagesMax = 100;
+/** What returns after its end must stay away so many times as long as before. */
+const calmGrowth = 5;
 
 export const factsOf = (incident: Observed, since: Millis): AlertFacts =>
   alertFactsSchema.parse({ ...incident, since });
@@ -70,29 +74,74 @@ function coveredKeys(alerts: readonly Alert[], history: History): Set<string> {
   );
 }
 
+/** The outages that have an alert of their own, or whose present cause has named them or is about to. */
+function namedOutages(alerts: readonly Alert[], { history, isMuted }: Situation): Set<string> {
+  const firing = new Map(alerts.filter(({ isOver }) => !isOver).map((alert) => [alert.key, alert]));
+  return new Set(
+    [...history].flatMap(([key, { incident, any, seenAt }]) => {
+      const alert = firing.get(key);
+      const facts = alert ?? (incident && { ...incident, since: seenAt });
+      if (facts === undefined || isMuted(facts)) return [];
+      const outages = any.absentMs < calmMinMs ? (incident?.outages ?? []) : [];
+      return alert ? [key, ...outages.filter((one) => alert.outages?.includes(one))] : outages;
+    }),
+  );
+}
+
+const union = (...lists: (readonly string[] | undefined)[]): string[] => [
+  ...new Set(lists.flatMap((list) => list ?? [])),
+];
+
 function raised(incident: Observed, track: Track, rng: Rng, before?: Alert): Alert {
-  const since = before?.isOver === false ? before.since : (incident.since ?? track.seenAt);
+  const open = before?.isOver === false ? before : undefined;
+  const outages = union(open?.outages, incident.outages).slice(0, outagesMax);
   return {
-    ...shortened(factsOf(incident, since)),
+    ...shortened(factsOf(incident, open?.since ?? incident.since ?? track.seenAt)),
+    applications: union(open?.applications, incident.applications),
     key: incident.key,
     id: randomName(rng, 20),
     isEvent: incident.isEvent,
     isOver: false,
-    calmMs: calmOf(track, before?.isOver ? 3 * before.calmMs : before?.calmMs),
+    calmMs: calmOf(track, before?.isOver ? calmGrowth * before.calmMs : before?.calmMs),
+    ...(outages.length > 0 && { outages }),
     // Each channel that has heard of it, or still waits, gets the new message or the end.
     channels: Object.fromEntries(Object.keys(before?.channels ?? {}).map((id) => [id, 'due'])),
   };
 }
 
-function followed(alert: Alert, track: Track, situation: Situation, isCovered: boolean, rng: Rng): Alert {
-  const incident = isCovered ? undefined : lasting(track);
-  const isWorse = incident?.severity === 'error' && alert.severity === 'warning' && !situation.isMuted(alert);
+interface Others {
+  readonly covered: ReadonlySet<string>;
+  readonly named: ReadonlySet<string>;
+}
+
+/** How long each outage has lasted that no message has named. */
+function newOutagesMs({ outages = [] }: Alert, { outageMs }: Track, { named }: Others): number[] {
+  if (outages.length >= outagesMax) return [];
+  return [...(outageMs ?? [])].flatMap(([key, ms]) => (outages.includes(key) || named.has(key) ? [] : ms));
+}
+
+/** Undefined: it has ended, and no channel has heard of it. So it must not count as flapping later. */
+function followed(
+  alert: Alert,
+  track: Track,
+  situation: Situation,
+  others: Others,
+  rng: Rng,
+): Alert | undefined {
+  const incident = others.covered.has(alert.key) ? undefined : lasting(track);
+  const newMs = newOutagesMs(alert, track, others);
+  const isWorse =
+    incident?.severity === 'error' &&
+    (alert.severity === 'warning' || newMs.some((ms) => ms >= incident.afterMs)) &&
+    !situation.isMuted(alert);
   if (incident !== undefined && (alert.isOver || isWorse)) return raised(incident, track, rng, alert);
   if (alert.isOver) return alert;
   const calmMs = calmOf(track, alert.calmMs);
-  if (situation.mayResolve && track.any.absentMs >= calmMs) return { ...alert, isOver: true };
+  if (situation.mayResolve && track.any.absentMs >= calmMs)
+    return Object.keys(alert.channels).length === 0 ? undefined : { ...alert, isOver: true };
   const isBetter = situation.mayResolve && track.any.isPresent && track.error.absentMs >= calmMs;
-  const applications = [...new Set([...alert.applications, ...(track.incident?.applications ?? [])])];
+  // The channel of a new outage waits for the message about it, or it would get two.
+  const applications = union(alert.applications, newMs.length > 0 ? [] : track.incident?.applications);
   return { ...alert, calmMs, applications, severity: isBetter ? 'warning' : alert.severity };
 }
 
@@ -128,9 +177,10 @@ const groupOf = ({ code, isEvent, severity }: Alert | Observed) =>
 export function decide(state: AlertState, situation: Situation, rng: Rng): AlertState {
   const { history, channels } = situation;
   const covered = coveredKeys(state.alerts, history);
-  const alerts = state.alerts.map((alert) => {
+  const others = { covered, named: namedOutages(state.alerts, situation) };
+  const alerts = state.alerts.flatMap((alert) => {
     const track = history.get(alert.key);
-    return track === undefined ? alert : followed(alert, track, situation, covered.has(alert.key), rng);
+    return track === undefined ? alert : (followed(alert, track, situation, others, rng) ?? []);
   });
   const known = new Set(alerts.map(({ key }) => key));
   const room = { error: firingMax, warning: firingMax, event: firingMax, notice: firingMax };

@@ -9,6 +9,7 @@ import type { Millis } from '../../../model/ids.ts';
 export interface Observed extends Omit<AlertFacts, 'since'> {
   readonly key: string;
   readonly covers: readonly string[];
+  readonly outages?: readonly string[];
   readonly since?: Millis;
   readonly afterMs: number;
   readonly isEvent: boolean;
@@ -39,6 +40,8 @@ export interface Track<T extends Observed = Observed> {
   readonly seenAt: Millis;
   readonly any: Span;
   readonly error: Span;
+  /** How long each outage of the incident has lasted without a break. */
+  readonly outageMs?: ReadonlyMap<string, number>;
 }
 
 export type History<T extends Observed = Observed> = ReadonlyMap<string, Track<T>>;
@@ -82,17 +85,25 @@ export function observe<T extends Observed>(before: History<T>, look: Look<T>): 
   const history = new Map<string, Track<T>>();
   for (const key of new Set([...present.keys(), ...alerts.keys(), ...before.keys()])) {
     const incident = present.get(key);
-    const last = before.get(key) ?? { incident, seenAt: now, any: unseen, error: unseen };
+    const last: Track<T> = before.get(key) ?? { incident, seenAt: now, any: unseen, error: unseen };
     if (incident === undefined && alerts.get(key)?.isOver === false && look.isUnknown(key)) {
       history.set(key, { ...last, any: held(last.any), error: held(last.error) });
       continue;
     }
     const creditMs = incident !== undefined && look.stepMs === undefined ? creditOf(incident, now) : 0;
-    const any = nextSpan(last.any, incident !== undefined, stepMs, creditMs);
-    const error = nextSpan(last.error, incident?.severity === 'error', stepMs, creditMs);
+    // The time between two alerts is no gap: two reboots for one repair are no flapping.
+    const next = (span: Span, isPresent: boolean): Span => ({
+      ...nextSpan(span, isPresent, stepMs, creditMs),
+      ...(alerts.get(key)?.isOver && { gapMs: 0 }),
+    });
+    const any = next(last.any, incident !== undefined);
+    const error = next(last.error, incident?.severity === 'error');
+    const outageMs = new Map(
+      incident?.outages?.map((one) => [one, (last.outageMs?.get(one) ?? -stepMs) + stepMs]),
+    );
     const seenAt = incident !== undefined && last.any.absentMs >= calmMinMs ? now : last.seenAt;
     if (any.absentMs < calmMinMs || alerts.has(key))
-      history.set(key, { incident: incident ?? last.incident, seenAt, any, error });
+      history.set(key, { incident: incident ?? last.incident, seenAt, any, error, outageMs });
   }
   return history;
 }

@@ -7,11 +7,15 @@ import type { ProblemCode } from '../../../api/status/problem-codes.ts';
 import { standbyCopyOf } from '../../../api/volumes/standby.ts';
 import type { CellId, Millis, ProcessGuid } from '../../../model/ids.ts';
 import { stormsOf } from '../../../model/roster.ts';
+import { lastBadRun, serviceOf } from '../../../model/schedule.ts';
+import type { Task } from '../../../model/task.ts';
 import { volumesOf, volumeText } from '../../../model/volume-use.ts';
 import { chosenEdgeHosts } from '../../../store/core/edge-hosts.ts';
 import { activeRollout } from '../../../store/core/rollouts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import type { UnwellInstance } from '../../lrps/unwell.ts';
+import { earlierRunText, noInstanceText } from '../../schedules/obstacles.ts';
+import { taskOf as taskOfRun } from '../../schedules/runs.ts';
 import { hostOf, lrpOf, targetsOf, taskOf, volumeIn } from './subjects.ts';
 
 const noMajority: readonly ProblemCode[] = ['quorum.lost', 'leader.slow'];
@@ -98,6 +102,7 @@ export class Causes {
     if (code === 'update.failed')
       return [this.#find(['image.rollback'], subject)].filter((image) => image?.since === one.since);
     if (code === 'schedule.blocked') return [this.#find(['schedule.failed'], subject)];
+    if (code === 'schedule.failed') return [this.#ofSchedule(one)];
     if (code === 'instance.stuck') return [this.#ofStuck(one)];
     if (code === 'task.failed' || code === 'task.unplaced') return [this.#ofTask(one)];
     if (code === 'route.errors' || code === 'route.login') return [this.#ofRoute(one)];
@@ -163,12 +168,30 @@ export class Causes {
     const update = this.#all('update.failed').find(
       ({ subject }) => state.rollouts.get(subject as ProcessGuid)?.value.change?.before?.task === guid,
     );
-    const { code, cellId } = task.placementError?.cause ?? {};
-    const ofHost =
-      one.code === 'task.unplaced'
-        ? (this.#find(hostBroken, cellId) ?? this.#ofNoCell(code))
-        : task.cause && this.#find(['cell.lost'], task.cellId);
-    return this.#byTask.get(guid)?.[0] ?? update ?? ofHost;
+    return this.#byTask.get(guid)?.[0] ?? update ?? this.#ofTaskHost(task);
+  }
+
+  /** The host for which a task waits or has waited in vain, or with which it was lost. */
+  #ofTaskHost({ placementError, cause, cellId, failed }: Task): FoundProblem | undefined {
+    if (cause?.code === 'task-lost' || cause?.code === 'task-cell-lost')
+      return this.#find(['cell.lost'], cellId);
+    if (failed && cause?.code !== 'task-expired') return undefined;
+    return (
+      this.#find(hostBroken, placementError?.cause?.cellId) ?? this.#ofNoCell(placementError?.cause?.code)
+    );
+  }
+
+  #ofSchedule({ subject }: FoundProblem): FoundProblem | undefined {
+    const { state } = this.#scene;
+    const schedule = state.schedules.get(subject)?.value;
+    const run = schedule && lastBadRun(schedule);
+    if (schedule === undefined || run === undefined) return undefined;
+    const service = serviceOf(schedule.job);
+    if (service !== undefined && run.reason === noInstanceText(service))
+      return this.#find(['lrp.unhealthy'], service);
+    const earlier = schedule.runs.find(({ task }) => run.reason === earlierRunText(task));
+    const task = taskOfRun(state, schedule, earlier ?? run);
+    return task && this.#ofTaskHost(task);
   }
 
   #ofRoute(one: FoundProblem): FoundProblem | undefined {

@@ -1,11 +1,12 @@
 /** One cause that is worth a message. */
 import type { ProblemCode, Severity } from '../../../api/status/problem-codes.ts';
 import type { Millis } from '../../../model/ids.ts';
+import type { restoredCode } from '../core/audience.ts';
 
 export interface Incident {
   /** The same for as long as it lasts, also when its severity changes. */
   readonly key: string;
-  readonly code: ProblemCode;
+  readonly code: ProblemCode | typeof restoredCode;
   readonly subject?: string;
   readonly severity: Severity;
   /** Empty: it concerns the cluster. */
@@ -20,6 +21,8 @@ export interface Incident {
   readonly affected: string[];
   /** The keys that its effects would have alone. */
   readonly covers: string[];
+  /** Those of them that are a service that is down, or a decision that waits. */
+  readonly outages?: string[];
   readonly since?: Millis;
   /** How long it must last before it is sent. */
   readonly afterMs: number;

@@ -102,6 +102,7 @@ describe('one cause is one incident', () => {
       'route shop.test has no instance',
       'blog_web ran there, and is ready again',
     ]);
+    expect(incidents[0]?.outages?.toSorted()).toEqual(['lrp.unhealthy shop_db', 'volume.takeover shop/data']);
     expect(incidents[0]?.covers).toEqual(
       expect.arrayContaining(['lrp.unhealthy shop_db', 'server.silent b', 'route.errors shop.test']),
     );
@@ -260,7 +261,7 @@ test('a new instance that was ready and then fails its check gets no more time, 
   const failedAt = builtAt + 7_000;
   const after = (change: object) => {
     replica.put({ actual: lrp('web', [{ ...running, routable: false, ...change }]).actual ?? [] });
-    return lookAt(replica.state, builtAt + minute).incidents;
+    return lookAt(replica.state, failedAt + 3_000).incidents;
   };
   const down = [{ key: 'lrp.unhealthy web', severity: 'error', since: failedAt }];
   expect(after({ updatedAt: failedAt })).toMatchObject(down);

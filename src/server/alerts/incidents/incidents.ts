@@ -99,7 +99,8 @@ function incidentOf(scene: Scene, root: FoundProblem, effects: readonly FoundPro
     ...all.flatMap((one) => applicationsOf(state, one)),
     ...moved.flatMap((guid) => state.desired.get(guid)?.value.domain ?? []),
   ];
-  const down = effects.find((one) => one.code === 'lrp.unhealthy' && isOutage(one));
+  const isDown = (one: FoundProblem) => one.code === 'lrp.unhealthy' && isOutage(one);
+  const down = effects.find(isDown);
   // A lost host takes its services down at once.
   const isEscalated = down !== undefined && code !== 'cell.lost' && code !== 'zone.lost';
   const logOf = logOfProblem(state, isEscalated ? down : root);
@@ -117,6 +118,7 @@ function incidentOf(scene: Scene, root: FoundProblem, effects: readonly FoundPro
     ...sentenceOf(root, effects),
     affected: affectedBy(state, root, effects, moved),
     covers: (isEscalated ? all : effects).map(keyOf),
+    outages: effects.filter((one) => isDown(one) || one.code === 'volume.takeover').map(keyOf),
     ...(since !== undefined && { since }),
     afterMs: isAwaited ? patienceMs.start : policy.afterMs,
     isEvent: policy.isEvent,

@@ -43,7 +43,7 @@ export function policyOf(code: ProblemCode, severity: Severity) {
   return { afterMs, isEvent, isSummary };
 }
 
-const eventNewsMs = 60 * minute;
+export const eventNewsMs = 60 * minute;
 
 /** A channel that is added today gets no events of yesterday. A notice stays true, and may appear days after its time. */
 export const isOldEvent = ({ code, severity, since }: FoundProblem, now: Millis): boolean =>
