@@ -76,6 +76,8 @@ export const capabilities = {
   },
   // Without the field a job only refuses more.
   allowMissing: { what: 'restores that lack a VOLUME', format: 1, fields: { volume: ['job.allowMissing'] } },
+  // The home reports them again until another image has started.
+  laterWriters: { what: 'writers after a backup', format: 1, fields: { volume: ['laterWriters'] } },
   moreFound: { what: 'long lists of sets', format: 1, fields: { presence: ['volumeDisk.moreFound'] } },
   boundAddresses: {
     what: 'containers that are bound to their addresses',

@@ -101,6 +101,18 @@ export const volumeSchema = z.object({
       }),
     )
     .optional(),
+  /** LRPs that wrote to it with `image` after the backup of a restored store. `older` images must not write to it. */
+  laterWriters: z
+    .array(
+      z.object({
+        lrp: z.string(),
+        lrpEpoch: z.string(),
+        image: z.string(),
+        older: z.array(z.string()),
+        at: z.number(),
+      }),
+    )
+    .optional(),
   backup: volumeBackupSchema.optional(),
   /** The name under which the repository keeps its backups, if that is an earlier one. */
   backedUpAs: z.object({ domain: domainNameSchema, name: volumeNameSchema }).optional(),

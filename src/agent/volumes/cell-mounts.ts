@@ -14,7 +14,7 @@ import type { HostPaths, ResolvedPath } from './host-paths.ts';
 import type { ImageFiles } from './image-files.ts';
 import type { ImageMounting, MountingCell, Starting } from './image-mounts.ts';
 import { addImageMounts } from './image-mounts.ts';
-import { MountWait, onDisk, openVolume } from './open.ts';
+import { compareWriters, MountWait, onDisk, openVolume } from './open.ts';
 
 const firstLookMs = 100;
 const lastLookMs = 3_000;
@@ -136,7 +136,11 @@ export class CellMounts {
     for (const record of new Set(homed.map((use) => use.record))) {
       const isAgreed = starting.isRestart === true && this.#agreed.get(record.volumeId) === record.epoch;
       await onDisk(() => undoFill(this.#options.cell(), record.data));
-      await openVolume({ ...starting, cell: this.#options.cell(), record, told: this.#told, isAgreed });
+      const cell = this.#options.cell();
+      const isWritten = homed.some((use) => use.record === record && use.mount.readOnly !== true);
+      const writer = isWritten ? starting.writer : undefined;
+      const writes = writer && { ...writer, restoredAt: cell.restoredAt() };
+      await openVolume({ ...starting, cell, record, told: this.#told, isAgreed, writes });
       this.#agreed.set(record.volumeId, record.epoch);
     }
     for (const use of homed) await this.#addSet(prepared, starting, use);
@@ -171,11 +175,8 @@ export class CellMounts {
     return await fill(cell, mount, { image, set, root, signal });
   }
 
-  async #requireFree(
-    { user, instanceGuid, signal }: Starting,
-    record: ToldVolume,
-    set: MountedSet,
-  ): Promise<void> {
+  async #requireFree(starting: Starting, record: ToldVolume, set: MountedSet): Promise<void> {
+    const { user, instanceGuid, signal } = starting;
     const running = await this.#options.cell().volumes.mounting(set.volumeId, signal);
     const { lrps, tasks } = this.#options.assigned();
     const why = inTheWay({ index: 0, ...user, instanceGuid }, set, running, (other) =>
@@ -183,7 +184,15 @@ export class CellMounts {
         ? lrps.has(other.instanceGuid)
         : tasks.get(other.guid)?.attempt === other.instanceGuid,
     );
-    if (why !== undefined) throw new MountWait(`volume ${volumeText(record)} is in use: ${why}`);
+    if (why === undefined) return;
+    await compareWriters({
+      ...starting,
+      cell: this.#options.cell(),
+      record,
+      told: this.#told,
+      isAgreed: false,
+    });
+    throw new MountWait(`volume ${volumeText(record)} is in use: ${why}`);
   }
 
   async #addSet(prepared: Prepared, starting: Starting, { record, mount }: Use): Promise<void> {

@@ -1,6 +1,6 @@
 /** Decides what a new container gets at the `VOLUME`s of its image. Where it gets nothing, the engine makes a volume. */
 
-import type { VolumeOpener } from '../../api/volumes/volume-protocol.ts';
+import type { DiskWriter, VolumeOpener } from '../../api/volumes/volume-protocol.ts';
 import { definitionOf } from '../../model/desired-lrp.ts';
 import type { Mounted } from '../../model/image-data.ts';
 import { plainFolder, volumeAbove } from '../../model/image-data.ts';
@@ -26,6 +26,8 @@ export interface Starting {
   readonly instanceGuid: string;
   readonly work: Mounting & Mounted;
   readonly image: string;
+  /** What an instance runs. Absent for a task. */
+  readonly writer?: Omit<DiskWriter, 'restoredAt'>;
   /** The cell replaces a container that crashed, because no server does. */
   readonly isRestart?: boolean;
   /** After this time the last reason to wait is thrown. Absent: it waits for as long as it is wanted. */

@@ -1,13 +1,13 @@
 /** Gets a volume ready for a container that is about to start. The caller holds the volume's turn. */
 
 import type { CellRequestParams } from '../../api/cells/cell-protocol.ts';
-import type { ToldVolume, ToldVolumes, VolumeOpener } from '../../api/volumes/volume-protocol.ts';
+import type { DiskWriter, ToldVolume, ToldVolumes, VolumeOpener } from '../../api/volumes/volume-protocol.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { CellParts } from '../cell-parts.ts';
 import { isDefinite } from '../links/links.ts';
-import { disagreement, stampFor } from './core/set-state.ts';
+import { disagreement, stampFor, writersWith } from './core/set-state.ts';
 
 /** The container cannot have its mounts now. That is not its fault, so it waits. */
 export class MountWait extends SkepError {
@@ -27,6 +27,8 @@ export interface Opening {
   readonly record: ToldVolume;
   readonly told: ToldVolumes;
   readonly user: VolumeOpener;
+  /** Undefined: it is a task, or only reads. */
+  readonly writes?: DiskWriter | undefined;
   /** A majority of the servers has agreed to this epoch before, and the container only replaces one that crashed. */
   readonly isAgreed: boolean;
   readonly signal: AbortSignal;
@@ -36,32 +38,45 @@ export interface Opening {
 
 /** Throws `MountWait` until record and disk agree. Any other error fails the start. */
 export async function openVolume(opening: Opening): Promise<void> {
-  const { cell, record, told } = opening;
+  const { cell, record, told, writes } = opening;
   const { folders } = cell.volumes;
   const { cellId } = cell.config;
   if (record.home !== cellId)
     throw new MountWait(`the home of volume ${volumeText(record)} is not this cell`);
-  await onDisk(async () => {
+  const before = await onDisk(async () => {
     await folders.disk();
     const own = await folders.read(record.data);
     const others = (await folders.list()).filter(({ id }) => id !== record.data);
     const why = disagreement(record, told, [...others, ...(own ? [own] : [])], folders.pathOf(record.data));
     if (why !== undefined) throw new MountWait(why);
+    return own;
   });
-  if (!opening.isAgreed) await askServers(opening);
+  const isNewWriter = before && writes && before.writers && writersWith(before, writes);
+  if (!opening.isAgreed || isNewWriter) await askServers(opening, before?.writers);
   await onDisk(async () => {
     const label = await folders.read(record.data);
     if (label?.isComplete !== true) throw new MountWait(`${folders.pathOf(record.data)} is missing`);
     const stamp = stampFor(label, { ...record, isNew: false }, cellId);
-    if (stamp !== undefined) await folders.stamp(label.id, stamp);
+    const writers = writes && writersWith(label, writes);
+    if (stamp ?? writers) await folders.stamp(label.id, { ...stamp, ...(writers && { writers }) });
   });
 }
 
+/** Another container holds the volume. After a restore, throws `MountWait` if this one must not follow it either. */
+export async function compareWriters(opening: Opening): Promise<void> {
+  const { cell, record, user } = opening;
+  if (cell.restoredAt() === 0 || record.home !== cell.config.cellId) return;
+  const { domain, name, volumeId, epoch, data } = record;
+  const { writers = [] } = (await onDisk(() => cell.volumes.folders.read(data))) ?? {};
+  if (writers.every(({ restoredAt }) => restoredAt === cell.restoredAt())) return;
+  await ask(opening, { domain, name, volumeId, epoch, data, user, writers, isInUse: true });
+}
+
 /** Only the answer of a majority lets the cell begin an empty directory, because its own list may be old. */
-async function askServers(opening: Opening): Promise<void> {
+async function askServers(opening: Opening, writers: Asked['writers']): Promise<void> {
   const { cell, record, user, signal } = opening;
   const { domain, name, volumeId, epoch, data } = record;
-  let asked: Asked = { domain, name, volumeId, epoch, data, user };
+  let asked: Asked = { domain, name, volumeId, epoch, data, user, writers };
   let answer = await ask(opening, asked);
   if (answer.first === 'make') {
     await onDisk(async () => {

@@ -335,6 +335,7 @@ function startingOf(
     instanceGuid,
     work,
     image: imageToRun(work),
+    writer: { lrp: work.guid, lrpEpoch: work.epoch, definition: work.generation, image: imageToRun(work) },
     isRestart: (instance.crash ?? instance.localRestart) !== undefined,
     signal,
     onWait(reason) {

@@ -167,6 +167,10 @@ const kinds = {
       'its home is away, has lost the data, or has a full or unreadable disk. A warning if nothing uses it',
   },
   'volume.conflict': { ...volumeError, means: 'a cell has other data of it, so nothing starts on it' },
+  'volume.newer': {
+    ...volumeError,
+    means: 'a later image has written to it than the restored store knows, so the earlier one does not start',
+  },
   'volume.backup': { ...volumeError, means: 'its last backup failed' },
   'volume.backup-late': {
     ...volumeWarning,

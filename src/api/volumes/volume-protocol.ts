@@ -45,6 +45,19 @@ const volumeUserSchema = z.discriminatedUnion('kind', [
 ]);
 export type VolumeOpener = z.infer<typeof volumeUserSchema>;
 
+export const diskWritersMax = 64;
+
+/** What an LRP ran when it last wrote to a set. The disk keeps this, because a restored store has forgotten it. */
+export const diskWriterSchema = z.object({
+  lrp: z.string().max(256),
+  lrpEpoch: z.string().max(256),
+  definition: z.number().int(),
+  image: z.string().max(2_048),
+  /** When the store that started it was restored. 0: never. */
+  restoredAt: z.number(),
+});
+export type DiskWriter = Readonly<z.infer<typeof diskWriterSchema>>;
+
 export const volumeRequests = {
   /**
    * Asks a majority of the servers whether this instance or task may start on the volume in this epoch. `first` says
@@ -56,6 +69,9 @@ export const volumeRequests = {
       epoch: z.number(),
       data: drawnIdSchema,
       user: volumeUserSchema,
+      writers: z.array(diskWriterSchema).max(diskWritersMax).optional(),
+      /** Another container still holds the volume, so the servers only compare `writers`. */
+      isInUse: z.boolean().optional(),
       /** The cell has made the directory of the new volume. */
       isMade: z.boolean().optional(),
       /** The snapshot that the cell has made. `none`: it cannot make one. */

@@ -20,6 +20,7 @@ import { neededImages } from '../../store/core/needed-images.ts';
 import { keepsStrays as isRestoredLately } from '../../store/core/restore-plan.ts';
 import { type CellContext, journalPuts, type Slot, slotOf } from '../cell-report.ts';
 import { lastCopies } from '../images/holders.ts';
+import { waitsForStray } from '../volumes/later-writers.ts';
 import type { CellLine } from './cell-journal.ts';
 
 const slots: readonly ActualSlot[] = ['ordinary', 'suspect', 'evacuating'];
@@ -179,6 +180,10 @@ function whyEnds(
   ordinary: StoredRecord | undefined,
 ): string | undefined {
   if (context.replica.state.strayEnds.has(ref.guid)) return 'its LRP was removed';
+  const slot: Slot<ActualLrp> = slotOf('actual', ordinary);
+  const isHere = slot !== 'corrupt' && slot?.value.cellId === context.cellId;
+  if (isHere && waitsForStray(context.replica.state, slot.value, ref.definition))
+    return 'its replacement waits for its volume';
   const isEnding = before?.instances.some((one) => one.isEnding && one.instanceGuid === ref.instanceGuid);
   if (isEnding !== true && !isSurplus(context, ref, ordinary)) return undefined;
   return `another instance has run in its place for ${replacedMs / 60_000} minutes`;

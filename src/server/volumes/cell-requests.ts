@@ -6,6 +6,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
+import { imageToRun } from '../../model/image-name.ts';
 import type { DataSet, Volume } from '../../model/volume.ts';
 import { isSameVolume, type VolumeId, volumesOf, volumeText } from '../../model/volume-use.ts';
 import type { Put } from '../../store/bbs.ts';
@@ -25,6 +26,7 @@ import { put } from '../write.ts';
 import { snapshotDue, type Writing, withSnapshot, withWriter } from './core/volume-snapshots.ts';
 import { earlierData, foundSets, laterSet } from './found.ts';
 import { knownText, waysOn } from './known-text.ts';
+import { olderImageProblem, withLaterWriters } from './later-writers.ts';
 
 type Asked = CellRequestParams<'openVolume'>;
 type Answer = CellRequestResult<'openVolume'>;
@@ -33,6 +35,14 @@ const notNow = (message: string): SkepError => new SkepError('ResourceConflict',
 
 /** Throws `ResourceConflict` while the container must wait, and `InvalidStateTransition` when it must never start. */
 export async function openVolume(context: CellContext, asked: Asked): Promise<Answer> {
+  const { replica, cellId, clock } = context;
+  const { writers, volumeId, data } = asked;
+  // A refusal writes nothing, so this comes first.
+  if (replica.state.restored !== undefined && writers !== undefined)
+    await settle(context, asked, false, (volume) => {
+      const isOwn = volume?.id === volumeId && volume.home === cellId && volume.data === data;
+      return { next: isOwn ? withLaterWriters(replica.state, volume, writers, clock.now()) : volume };
+    });
   let answer: Answer = {};
   await settle(context, asked, false, (volume) => {
     const opened = open(context, volume, asked);
@@ -60,7 +70,8 @@ function open(context: CellContext, volume: Volume | undefined, asked: Asked): C
     const what = `the store was restored, and cell ${later.cellId} has seen a later state of volume ${text}`;
     throw notNow(`${what}. Choose the active copy: skep volume use ${text}`);
   }
-  const writing = writingOf(state, cellId, asked);
+  const writing = writingOf(state, cellId, asked, volume);
+  if (asked.isInUse === true) return { next: volume, answer: {} };
   const { isNew, startsEmpty: _chosen, ...made } = volume;
   if (isNew === true && asked.isMade !== true) return { next: volume, answer: { first: 'make' } };
   const before = writing && snapshotDue(volume, writing);
@@ -101,13 +112,14 @@ const lrpNamed = (state: ClusterState, guid: string): DesiredLrp | undefined =>
   state.desired.get(guid as DesiredLrp['guid'])?.value;
 
 /** Undefined: it only reads, or it is a task that belongs to no update. */
-function writingOf(state: ClusterState, cellId: CellId, asked: Asked): Writing | undefined {
+function writingOf(state: ClusterState, cellId: CellId, asked: Asked, volume: Volume): Writing | undefined {
   const { user } = asked;
   const writes = (uses: ReturnType<typeof volumesOf>): boolean =>
     uses.some((use) => isSameVolume(use, asked) && use.mount.readOnly !== true);
   if (user.kind === 'task') {
     const task = state.tasks.get(user.guid)?.value;
     if (task?.cellId !== cellId) throw notNow(`task ${user.guid} is not assigned to cell ${cellId}`);
+    if (writes(volumesOf(task))) refuseOlderImage(state, volume, task.image);
     const rollout = [...state.rollouts.values()]
       .map(({ value }) => value)
       .find(({ change, ended }) => ended === undefined && change?.before?.task === user.guid);
@@ -125,7 +137,14 @@ function writingOf(state: ClusterState, cellId: CellId, asked: Asked): Writing |
   if (lrp.generation !== lrpNamed(state, lrp.guid)?.generation) refuseAfterReturn(state, lrp);
   const rollout = activeRollout(state, lrp.guid);
   const writing = { lrp: lrp.guid, lrpEpoch: lrp.epoch, definition: lrp.generation, isTask: false, rollout };
-  return writes(volumesOf(lrp, actual)) ? writing : undefined;
+  if (!writes(volumesOf(lrp, actual))) return undefined;
+  refuseOlderImage(state, volume, imageToRun(lrp), lrp.guid);
+  return writing;
+}
+
+function refuseOlderImage(state: ClusterState, volume: Volume, image: string, guid?: string): void {
+  const problem = olderImageProblem(state, volume, image, guid);
+  if (problem !== undefined) throw notNow(`volume ${volumeText(volume)}: ${problem.text}; ${problem.hint}`);
 }
 
 /** A claim may have been made just before an undo. Its definition must not meet the data that has returned. */

@@ -18,6 +18,7 @@ import { backupDueAt } from './backups/schedule.ts';
 import { earlierData, type Found, foundNoun, foundSets, laterSet } from './found.ts';
 import { outsideProblems } from './image-data.ts';
 import { waysOn } from './known-text.ts';
+import { laterWriterProblems } from './later-writers.ts';
 import { standbyProblems } from './standby.ts';
 import { changedByUpdate } from './undo-plan.ts';
 
@@ -106,6 +107,7 @@ function codedProblems(
   return [
     ...coded('volume.home', homeProblems(state, volume, now)),
     ...coded('volume.conflict', foundProblems(state, volume)),
+    ...coded('volume.newer', laterWriterProblems(state, volume)),
     ...coded('volume.changed', returnProblems(state, volume)),
     ...coded('volume.incomplete', outsideProblems(state, volume)),
     ...coded('volume.standby', standbyProblems(state, volume, now)),
@@ -161,6 +163,7 @@ export function allVolumeProblems(state: ClusterState, now: Millis): FoundProble
 
 /** A phone shows only this, and "has a problem" would read as damaged data. */
 const shortOf: Readonly<Partial<Record<ProblemCode, (volume: string) => string>>> = {
+  'volume.newer': (volume) => `${volume} is newer than its service`,
   'volume.backup': (volume) => `backup of ${volume} failed`,
   'volume.backup-late': (volume) => `backup of ${volume} is late`,
   'volume.backup-target': (volume) => `backups of ${volume} need another place`,

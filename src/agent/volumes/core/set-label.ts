@@ -1,5 +1,6 @@
 /** The file beside each set of a volume's data. It lets the cell compare its disk with the records. */
 import { z } from 'zod';
+import { diskWriterSchema } from '../../../api/volumes/volume-protocol.ts';
 import { drawnIdSchema } from '../../../model/volume.ts';
 
 export const setLabelSchema = z.object({
@@ -20,6 +21,7 @@ export const setLabelSchema = z.object({
   docker: z.object({ name: z.string(), path: z.string(), isApart: z.boolean().optional() }).optional(),
   /** This directory below its data is getting the files of an image. Empty: the data itself. */
   filling: z.string().optional(),
+  writers: z.array(diskWriterSchema).optional(),
   /** When this file was written, in ms since 1970. A new name of the volume does not change it. */
   at: z.number(),
 });

@@ -1,5 +1,10 @@
 /** Compares the sets on a cell's disk with the records. Nothing here deletes a set only because no record names it. */
-import type { ToldVolume, ToldVolumes } from '../../../api/volumes/volume-protocol.ts';
+import {
+  type DiskWriter,
+  diskWritersMax,
+  type ToldVolume,
+  type ToldVolumes,
+} from '../../../api/volumes/volume-protocol.ts';
 import { type FoundSet, foundSetsMax, latestEpoch, volumeNotesMax } from '../../../model/volume-disk.ts';
 import { isSameVolume, volumeText } from '../../../model/volume-use.ts';
 import type { MountedSet } from '../../core/container.ts';
@@ -9,12 +14,12 @@ import type { SetLabel } from './set-label.ts';
 const settleMs = 60_000;
 
 export type Stamp = Partial<
-  Pick<SetLabel, 'epoch' | 'hasCounted' | 'replacedIn' | 'domain' | 'name' | 'filling'>
+  Pick<SetLabel, 'epoch' | 'hasCounted' | 'replacedIn' | 'domain' | 'name' | 'filling' | 'writers'>
 >;
 
-/** People choose data by the time in its label, so a new name or a fill must not change that. */
+/** People choose data by the time in its label, so a new name, a fill or a writer must not change that. */
 export const keepsAge = (stamp: Stamp): boolean =>
-  Object.keys(stamp).every((key) => ['domain', 'name', 'filling'].includes(key));
+  Object.keys(stamp).every((key) => ['domain', 'name', 'filling', 'writers'].includes(key));
 
 /** The set has seen a later state than the record says. The store was restored, or the server's copy is old. */
 function isAhead(label: SetLabel, record: ToldVolume): boolean {
@@ -35,6 +40,13 @@ export function stampFor(label: SetLabel, record: ToldVolume, cellId: string): S
   const stamp = epochFor(label, record, cellId);
   // A job may be rewriting the label of a spare, so a new name waits for its end.
   return isSameVolume(label, record) || record.hasJob ? stamp : { ...stamp, domain, name };
+}
+
+/** The writers of a set when this one starts. Undefined: the label has it already. */
+export function writersWith({ writers = [] }: SetLabel, writer: DiskWriter): DiskWriter[] | undefined {
+  const keys = Object.keys(writer) as (keyof DiskWriter)[];
+  if (writers.some((one) => keys.every((key) => one[key] === writer[key]))) return undefined;
+  return [...writers.filter(({ lrp }) => lrp !== writer.lrp), writer].slice(-diskWritersMax);
 }
 
 function epochFor(label: SetLabel, record: ToldVolume, cellId: string): Stamp | undefined {
@@ -122,7 +134,7 @@ export function notesOn(
   const found = complete
     .filter(isFound)
     .sort((a, b) => Number(b.hasCounted ?? false) - Number(a.hasCounted ?? false) || (a.id < b.id ? -1 : 1))
-    .map(({ isComplete: _always, ...set }) => set);
+    .map(({ isComplete: _always, writers: _writers, ...set }) => set);
   return {
     missing: expected.filter((id) => !ids.has(id)).slice(0, volumeNotesMax),
     found: found.slice(0, volumeNotesMax),
