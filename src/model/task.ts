@@ -259,3 +259,12 @@ export function unassignTask(task: Task, now: Millis): TaskMove {
 export function resolveTask(task: Task, now: Millis): TaskMove {
   return task.state === 'COMPLETED' ? moved(task, { state: 'RESOLVING' }, now) : illegal(task, 'RESOLVING');
 }
+
+export const instanceGoneReason = ({ inside }: Task): string =>
+  `${inside?.instance} stopped before the command began`;
+
+/** Its instance was gone before its command began, so another task may take its place. */
+export const neverBeganInside = (task: Task): boolean =>
+  task.inside !== undefined &&
+  task.failed &&
+  (task.cause?.code === 'task-cell-lost' || task.failureReason === instanceGoneReason(task));

@@ -37,6 +37,7 @@ import { type Played, play } from './session.ts';
 import { isGood, markdown } from './table.ts';
 import { vmRows } from './vm/rows.ts';
 import { playOnVm } from './vm/session.ts';
+import { playWatchedImages, watchedImagesRow } from './watched-images.ts';
 
 const here = fileURLToPath(import.meta.url);
 const manifest = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')) as {
@@ -210,6 +211,9 @@ async function everything(): Promise<number> {
     ...(engineRows.some(isWanted) ? [onEngines] : []),
     ...(isWanted(longRunRow) ? [async () => reportMore([playLongRun()], 'this machine')] : []),
     ...(isWanted(gettingStartedRow) ? [onThreeHosts] : []),
+    ...(isWanted(watchedImagesRow)
+      ? [async () => reportMore([await playWatchedImages()], 'this machine')]
+      : []),
   ];
   let status = others.length === 0 || [{ id: 0 }, ...rows].some(isWanted) ? await outside() : 0;
   for (const other of others) if (!isInterrupted) status = Math.max(status, await other());
@@ -217,7 +221,15 @@ async function everything(): Promise<number> {
 }
 
 if (flags.list) {
-  for (const { id, fault } of [...rows, resticRow, ...vmRows, ...engineRows, longRunRow, gettingStartedRow])
+  for (const { id, fault } of [
+    ...rows,
+    resticRow,
+    ...vmRows,
+    ...engineRows,
+    longRunRow,
+    gettingStartedRow,
+    watchedImagesRow,
+  ])
     process.stdout.write(`${String(id).padStart(2)}  ${fault}\n`);
 } else {
   process.exitCode = flags.inside ? await inside() : await everything();

@@ -7,7 +7,7 @@ import { pause } from '../../src/base/clock.ts';
 import { desiredLrpSpecSchema } from '../../src/model/desired-lrp.ts';
 import type { ProcessGuid } from '../../src/model/ids.ts';
 import type { Schedule } from '../../src/model/schedule.ts';
-import { isOpenTask, type Task } from '../../src/model/task.ts';
+import { isOpenTask, neverBeganInside, type Task } from '../../src/model/task.ts';
 import { operations } from '../../src/server/http/operations.ts';
 import { scheduleKey } from '../../src/server/schedules/records.ts';
 import { desiredKey, root } from '../../src/store/core/keys.ts';
@@ -142,11 +142,14 @@ export class ScheduleWorkload {
     }
   }
 
-  #checkTask(name: Name, { runs }: Schedule, { guid, createdAt }: Task): void {
+  #checkTask(name: Name, { runs }: Schedule, record: Task): void {
+    const { guid, createdAt } = record;
     const { fail } = this.#client.cluster;
     const run = runs.find(({ task }) => task === guid);
     if (run === undefined) return fail(`task ${guid} belongs to no run of ${name}`);
     const task = `${guid} ${createdAt}`;
+    // Its slot is free for another task.
+    if (neverBeganInside(record)) this.#slots.set(task, '');
     if (run.by !== undefined || this.#slots.has(task)) return;
     const slot = `${name} at ${new Date(run.at).toISOString()}`;
     if ([...this.#slots.values()].includes(slot)) fail(`${slot} runs twice`);

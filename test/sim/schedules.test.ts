@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { unpackFrame } from '../../src/api/cells/stream-frames.ts';
 import { routes } from '../../src/api/endpoints.ts';
-import type { TaskGuid } from '../../src/model/ids.ts';
+import type { ProcessGuid, TaskGuid } from '../../src/model/ids.ts';
 import { operations } from '../../src/server/http/operations.ts';
 import { scheduleView } from '../../src/server/schedules/view.ts';
 import { longTest } from '../kit/long-run.ts';
@@ -125,6 +125,23 @@ test.each([
   await scene.advance(120_000);
   const jobs = host.engine.running().filter(({ spec }) => spec.identity.kind === 'task');
   expect([run()?.state, jobs.length]).toEqual([state, count]);
+});
+
+test('a task that somebody started outlives a restart of its agent too', async () => {
+  const scene = await Scene.open({ cells: 2 });
+  const api = scene.leader.running?.api ?? expect.unreachable();
+  await scene.run(1);
+  const like = { params: { guid: 'lrp1' as ProcessGuid }, body: { guid: 'once' as TaskGuid } };
+  await scene.asked(operations.desireTaskLike(api, like, call));
+  const task = () => api.replica.state.tasks.get('once' as TaskGuid)?.value;
+  await scene.until(() => task()?.state === 'RUNNING', 10_000);
+  await scene.advance(1_000);
+  const host = scene.host(task()?.cellId);
+  host.killAgent();
+  await scene.advance(30_000);
+  host.startAgent();
+  await scene.advance(120_000);
+  expect(task()).toMatchObject({ state: 'RUNNING', failed: false });
 });
 
 test('the container of a good run stays for its log, until the schedule is removed', async () => {

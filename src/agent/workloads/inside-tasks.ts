@@ -10,7 +10,7 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { defaults } from '../../model/defaults.ts';
 import { moveText } from '../../model/move-cause.ts';
-import { isOpenTask, type Task, type TaskOutcome } from '../../model/task.ts';
+import { instanceGoneReason, isOpenTask, type Task, type TaskOutcome } from '../../model/task.ts';
 import type { CellContext } from '../cell-context.ts';
 import { whyItEnded } from '../console/program.ts';
 import { exitCause, exitReason } from '../core/exit-reason.ts';
@@ -106,7 +106,7 @@ export class InsideTasks {
     const { clock, signal } = this.#cell;
     const container = this.#containerOf(task);
     if (container === undefined || unwanted.signal.aborted)
-      throw new SkepError('NotRunning', `${task.inside?.instance} stopped before the command began`);
+      throw new SkepError('NotRunning', instanceGoneReason(task));
     const kill = new AbortController();
     const late = new AbortController();
     const limit =

@@ -1,7 +1,9 @@
 /** Why something crashed, in a few words. The CLI uses this too, so nothing here loads the schemas. */
+
 import type { CrashCause, CrashCode } from '../../model/crash-cause.ts';
 import { killedStatus } from '../../model/exit-status.ts';
 import { lastWords } from '../../model/last-words.ts';
+import type { Task } from '../../model/task.ts';
 
 /**
  * `exit 3: cannot open /etc/mailer.conf`.
@@ -64,3 +66,10 @@ interface Crashed {
 /** Why a record says that it crashed last. An older cell wrote only a sentence. */
 export const lastCrashText = ({ crashCause, crashReason = 'no reason is known' }: Crashed): string =>
   crashCause === undefined ? crashReason : crashText(crashCause);
+
+/** Nothing beside the reason of a task shows its image, so a reason about the image names it. */
+export function taskFailureText({ crashCause, failureReason: crashReason, image }: Task): string {
+  const text = lastCrashText({ crashCause, crashReason });
+  const [name = image] = image.split('@');
+  return crashCause?.code.startsWith('image-') && !text.includes(name) ? `${text} (${name})` : text;
+}

@@ -26,6 +26,8 @@ export const taskRoutes = {
       index: z.number().int().min(0).max(maxInstances).optional(),
       /** Fields of a task. Lists are merged with those of the LRP, and null removes a field. */
       change: likeChangeSchema.optional(),
+      /** `true`: the command may be the LRP's own or a database server, although both then write to a volume. */
+      allowSecondCopy: z.boolean().optional(),
     }),
     response: z.object({ revision: z.number(), task: taskSchema, notes: z.array(z.string()) }),
   },

@@ -1,6 +1,8 @@
 /** Sentences about schedules that the servers, the commands and the terminal UI share. */
+
 import { shellWord } from '../../base/core/text.ts';
 import { argsOf, type Job, lastBadRun, type Run, type ScheduleSpec } from '../../model/schedule.ts';
+import { isOpenTask, type Task } from '../../model/task.ts';
 import type { RunView, ScheduleView } from './schedule-routes.ts';
 
 const formats = new Map<string, Intl.DateTimeFormat>();
@@ -74,3 +76,10 @@ export function troubleText(schedule: ScheduleView): string | undefined {
 /** The newest task whose log is kept. */
 export const newestLog = ({ runs }: ScheduleView): string | undefined =>
   runs.find(({ hasLog }) => hasLog)?.task;
+
+/** For a command that stops the instance of this task. Undefined: it is no open job inside an instance. */
+export function endedJobText(task: Task): string | undefined {
+  const { guid, schedule = guid, inside } = task;
+  if (inside === undefined || !isOpenTask(task)) return undefined;
+  return `job ${schedule} runs inside ${inside.instance}, and fails when that instance stops. To see its end: skep task wait ${guid}`;
+}

@@ -12,6 +12,7 @@ import { parseDurationMs, parseWhole } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { allPages } from '../lookup.ts';
+import { warnOfJobsInside } from '../schedules/jobs-inside.ts';
 import { tellImageData } from '../volumes/image-data.ts';
 import { offerMoves, type VolumeFlags } from './drain-volumes.ts';
 import { eachCell, reasonOption } from './specs.ts';
@@ -80,6 +81,7 @@ async function drain(cli: Cli, names: readonly string[], flags: Flags): Promise<
   if (flags.monitor === true) return await watchDrain(cli, cells);
   if (flags.force !== true) await offerMoves(cli, cells, flags);
   for (const cell of cells) await tellImageData(cli, { cell }, { container: leavesText });
+  for (const cell of cells) await warnOfJobsInside(cli, { cell });
   const refused = await begin(cli, cells, flags);
   if (cli.format === 'name') for (const cellId of cells) cli.print(cellId);
   if (flags.detach === true) {

@@ -4,7 +4,7 @@ import type { AwayCell } from '../../api/cells/cell-shapes.ts';
 import type { ContainerFigures, HostFigures } from '../../api/cells/usage-shapes.ts';
 import type { CellView, InstanceView, LrpView } from '../../api/endpoints.ts';
 import { asleepWords, isAsleep } from '../../api/lrps/autoscale-text.ts';
-import { lastCrashText } from '../../api/lrps/crash-text.ts';
+import { lastCrashText, taskFailureText } from '../../api/lrps/crash-text.ts';
 import type { TaskView } from '../../api/lrps/row-shapes.ts';
 import { wantedPorts } from '../../api/services/service-text.ts';
 import { formatMb } from '../../base/core/text.ts';
@@ -274,7 +274,7 @@ function tookOf(task: Task, now: number): string {
 
 /** Why it failed, or why it does not run yet. */
 export function taskReason(task: TaskView): string {
-  if (task.failed) return lastCrashText({ crashCause: task.crashCause, crashReason: task.failureReason });
+  if (task.failed) return taskFailureText(task);
   if (task.state !== 'PENDING') return pullingWords(task.pulling);
   return task.placementError?.message ?? task.rejectionReason ?? '';
 }

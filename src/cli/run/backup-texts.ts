@@ -42,8 +42,8 @@ Examples:
   $ skep backup passphrase --passphrase-file /root/passphrase`,
   restore: `
 This host becomes the only server of its cluster, with the state of the backup and the same
-cluster id. Skep renames the old store and does not delete it. No container stops: when
-the agent runs again, the cells come back by themselves and adopt what runs.
+cluster id. Skep renames the old store and does not delete it. When the agent runs again,
+the cells come back by themselves and adopt what runs. A container stops only to free a volume.
 
 The backup does not know containers that started after it was made. They run on for 24
 hours, and 'skep events' lists them. Skep starts again what ran at the time of the backup

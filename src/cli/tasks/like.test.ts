@@ -1,10 +1,10 @@
 /** `skep task run --like`, in this process. */
 import { expect, test, vi } from 'vitest';
-import { buildDesired } from '../../../test/kit/builders.ts';
+import { buildDesired, buildTask } from '../../../test/kit/builders.ts';
 import { cliScene, runningPut } from '../../../test/kit/cli/cli-scene.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
-import type { ProcessGuid, TaskGuid } from '../../model/ids.ts';
+import type { CellId, InstanceGuid, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import { placementSchema } from '../../model/placement.ts';
 import type { Task } from '../../model/task.ts';
 import { put } from '../../server/write.ts';
@@ -113,6 +113,64 @@ test('a second copy of a program that writes a volume is refused, because the fi
     4,
     expect.stringMatching(/second copy of its program could damage volume data/),
   ]);
+});
+
+test.each([
+  [['postgres', '-c', 'fsync=off'], []],
+  [['/usr/sbin/mariadbd'], []],
+  [['-c', 'fsync=off'], []],
+  [
+    ['node', 'server.js'],
+    ['node', 'server.js'],
+  ],
+])('%j beside a service that runs %j on its volume needs a yes', async (args, own) => {
+  const action = { kind: 'run', args: own } as const;
+  await service({ mounts: [data], action });
+  const { code, err } = await skep(['task', 'run', '-d', '--like', 'db', '--', ...args]);
+  expect([code, tasks(), err]).toEqual([2, [], expect.stringMatching(/second copy.*volume data.*--yes/s)]);
+  const added = await skep(['schedule', 'add', 'x', 'daily', '--like', 'db', '--', ...args]);
+  expect([added.code, added.err]).toEqual([4, expect.stringContaining('second copy')]);
+  expect((await like('--like', 'db', '--yes', '--', ...args)).action.args).toEqual(args);
+});
+
+test('other commands need no yes, nor does the server without the volume', async () => {
+  await service({ mounts: [data], action: { kind: 'run', args: ['node', 'server.js'] } });
+  for (const args of [['node', 'migrate.js'], ['postgres', '--version'], ['pg_dump']])
+    await like('--like', 'db', '--', ...args);
+  await service({ mounts: [{ ...data, readOnly: true }] });
+  await like('--like', 'db', '--', 'postgres');
+});
+
+test.each([
+  ['restart', 'db', '--timeout', '1s'],
+  ['cell', 'drain', 'c-0', '-d'],
+])('skep %s %s names the job inside an instance that it ends', async (...words) => {
+  await service();
+  const inside = { instance: 'db/0', instanceGuid: 'i' as InstanceGuid };
+  const task = buildTask({ state: 'RUNNING', cellId: 'c-0', schedule: 'dump', inside });
+  await scene.api.seed({ puts: [put(taskKey(task.guid), task)] });
+  const run = start(words);
+  await until(() => expect(run.err.text).toContain('job dump runs inside db/0'));
+});
+
+test('a task whose image is missing says once that it runs, names the image, and misses no output', async () => {
+  await service();
+  const running = start(['task', 'run', 'job', '--like', 'db', '--', 'ls']);
+  await until(() => expect(tasks()).toHaveLength(1));
+  const rejected = { rejectionReason: 'no such image', crashCause: { code: 'image-not-found' } } as const;
+  const steps = [0, 1, 2].flatMap((rejectionCount): Partial<Task>[] => [
+    { state: 'PENDING', cellId: undefined, rejectionCount, ...(rejectionCount > 0 && rejected) },
+    { state: 'RUNNING', cellId: 'c-0' as CellId },
+  ]);
+  for (const step of [...steps, { state: 'COMPLETED', failed: true } as const]) {
+    await scene.api.seed({ puts: [put(taskKey('job' as TaskGuid), { ...(tasks()[0] as Task), ...step })] });
+    await new Promise((resolve) => setTimeout(resolve, 60));
+  }
+  expect(await running.code).toBe(1);
+  const err = running.err.text;
+  expect(err.match(/is running/g)?.length ?? 0).toBeLessThanOrEqual(1);
+  expect(err).toMatch(/job failed: there is no such image \(postgres:17\)\n$/);
+  expect(err).not.toContain('missing here');
 });
 
 test('it gets the own volume of an instance, and the cell with its host directory', async () => {

@@ -80,6 +80,12 @@ export class TaskOutput {
     }
   }
 
+  /** Call this when the task never had a container. */
+  stop(): void {
+    this.#isOver = true;
+    this.#stop.abort();
+  }
+
   #print(stream: OutStream, { text, goesOn, ending = '\n', isAfterGap }: LogFrame): void {
     if (isAfterGap === true) this.#cli.warn(`-- ${gapNote} --`);
     this.#hasGap ||= isAfterGap === true;

@@ -1,4 +1,5 @@
 /** `skep task run` starts a task, and `skep task wait` waits for its end. */
+
 import { Command } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Task } from '../../model/task.ts';
@@ -13,6 +14,7 @@ import type { Host } from '../io.ts';
 import { findTask } from '../lookup.ts';
 import { type PlacementFlags, placementOf, withPlacementFlags } from '../lrps/placement-flags.ts';
 import { inFlags, type SpecFlags, specOf, withSpecFlags } from '../lrps/spec-flags.ts';
+import { confirm } from '../prompt.ts';
 import { checkInteractive, joinTask } from './interactive.ts';
 import { passOn, TaskOutput } from './output.ts';
 import { type WatchOptions, watchTask } from './watch.ts';
@@ -141,8 +143,17 @@ async function create(cli: Cli, { name, source, args, flags }: Input): Promise<T
     return (await inFlags(client.call('desireTask', { body }, { signal }))).task;
   }
   const { name: service, index } = parseTarget(source.like);
-  const input = { params: { guid: service }, body: { guid: name, index, change: fields } };
-  const { task, notes } = await inFlags(client.call('desireTaskLike', input, { signal }));
+  const desire = (more = {}) => {
+    const input = { params: { guid: service }, body: { guid: name, index, change: fields, ...more } };
+    return client.call('desireTaskLike', input, { signal });
+  };
+  const desired = desire().catch(async (error: unknown) => {
+    if (!(error instanceof SkepError) || error.field !== 'allowSecondCopy') throw error;
+    cli.warn(`Warning: ${escapeText(error.message)}.`);
+    await confirm(cli, 'Run it all the same?');
+    return await desire({ allowSecondCopy: true });
+  });
+  const { task, notes } = await inFlags(desired);
   for (const note of notes) cli.warn(`${task.guid}: ${escapeText(note)}`);
   return task;
 }
@@ -187,7 +198,8 @@ export async function awaitTask(
   });
   switch (end.kind) {
     case 'over':
-      if (end.task.cellId !== undefined) await options.output?.finish(end.task.cause !== undefined);
+      if (hasRun(end.task)) await options.output?.finish(end.task.cause !== undefined);
+      else options.output?.stop();
       return await tellEnd(cli, end.task, options.output !== undefined);
     case 'unplaced':
       cli.warn(`${guid} cannot be placed: ${escapeText(taskReason(end.task))}`);
@@ -204,6 +216,10 @@ export async function awaitTask(
   }
 }
 
+/** A task without its image gets a cell, but no container and no log. */
+const hasRun = ({ cellId, crashCause }: Task): boolean =>
+  cellId !== undefined && crashCause?.code.startsWith('image-') !== true;
+
 /** On a terminal, the next prompt must begin on a new line. */
 function printResult({ io: { stdout } }: Cli, result: string): void {
   if (result !== '') passOn(stdout, stdout.isTTY === true ? `${result.trimEnd()}\n` : result);
@@ -213,8 +229,7 @@ function printResult({ io: { stdout } }: Cli, result: string): void {
 async function tellEnd(cli: Cli, task: Task, outputWasShown: boolean): Promise<number> {
   if (isData(cli)) await printData(cli, task);
   else if (!outputWasShown) printResult(cli, task.result ?? '');
-  const ran = task.cellId !== undefined;
-  const where = outputWasShown || !ran ? '' : `; what it wrote: skep task logs ${task.guid}`;
+  const where = outputWasShown || !hasRun(task) ? '' : `; what it wrote: skep task logs ${task.guid}`;
   if (!task.failed) {
     cli.note(`${task.guid} completed${where}`);
     return exitCodes.done;

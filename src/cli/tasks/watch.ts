@@ -42,7 +42,11 @@ export async function watchTask(
     waitsForHolds && cellId === undefined && placementError?.cause?.code === 'volume-held';
   const show = (task: TaskView): void => {
     const state = `${guid} is ${taskState(task)}${task.cellId === undefined ? '' : ` on ${task.cellId}`}`;
-    const waiting = isHeld(task) ? `${guid} waits: ${escapeText(taskReason(task))}` : state;
+    const retried =
+      task.rejectionReason && `${guid} could not start, and is tried again: ${task.rejectionReason}`;
+    const waiting = isHeld(task)
+      ? `${guid} waits: ${escapeText(taskReason(task))}`
+      : escapeText(retried ?? state);
     const text = task.pulling === undefined ? waiting : pullLine(guid, task.cellId ?? '', task.pulling);
     if (text !== told) cli.note(text);
     told = text;

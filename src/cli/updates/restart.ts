@@ -15,6 +15,7 @@ import { parseTarget } from '../core/target.ts';
 import { withGlobals, withTimeoutFlag } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { findLrp, requireWholeName } from '../lookup.ts';
+import { warnOfJobsInside } from '../schedules/jobs-inside.ts';
 import { tellImageData } from '../volumes/image-data.ts';
 import { followRollout } from './follow-rollout.ts';
 
@@ -72,6 +73,10 @@ async function restart(cli: Cli, names: readonly string[], flags: Flags): Promis
   const lrps = await wishesOf(cli, names);
   const body = { lrps, atOnce: flags.maxParallel, timeoutMs: flags.timeout };
   for (const { guid } of lrps) await tellImageData(cli, { guid }, { container: stopsFirstText });
+  await warnOfJobsInside(cli, {}, (instance) => {
+    const { name, index = 0 } = parseTarget(instance);
+    return lrps.some(({ guid, indexes }) => guid === name && (indexes?.includes(index) ?? true));
+  });
   const begun = await begin(cli, body);
   for (const [place, { guid, id }] of begun.entries()) {
     const rest = begun.slice(place).map((one) => one.guid);

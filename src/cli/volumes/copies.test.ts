@@ -57,6 +57,23 @@ describe('a move', () => {
     expect(world.cells.b.engine.images).toEqual(['busybox:latest']);
   });
 
+  test('waits for a job inside an instance', async () => {
+    const world = await copyWorld();
+    await until(() => world.runsOn() === 'a');
+    const [claim] = world.api.replica.state.claimsByCell.get('a' as CellId)?.values() ?? [];
+    const inside = {
+      instance: 'db/0',
+      instanceGuid: claim?.record.value.instanceGuid ?? expect.unreachable(),
+    };
+    const key = taskKey('job' as TaskGuid);
+    await world.put(key, buildTask({ state: 'RUNNING', cellId: 'a', inside }));
+    const run = world.start('volume move data b');
+    await until(() => run.err.text.includes('waiting for the task job') || world.volume().home === 'b');
+    expect(world.volume().home).toBe('a');
+    await world.api.seed({ deletes: [key] });
+    expect(await run.code).toBe(0);
+  });
+
   test.each<[string, (world: World) => unknown, string]>([
     [
       'no rsync at the target',

@@ -117,14 +117,14 @@ function running({ state, now, paused }: ConvergeContext, task: Versioned<Task>)
 /** Long enough for a restart of an agent on a busy host. */
 const runPatienceMs = 60_000;
 
-/** Nothing replaces a scheduled run, so there is no hurry. A command inside an instance ends with its agent. */
+/** Nothing replaces a task, so there is no hurry. One inside an instance, or with a client, ends with its agent. */
 function givenUpAt(
   { roster }: ConvergeContext['state'],
-  { cellId, schedule, inside }: Task,
+  { cellId, interactive, inside }: Task,
   now: Millis,
 ): Millis {
   const member = cellId && roster?.value.cells[cellId];
-  if (schedule === undefined || inside !== undefined || !member || member.settled === true) return now;
+  if (interactive === true || inside !== undefined || !member || member.settled === true) return now;
   // The roster may note the loss only after this pass.
   return member.lostAt === undefined ? now + 1_000 : member.lostAt + runPatienceMs;
 }

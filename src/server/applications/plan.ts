@@ -11,6 +11,7 @@ import type { ImageOutlook } from '../images/core/image-outlook.ts';
 import { imageOutlook } from '../images/images.ts';
 import { awayEdgeWarnings } from '../routes/host-state.ts';
 import { sortedRoutes } from '../routes/list.ts';
+import { endedJobWarnings } from '../schedules/inside.ts';
 import { foldersAtStake, leavingNotes } from '../volumes/image-data.ts';
 import { snapshotOutlook } from '../volumes/undo-plan.ts';
 import type { ServiceChange } from './compare-services.ts';
@@ -77,7 +78,12 @@ async function outlookOf(
   if (before === undefined) return { warnings, deletes: [] };
   const ofData = snapshotOutlook(context.replica.state, before, next).warnings;
   return {
-    warnings: [...warnings, ...ofData, ...awayEdgeWarnings(context.replica.state, before.guid)],
+    warnings: [
+      ...warnings,
+      ...ofData,
+      ...awayEdgeWarnings(context.replica.state, before.guid),
+      ...endedJobWarnings(context.replica.state, before.guid),
+    ],
     deletes: unkept(foldersAtStake(context.replica.state, before, deletes), before),
   };
 }

@@ -21,6 +21,8 @@ export interface Like {
   /** The instance whose definition and volumes count. Absent: the first one that runs. */
   readonly index?: number | undefined;
   readonly change?: LikeChange | undefined;
+  /** The command that `change` names may be the program of the service. */
+  readonly allowSecondCopy?: boolean | undefined;
 }
 
 export interface LikeSpec {
@@ -34,7 +36,8 @@ export interface LikeSpec {
  * During an update the task gets the definition that the instance runs, because that one fits the data. Throws
  * `ResourceNotFound` for an unknown service, and `ResourceConflict` for a second copy of a program that writes a volume.
  */
-export function specLike(state: ClusterState, { guid, service, index: named, change = {} }: Like): LikeSpec {
+export function specLike(state: ClusterState, like: Like): LikeSpec {
+  const { guid, service, index: named, change = {} } = like;
   const desired = state.desired.get(service)?.value;
   if (desired === undefined || desired.removedAt !== undefined) throw noSuchLrp(state, service);
   if (named !== undefined && named > 0 && !isWanted(desired, named))
@@ -48,12 +51,11 @@ export function specLike(state: ClusterState, { guid, service, index: named, cha
   const own = taskOfService(lrp, { index, cellId: lastCell, isRunning });
   const task = changedTask(own, change);
   // A stopped service may start at any time, and nothing makes it wait for the task.
-  if (
-    (isRunning || lrp.completes !== 'must') &&
-    !change.action?.args.length &&
-    change.entrypoint === undefined
-  )
-    refuseSecondWriter(service, own, task);
+  if (isRunning || lrp.completes !== 'must') {
+    const isTyped = Boolean(change.action?.args.length) || change.entrypoint !== undefined;
+    if (!isTyped || (like.allowSecondCopy !== true && isServer(own, change)))
+      refuseSecondWriter(service, own, task, isTyped);
+  }
   const lacksDevices = (lrp.gpus ?? lrp.devices) !== undefined && (task.gpus ?? task.devices) === undefined;
   const folders = (['container', 'joining'] as const).flatMap((place) => foldersAt(instance ?? {}, place));
   const empty = unmounted(folders, task).join(' and ');
@@ -81,14 +83,34 @@ function firstIndex(state: ClusterState, desired: DesiredLrp): number {
   return first;
 }
 
+const databaseImage = /(^|\/)(postgres|postgis|timescaledb|mysql|mariadb|mongo|redis|valkey)[^/]*$/;
+const databaseServer =
+  /(^|\/)(postgres|postmaster|(mysqld|mariadbd)([_-]safe)?|mongod|(redis|valkey)-server)$/;
+
+/** Whether a command that somebody typed is that of the service, or starts a database server. */
+function isServer(own: UnnamedTask, { entrypoint, action }: LikeChange): boolean {
+  const words = [...(entrypoint ?? []), ...(action?.args ?? [])];
+  if (words.some((word) => ['--version', '--help'].includes(word))) return false;
+  const { args } = own.action;
+  if (args.length > 0 && args.every((word, place) => word === words[place])) return true;
+  const program = words.find((word) => !word.endsWith('entrypoint.sh')) ?? '';
+  // The entrypoints of these images give flags to their server.
+  return databaseServer.test(program) || (program.startsWith('-') && databaseImage.test(own.image));
+}
+
 /** The lock file of a database does not notice a second server in another container, and both then write. */
-function refuseSecondWriter(service: ProcessGuid, own: UnnamedTask, task: UnnamedTask): void {
+function refuseSecondWriter(
+  service: ProcessGuid,
+  own: UnnamedTask,
+  task: UnnamedTask,
+  isTyped: boolean,
+): void {
   const written = (work: UnnamedTask) => volumesOf(work).filter(({ mount }) => mount.readOnly !== true);
   const shared = written(task).find(({ name }) => written(own).some((use) => use.name === name));
   if (shared === undefined) return;
   throw new SkepError(
     'ResourceConflict',
     `${service} runs or may start, and a second copy of its program could damage volume ${volumeText(shared)}`,
-    { hint: 'give the job a command of its own' },
+    { hint: 'give the job a command of its own', ...(isTyped && { field: 'allowSecondCopy' }) },
   );
 }

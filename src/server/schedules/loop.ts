@@ -10,8 +10,9 @@ import type { Versioned } from '../../store/core/versioned.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { leaderLoop } from '../leader-loop.ts';
 import { taskOfRun } from './job-task.ts';
+import { obstacleOf } from './obstacles.ts';
 import { storeRuns } from './records.ts';
-import { settled, shortReason, withRun } from './runs.ts';
+import { settled, shortReason, taskOf, waitsAgain, withRun } from './runs.ts';
 import { dueSlots, nextSlots } from './slots.ts';
 
 /** How often a slot that waits looks at its obstacle. */
@@ -43,9 +44,11 @@ async function advanceAll(context: ApiContext, call: Call): Promise<Millis> {
     if (record === undefined) continue;
     const now = clock.now();
     try {
-      await advance(context, record, now, call);
+      const again = record.value.runs.find((run) => waitsAgain(replica.state, record.value, run, now));
+      const isReplaced = again !== undefined && (await beginAgain(context, record, again, call));
+      if (!isReplaced) await advance(context, record, now, call);
       const [slot = Infinity] = nextSlots(record.value);
-      dueAt = Math.min(dueAt, slot > now ? slot : now + waitingMs);
+      dueAt = Math.min(dueAt, slot > now && again === undefined ? slot : now + waitingMs);
     } catch (error) {
       if (call.signal.aborted || (error instanceof SkepError && error.code === 'Fenced')) throw error;
       log.warn('schedule.step_failed', { schedule: name, reason: messageOf(error) });
@@ -74,6 +77,24 @@ async function advance(
   const next = { ...schedule, doneUntil, runs: added.reduce(withRun, known) };
   const news = [...ended.filter(({ result }) => result === 'failed'), ...added];
   await storeRuns(context, { revision, next, news, task: begun?.task }, call);
+}
+
+/** False: the run still waits. */
+async function beginAgain(
+  context: ApiContext,
+  { value: schedule, revision }: Versioned<Schedule>,
+  old: Run,
+  call: Call,
+): Promise<boolean> {
+  const { state } = context.replica;
+  const now = context.clock.now();
+  // The record of the instance may not show its end yet.
+  const isEarly = Math.abs(now - (taskOf(state, schedule, old)?.firstCompletedAt ?? 0)) < waitingMs;
+  if (isEarly || obstacleOf(state, schedule, now) !== undefined) return false;
+  const { run, task } = await begin(context, schedule, old.at, call.signal);
+  const next = { ...schedule, runs: schedule.runs.map((one) => (one === old ? run : one)) };
+  await storeRuns(context, { revision, next, news: [run], task, replaces: old.task }, call);
+  return true;
 }
 
 /** A job that gets no task is a failed run. */

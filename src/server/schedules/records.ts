@@ -51,6 +51,8 @@ interface RunsChange {
   /** Each gets a line in the journal. */
   readonly news: readonly Run[];
   readonly task?: Task | undefined;
+  /** The task of the same slot that never began. */
+  readonly replaces?: TaskGuid | undefined;
 }
 
 /**
@@ -58,7 +60,7 @@ interface RunsChange {
  * false when the record has changed meanwhile, and nothing was written.
  */
 export function storeRuns(context: ApiContext, change: RunsChange, call: Call): Promise<Written<boolean>> {
-  const { revision, next, news, task } = change;
+  const { revision, next, news, task, replaces } = change;
   const key = scheduleKey(next.name);
   return write(context, call, [key, ...(task ? [taskKey(task.guid)] : [])], ([record, taken]) => {
     if (record?.revision !== revision || taken !== undefined) return { result: false };
@@ -72,7 +74,7 @@ export function storeRuns(context: ApiContext, change: RunsChange, call: Call): 
     );
     return {
       puts: [put(key, { ...next, runs }), ...(task ? [put(taskKey(task.guid), task)] : []), ...lines],
-      deletes: surplus.map(taskKey),
+      deletes: [...surplus, ...(replaces ? [replaces] : [])].map(taskKey),
       result: true,
     };
   });

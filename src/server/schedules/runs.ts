@@ -1,9 +1,11 @@
 /** The runs in the record of a schedule: how they ended, and which of them stay. All of it is pure. */
-import { lastCrashText } from '../../api/lrps/crash-text.ts';
+
+import { taskFailureText } from '../../api/lrps/crash-text.ts';
+import { nextRun } from '../../api/schedules/calendar.ts';
 import { clipped } from '../../base/core/text.ts';
 import type { Millis, TaskGuid } from '../../model/ids.ts';
 import { isBad, type Run, type Schedule, scheduleLimits } from '../../model/schedule.ts';
-import { isOpenTask, type Task } from '../../model/task.ts';
+import { isOpenTask, neverBeganInside, type Task } from '../../model/task.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 
 const reasonMaxChars = 400;
@@ -14,6 +16,14 @@ export const shortReason = (text: string): string => clipped(text, reasonMaxChar
 export function taskOf({ tasks }: ClusterState, { name }: Schedule, run: Run): Task | undefined {
   const task = run.task && tasks.get(run.task)?.value;
   return task?.schedule === name ? task : undefined;
+}
+
+/** Its instance was gone before the command began, as after a reboot. The slot waits for the next one, within its window. */
+export function waitsAgain(state: ClusterState, schedule: Schedule, run: Run, now: Millis): boolean {
+  const { cron, timeZone, paused, startWithinMs } = schedule;
+  const task = run.result === undefined && run.by === undefined ? taskOf(state, schedule, run) : undefined;
+  if (task === undefined || !neverBeganInside(task) || paused !== undefined) return false;
+  return now - run.at <= startWithinMs && now < (nextRun({ schedule: cron, timeZone }, run.at) ?? Infinity);
 }
 
 /** The run with the result of its task. The same object while there is nothing new. */
@@ -27,7 +37,7 @@ export function settled(state: ClusterState, schedule: Schedule, run: Run, now: 
       result: 'failed',
       reason: 'its task was removed, so its result is unknown',
     };
-  if (isOpenTask(task)) return run;
+  if (isOpenTask(task) || waitsAgain(state, schedule, run, now)) return run;
   const { cellId, startedAt, firstCompletedAt: endedAt = now, exitCode, cause } = task;
   const facts = { ...run, cellId, startedAt, endedAt, exitCode };
   if (!task.failed) return { ...facts, result: 'succeeded' };
@@ -35,10 +45,11 @@ export function settled(state: ClusterState, schedule: Schedule, run: Run, now: 
   return { ...facts, result: 'failed', reason: shortReason(failureOf(task)) };
 }
 
-function failureOf({ cause, placementError, crashCause, failureReason: crashReason }: Task): string {
+function failureOf(task: Task): string {
+  const { cause, placementError } = task;
   if (cause?.code === 'task-expired' && placementError !== undefined)
     return `it found no place: ${placementError.message}`;
-  return lastCrashText({ crashCause, crashReason });
+  return taskFailureText(task);
 }
 
 /** Slots that are missed one after the other for one reason share an entry. */

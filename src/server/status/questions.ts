@@ -23,6 +23,7 @@ import { imageOutlook, pinWished } from '../images/images.ts';
 import { noSuchLrp } from '../lookup.ts';
 import { refuseRemoved } from '../lrps/lrps.ts';
 import { awayEdgeWarnings } from '../routes/host-state.ts';
+import { endedJobWarnings } from '../schedules/inside.ts';
 import { passwordWarnings } from '../secrets/database-password.ts';
 import { admitService } from '../services/admit-service.ts';
 import { mountsLeftOut, taskBefore, taskName, unfinishedTask } from '../updates/update-task.ts';
@@ -145,6 +146,7 @@ async function planUpdate(
     ...historyWarnings(state, next, running),
     ...ofImages,
     ...awayEdgeWarnings(state, guid),
+    ...endedJobWarnings(state, guid),
     ...(planned.warnings ?? []),
   ];
   return {

@@ -18,6 +18,7 @@ import { imagesForMove } from '../../store/core/needed-images.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type Mounter, mountersOf } from '../../store/core/volumes.ts';
 import type { ApiContext } from '../context.ts';
+import { jobInside } from '../schedules/inside.ts';
 import { latestState } from '../write.ts';
 import { refuseOlderHome } from './image-data.ts';
 import type { JobKind } from './jobs.ts';
@@ -104,8 +105,11 @@ function mounters(state: ClusterState, { volumes }: Move): Mounter[] {
   return [...new Map(all.map((one) => [one.instance?.guid ?? one.guid, one])).values()];
 }
 
-const taskOf = (state: ClusterState, move: Move) =>
-  mounters(state, move).find(({ instance }) => instance === undefined);
+/** A task that mounts a volume, or that runs inside an instance which does. */
+const taskOf = (state: ClusterState, move: Move): { readonly guid: string } | undefined =>
+  mounters(state, move).flatMap((one) =>
+    one.instance === undefined ? one : (jobInside(state, one.cellId, one.instance.guid) ?? []),
+  )[0];
 
 const runningOn = (state: ClusterState, move: Move, cellId: CellId): number =>
   mounters(state, move).filter(

@@ -2,7 +2,6 @@
 import { isAsleep } from '../../../api/lrps/autoscale-text.ts';
 import { type UpdateWish, updateWishSchema } from '../../../api/updates/update-shapes.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
-import type { ActualLrp } from '../../../model/actual-lrp.ts';
 import { type DesiredLrp, wantedIndexes } from '../../../model/desired-lrp.ts';
 import type { Millis } from '../../../model/ids.ts';
 import { type ImageWatch, isUpdateTime } from '../../../model/image-watch.ts';
@@ -15,6 +14,7 @@ import { mountersOf, volumeOf } from '../../../store/core/volumes.ts';
 import { isGoing, readRevision } from '../../applications/records.ts';
 import { timeoutOf } from '../../applications/service-change.ts';
 import type { ApiContext, Call } from '../../context.ts';
+import { jobInside } from '../../schedules/inside.ts';
 import { beginUpdate } from '../../updates/updates.ts';
 import { foldersWithData } from '../../volumes/image-data.ts';
 import { isAbout, whyNoUpdate } from './findings.ts';
@@ -62,14 +62,9 @@ export function whyNotNow(state: ClusterState, lrp: DesiredLrp): string | undefi
         mountersOf(state, use).some((one) => one.instance === undefined),
     );
     if (isUsed) return 'a task, a copy or a backup uses its volume';
-    if (hasJobInside(state, instance)) return 'a job runs inside it';
+    if (jobInside(state, instance.cellId, instance.instanceGuid ?? '')) return 'a job runs inside it';
   }
   return undefined;
-}
-
-function hasJobInside({ tasks, tasksByCell }: ClusterState, { cellId, instanceGuid }: ActualLrp): boolean {
-  const open = [...((cellId && tasksByCell.get(cellId)) ?? [])];
-  return open.some((guid) => tasks.get(guid)?.value.inside?.instanceGuid === instanceGuid);
 }
 
 /** False: it must wait after all, or it is refused and the record says why. */

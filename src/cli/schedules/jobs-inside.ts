@@ -1,0 +1,20 @@
+/** Warns of the jobs inside instances that a command is about to stop. */
+import { endedJobText } from '../../api/schedules/schedule-text.ts';
+import type { Cli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { allPages } from '../lookup.ts';
+
+/** @param isStopped gets the name of an instance, such as `db/0` */
+export async function warnOfJobsInside(
+  cli: Cli,
+  query: { readonly cell?: string },
+  isStopped: (instance: string) => boolean = () => true,
+): Promise<void> {
+  const tasks = await allPages((after) =>
+    cli.client.call('listTasks', { query: { ...query, ...(after && { after }) } }, { signal: cli.signal }),
+  ).catch(() => []);
+  for (const task of tasks) {
+    const text = task.inside && isStopped(task.inside.instance) ? endedJobText(task) : undefined;
+    if (text !== undefined) cli.warn(`Warning: ${escapeText(text)}`);
+  }
+}

@@ -1,0 +1,20 @@
+/** The jobs that run inside instances now. All of it is pure. */
+import { endedJobText } from '../../api/schedules/schedule-text.ts';
+import type { CellId, ProcessGuid } from '../../model/ids.ts';
+import type { Task } from '../../model/task.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+
+export function jobInside(
+  { tasks, tasksByCell }: ClusterState,
+  cellId: CellId | undefined,
+  instanceGuid: string,
+): Task | undefined {
+  const open = [...((cellId && tasksByCell.get(cellId)) ?? [])].map((guid) => tasks.get(guid)?.value);
+  return open.find((task) => task?.inside?.instanceGuid === instanceGuid);
+}
+
+/** For a plan that replaces the instances of this LRP. */
+export const endedJobWarnings = ({ tasks }: ClusterState, guid: ProcessGuid): string[] =>
+  [...tasks.values()].flatMap(({ value }) =>
+    value.inside?.instance.startsWith(`${guid}/`) ? (endedJobText(value) ?? []) : [],
+  );
