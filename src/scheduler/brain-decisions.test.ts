@@ -241,7 +241,7 @@ describe('tasks', () => {
     await b.clock.advance(soonMs);
     expect(taskOf(b.state)).toMatchObject({ state: 'PENDING', cellId: 'big' });
   });
-  test('[diego 54] a RUNNING task of a lost cell fails at once', async () => {
+  test('[diego 54] a RUNNING task of a lost cell fails when the cell is not back within a minute', async () => {
     const b = await brainBench(onTestFinished, {
       tasks: [buildTask({ state: 'RUNNING', cellId: 'a', attempt: 'x' })],
       cells: ['a'],
@@ -250,6 +250,8 @@ describe('tasks', () => {
     await b.clock.advance(soonMs);
     await b.change(presenceKey('a' as never), undefined);
     await b.clock.advance(soonMs);
+    expect(taskOf(b.state)).toMatchObject({ state: 'RUNNING' });
+    await b.clock.advance(60_000);
     expect(taskOf(b.state)).toMatchObject({ state: 'COMPLETED', failed: true });
   });
 });
