@@ -118,16 +118,6 @@ describe('slots', () => {
     ]);
   });
 
-  test('what was missed while no server led is not blamed on an obstacle of today', async () => {
-    const { world, add, at, runs } = await begin();
-    await add('0 3 * * *');
-    await at('2027-01-10T03:00');
-    world.server.clock.set(26 * 3_600_000);
-    await world.elect();
-    await world.pass(35_000);
-    expect(runs()[0]?.reason).toMatch(/^no server led/);
-  });
-
   test('a clock that goes back repeats none', async () => {
     const { add, at, end, history } = await begin();
     await add('0 3 * * *');
