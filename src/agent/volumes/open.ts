@@ -51,14 +51,14 @@ export async function openVolume(opening: Opening): Promise<void> {
     if (why !== undefined) throw new MountWait(why);
     return own;
   });
-  const isNewWriter = before && writes && before.writers && writersWith(before, writes);
-  if (!opening.isAgreed || isNewWriter) await askServers(opening, before?.writers);
+  const isNewWriter = before && writes && before.writtenBy && writersWith(before, writes);
+  if (!opening.isAgreed || isNewWriter) await askServers(opening, before?.writtenBy);
   await onDisk(async () => {
     const label = await folders.read(record.data);
     if (label?.isComplete !== true) throw new MountWait(`${folders.pathOf(record.data)} is missing`);
     const stamp = stampFor(label, { ...record, isNew: false }, cellId);
     const writers = writes && writersWith(label, writes);
-    if (stamp ?? writers) await folders.stamp(label.id, { ...stamp, ...(writers && { writers }) });
+    if (stamp ?? writers) await folders.stamp(label.id, { ...stamp, ...(writers && { writtenBy: writers }) });
   });
 }
 
@@ -67,7 +67,7 @@ export async function compareWriters(opening: Opening): Promise<void> {
   const { cell, record, user } = opening;
   if (cell.restoredAt() === 0 || record.home !== cell.config.cellId) return;
   const { domain, name, volumeId, epoch, data } = record;
-  const { writers = [] } = (await onDisk(() => cell.volumes.folders.read(data))) ?? {};
+  const { writtenBy: writers = [] } = (await onDisk(() => cell.volumes.folders.read(data))) ?? {};
   if (writers.every(({ restoredAt }) => restoredAt === cell.restoredAt())) return;
   await ask(opening, { domain, name, volumeId, epoch, data, user, writers, isInUse: true });
 }

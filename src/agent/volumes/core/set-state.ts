@@ -14,12 +14,12 @@ import type { SetLabel } from './set-label.ts';
 const settleMs = 60_000;
 
 export type Stamp = Partial<
-  Pick<SetLabel, 'epoch' | 'hasCounted' | 'replacedIn' | 'domain' | 'name' | 'filling' | 'writers'>
+  Pick<SetLabel, 'epoch' | 'hasCounted' | 'replacedIn' | 'domain' | 'name' | 'filling' | 'writtenBy'>
 >;
 
 /** People choose data by the time in its label, so a new name, a fill or a writer must not change that. */
 export const keepsAge = (stamp: Stamp): boolean =>
-  Object.keys(stamp).every((key) => ['domain', 'name', 'filling', 'writers'].includes(key));
+  Object.keys(stamp).every((key) => ['domain', 'name', 'filling', 'writtenBy'].includes(key));
 
 /** The set has seen a later state than the record says. The store was restored, or the server's copy is old. */
 function isAhead(label: SetLabel, record: ToldVolume): boolean {
@@ -43,7 +43,10 @@ export function stampFor(label: SetLabel, record: ToldVolume, cellId: string): S
 }
 
 /** The writers of a set when this one starts. Undefined: the label has it already. */
-export function writersWith({ writers = [] }: SetLabel, writer: DiskWriter): DiskWriter[] | undefined {
+export function writersWith(
+  { writtenBy: writers = [] }: SetLabel,
+  writer: DiskWriter,
+): DiskWriter[] | undefined {
   const keys = Object.keys(writer) as (keyof DiskWriter)[];
   if (writers.some((one) => keys.every((key) => one[key] === writer[key]))) return undefined;
   return [...writers.filter(({ lrp }) => lrp !== writer.lrp), writer].slice(-diskWritersMax);
@@ -134,7 +137,7 @@ export function notesOn(
   const found = complete
     .filter(isFound)
     .sort((a, b) => Number(b.hasCounted ?? false) - Number(a.hasCounted ?? false) || (a.id < b.id ? -1 : 1))
-    .map(({ isComplete: _always, writers: _writers, ...set }) => set);
+    .map(({ isComplete: _always, writtenBy: _writers, ...set }) => set);
   return {
     missing: expected.filter((id) => !ids.has(id)).slice(0, volumeNotesMax),
     found: found.slice(0, volumeNotesMax),
