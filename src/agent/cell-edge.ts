@@ -2,8 +2,10 @@
 import { type EdgeMessage, isNewerList, needsProxy, type TrafficMessage } from '../api/routes/edge-shapes.ts';
 import { type Clock, type Timer, toNextBeat, within } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
+import type { Metrics } from '../base/core/metrics.ts';
 import { type Addresses, shareList } from '../router/addresses.ts';
 import type { Edge } from '../router/edge.ts';
+import type { RouteCount } from '../router/routes/core/haproxy-counts.ts';
 
 const reportEveryMs = 2_000;
 const trafficDeadlineMs = 4_000;
@@ -64,4 +66,13 @@ export function followEdge(links: EdgeLinks, { edge, addresses, clock, signal }:
   edge.onWaiting(() => void report());
   signal.addEventListener('abort', () => timer?.cancel(), { once: true });
   void report();
+}
+
+/** A route without requests counts 0, so that Prometheus sees its first ones as a rise. */
+export function countRoutes(metrics: Metrics, counts: readonly RouteCount[]): void {
+  for (const { route, requests, errors, latencyMs } of counts) {
+    metrics.count('skep_route_requests_total', { route }, requests);
+    metrics.count('skep_route_errors_total', { route }, errors);
+    metrics.count('skep_route_latency_seconds_total', { route }, (requests * latencyMs) / 1_000);
+  }
 }

@@ -23,6 +23,7 @@ import type { ImageMemory } from './images/pulled-images.ts';
 import type { Images } from './images/pulls.ts';
 import type { Limit } from './limit.ts';
 import type { Links } from './links/links.ts';
+import type { MetricFiles } from './metrics/files.ts';
 import type { Runtime } from './runtime.ts';
 import type { CellSecrets } from './secrets/cell-secrets.ts';
 import type { SecretFolder } from './secrets/folder.ts';
@@ -92,6 +93,8 @@ export interface CellOptions {
   /** Absent: this cell adopts no Docker volumes. */
   readonly foreign?: Foreign | undefined;
   readonly meter: Meter;
+  /** Absent: this cell keeps no history of metrics. */
+  readonly metricFiles?: MetricFiles | undefined;
   /** Looks into a container that never became healthy. */
   readonly witness?: Witness | undefined;
   /** Replaces this program by another release. Absent when it was not installed. */
@@ -148,6 +151,8 @@ export interface CellParts {
   restoredAt(): number;
   /** The disk of the engine has no room left. */
   isDiskFull(): boolean;
+  /** Counts a crash of `web/0` that leads to a restart. */
+  countRestart(guid: string, instance: string): void;
   /** Asks for a look at all containers soon. */
   wakePass(): void;
   /** Asks the servers soon whether the cell should keep containers that no assignment names. */

@@ -149,16 +149,8 @@ class RunningCell implements Cell {
     const { lacks } = this.#options;
     const room = lacks && keepRoom(lacks, () => this.#makeRoom(), this.#options);
     const parts = [this.#engine, this.#links, this.#sweep, this.#confirmer, this.#presence, this.#journal];
-    await Promise.all([
-      ...parts.map((part) => part.done),
-      this.#options.router?.done,
-      this.#usage.done,
-      this.#volumes.done,
-      this.#cell.imageVolumes.done,
-      this.#consoles.done,
-      events,
-      room,
-    ]);
+    const more = [this.#options.router, this.#usage, this.#volumes, this.#cell.imageVolumes, this.#consoles];
+    await Promise.all([...[...parts, ...more].map(async (part) => await part?.done), events, room]);
     this.#instances.close();
     this.#tasks.close();
   }
@@ -242,6 +234,7 @@ class RunningCell implements Cell {
         (this.#options.lacks?.troubles ?? []).some(
           ({ code, ofEngine }) => code === 'disk.full' && ofEngine === true,
         ),
+      countRestart: (guid, instance) => this.#usage.countRestart(guid, instance),
       wakePass: () => this.#sweep.wake(),
       wakeConfirm: () => this.#confirmer.wake(),
     };
@@ -291,6 +284,7 @@ class RunningCell implements Cell {
       cellId: this.#options.config.cellId,
       containersPath: () => this.#engine.status.containersPath,
       running: () => this.#running(),
+      volumes: () => this.#volumes.sizes(),
       tell: (message) => this.#links.tellFigures(message),
     });
   }

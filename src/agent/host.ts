@@ -19,7 +19,7 @@ export interface Meter {
   host(containersPath?: string): Promise<HostReading>;
   /** By container id. Containers that have just ended are missing. */
   containers(running: Running): Promise<ReadonlyMap<string, ContainerReading>>;
-  /** The same, but only CPU and memory. It is cheap enough to run all the time. */
+  /** The same, but only CPU, memory and network. It is cheap enough to run all the time. */
   usage(running: Running): Promise<ReadonlyMap<string, UsageReading>>;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Measures the CPU and memory of all containers every 15 s, keeps the last minutes, and tells the servers. What somebody
+ * Measures the CPU and memory of all containers every 15 s, keeps them, and tells the servers. What somebody
  * looks at is measured every 2 s. Clients that want everything about a container get more: see stats.ts.
  */
 import type { MeasureOrder } from '../api/cells/cell-protocol.ts';
@@ -7,11 +7,15 @@ import type { NamedFigures } from '../api/cells/figures-message.ts';
 import { statsIntervalMs } from '../api/cells/stats-shapes.ts';
 import { type HostFigures, type KeptUsage, usageEveryMs } from '../api/cells/usage-shapes.ts';
 import type { Clock } from '../base/clock.ts';
+import { SkepError } from '../base/core/errors.ts';
+import type { Metrics } from '../base/core/metrics.ts';
 import type { Rng } from '../base/core/rng.ts';
 import type { Log } from '../base/log.ts';
 import { type Loop, startLoop } from '../base/loop.ts';
 import type { Socket } from '../base/socket.ts';
 import { instanceName } from '../model/instance-name.ts';
+import type { Edge } from '../router/edge.ts';
+import { countRoutes } from './cell-edge.ts';
 import type { Container } from './core/container.ts';
 import { figuresMessage, hostFigures } from './core/figures-message.ts';
 import type { HostReading } from './core/stats-rates.ts';
@@ -19,6 +23,8 @@ import { type Measured, UsageHistory } from './core/usage-history.ts';
 import type { Meter } from './host.ts';
 import { sendData } from './links/send.ts';
 import type { StatsRequest, StreamService } from './links/streams.ts';
+import type { MetricFiles } from './metrics/files.ts';
+import { MetricRecorder } from './metrics/recorder.ts';
 import { Stats } from './stats.ts';
 
 /** By then an agent that starts has listed its containers. */
@@ -29,6 +35,9 @@ const closeMax = 1_000;
 interface UsageOptions {
   readonly cellId: string;
   readonly meter: Meter;
+  readonly metricFiles?: MetricFiles | undefined;
+  readonly metrics?: Metrics | undefined;
+  readonly edge?: Edge | undefined;
   readonly clock: Clock;
   readonly rng: Rng;
   readonly log: Log;
@@ -37,6 +46,8 @@ interface UsageOptions {
   containersPath(): string | undefined;
   /** The containers that run now. */
   running(): readonly Container[];
+  /** The sizes of the volumes whose active copy is here, by name. */
+  volumes(): ReadonlyMap<string, number>;
   /** Sends this to all servers that take it. */
   tell(message: NamedFigures): void;
 }
@@ -44,7 +55,10 @@ interface UsageOptions {
 export class Usage implements StreamService<StatsRequest> {
   readonly #options: UsageOptions;
   readonly #live: Stats;
-  readonly #history = new UsageHistory();
+  readonly #recent = new UsageHistory();
+  readonly #history: MetricRecorder | undefined;
+  /** Resolves when the signal has aborted. */
+  readonly done: Promise<void>;
   readonly #loop: Loop;
   /** Until when each container is measured more often. */
   readonly #close = new Map<string, number>();
@@ -55,6 +69,12 @@ export class Usage implements StreamService<StatsRequest> {
   constructor(options: UsageOptions) {
     this.#options = options;
     this.#live = new Stats(options);
+    const { metricFiles: files, edge, metrics } = options;
+    this.#history = files && new MetricRecorder({ ...options, files });
+    edge?.onCounted((counts) => {
+      this.#history?.counted(counts);
+      if (metrics !== undefined) countRoutes(metrics, counts);
+    });
     this.#loop = startLoop({
       ...options,
       name: 'usage',
@@ -66,17 +86,22 @@ export class Usage implements StreamService<StatsRequest> {
         if (this.#isLookedAt()) this.#loop.wake();
       },
     });
-  }
-
-  /** Resolves when the signal has aborted. */
-  get done(): Promise<void> {
-    return this.#loop.done;
+    this.done = this.#loop.done.then(() => this.#history?.close());
   }
 
   async serve(socket: Socket, request: StatsRequest, signal: AbortSignal): Promise<void> {
+    if (request.history !== undefined) {
+      if (this.#history === undefined) throw new SkepError('Unavailable', 'it keeps no metrics');
+      return await this.#history.serve(socket, request.history, signal);
+    }
     if (request.kept === undefined) return await this.#live.serve(socket, request, signal);
-    const answer: KeptUsage = this.#history.kept(request.kept.of, this.#options.clock.monotonic());
+    const answer: KeptUsage = this.#recent.kept(request.kept.of, this.#options.clock.monotonic());
     await sendData(socket, answer);
+  }
+
+  countRestart(lrp: string, instance: string): void {
+    this.#options.metrics?.count('skep_lrp_restarts_total', { lrp });
+    this.#history?.restarts(instance);
   }
 
   /** A server has just connected, and knows nothing yet. */
@@ -104,8 +129,9 @@ export class Usage implements StreamService<StatsRequest> {
     const isFirst = this.#newest === undefined;
     if (isFirst) await clock.sleep(firstMs, signal);
     const [host, measured] = [await this.#measureHost(), await this.#measure(running())];
-    const figures = this.#history.look(measured);
-    this.#history.add(clock.monotonic(), measured);
+    const figures = this.#recent.look(measured);
+    this.#recent.add(clock.monotonic(), measured);
+    if (this.#host !== undefined) this.#history?.measured(this.#host, measured);
     this.#newest = figuresMessage(figures, host, true);
     tell(this.#newest);
     // CPU needs two readings, and the next one of all containers is far away.
@@ -117,7 +143,7 @@ export class Usage implements StreamService<StatsRequest> {
     const { clock, running, tell } = this.#options;
     const host = this.#hostIsCloseUntil < clock.monotonic() ? undefined : await this.#measureHost();
     const containers = running().filter(({ identity }) => this.#close.has(identity.instanceGuid));
-    const figures = this.#history.look(await this.#measure(containers));
+    const figures = this.#recent.look(await this.#measure(containers));
     if (host !== undefined || figures.length > 0) tell(figuresMessage(figures, host, false));
   }
 

@@ -30,6 +30,7 @@ import { imageListRoutes } from './images/image-list-routes.ts';
 import { registryRoutes } from './images/registry-routes.ts';
 import { cellViewSchema, instanceViewSchema, lrpViewSchema, taskViewSchema } from './lrps/row-shapes.ts';
 import { taskRoutes } from './lrps/task-routes.ts';
+import { historyQuerySchema, historySchema } from './metrics/history-shapes.ts';
 import { paths } from './paths.ts';
 import { addressRoutes } from './routes/address-routes.ts';
 import { edgeRoutes } from './routes/edge-routes.ts';
@@ -243,6 +244,8 @@ export const routes = {
    * the heaviest first.
    */
   getUsage: { ...paths.getUsage, query: usageQuerySchema, response: usageSchema },
+  /** The metrics of instances and tasks, hosts, volumes or routes in a period. Cells keep a row a minute for 30 days. */
+  getMetricHistory: { ...paths.getMetricHistory, query: historyQuerySchema, response: historySchema },
   /** All records that this server knows, by key. `skep debug state` writes them to a file. */
   debugState: {
     ...paths.debugState,

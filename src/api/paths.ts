@@ -132,6 +132,7 @@ export const paths = {
   listEvents: { method: 'GET', path: '/v1/events', right: 'read' },
   view: { method: 'GET', path: '/v1/view', right: 'read' },
   getUsage: { method: 'GET', path: '/v1/usage', right: 'read' },
+  getMetricHistory: { method: 'GET', path: '/v1/metric-history', right: 'read' },
   debugState: { method: 'GET', path: '/v1/debug/state', right: 'read' },
   doctor: { method: 'GET', path: '/v1/doctor', right: 'read' },
   storeFigures: { method: 'GET', path: '/v1/store', right: 'read' },

@@ -15,6 +15,7 @@ import { hostPaths } from '../agent/host/host-paths.ts';
 import { imageFiles } from '../agent/host/image-files.ts';
 import { imageMemory } from '../agent/host/image-memory.ts';
 import { layerSpool } from '../agent/host/layer-spool.ts';
+import { metricFiles } from '../agent/host/metric-files.ts';
 import { procMeter, procWitness } from '../agent/host/proc-meter.ts';
 import { ptyShell } from '../agent/host/pty-shell.ts';
 import { releaseInstaller } from '../agent/host/release-installer.ts';
@@ -87,6 +88,7 @@ export async function runCell(
     ...mountParts(context, live),
     backupTools: backupTools(context),
     meter: procMeter({ clock }),
+    metricFiles: metricFiles(config.dataDir),
     witness: procWitness(),
     installer: installerOf(config.dataDir, clock),
     createEmulator,

@@ -34,6 +34,7 @@ import { localTickets } from '../server/http/local-tickets.ts';
 import { meteredAccept, serveMetrics } from '../server/http/metrics.ts';
 import { groupIdOf, socketGroup } from '../server/http/unix-socket.ts';
 import { leaderLoops } from '../server/leader-loops.ts';
+import { readLrps } from '../server/metrics/lrp-metrics.ts';
 import { readServer } from '../server/quorum/server-metrics.ts';
 import { serverOrders } from '../server/quorum/server-orders.ts';
 import { nodeAcme } from '../server/routes/acme/node-acme.ts';
@@ -300,6 +301,7 @@ class Server implements RunningServer {
     serveMetrics(api, { metrics, log });
     readServer(metrics, { ...context, health: () => store.health(), memberStatuses: store.memberStatuses });
     readProblems(metrics, context, this.#signal);
+    readLrps(metrics, context);
   }
 
   #planning(replica: Replica) {

@@ -2,6 +2,7 @@
 
 import type { EdgeGap, EdgeList, EdgeTraffic } from '../api/routes/edge-shapes.ts';
 import type { OpenRequests } from '../api/services/connection-shapes.ts';
+import type { RouteCount } from './routes/core/haproxy-counts.ts';
 
 export interface Edge {
   /** Only the newest list comes here. Until the first one, the host keeps what it has. */
@@ -14,4 +15,6 @@ export interface Edge {
   gaps(): EdgeGap[];
   /** Calls back when a request waits for a target without instances. */
   onWaiting(changed: () => void): void;
+  /** Calls back at each `traffic`, with the requests since the call before. */
+  onCounted(take: (counts: readonly RouteCount[]) => void): void;
 }

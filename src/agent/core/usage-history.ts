@@ -23,6 +23,8 @@ export interface UsageReading {
   readonly memoryBytes: number | undefined;
   /** Undefined: there is no limit. */
   readonly memoryLimitBytes: number | undefined;
+  readonly rxBytes?: number | undefined;
+  readonly txBytes?: number | undefined;
 }
 
 export interface Measured {

@@ -1,6 +1,6 @@
 /**
  * Measures what a container uses, from its control groups and network counters. It needs six small reads for each
- * container, three of them for CPU and memory, and starts no process.
+ * container, four of them for CPU, memory and network, and starts no process.
  */
 import { closeSync, openSync, readSync } from 'node:fs';
 import { messageOf } from '../../base/core/errors.ts';
@@ -58,14 +58,14 @@ interface Known {
   /** Whether this kernel counts disk traffic there. */
   readonly countsDisk: boolean;
   readAt: number;
-  /** The last reading of its memory, and the CPU until then. */
-  memory?: { readonly at: number; readonly cpuMs: number | undefined; readonly bytes: number | undefined };
+  /** The last reading of its memory and network, and the CPU until then. */
+  last?: UsageReading;
 }
 
 /** All containers are read every 15 s. So one that was not read for so long has ended. */
 const endedAfterMs = 60_000;
 
-/** A container that uses no CPU cannot ask for memory. So its memory is only read this often: the host may take some back. */
+/** A container that uses no CPU cannot ask for memory, or send. So both are only read this often: the host may take memory back. */
 const restingMs = 60_000;
 
 type Running = { readonly id: string; readonly pid: number };
@@ -92,17 +92,20 @@ export class ContainerMeter {
     }
   }
 
-  /** Only CPU and memory. Undefined when the container has ended. */
+  /** Only CPU, memory and network. Undefined when the container has ended. */
   readUsage(container: Running): UsageReading | undefined {
     try {
       const known = this.#knownOf(container);
       const { folders, limitBytes } = known;
       const at = this.#now();
       const cpuMs = folders && cpuMsOf(folders, readKernelFile);
-      const isResting = cpuMs !== undefined && cpuMs === known.memory?.cpuMs;
-      if (known.memory === undefined || !isResting || at - known.memory.at >= restingMs)
-        known.memory = { at, cpuMs, bytes: folders && memoryOf(folders) };
-      return { at, cpuMs, memoryBytes: known.memory.bytes, memoryLimitBytes: limitBytes };
+      const isResting = cpuMs !== undefined && cpuMs === known.last?.cpuMs;
+      if (known.last === undefined || !isResting || at - known.last.at >= restingMs) {
+        const network = parseContainerNetwork(readKernelFile(`/proc/${container.pid}/net/dev`));
+        const memoryBytes = folders && memoryOf(folders);
+        known.last = { at, cpuMs, memoryBytes, memoryLimitBytes: limitBytes, ...network };
+      }
+      return { ...known.last, at };
     } catch (error) {
       if (hasGone(error)) return undefined;
       return { at: this.#now(), cpuMs: undefined, memoryBytes: undefined, memoryLimitBytes: undefined };

@@ -52,6 +52,8 @@ export class VolumeKeeper {
   /** By set, by the monotonic clock. */
   #abandonedSince = new Map<string, number>();
   #measured = new Map<string, { readonly dueAt: number; readonly gapMs: number }>();
+  /** The last measured size of each set. Records follow only larger changes. */
+  readonly #bytes = new Map<string, number>();
   #said: Said = {};
 
   constructor(ports: Ports, cell: CellContext, options: Options) {
@@ -73,6 +75,16 @@ export class VolumeKeeper {
 
   get said(): Said {
     return this.#said;
+  }
+
+  /** Of the volumes whose active copy is here, by name. */
+  sizes(): Map<string, number> {
+    const sizes = new Map<string, number>();
+    for (const record of this.#told?.records ?? []) {
+      const bytes = record.home === this.#cell.config.cellId ? this.#bytes.get(record.data) : undefined;
+      if (bytes !== undefined) sizes.set(volumeText(record), bytes);
+    }
+    return sizes;
   }
 
   /** The records have changed. */
@@ -142,6 +154,7 @@ export class VolumeKeeper {
     const [abandonedSince, measured] = [this.#abandonedSince, this.#measured];
     [this.#abandonedSince, this.#measured] = [new Map<string, number>(), new Map(measured)];
     for (const id of measured.keys()) if (!labels.some((label) => label.id === id)) this.#measured.delete(id);
+    for (const id of this.#bytes.keys()) if (!this.#measured.has(id)) this.#bytes.delete(id);
     for (const label of labels) {
       const { id } = label;
       const record = records.get(label.volumeId);
@@ -207,6 +220,7 @@ export class VolumeKeeper {
         const waitMs = Math.max(gapMs, (endedAt - startedAt) / measureShare);
         this.#measured.set(id, { dueAt: endedAt + waitMs, gapMs: Math.min(measure.maxMs, 2 * gapMs) });
       });
+      this.#bytes.set(id, bytes);
       log.debug('volume.measured', { volume: volumeText(record), bytes });
       if (!hasDrifted(set.bytes, bytes)) return;
       const { domain, name, volumeId } = record;

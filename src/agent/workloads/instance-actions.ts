@@ -318,6 +318,7 @@ export class InstanceActions {
     if (ending === 'completed')
       return this.#cell.log.info('instance.completed', { instance: instance.label });
     this.#cell.metrics.count('skep_cell_crashes_total', {});
+    if (!ending) this.#cell.countRestart(instance.guid, instance.label);
     this.#cell.log.warn('instance.crashed', { instance: instance.label, reason });
   }
 }

@@ -18,6 +18,7 @@ import { secretRequest } from '../../model/secret.ts';
 import { taskSchema } from '../../model/task.ts';
 import { upgradeActionSchema } from '../auth/server-shapes.ts';
 import { imageMaxChars, imageQuestions, sourcesRequest } from '../images/image-shapes.ts';
+import { historyAskSchema } from '../metrics/history-shapes.ts';
 import { edgeMessageSchema } from '../routes/edge-shapes.ts';
 import { useQuestions } from '../services/listener-shapes.ts';
 import { servicesMessageSchema } from '../services/service-list.ts';
@@ -250,6 +251,8 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
     kind: z.literal('stats'),
     instanceGuid: z.string().optional(),
     kept: z.object({ of: z.array(z.string()).max(usageRowsMax).optional() }).optional(),
+    /** One frame with the metrics of a period. Older cells ignore this too. */
+    history: historyAskSchema.optional(),
   }),
   /** Begins a console. With `session` it joins an existing one, and most other fields are ignored. */
   z.object({

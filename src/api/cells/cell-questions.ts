@@ -8,6 +8,7 @@ import { copiesSchema } from '../images/image-copies.ts';
 import { storedImageSchema } from '../images/image-list-routes.ts';
 import { heldAnswerSchema, imageNewsSchema, registryImageSchema } from '../images/image-shapes.ts';
 import { instanceDoingSchema } from '../lrps/instance-doing.ts';
+import { cellHistorySchema, type HistoryAsk } from '../metrics/history-shapes.ts';
 import {
   connectionsAnswerSchema,
   listeningAnswerSchema,
@@ -48,6 +49,11 @@ export const cellQuestions = {
   usage: {
     request: (kept: NonNullable<Fields<'stats'>['kept']>) => ({ kind: 'stats', kept }),
     answer: z.union([keptUsageSchema, statsSampleSchema]),
+  },
+  /** The metrics of a period. An older cell gives its answer to `usage`. */
+  metrics: {
+    request: (history: HistoryAsk) => ({ kind: 'stats', kept: { of: [] }, history }),
+    answer: z.union([cellHistorySchema, keptUsageSchema, statsSampleSchema]),
   },
 
   images: { request: ownKind('images'), answer: z.array(storedImageSchema) },

@@ -1,7 +1,7 @@
 /**
  * Every metric of Skep. docs/reference/metrics.md is made from this list. Names follow Prometheus: units are seconds
- * and bytes, and counters end in `_total`. A label has few values that are known in advance, so it never holds the name
- * of an LRP, an instance or a cell.
+ * and bytes, and counters end in `_total`. A label never holds the name of an instance, a task or a cell. A metric of LRPs
+ * or routes has series for at most 1,000 of them.
  */
 
 /** Who has it: every agent, servers, or cells. */
@@ -187,6 +187,42 @@ export const metricCatalogue = {
     labels: ['code', 'subject', 'severity'],
     help: '1 for each problem that is worth an alert. Effects of another problem and planned changes are left out. After 100 subjects of a code and severity, the subject * stands for the rest.',
   },
+  skep_lrp_instances_desired: {
+    part: 'server',
+    type: 'gauge',
+    labels: ['lrp'],
+    help: 'How many instances the LRP should have. Only the first 1,000 LRPs by name have series.',
+  },
+  skep_lrp_instances_missing: {
+    part: 'server',
+    type: 'gauge',
+    labels: ['lrp'],
+    help: 'How many of them do not run.',
+  },
+  skep_lrp_cpu_cores: {
+    part: 'server',
+    type: 'gauge',
+    labels: ['lrp'],
+    help: 'Cores that its instances keep busy together.',
+  },
+  skep_lrp_memory_bytes: {
+    part: 'server',
+    type: 'gauge',
+    labels: ['lrp'],
+    help: 'Memory of its instances together, without the page cache.',
+  },
+  skep_lrp_memory_limit_ratio: {
+    part: 'server',
+    type: 'gauge',
+    labels: ['lrp'],
+    help: 'The share of its memory limit that the fullest instance uses.',
+  },
+  skep_lrps_omitted: {
+    part: 'server',
+    type: 'gauge',
+    labels: [],
+    help: 'LRPs that have no series, because there are more than 1,000.',
+  },
   skep_volume_bytes: {
     part: 'server',
     type: 'gauge',
@@ -260,6 +296,30 @@ export const metricCatalogue = {
     type: 'counter',
     labels: [],
     help: 'Instances that this agent started and that became healthy.',
+  },
+  skep_lrp_restarts_total: {
+    part: 'cell',
+    type: 'counter',
+    labels: ['lrp'],
+    help: 'Crashes on this cell that lead to a restart.',
+  },
+  skep_route_requests_total: {
+    part: 'cell',
+    type: 'counter',
+    labels: ['route'],
+    help: 'Requests on this edge host. For a TCP route, connections.',
+  },
+  skep_route_errors_total: {
+    part: 'cell',
+    type: 'counter',
+    labels: ['route'],
+    help: 'Requests that ended with status 5xx or found no instance.',
+  },
+  skep_route_latency_seconds_total: {
+    part: 'cell',
+    type: 'counter',
+    labels: ['route'],
+    help: "Time until the answers began, estimated from HAProxy's mean of the last 1,024 requests. Divide its rate by that of the requests.",
   },
   skep_cell_crashes_total: {
     part: 'cell',

@@ -21,6 +21,7 @@ import { domainHandlers } from '../lrps/domains.ts';
 import { instanceHandlers } from '../lrps/instances.ts';
 import { lrpHandlers } from '../lrps/lrps.ts';
 import { taskHandlers } from '../lrps/tasks.ts';
+import { metricHandlers } from '../metrics/history.ts';
 import { newerRecordHandlers } from '../quorum/newer-records.ts';
 import { serverHandlers } from '../quorum/servers.ts';
 import { storeHandlers } from '../quorum/store.ts';
@@ -62,6 +63,7 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...cellHandlers,
   ...drainHandlers,
   ...usageHandlers,
+  ...metricHandlers,
   ...imageHandlers,
   ...registryHandlers,
   ...domainHandlers,

@@ -53,6 +53,7 @@ async function start(edgeHost: string) {
       gaps: () => [],
       requests: async () => ({ open: [] }),
       onWaiting: () => undefined,
+      onCounted: () => undefined,
     },
   });
   await clock.advance(100);

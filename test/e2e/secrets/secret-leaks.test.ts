@@ -236,6 +236,7 @@ async function readAnswers(): Promise<void> {
   const inputs: Partial<Record<RouteName, object>> = {
     getTask: { params: { guid: 'job' } },
     getDrain: { params: { id: 'b' } },
+    getMetricHistory: { query: { kind: 'instance', name: 'db' } },
     getUsage: { query: { guid: 'db' } },
     traceConnection: { query: { to: 'db:80' } },
     checkRoute: { query: { name: 'db.internal', guid: 'db' } },

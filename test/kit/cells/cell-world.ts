@@ -1,6 +1,6 @@
 /** One cell with everything around it in memory, for tests of the cell's behaviour on a virtual clock. */
 
-import { type Cell, type CellConfig, startCell } from '../../../src/agent/cell.ts';
+import { type Cell, type CellConfig, type CellOptions, startCell } from '../../../src/agent/cell.ts';
 import type { Host, HostTroubles, OpenHostShell, Witness } from '../../../src/agent/host.ts';
 import type { SecretFolder } from '../../../src/agent/secrets/folder.ts';
 import type { VolumeFolders } from '../../../src/agent/volumes/folders.ts';
@@ -43,6 +43,7 @@ export interface CellWorldOptions {
   readonly volumeFolders?: VolumeFolders;
   readonly lacks?: HostTroubles;
   readonly router?: Router;
+  readonly metricFiles?: CellOptions['metricFiles'];
 }
 
 export async function cellWorld(options: CellWorldOptions = {}): Promise<CellWorld> {
@@ -90,6 +91,7 @@ export async function cellWorld(options: CellWorldOptions = {}): Promise<CellWor
       volumeFolders: options.volumeFolders,
       lacks: options.lacks,
       router: options.router,
+      metricFiles: options.metricFiles,
       clock,
       rng: seededRng(++runs),
       log: listLog(lines),

@@ -156,6 +156,10 @@ export class HostProxy implements Edge, ProxyState {
     this.#meter.onWaiting = changed;
   }
 
+  onCounted(take: TrafficMeter['onCounted']): void {
+    this.#meter.onCounted = take;
+  }
+
   onChange(changed: () => void): void {
     this.#changed = changed;
   }

@@ -1,6 +1,7 @@
 /** Asks HAProxy for its figures, and watches for requests that wait. */
 import type { EdgeTraffic } from '../../../api/routes/edge-shapes.ts';
 import { type Clock, pause } from '../../../base/clock.ts';
+import { type RouteCount, RouteCounter } from '../core/haproxy-counts.ts';
 import { readStats } from '../core/haproxy-stats.ts';
 import type { Target } from '../core/haproxy-targets.ts';
 import { type Reading, trafficOf } from '../core/haproxy-traffic.ts';
@@ -14,12 +15,14 @@ export class TrafficMeter {
   readonly #haproxy: HaproxyProcess;
   readonly #clock: Clock;
   readonly #signal: AbortSignal;
+  readonly #counter = new RouteCounter();
   #targets: readonly Target[] = [];
   /** The backends without instances. */
   #empty: readonly string[] = [];
   #readings: readonly Reading[] = [];
   #isWatching = false;
   onWaiting = (): void => undefined;
+  onCounted: (counts: readonly RouteCount[]) => void = () => undefined;
 
   constructor(haproxy: HaproxyProcess, clock: Clock, signal: AbortSignal) {
     this.#haproxy = haproxy;
@@ -42,6 +45,7 @@ export class TrafficMeter {
     const workers = first !== undefined && first.size > 0 ? first : await this.#haproxy.allStats();
     if (workers.size === 0) return undefined;
     const now = { at: this.#clock.monotonic(), workers };
+    this.onCounted(this.#counter.count(this.#targets, now));
     const from = this.#readings.findLastIndex(({ at }) => now.at - at >= leastSpanMs);
     const earlier = this.#readings.slice(Math.max(from, 0));
     this.#readings = [...earlier, now];

@@ -1,0 +1,143 @@
+/** The history of metrics. Cells keep one row a minute, and servers ask for the rows of a period. */
+import { z } from 'zod';
+import { cellIdSchema } from '../../model/ids.ts';
+
+export const minuteMs = 60_000;
+export const historyDays = 30;
+export const pointsMax = 1_440;
+export const seriesMax = 1_000;
+
+/** Tasks count as instances. Their names have no index. */
+export const seriesKinds = ['instance', 'host', 'volume', 'route'] as const;
+export type SeriesKind = (typeof seriesKinds)[number];
+
+/** `cpu` also stands for the requests of a route, and `memory` for the size of a volume. */
+const seriesOrders = ['cpu', 'memory', 'network', 'disk', 'name'] as const;
+export type SeriesOrder = (typeof seriesOrders)[number];
+
+const measure = z.number().optional();
+
+/** What was not measured is absent. */
+const pointSchema = z.object({
+  /** When its time begins, in ms since 1970. */
+  at: z.number(),
+  /** How many rows of one minute it is made of. */
+  minutes: z.number(),
+  /** The mean. For an instance 100 is one core, and for a host all cores. */
+  cpuPercent: measure,
+  /** The mean of the busiest minute. */
+  cpuPeakPercent: measure,
+  /** The highest reading, without the page cache. */
+  memoryBytes: measure,
+  /** The limit at that reading. For a host, all of its memory. */
+  memoryLimitBytes: measure,
+  rxBytesPerS: measure,
+  txBytesPerS: measure,
+  /** Crashes that lead to a restart. For a host, those of all its instances. */
+  restarts: measure,
+  /** The highest, of the file system with the data of the container engine. */
+  diskPercent: measure,
+  /** The largest size of a volume. */
+  sizeBytes: measure,
+  /** For a TCP route, connections. */
+  requests: measure,
+  /** Requests that ended with status 5xx or found no instance. */
+  errors: measure,
+  /** Mean time until an answer begins. */
+  latencyMs: measure,
+});
+export type Point = Readonly<z.infer<typeof pointSchema>>;
+export type Measure = Exclude<keyof Point, 'at' | 'minutes'>;
+
+const cellSeriesSchema = z.object({
+  /** `web/0`, or the name of a task, a host, a volume or a route. */
+  name: z.string(),
+  /** The oldest first. A step without rows has no point. */
+  points: z.array(pointSchema).max(pointsMax),
+});
+export type CellSeries = Readonly<z.infer<typeof cellSeriesSchema>>;
+
+const time = z.number().int().min(0).max(Date.UTC(9999, 0));
+
+/** What a server asks a cell. The period begins and ends at whole minutes, and `until` is not part of it. */
+export const historyAskSchema = z.object({
+  of: z.enum(seriesKinds),
+  name: z.string().optional(),
+  since: time,
+  until: time,
+  stepMs: z.number().int().min(minuteMs),
+  sort: z.enum(seriesOrders),
+  limit: z.number().int().min(1).max(seriesMax),
+});
+export type HistoryAsk = Readonly<z.infer<typeof historyAskSchema>>;
+
+export const cellHistorySchema = z.object({
+  series: z.array(cellSeriesSchema).max(seriesMax),
+  more: z.number(),
+  /** The cell's time of day. */
+  now: z.number(),
+  /** What its files lack in the period, and why. */
+  gaps: z.array(z.string().max(1_000)).max(10),
+});
+export type CellHistory = Readonly<z.infer<typeof cellHistorySchema>>;
+
+export const historyQuerySchema = z.object({
+  kind: z.enum(seriesKinds),
+  /** `web` also stands for its instances. Absent: all. */
+  name: z.string().min(1).max(1_000).optional(),
+  /** Only what this cell has measured. */
+  cell: cellIdSchema.optional(),
+  /** In ms since 1970. Absent: `minutes` before `until`. */
+  since: z.coerce.number().pipe(time).optional(),
+  /** Absent: now. */
+  until: z.coerce.number().pipe(time).optional(),
+  minutes: z.coerce.number().int().min(1).max(527_040).default(60),
+  /** Each series has at most so many points. */
+  points: z.coerce.number().int().min(1).max(pointsMax).default(60),
+  /** Replaces `points`. A period may have 1,440 steps. */
+  stepMinutes: z.coerce.number().int().min(1).max(527_040).optional(),
+  sort: z.enum(seriesOrders).default('cpu'),
+  limit: z.coerce.number().int().min(1).max(seriesMax).default(100),
+});
+export type HistoryQuery = z.infer<typeof historyQuerySchema>;
+
+const seriesSchema = cellSeriesSchema.extend({
+  /** The cells that have rows of it in the period. */
+  cells: z.array(z.string()),
+  /** The whole period as one point. */
+  total: pointSchema,
+});
+export type Series = Readonly<z.infer<typeof seriesSchema>>;
+
+const missingSchema = z.object({
+  cell: z.string(),
+  /** `away`, `older`, `silent`, `clock` (its rows may have wrong times) or `gap` (its files lack rows). */
+  code: z.string(),
+  /** A whole sentence, with the name of the cell. */
+  text: z.string(),
+});
+export type Missing = Readonly<z.infer<typeof missingSchema>>;
+
+const markSchema = z.object({
+  at: z.number(),
+  /** `update`, `crash` or `lost`. */
+  kind: z.string(),
+  text: z.string(),
+});
+export type Mark = Readonly<z.infer<typeof markSchema>>;
+
+export const historySchema = z.object({
+  since: z.number(),
+  /** The first moment after the period. */
+  until: z.number(),
+  /** The time of one point. */
+  stepMs: z.number(),
+  /** In the order of `sort`. */
+  series: z.array(seriesSchema),
+  /** How many series the cells and the server have left out, because of `limit`. */
+  more: z.number(),
+  missing: z.array(missingSchema),
+  /** Only for a query with a name. The oldest first, and of each kind at most one in a step. */
+  marks: z.array(markSchema),
+});
+export type MetricHistory = Readonly<z.infer<typeof historySchema>>;

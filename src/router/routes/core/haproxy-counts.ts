@@ -1,0 +1,60 @@
+/** Counts the requests of each route, across reloads of HAProxy. */
+import { routeName } from '../../../model/route.ts';
+import type { Target } from './haproxy-targets.ts';
+import type { Reading } from './haproxy-traffic.ts';
+
+/** What a route has done since the reading before. */
+export interface RouteCount {
+  readonly route: string;
+  readonly requests: number;
+  readonly errors: number;
+  /** HAProxy's mean of the last 1,024 requests of each target. */
+  readonly latencyMs: number;
+}
+
+/** A worker that misses a reading must not count from zero at the next one. */
+const rememberedMs = 600_000;
+
+interface Worker {
+  at: number;
+  readonly backends: Map<string, { readonly total: number; readonly errors: number }>;
+}
+
+export class RouteCounter {
+  /** By pid. */
+  readonly #workers = new Map<number, Worker>();
+
+  /** One row for each route. HAProxy outlives the agent, so the first reading counts nothing. */
+  count(targets: readonly Target[], { at, workers }: Reading): RouteCount[] {
+    const isFirst = this.#workers.size === 0;
+    const sums = new Map<string, { requests: number; errors: number; waitedMs: number }>();
+    for (const [pid, stats] of workers) {
+      const worker: Worker = this.#workers.get(pid) ?? { at, backends: new Map() };
+      this.#workers.set(pid, worker);
+      worker.at = at;
+      for (const { backend, route } of targets) {
+        const row = stats.get(backend)?.find(({ server }) => server === 'BACKEND');
+        if (row === undefined) continue;
+        const old = isFirst ? row : worker.backends.get(backend);
+        worker.backends.set(backend, { total: row.total, errors: row.errors });
+        // Counters that fell have begun again at zero.
+        const from =
+          old !== undefined && old.errors <= row.errors && old.total <= row.total ? old : undefined;
+        const requests = row.total - (from?.total ?? 0);
+        const name = routeName(route);
+        const sum = sums.get(name) ?? { requests: 0, errors: 0, waitedMs: 0 };
+        sums.set(name, sum);
+        sum.requests += requests;
+        sum.errors += row.errors - (from?.errors ?? 0);
+        sum.waitedMs += requests * row.latencyMs;
+      }
+    }
+    for (const [pid, worker] of this.#workers) if (at - worker.at > rememberedMs) this.#workers.delete(pid);
+    return Array.from(sums, ([route, { requests, errors, waitedMs }]) => ({
+      route,
+      requests,
+      errors,
+      latencyMs: requests === 0 ? 0 : waitedMs / requests,
+    }));
+  }
+}

@@ -1,0 +1,159 @@
+/** Asks the cells for the metrics of a period, and joins what they know about each series. */
+import {
+  type CellHistory,
+  type HistoryAsk,
+  type HistoryQuery,
+  type MetricHistory,
+  type Missing,
+  minuteMs,
+  pointsMax,
+  type Series,
+} from '../../api/metrics/history-shapes.ts';
+import { inOrder, type Period, Steps, totalOf } from '../../api/metrics/points.ts';
+import { sinceText } from '../../api/moments.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { spanOf } from '../../base/core/words.ts';
+import type { CellId, Millis } from '../../model/ids.ts';
+import { routeName } from '../../model/route.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { type Asking, askCells, toEach } from '../ask-cell.ts';
+import { awayCells } from '../away-cells.ts';
+import { currentState, type Handler } from '../context.ts';
+import { noSuchCell } from '../lookup.ts';
+import { parseRouteName } from '../routes/name.ts';
+import { marksOf } from './marks.ts';
+
+/** All cells together send at most so many points, unless each sends only one series. */
+const pointsOfAll = 100_000;
+/** A smaller difference of clocks moves a row by a minute at most. */
+const skewMaxMs = minuteMs;
+
+type Query = Pick<HistoryQuery, 'kind'> & Partial<HistoryQuery>;
+
+/** Throws `ResourceNotFound` for an unknown cell, and `InvalidRequest` for a period that ends before it begins. */
+export async function metricHistory(
+  asking: Asking,
+  state: ClusterState,
+  query: Query,
+  signal: AbortSignal,
+): Promise<MetricHistory> {
+  const { kind, name, sort = 'cpu', limit = 100 } = query;
+  const period = periodOf(query, asking.clock.now());
+  const { present, away } = cellsOf(state, query);
+  const points = Math.ceil((period.until - period.since) / period.stepMs);
+  if (points > pointsMax) {
+    throw new SkepError(
+      'InvalidRequest',
+      `the period has ${points} steps, but at most ${pointsMax} are possible`,
+      {
+        field: 'stepMinutes',
+        hint: 'choose longer steps or a shorter period',
+      },
+    );
+  }
+  const share = Math.ceil(pointsOfAll / points / Math.max(1, present.length));
+  const ask: HistoryAsk = { of: kind, name, ...period, sort, limit: Math.min(limit, share) };
+  const { answers, silent } = await askCells(
+    asking,
+    'metrics',
+    toEach(present, ask),
+    signal,
+    deadlineOf(ask),
+  );
+  const missing = [
+    ...away,
+    ...silent.map(({ cellId: cell, why }) => ({
+      cell,
+      code: 'silent',
+      text: `the metrics of ${cell} are missing: ${why}`,
+    })),
+    ...answers.flatMap(({ cellId, answer, at }) =>
+      'series' in answer ? missingOn(cellId, answer, at) : older(cellId),
+    ),
+  ];
+  const known = answers.flatMap(({ cellId, answer }) => ('series' in answer ? { cellId, ...answer } : []));
+  const all = joined(known, period).sort(inOrder(sort));
+  const series = all.slice(0, limit);
+  const more = known.reduce((sum, one) => sum + one.more, all.length - series.length);
+  return { ...period, series, more, missing, marks: marksOf(state, query, period, series) };
+}
+
+/** Whole minutes. Without `since` the steps keep their places while time passes, so that a chart does not flicker. */
+function periodOf({ since, until, minutes = 60, points = 60, stepMinutes }: Query, now: Millis): Period {
+  const up = (at: number, stepMs: number): number => Math.ceil(at / stepMs) * stepMs;
+  const stepOf = (spanMs: number): number =>
+    stepMinutes === undefined ? up(spanMs / points, minuteMs) : stepMinutes * minuteMs;
+  if (since === undefined) {
+    const stepMs = stepOf(minutes * minuteMs);
+    const end = until === undefined ? up(now + 1, stepMs) : up(until, minuteMs);
+    return { since: Math.max(0, end - up(minutes * minuteMs, stepMs)), until: end, stepMs };
+  }
+  if (since > (until ?? now + skewMaxMs)) {
+    throw new SkepError(
+      'InvalidRequest',
+      `since is ${until === undefined ? 'in the future' : 'after until'}`,
+      {
+        field: 'since',
+        hint: 'give an earlier time',
+      },
+    );
+  }
+  const start = since - (since % minuteMs);
+  const end = Math.max(start + minuteMs, up(until ?? now + 1, minuteMs));
+  return { since: start, until: end, stepMs: stepOf(end - start) };
+}
+
+/** A month of all instances of a cell is hundreds of megabytes. */
+const deadlineOf = ({ since, until, name }: HistoryAsk): number =>
+  name === undefined && until - since > 1_440 * minuteMs ? 25_000 : 4_000;
+
+/** No record says where an instance or a volume has been, or which hosts were edge hosts. So all cells are asked. */
+function cellsOf(state: ClusterState, { kind, name, cell }: Query): { present: CellId[]; away: Missing[] } {
+  const only = cell ?? (kind === 'host' ? name : undefined);
+  const isMeant = (cellId: CellId): boolean => only === undefined || cellId === only;
+  const present = [...state.cells.keys()].filter(isMeant).sort();
+  const away = awayCells(state)
+    .filter(({ cellId }) => isMeant(cellId))
+    .map(({ cellId, lostAt }) => ({
+      cell: cellId,
+      code: 'away',
+      text: `${cellId} is away ${sinceText(lostAt)}, and its metrics with it`,
+    }));
+  if (only !== undefined && present.length + away.length === 0) throw noSuchCell(state, only);
+  return { present, away };
+}
+
+const older = (cell: CellId): Missing => ({
+  cell,
+  code: 'older',
+  text: `${cell} runs an older release, which keeps no metrics: skep upgrade`,
+});
+
+function missingOn(cell: CellId, { gaps, now }: CellHistory, answeredAt: Millis): Missing[] {
+  const skew = `${spanOf(Math.abs(now - answeredAt))} ${now > answeredAt ? 'ahead' : 'behind'}`;
+  const clock = { cell, code: 'clock', text: `the clock of ${cell} is ${skew}, and so are its metrics` };
+  return [
+    ...(Math.abs(now - answeredAt) > skewMaxMs ? [clock] : []),
+    ...gaps.map((gap) => ({ cell, code: 'gap', text: `${cell}: ${gap}` })),
+  ];
+}
+
+function joined(answers: readonly (CellHistory & { readonly cellId: CellId })[], period: Period): Series[] {
+  const parts = answers.flatMap(({ cellId, series }) => series.map((one) => ({ cellId, ...one })));
+  return Array.from(
+    Map.groupBy(parts, ({ name }) => name),
+    ([name, some]) => {
+      const steps = new Steps(period);
+      if (some.length > 1) for (const point of some.flatMap((part) => part.points)) steps.add(point);
+      const points = some.length > 1 ? steps.points() : (some[0]?.points ?? []);
+      return { name, cells: some.map(({ cellId }) => cellId), total: totalOf(points), points };
+    },
+  );
+}
+
+const getMetricHistory: Handler<'getMetricHistory'> = async (context, { query }, { signal }) => {
+  const name = query.kind === 'route' && query.name ? routeName(parseRouteName(query.name)) : query.name;
+  return await metricHistory(context, await currentState(context, signal), { ...query, name }, signal);
+};
+
+export const metricHandlers = { getMetricHistory };
