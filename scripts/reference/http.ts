@@ -52,7 +52,7 @@ ${table(['right', 'allows to'], rights)}
 
 ## WebSockets
 
-\`${socketPaths.watch}\`, \`${socketPaths.events}\` and \`${socketPaths.view}\` need the right to read. \`${socketPaths.push}\` takes an image, and needs the right to change. \`${socketPaths.streams}\` takes \`kind\`:
+\`${socketPaths.watch}\`, \`${socketPaths.events}\` and \`${socketPaths.view}\` need the right to read. So does \`${socketPaths.logs}\`, which [searches stored logs](../logs.md#for-programs). \`${socketPaths.push}\` takes an image, and needs the right to change. \`${socketPaths.streams}\` takes \`kind\`:
 
 ${table(['kind', 'right'], streams)}
 

@@ -174,12 +174,13 @@ export const paths = {
  *
  * `watch`: all rows of one kind, then changes. `events`: events as they happen. `view`: a part of a sorted
  * list. `streams`: logs, exec, consoles and more, of one instance or task. `push`: sends an image to cells.
- * `volumeExport`, `volumeImport`: the data of a volume as a tar.
+ * `volumeExport`, `volumeImport`: the data of a volume as a tar. `logs`: a search in the logs that cells keep.
  */
 export const socketPaths = {
   watch: '/v1/watch',
   events: '/v1/events/stream',
   streams: '/v1/streams',
+  logs: '/v1/logs',
   view: '/v1/view',
   push: '/v1/push',
   volumeExport: '/v1/volume-export',

@@ -6,6 +6,7 @@
 
 import type { RouteInput, RouteName, RouteOutput, WatchMessage, WatchQuery } from '../api/endpoints.ts';
 import type { PushQuery } from '../api/images/image-copies.ts';
+import type { LogSearch } from '../api/logs/log-search.ts';
 import { type backupPath, type metricsPath, paths, socketPaths, ticketHeader } from '../api/paths.ts';
 import type { ViewQuery } from '../api/views/view-shapes.ts';
 import type { ExportQuery, ImportQuery } from '../api/volumes/backup-routes.ts';
@@ -55,6 +56,8 @@ export interface Client {
    * stream.
    */
   openStream(query: StreamOptions, options: { readonly signal: AbortSignal }): Promise<Socket>;
+  /** A search in the logs that cells keep. Older servers throw `ResourceNotFound`. */
+  openLogs(query: LogSearch, options: { readonly signal: AbortSignal }): Promise<Socket>;
   /** Sends an image to cells, with the messages of base/image-wire.ts. */
   openPush(query: PushQuery, options: { readonly signal: AbortSignal }): Promise<Socket>;
   /** The data of a volume as a tar, in the frames of core/backup-asks.ts. */
@@ -133,6 +136,7 @@ export function createClient(options: ClientOptions): Client {
     events: (query, { signal }) => eventRows(() => open(socketPaths.events, query, signal), signal),
     openStream: (query, { signal }) =>
       openWithArguments(query, (asked) => open(socketPaths.streams, asked, signal)),
+    openLogs: (query, { signal }) => open(socketPaths.logs, query, signal),
     openPush: (query, { signal }) => open(socketPaths.push, query, signal),
     openExport: (query, { signal }) => open(socketPaths.volumeExport, query, signal),
     openImport: (query, { signal }) => open(socketPaths.volumeImport, query, signal),

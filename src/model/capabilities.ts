@@ -121,6 +121,7 @@ export const capabilities = {
     format: newestFormat,
     fields: { task: ['service', 'interactive'] },
   },
+  logSearch: { cells: 'log-search', what: 'searches in stored logs', format: 1 },
   provedCopies: { cells: 'proved-copies', what: 'copies that are compared by content', format: 1 },
   wholePresence: {
     servers: 'format-3',

@@ -7,6 +7,7 @@ import { z } from 'zod';
 import { cellLinkPath, cellLinkQuerySchema, cellStreamPath } from '../../src/api/cells/cell-protocol.ts';
 import { type RouteName, routes, streamQuerySchema, watchQuerySchema } from '../../src/api/endpoints.ts';
 import { cellImagePath, copyQuerySchema, pushQuerySchema } from '../../src/api/images/image-copies.ts';
+import { logQuerySchema } from '../../src/api/logs/log-search.ts';
 import { backupPath, metricsPath, socketPaths } from '../../src/api/paths.ts';
 import { exportQuerySchema, importQuerySchema } from '../../src/api/volumes/backup-routes.ts';
 import type { Right } from '../../src/model/identity.ts';
@@ -31,6 +32,7 @@ const socketQueries: Readonly<Record<keyof typeof socketPaths, z.ZodType>> = {
   watch: watchQuerySchema,
   events: eventStreamQuerySchema,
   streams: streamQuerySchema,
+  logs: logQuerySchema,
   view: z.strictObject({}),
   push: pushQuerySchema,
   volumeExport: exportQuerySchema,

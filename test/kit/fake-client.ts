@@ -76,6 +76,7 @@ export function fakeClient(server: FakeServer): FakeClient {
     },
     openExport: () => Promise.reject(new SkepError('Unavailable', 'this client has no volumes')),
     openImport: () => Promise.reject(new SkepError('Unavailable', 'this client has no volumes')),
+    openLogs: () => Promise.reject(new SkepError('ResourceNotFound', 'this client searches no logs')),
     openPush: () => Promise.reject(new SkepError('Unavailable', 'this client pushes nothing')),
     download() {
       throw new SkepError('Unavailable', 'this client downloads nothing');

@@ -25,6 +25,7 @@ import type { ProcessStream, Runtime } from '../runtime.ts';
 import type { CellSecrets } from '../secrets/cell-secrets.ts';
 import { type ServerRole, serveOrder } from '../server-role.ts';
 import { drain, sendControl, sendData, sendError } from './send.ts';
+import { serveImage } from './serve-image.ts';
 
 const dialDeadlineMs = 5_000;
 /** When the client of a process is gone, the process is asked to end, and killed after this time. */
@@ -46,6 +47,7 @@ export interface StreamsOptions {
   readonly secrets: Pick<CellSecrets, 'logHider' | 'errorHider'>;
   readonly upgrades: StreamService<UpgradeRequest>;
   readonly images?: StreamService<Extract<StreamRequest, { kind: 'imageCopy' }>> | undefined;
+  readonly logSearch?: StreamService<Extract<StreamRequest, { kind: 'logSearch' }>> | undefined;
   readonly volumes?: StreamService<VolumeAsk> | undefined;
   /** Absent when this host cannot be a server. */
   readonly serverRole?: ServerRole | undefined;
@@ -143,6 +145,8 @@ async function serveKind(
     case 'logs':
       return await (options.outputs?.outputOf(request.instanceGuid)?.serve(socket, request, signal) ??
         serveLogs(options, socket, target(options, request), request, signal));
+    case 'logSearch':
+      return await options.logSearch?.serve(socket, request, signal);
     case 'exec':
     case 'attach':
       return await serveProcess(options, socket, request, signal);
@@ -207,20 +211,6 @@ async function serveDoctor({ doctor, cellId }: StreamsOptions, socket: Socket): 
 function routerOf({ router, cellId }: StreamsOptions): NonNullable<StreamsOptions['router']> {
   if (router !== undefined) return router;
   throw new SkepError('Unavailable', `cell ${cellId} does not look at the ports of its host`);
-}
-
-async function serveImage(
-  runtime: Runtime,
-  socket: Socket,
-  { image, inRegistry, sources }: Extract<StreamRequest, { kind: 'image' }>,
-  signal: AbortSignal,
-): Promise<void> {
-  await sendData(
-    socket,
-    inRegistry
-      ? await runtime.registryImage(image, { signal, sources })
-      : { held: await runtime.heldImage(image, { signal }) },
-  );
 }
 
 async function serveDoing(

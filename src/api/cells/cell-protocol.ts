@@ -18,6 +18,7 @@ import { secretRequest } from '../../model/secret.ts';
 import { taskSchema } from '../../model/task.ts';
 import { upgradeActionSchema } from '../auth/server-shapes.ts';
 import { imageMaxChars, imageQuestions, sourcesRequest } from '../images/image-shapes.ts';
+import { logSearchRequestSchema } from '../logs/log-search.ts';
 import { historyAskSchema } from '../metrics/history-shapes.ts';
 import { edgeMessageSchema } from '../routes/edge-shapes.ts';
 import { useQuestions } from '../services/listener-shapes.ts';
@@ -297,6 +298,8 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
   }),
   /** One frame with what the doctor of the cell finds. */
   z.object({ kind: z.literal('doctor') }),
+  /** Frames with the messages of a search in the stored logs, as lines of JSON. */
+  logSearchRequestSchema,
   ...imageQuestions,
   ...useQuestions,
   /** `list`: one frame that says which of the images the cell has. The others move one image: see base/image-wire.ts. */

@@ -1,8 +1,8 @@
 /** The flags of `logs` and `task logs`. */
 import type { Command } from 'commander';
+import { loadLinear } from '../../api/logs/linear-expression.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { expressionOf } from '../../client/core/expression.ts';
-import { loadLinear } from '../../client/linear-expression.ts';
+import { expressionOf } from '../../base/core/expression.ts';
 import type { LogReader } from '../../client/log-source.ts';
 import type { Cli } from '../cli.ts';
 import { formatTime } from '../core/format.ts';

@@ -108,6 +108,12 @@ export async function prepareSocket(
       return prepareView(options, views, query, signal);
     case socketPaths.streams:
       return prepareStream(options, query, caller, signal);
+    case socketPaths.logs: {
+      const { prepareLogs } = await import('../logs/serve-logs.ts');
+      const serve = prepareLogs(options, query);
+      await currentState(options, signal);
+      return listening(serve);
+    }
     case socketPaths.push: {
       authorize(caller, 'change');
       const checked = validate(pushQuerySchema, query, 'query');

@@ -5,7 +5,7 @@
 
 import type { Severity, ViewColumn } from '../../api/views/view-columns.ts';
 import type { ViewRow } from '../../api/views/view-shapes.ts';
-import { expressionOf } from '../../client/core/expression.ts';
+import { expressionOf } from '../../base/core/expression.ts';
 import type { ActionId } from './actions.ts';
 import { columnsFor } from './columns-format.ts';
 import type { Canvas } from './screen/frame.ts';

@@ -1,5 +1,5 @@
 /** Makes the table of pages. Each page gets the whole table, so any page can open any other. */
-import type { CompileLinear } from '../../../client/core/expression.ts';
+import type { CompileLinear } from '../../../base/core/expression.ts';
 import { applicationPage } from '../applications/application-pages.ts';
 import { consolesPage } from '../consoles/consoles-page.ts';
 import { cellPage } from '../details/cell-page.ts';

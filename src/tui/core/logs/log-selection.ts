@@ -3,7 +3,7 @@
  * result is kept.
  */
 
-import { type CompileLinear, expressionOf } from '../../../client/core/expression.ts';
+import { type CompileLinear, expressionOf } from '../../../base/core/expression.ts';
 import type { LogLine } from './log-buffer.ts';
 import { chunkIndex, firstLine, type LogBuffer, type LogChunk } from './log-buffer.ts';
 import { plainText } from './log-colours.ts';

@@ -1,6 +1,6 @@
 /** The page with the output of instances. You can follow or pause it without losing lines, and filter or search it. */
 
-import type { CompileLinear } from '../../../client/core/expression.ts';
+import type { CompileLinear } from '../../../base/core/expression.ts';
 import { type ActionId, scrolling } from '../actions.ts';
 import type { LogRequest } from '../log-request.ts';
 import { freshLines, requestAfter, resumeOf } from '../log-request.ts';

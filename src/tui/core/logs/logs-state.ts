@@ -1,6 +1,6 @@
 /** What a logs page knows, and which part of it is shown. */
 
-import type { CompileLinear } from '../../../client/core/expression.ts';
+import type { CompileLinear } from '../../../base/core/expression.ts';
 import { grouped } from '../columns-format.ts';
 import type { LogRequest, LogResume } from '../log-request.ts';
 import type { Size } from '../screen/key.ts';

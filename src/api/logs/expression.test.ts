@@ -1,12 +1,13 @@
 import { RE2JS } from 're2js';
 import { describe, expect, test } from 'vitest';
-import { linearExpression } from '../linear-expression.ts';
-import { type CompileLinear, costOf, expressionOf } from './expression.ts';
+import { type CompileLinear, costOf, expressionOf } from '../../base/core/expression.ts';
+import { linearExpression } from './linear-expression.ts';
 
 const linear: CompileLinear = linearExpression(RE2JS);
 
 test.each([
   ['error', 'linear'],
+  ['(a|a)'.repeat(30), 'unbounded'],
   ['a|b|^c$', 'linear'],
   ['5\\d\\d', 'linear'],
   ['[*+(]\\*', 'linear'],

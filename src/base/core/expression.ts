@@ -23,7 +23,7 @@ const sourceMaxLength = 300;
  * millisecond.
  */
 const squareMaxLength = 512;
-/** Each optional part, as in `a?a?a?`, doubles the possible ways. */
+/** Each optional part, as in `a?a?a?` or `(a|a)(a|a)`, doubles the possible ways. */
 const optionalMax = 8;
 
 /**
@@ -98,7 +98,8 @@ export function costOf(source: string): 'linear' | 'square' | 'unbounded' {
   const groups = plain.replace(/\(\?(?:[:=!]|<[=!]|<\w+>)/g, '(');
   const repeats = groups.match(/[*+{]/g)?.length ?? 0;
   const optional = groups.match(/\?/g)?.length ?? 0;
+  const choices = groups.split(/[()]/).reduce((sum, part) => sum + Math.log2(part.split('|').length), 0);
   const repeatsGroup = /\)[*+{]/.test(groups);
-  if (repeats > 1 || repeatsGroup || optional > optionalMax) return 'unbounded';
+  if (repeats > 1 || repeatsGroup || optional + choices > optionalMax) return 'unbounded';
   return repeats === 1 ? 'square' : 'linear';
 }

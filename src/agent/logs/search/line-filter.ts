@@ -1,0 +1,63 @@
+/** Takes the entries that a search wants out of a block. */
+import type { LogSearch } from '../../../api/logs/log-search.ts';
+import { type CompileLinear, expressionOf } from '../../../base/core/expression.ts';
+import { type LogEntry, parseEntries, parseEntry } from '../core/log-entry.ts';
+import { requiredTexts } from '../core/required-texts.ts';
+import type { ReadBlock } from '../log-files.ts';
+
+export type LineFilter = (block: ReadBlock) => LogEntry[];
+
+/** Marks pass every filter but the period, because the lines that they stand for might have matched. */
+export function lineFilter(query: LogSearch, linear: CompileLinear | undefined): LineFilter {
+  const { since = -Infinity, until = Infinity, stream, grep, ignoreCase = false, invert = false } = query;
+  const expression = grep === undefined ? undefined : expressionOf(grep, linear, ignoreCase);
+  const isWanted = (entry: LogEntry): boolean => {
+    if (entry.at < since || (entry.kind === 'gap' ? entry.from : entry.at) > until) return false;
+    if (entry.kind !== 'line') return true;
+    if (stream !== undefined && entry.stream !== stream) return false;
+    return expression === undefined || expression.test(shownText(entry.text)) !== invert;
+  };
+  const texts = grep === undefined || invert || expression?.isLiteral === true ? [] : requiredTexts(grep);
+  if (texts.length === 0) return (block) => parseEntries(block.text().toString()).filter(isWanted);
+  const finderOf = finders(texts, ignoreCase);
+  return (block) => {
+    const text = block.text();
+    // A damaged block has a gap in place of its lines, and its head does not know that.
+    const hasMarks = block.marks > 0 || /^\d+ !/.test(text.toString('latin1', 0, 20));
+    return (hasMarks ? parseEntries(text.toString()) : entriesAt(text, finderOf(text))).filter(isWanted);
+  };
+}
+
+/** As the engine's log is shown, without the carriage return of a terminal. */
+export const shownText = (text: string): string => (text.endsWith('\r') ? text.slice(0, -1) : text);
+
+/** Where the next of some texts is, or -1. */
+type Find = (from: number) => number;
+
+function finders(texts: readonly string[], ignoreCase: boolean): (text: Buffer) => Find {
+  const [only] = texts;
+  if (only !== undefined && texts.length === 1 && !ignoreCase) {
+    const bytes = Buffer.from(only);
+    return (text) => (from) => text.indexOf(bytes, from);
+  }
+  const escaped = texts.map((text) => text.replace(/\W/g, '\\$&'));
+  const any = new RegExp(escaped.join('|'), ignoreCase ? 'gi' : 'g');
+  return (text) => {
+    // In latin1, positions of characters are positions of bytes.
+    const chars = text.toString('latin1');
+    return (from) => {
+      any.lastIndex = from;
+      return any.exec(chars)?.index ?? -1;
+    };
+  };
+}
+
+function entriesAt(text: Buffer, find: Find): LogEntry[] {
+  const entries: LogEntry[] = [];
+  for (let at = find(0); at >= 0; ) {
+    const end = text.indexOf(10, at);
+    entries.push(parseEntry(text.toString('utf8', text.lastIndexOf(10, at) + 1, end)));
+    at = find(end + 1);
+  }
+  return entries;
+}

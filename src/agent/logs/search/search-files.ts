@@ -1,0 +1,189 @@
+/** The search in the files of a cell. It may keep a processor busy for long, so it runs in a process of its own. */
+import { logName, tailGroup } from '../../../api/logs/log-filter.ts';
+import type {
+  FoundLine,
+  FoundLog,
+  LastStored,
+  LogMessage,
+  LogSearch,
+  MissingLogs,
+  PresentLog,
+} from '../../../api/logs/log-search.ts';
+import { disorderMs } from '../../../api/logs/log-search.ts';
+import { type Batch, mergeBatches } from '../../../base/merge-batches.ts';
+import { type LogEntry, parseEntries } from '../core/log-entry.ts';
+import type { StoredLog } from '../core/stored-log.ts';
+import { type ReadBlock, readBlocks } from '../log-files.ts';
+import { type LineFilter, shownText } from './line-filter.ts';
+
+export interface SearchedLog extends Pick<StoredLog, 'key' | 'firstAt' | 'lastAt' | 'deletedBefore'> {
+  readonly found: FoundLog;
+  /** Set when the client may continue this log from the engine. */
+  readonly present?: PresentLog | undefined;
+}
+
+export interface SearchJob {
+  readonly directory: string;
+  readonly query: LogSearch;
+  /** The id of a log is its place here. */
+  readonly logs: readonly SearchedLog[];
+}
+
+/** The part of a log that is sent. */
+interface Part {
+  readonly log: SearchedLog;
+  /** The position after the last entry that counts. The agent writes on while the search runs. */
+  readonly end: number;
+  /** With `tail`: the blocks to send by their position, the oldest last, and how many of their last entries. */
+  readonly taken: Map<number, number>;
+  count: number;
+}
+
+const messageChars = 48 * 1024;
+const logsInMessage = 500;
+
+export async function* searchFiles(job: SearchJob, filter: LineFilter): AsyncGenerator<LogMessage> {
+  const { query } = job;
+  const all: Part[] = [];
+  const present: PresentLog[] = [];
+  for (const log of job.logs) {
+    const { end, last } = log.present ? await endOf(job, log) : { end: Infinity, last: undefined };
+    if (log.present) present.push({ ...log.present, last });
+    all.push({ log, end, taken: new Map(), count: 0 });
+  }
+  yield { type: 'begun', present };
+  const unfilled = query.tail === undefined ? all : await takeTails(job, all, filter);
+  for (const missing of deletedOf(query, unfilled)) yield { type: 'missing', missing };
+  const parts = query.tail === undefined ? all : all.filter(({ taken }) => taken.size > 0);
+  const logs = parts.map(({ log, count }) =>
+    query.tail === undefined ? log.found : { ...log.found, count },
+  );
+  for (let at = 0; at < logs.length; at += logsInMessage)
+    yield { type: 'logs', logs: logs.slice(at, at + logsInMessage) };
+  const sources = parts.map((part) => ({
+    lowest: part.log.firstAt,
+    open: () => forwards(job, part, filter),
+  }));
+  for await (const merged of mergeBatches(sources, ({ at }) => at)) yield* inMessages(merged);
+}
+
+function* inMessages(merged: readonly FoundLine[]): Generator<LogMessage> {
+  let [from, chars] = [0, 0];
+  for (const [at, { text }] of merged.entries()) {
+    chars += text.length + 60;
+    if (chars < messageChars && at < merged.length - 1) continue;
+    yield { type: 'lines', lines: merged.slice(from, at + 1) };
+    [from, chars] = [at + 1, 0];
+  }
+}
+
+async function endOf(
+  { directory }: SearchJob,
+  { key, lastAt }: SearchedLog,
+): Promise<{ end: number; last: LastStored | undefined }> {
+  let end = 0;
+  let last: LastStored | undefined;
+  for await (const block of readBlocks(directory, key, { isNewestFirst: true })) {
+    end ||= block.first + block.count;
+    for (const entry of parseEntries(block.text().toString()).reverse()) {
+      if (entry.kind !== 'line' || entry.goesOn === true) continue;
+      last ??= { at: entry.at, count: 0, highest: lastAt };
+      if (Math.abs(entry.at - last.at) > disorderMs) return { end, last };
+      if (entry.at >= last.at) last.count += 1;
+    }
+  }
+  return { end, last };
+}
+
+async function* blocksOf(job: SearchJob, part: Part, isNewestFirst: boolean): AsyncGenerator<ReadBlock> {
+  const { since, until } = job.query;
+  const position = isNewestFirst ? undefined : [...part.taken.keys()].at(-1);
+  for await (const block of readBlocks(job.directory, part.log.key, {
+    since,
+    until,
+    position,
+    isNewestFirst,
+  }))
+    if (block.first < part.end) yield block;
+}
+
+async function* forwards(job: SearchJob, part: Part, filter: LineFilter): AsyncGenerator<Batch<FoundLine>> {
+  const { id } = part.log.found;
+  let left = job.query.tail === undefined ? Infinity : part.taken.size;
+  for await (const block of blocksOf(job, part, false)) {
+    const count = job.query.tail === undefined ? Infinity : part.taken.get(block.first);
+    if (count === undefined) continue;
+    yield { lowest: block.from, items: () => linesOf(id, filter(block).slice(-count)) };
+    if (--left === 0) return;
+  }
+}
+
+/** Marks of dropped lines that follow each other become one, because a flood has one each second. */
+function linesOf(log: number, entries: readonly LogEntry[]): FoundLine[] {
+  const lines: FoundLine[] = [];
+  for (const entry of entries) {
+    const { at, text } = entry;
+    const before = lines.at(-1);
+    if (entry.kind === 'line') {
+      const line = { log, at, stream: entry.stream, text: shownText(text) };
+      lines.push(entry.goesOn === true ? { ...line, text, goesOn: true } : line);
+    } else if (entry.kind === 'gap') lines.push({ log, at, stream: 'gap', text, from: entry.from });
+    else if (before?.stream === 'dropped') Object.assign(before, { at, from: before.from ?? before.at });
+    else lines.push({ log, at, stream: 'dropped', text });
+  }
+  return lines;
+}
+
+interface Hit {
+  readonly part: Part;
+  readonly position: number;
+  readonly at: number;
+  readonly isLine: boolean;
+}
+
+/**
+ * Reads backwards until each group has its lines, and notes only where they are. So a long tail takes no memory.
+ * Returns the parts of the groups that have fewer lines.
+ */
+async function takeTails(job: SearchJob, parts: readonly Part[], filter: LineFilter): Promise<Part[]> {
+  async function* backwards(part: Part): AsyncGenerator<Batch<Hit>> {
+    for await (const block of blocksOf(job, part, true)) {
+      const hitOf = ({ at, kind }: LogEntry): Hit => ({
+        part,
+        position: block.first,
+        at,
+        isLine: kind === 'line',
+      });
+      yield { lowest: -block.to, items: () => filter(block).map(hitOf).reverse() };
+    }
+  }
+  const unfilled: Part[][] = [];
+  for (const group of Map.groupBy(parts, ({ log }) => tailGroup(job.query, log.found)).values()) {
+    const sources = group.map((part) => ({ lowest: -part.log.lastAt, open: () => backwards(part) }));
+    let left = job.query.tail ?? 0;
+    for await (const hits of mergeBatches(sources, ({ at }) => -at)) {
+      for (const { part, position, isLine } of hits) {
+        if (left === 0) break;
+        part.taken.set(position, (part.taken.get(position) ?? 0) + 1);
+        part.count += Number(isLine);
+        left -= Number(isLine);
+      }
+      if (left === 0) break;
+    }
+    if (left > 0) unfilled.push(group);
+  }
+  return unfilled.flat();
+}
+
+function deletedOf({ since, until = Infinity }: LogSearch, parts: readonly Part[]): MissingLogs[] {
+  const text = 'the cell deleted them, because they were too old or its logs took too much disk space';
+  const found = new Map<string, MissingLogs>();
+  for (const { log } of parts) {
+    const { deletedBefore, firstAt } = log;
+    if (deletedBefore === undefined || deletedBefore <= (since ?? 0) || firstAt > until) continue;
+    const name = logName(log.found);
+    const to = Math.max(Math.min(deletedBefore, until), found.get(name)?.to ?? 0);
+    found.set(name, { reason: 'limit', cellId: log.found.cellId, name, to, text });
+  }
+  return [...found.values()];
+}

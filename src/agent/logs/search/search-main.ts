@@ -1,0 +1,24 @@
+/** Reads a job from standard input, and writes each message of the answer as one line of JSON. */
+import { once } from 'node:events';
+import { writeFile } from 'node:fs/promises';
+import { getPriority, setPriority } from 'node:os';
+import { json } from 'node:stream/consumers';
+import { loadLinear } from '../../../api/logs/linear-expression.ts';
+import { costOf } from '../../../base/core/expression.ts';
+import { lineFilter } from './line-filter.ts';
+import { type SearchJob, searchFiles } from './search-files.ts';
+
+export async function searchMain(): Promise<void> {
+  // It inherits the agent's high priority and its protection from the kernel's killer. Containers come first.
+  setPriority(Math.max(10, getPriority()));
+  await writeFile('/proc/self/oom_score_adj', '1000').catch(() => undefined);
+  const job = (await json(process.stdin)) as SearchJob;
+  for await (const line of answerLines(job))
+    if (!process.stdout.write(line)) await once(process.stdout, 'drain');
+}
+
+export async function* answerLines(job: SearchJob): AsyncGenerator<string> {
+  const linear = costOf(job.query.grep ?? '') === 'linear' ? undefined : await loadLinear();
+  for await (const message of searchFiles(job, lineFilter(job.query, linear)))
+    yield `${JSON.stringify(message)}\n`;
+}

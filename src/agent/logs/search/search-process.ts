@@ -1,0 +1,26 @@
+/** Runs one search in a process that ends afterwards, and gives its memory back so. */
+import { Readable } from 'node:stream';
+import type { Clock } from '../../../base/clock.ts';
+import { SkepError } from '../../../base/core/errors.ts';
+import { runProgram } from '../../../base/run-program.ts';
+import type { SearchJob } from './search-files.ts';
+
+/** It waits while `onOutput` does. Throws why it failed, or the reason of the signal. */
+export type RunSearch = (
+  job: SearchJob,
+  options: { clock: Clock; signal: AbortSignal; onOutput(chunk: Buffer): Promise<void> },
+) => Promise<void>;
+
+const nodeFlags = ['--max-old-space-size=512', '--max-semi-space-size=4', '--no-warnings'];
+
+export const searchInProcess: RunSearch = async (job, options) => {
+  const { searchProgram } = await import('./search-program.ts');
+  const input = Readable.from([Buffer.from(JSON.stringify(job))]);
+  const { status, said } = await runProgram(process.execPath, [...nodeFlags, searchProgram], {
+    ...options,
+    input,
+  });
+  if (status === 0) return;
+  const why = status < 0 ? 'it was killed, or ran out of memory' : /^\w*Error\b.*/m.exec(said)?.[0];
+  throw new SkepError('Internal', `the search on the cell failed: ${why ?? `status ${status}`}`);
+};

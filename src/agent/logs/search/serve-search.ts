@@ -1,0 +1,148 @@
+/** Answers a server's search of logs. The agent only passes bytes on, so no search delays its other work. */
+import type { StreamRequest } from '../../../api/cells/cell-protocol.ts';
+import { packFrame } from '../../../api/cells/stream-frames.ts';
+import { isNamed, logName } from '../../../api/logs/log-filter.ts';
+import type { LogMessage, LogSearch, MissingLogs } from '../../../api/logs/log-search.ts';
+import { type Clock, pause } from '../../../base/clock.ts';
+import { SkepError } from '../../../base/core/errors.ts';
+import type { Socket } from '../../../base/socket.ts';
+import { limit } from '../../limit.ts';
+import { drain, sendControl } from '../../links/send.ts';
+import type { StoredLog } from '../core/stored-log.ts';
+import type { LateLog, LogStore } from '../log-store.ts';
+import type { SearchedLog, SearchJob } from './search-files.ts';
+import { type RunSearch, searchInProcess } from './search-process.ts';
+
+const searchLimits = {
+  atOnce: 4,
+  /** For a free place. */
+  waitMs: 20_000,
+  /** Without the time in which the reader takes nothing. */
+  workMs: 120_000,
+  /** A pager that somebody left open must not keep its place. */
+  stalledMs: 300_000,
+};
+const beatMs = 2_000;
+/** A line from further in the future shows that the clock was set back. */
+const clockSlackMs = 60_000;
+
+export interface SearchOptions {
+  readonly store: Pick<LogStore, 'directory' | 'list' | 'flush'>;
+  readonly clock: Clock;
+  readonly cellId: string;
+}
+
+type Request = Extract<StreamRequest, { kind: 'logSearch' }>;
+export type ServeSearch = (socket: Socket, request: Request, signal: AbortSignal) => Promise<void>;
+
+export function searchService(options: SearchOptions, search: RunSearch = searchInProcess): ServeSearch {
+  const { clock } = options;
+  const places = limit(searchLimits.atOnce);
+  return async (socket, request, signal) => {
+    const ending = new AbortController();
+    const either = AbortSignal.any([signal, ending.signal]);
+    const run: Run = { phase: 'waiting', ms: { waiting: 0, working: 0, stalled: 0 } };
+    void drain(socket);
+    watch(clock, run, socket, either).catch((error: unknown) => ending.abort(error));
+    const send = (message: LogMessage): Promise<void> =>
+      socket.send(packFrame('stdout', Buffer.from(`${JSON.stringify(message)}\n`)));
+    const onOutput = async (chunk: Buffer): Promise<void> => {
+      run.phase = 'stalled';
+      await socket.send(packFrame('stdout', chunk));
+      run.phase = 'working';
+      run.ms.stalled = 0;
+    };
+    const work = (job: SearchJob): Promise<void> => {
+      run.phase = 'working';
+      return search(job, { clock, signal: either, onOutput });
+    };
+    try {
+      const { job, missing } = await jobOf(options, request);
+      if (job.logs.length === 0) await send({ type: 'begun', present: [] });
+      else await places.run(() => work(job), either);
+      for (const each of missing) await send({ type: 'missing', missing: each });
+      await send({ type: 'end' });
+    } finally {
+      ending.abort();
+    }
+  };
+}
+
+interface Run {
+  phase: 'waiting' | 'working' | 'stalled';
+  readonly ms: Record<Run['phase'], number>;
+}
+
+/** Tells the server that the search lives. Throws when it has passed a limit. */
+async function watch(clock: Clock, run: Run, socket: Socket, signal: AbortSignal): Promise<void> {
+  const { atOnce, waitMs, workMs, stalledMs } = searchLimits;
+  while (await pause(clock, beatMs, signal)) {
+    run.ms[run.phase] += beatMs;
+    if (run.ms.waiting >= waitMs)
+      throw new SkepError('Busy', `the cell runs ${atOnce} searches already: try again later`);
+    if (run.ms.working >= workMs)
+      throw new SkepError(
+        'Timeout',
+        `the search took over ${workMs / 1_000} s: ask for a shorter period, or a simpler expression`,
+      );
+    if (run.ms.stalled >= stalledMs) {
+      // Only that ends a send that waits.
+      socket.close(1000, 'nobody reads');
+      throw new SkepError('Timeout', 'nobody reads the answer');
+    }
+    if (run.phase !== 'stalled') sendControl(socket, { kind: 'opened' }).catch(() => undefined);
+  }
+}
+
+/** The store has `EPOCH/NUMBER`. */
+function definitionOf({ definition }: StoredLog): number | undefined {
+  const number = Number(definition?.split('/').at(-1));
+  return Number.isInteger(number) ? number : undefined;
+}
+
+function isAsked(query: LogSearch, log: StoredLog): boolean {
+  const { application, instanceGuid, sidecar } = log;
+  const own = { application, instanceGuid, sidecar, definition: definitionOf(log) };
+  const fits = (field: keyof typeof own): boolean =>
+    query[field] === undefined || query[field] === own[field];
+  return (
+    isNamed(query, log) &&
+    fits('application') &&
+    fits('instanceGuid') &&
+    fits('sidecar') &&
+    fits('definition')
+  );
+}
+
+async function jobOf(
+  { store, clock, cellId }: SearchOptions,
+  { query, present }: Request,
+): Promise<{ job: SearchJob; missing: MissingLogs[] }> {
+  const { since = -Infinity, until = Infinity } = query;
+  const list = async (): Promise<StoredLog[]> => (await store.list()).filter((log) => isAsked(query, log));
+  const open = (await list()).filter(({ isEnded }) => !isEnded).map(({ key }) => key);
+  const late = new Map<string, LateLog>((await store.flush(open)).map((log) => [log.key, log]));
+  const named = new Set(present);
+  const logs: SearchedLog[] = [];
+  const missing: MissingLogs[] = [];
+  for (const log of await list()) {
+    const { key, kind, guid, index, instanceGuid, sidecar, step, firstAt, lastAt, deletedBefore } = log;
+    const isPresent = named.has(instanceGuid) && step === undefined;
+    const { since: from = Infinity, reason: text = '' } = late.get(key) ?? {};
+    if (from <= until && late.has(key))
+      missing.push({ reason: 'late', cellId, name: logName(log), from, text });
+    if (!isPresent && (lastAt < since || firstAt > until)) continue;
+    if (lastAt > clock.now() + clockSlackMs && !missing.some(({ reason }) => reason === 'clock'))
+      missing.push({ reason: 'clock', cellId, to: lastAt, text: 'the clock of the host was set back' });
+    const found = { id: logs.length, kind, guid, index, instanceGuid, cellId, sidecar, step };
+    logs.push({
+      key,
+      firstAt,
+      lastAt,
+      deletedBefore,
+      found: { ...found, definition: definitionOf(log) },
+      present: isPresent ? { instanceGuid, sidecar, isLate: late.has(key) } : undefined,
+    });
+  }
+  return { job: { directory: store.directory, query, logs }, missing };
+}

@@ -1,0 +1,69 @@
+/** Reads what one cell answers to a search: one message in each line of JSON, in frames that are cut anywhere. */
+import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
+import { controlSchema, unpackFrame } from '../../api/cells/stream-frames.ts';
+import { type LogMessage, logMessageSchema } from '../../api/logs/log-search.ts';
+import { withDeadline } from '../../base/clock.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { incoming } from '../../base/incoming.ts';
+import type { CellId } from '../../model/ids.ts';
+import type { Asking } from '../ask-cell.ts';
+
+const openDeadlineMs = 5_000;
+/** A cell that searches says so every 2 s. */
+const silenceMs = 10_000;
+const messageMaxChars = 8 * 1024 * 1024;
+
+/** Ends after the message `end`, which it leaves out. Throws why the answer is not whole. */
+export async function* cellAnswer(
+  { dispatcher, clock }: Asking,
+  cellId: CellId,
+  request: StreamRequest,
+  signal: AbortSignal,
+): AsyncGenerator<LogMessage> {
+  const late = () => new SkepError('Timeout', `the cell did not answer within ${openDeadlineMs / 1_000} s`);
+  const socket = await withDeadline(clock, openDeadlineMs, signal, late, (within) =>
+    dispatcher.openStream(cellId, request, { signal: within }),
+  );
+  const close = (): void => socket.close(1000, 'nobody waits any more');
+  if (signal.aborted) close();
+  signal.addEventListener('abort', close, { once: true });
+  const frames = incoming(socket, 'the cell', clock, silenceMs);
+  const decoder = new TextDecoder();
+  try {
+    for (let rest = ''; rest.length <= messageMaxChars; ) {
+      const data = await frames.next();
+      if (data === undefined) throw new SkepError('Unavailable', 'the connection to the cell broke');
+      const frame = typeof data === 'string' ? undefined : unpackFrame(data);
+      if (frame?.channel === 'control') throwRefusal(frames.text(frame.payload));
+      if (frame?.channel !== 'stdout') continue;
+      const lines = (rest + decoder.decode(frame.payload, { stream: true })).split('\n');
+      rest = lines.pop() ?? '';
+      for (const line of lines) {
+        const message = logMessageSchema.safeParse(parsed(line)).data;
+        if (message === undefined) throw unreadable();
+        if (message.type === 'end') return;
+        yield message;
+      }
+    }
+    throw unreadable();
+  } finally {
+    signal.removeEventListener('abort', close);
+    close();
+  }
+}
+
+const unreadable = (): SkepError =>
+  new SkepError('Unavailable', 'this release cannot read the answer of the cell');
+
+function throwRefusal(text: string): void {
+  const control = controlSchema.safeParse(parsed(text)).data;
+  if (control?.kind === 'error') throw new SkepError('Unavailable', control.message);
+}
+
+function parsed(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw unreadable();
+  }
+}

@@ -1,0 +1,99 @@
+/** Which cells a search of logs asks, and which cells may have lines but cannot be asked. */
+import { isNamed, type LogOwner } from '../../api/logs/log-filter.ts';
+import type { LogSearch, MissingLogs } from '../../api/logs/log-search.ts';
+import { capabilities, cellKnows } from '../../model/capabilities.ts';
+import { defaults } from '../../model/defaults.ts';
+import type { JournalEvent } from '../../model/event.ts';
+import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { awayCells } from '../away-cells.ts';
+
+export interface CellsToAsk {
+  /** `present`: the instances and attempts of the search that records name there now. */
+  readonly asked: readonly { readonly cellId: CellId; readonly present: string[] }[];
+  readonly missing: readonly MissingLogs[];
+  /** False when the records show that nothing of the search ran there. Its silence is then not worth a word. */
+  mayHaveLines(cellId: CellId): boolean;
+}
+
+export function cellsToAsk(state: ClusterState, query: LogSearch): CellsToAsk {
+  const { since: from, until: to } = query;
+  const isWanted = (cellId: CellId): boolean => query.cell === undefined || query.cell === cellId;
+  const present = presentOn(state, query);
+  const seen = cellsInJournal(state, query);
+  const mayHaveLines = (cellId: CellId): boolean =>
+    query.cell === cellId || present.has(cellId) || (seen?.has(cellId) ?? true);
+  const asked: CellsToAsk['asked'][number][] = [];
+  const missing: MissingLogs[] = [];
+  for (const [cellId, { value }] of state.cells) {
+    if (!isWanted(cellId)) continue;
+    const text = 'it runs an older release, which keeps no logs of earlier containers: skep upgrade';
+    if (cellKnows(value, capabilities.logSearch)) asked.push({ cellId, present: present.get(cellId) ?? [] });
+    else if (mayHaveLines(cellId)) missing.push({ reason: 'older', cellId, from, to, text });
+  }
+  for (const { cellId, lostAt } of awayCells(state)) {
+    // A host that is only cut off still runs its containers.
+    const wasSilent = from !== undefined && from > lostAt && !present.has(cellId) && query.cell !== cellId;
+    if (!isWanted(cellId) || wasSilent || !mayHaveLines(cellId)) continue;
+    const end = present.has(cellId) || (from ?? 0) > lostAt ? to : Math.min(to ?? lostAt, lostAt);
+    missing.push({
+      reason: 'away',
+      cellId,
+      from,
+      to: end,
+      text: 'the host is away, and has them on its disk',
+    });
+  }
+  return { asked, missing, mayHaveLines };
+}
+
+/** What is gone may have belonged to any application. */
+function isAbout(state: ClusterState, query: LogSearch, owner: LogOwner): boolean {
+  if (!isNamed(query, owner)) return false;
+  const record =
+    owner.kind === 'lrp'
+      ? state.desired.get(owner.guid as ProcessGuid)
+      : state.tasks.get(owner.guid as TaskGuid);
+  return query.application === undefined || (record?.value.domain ?? query.application) === query.application;
+}
+
+function presentOn(state: ClusterState, query: LogSearch): Map<CellId, string[]> {
+  const found = new Map<CellId, string[]>();
+  const add = (cellId: CellId | undefined, id: string | undefined, owner: LogOwner): void => {
+    if (cellId === undefined || id === undefined || !isAbout(state, query, owner)) return;
+    found
+      .set(cellId, found.get(cellId) ?? [])
+      .get(cellId)
+      ?.push(id);
+  };
+  for (const [cellId, claims] of state.claimsByCell) {
+    for (const { record } of claims.values()) {
+      const { guid, index, instanceGuid } = record.value;
+      add(cellId, instanceGuid, { kind: 'lrp', guid, index });
+    }
+  }
+  for (const { value } of state.tasks.values())
+    add(value.cellId, value.attempt, { kind: 'task', guid: value.guid, index: 0 });
+  return found;
+}
+
+/** Undefined: the journal has forgotten a part of the period, or the search is about everything. */
+function cellsInJournal(state: ClusterState, query: LogSearch): Set<string> | undefined {
+  const [oldest] = state.events.values();
+  const isFull = state.events.size >= defaults.eventJournalMax;
+  // Who asks only for the last lines does not mean those from before the journal.
+  const from = query.since ?? (query.tail === undefined || query.grep !== undefined ? 0 : query.until);
+  if (isFull && from !== undefined && from < (oldest?.at ?? 0)) return undefined;
+  const cells = new Set<string>();
+  for (const event of state.events.values()) {
+    const owner = ownerOf(event);
+    if (owner && event.cellId !== undefined && isAbout(state, query, owner)) cells.add(event.cellId);
+  }
+  return cells;
+}
+
+function ownerOf({ type, subject }: JournalEvent): LogOwner | undefined {
+  if (type.startsWith('task.')) return { kind: 'task', guid: subject, index: 0 };
+  const [guid = '', index] = subject.split('/');
+  return type.startsWith('instance.') ? { kind: 'lrp', guid, index: Number(index) } : undefined;
+}

@@ -1,0 +1,43 @@
+/** Cells that answer searches of logs from real files, behind the dispatcher of a server. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { onTestFinished } from 'vitest';
+import { sendError } from '../../../src/agent/links/send.ts';
+import { answerLines } from '../../../src/agent/logs/search/search-main.ts';
+import type { RunSearch } from '../../../src/agent/logs/search/search-process.ts';
+import { searchService } from '../../../src/agent/logs/search/serve-search.ts';
+import type { StreamRequest } from '../../../src/api/cells/cell-protocol.ts';
+import type { Clock } from '../../../src/base/clock.ts';
+import { systemClock } from '../../../src/base/node/system-clock.ts';
+import type { Socket } from '../../../src/base/socket.ts';
+import { cellWords, wordsOf } from '../../../src/model/capabilities.ts';
+import { buildCell } from '../builders.ts';
+import { FakeLogStore } from './fake-log-store.ts';
+
+/** Saves the start of a process. */
+export const searchHere: RunSearch = async (job, { onOutput }) => {
+  for await (const line of answerLines(job)) await onOutput(Buffer.from(line));
+};
+
+/** Call it inside a test. */
+export function searchingCell(cellId: string, search = searchHere, clock: Clock = systemClock) {
+  const directory = mkdtempSync(join(tmpdir(), 'skep-search-'));
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+  const store = new FakeLogStore({ directory });
+  const service = searchService({ store, clock, cellId }, search);
+  return {
+    store,
+    presence: buildCell(cellId, cellWords(wordsOf('cells'))),
+    /** As `serveStreams` does. */
+    async serve(socket: Socket, request: StreamRequest): Promise<void> {
+      const ending = new AbortController();
+      void socket.closed.then(() => ending.abort());
+      if (request.kind === 'logSearch')
+        await service(socket, request, ending.signal).catch((error: unknown) =>
+          sendError(socket, error).catch(() => undefined),
+        );
+      socket.close(1000, 'the stream has ended');
+    },
+  };
+}
