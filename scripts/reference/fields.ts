@@ -70,6 +70,8 @@ function fieldsIn(shape: Shape, prefix: string, comments: readonly Comment[], pa
       byDefault: isRequired ? 'required' : defaultOf(field),
       meaning: field.description ?? comment?.text ?? '',
     };
+    // docs/sidecars.md has the few fields that the main container does not have.
+    if (path === 'sidecars') return [row];
     const within = fieldsIn(inner, field.items === undefined ? `${path}.` : `${path}[].`, comments, comment);
     // An object that says nothing itself is told by its fields.
     return within.length > 0 && row.meaning === '' ? within : [row, ...within];

@@ -9,11 +9,13 @@ import { messageOf, SkepError } from '../base/core/errors.ts';
 import { intBetween, type Rng } from '../base/core/rng.ts';
 import type { Log } from '../base/log.ts';
 import type { ActualLrp } from '../model/actual-lrp.ts';
+import { type ContainerOptions } from '../model/container-options.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
 import type { HostTrouble } from '../model/host-trouble.ts';
-import { imageToRun } from '../model/image-name.ts';
+import { imagesToRun } from '../model/image-name.ts';
 import type { MoveCode } from '../model/move-cause.ts';
 import { type ExposedPort, innerGroup, networkZone } from '../model/service.ts';
+import { containersOf } from '../model/sidecar-use.ts';
 import type { Task } from '../model/task.ts';
 import type { LocalContainer, LocalPort, Newcomer, Router } from '../router/ports.ts';
 import type { Container, ContainerSpec } from './core/container.ts';
@@ -229,7 +231,7 @@ export class CellNetwork {
       ...(work.innerNetworks && { compartment: compartmentOf(work) }),
       ...rightsOf(work),
       exposed,
-      ...(work.dockerDefaults && { needsBinding: true }),
+      ...(containersOf<ContainerOptions>(work).some((one) => one.dockerDefaults) && { needsBinding: true }),
       ...(work.networkMode === 'host' && { isOnHost: true }),
     };
   }
@@ -239,7 +241,8 @@ export class CellNetwork {
     const { runtime, log } = this.#options;
     this.#refuseExposed(lrp);
     const asked = portsToExpose(lrp);
-    const all = portsToExpose(lrp, await runtime.exposedPorts(imageToRun(lrp), { signal }));
+    const named = await Promise.all(imagesToRun(lrp).map((image) => runtime.exposedPorts(image, { signal })));
+    const all = portsToExpose(lrp, named.flat());
     const exposed = this.#pick(all, lrp);
     if (exposed.length < asked.length) throw noPorts(asked.length);
     if (exposed.length < all.length) log.warn('network.ports_left_out', { lrp: lrp.guid, ports: all.length });

@@ -27,7 +27,8 @@ import { type ImageSupply, imageSupply } from './images/exchange.ts';
 import { sharedImages } from './images/pulls.ts';
 import { limit } from './limit.ts';
 import { Links } from './links/links.ts';
-import { type Streams, type StreamTarget, serveStreams } from './links/streams.ts';
+import { type StreamTarget } from './links/stream-target.ts';
+import { type Streams, serveStreams } from './links/streams.ts';
 import { keepPresence, type Presence } from './presence.ts';
 import type { Container, RuntimeEvent } from './runtime.ts';
 import { CellSecrets } from './secrets/cell-secrets.ts';
@@ -283,8 +284,8 @@ class RunningCell implements Cell {
       ...this.#options,
       cellId: this.#options.config.cellId,
       containersPath: () => this.#engine.status.containersPath,
-      running: () => this.#running(),
       volumes: () => this.#volumes.sizes(),
+      running: () => this.#running().filter(({ identity }) => identity.sidecar === undefined),
       tell: (message) => this.#links.tellFigures(message),
     });
   }

@@ -155,7 +155,7 @@ export interface Runtime {
   images(options: { readonly signal: AbortSignal }): Promise<readonly StoredImage[]>;
   /** Removes an image with its names. Returns false when the engine refuses, because something needs the image. */
   removeImage(id: string, options: { readonly signal: AbortSignal }): Promise<boolean>;
-  /** The image must be on this host. A second container for the same instance guid throws `ResourceExists`. */
+  /** The image must be on this host. A second container with the same `containerKey` throws `ResourceExists`. */
   create(spec: ContainerSpec, options: { readonly signal: AbortSignal }): Promise<string>;
   /** Does nothing when the container runs. Throws `ResourceConflict` when a host port is in use. */
   start(id: string, options: { readonly signal: AbortSignal }): Promise<void>;

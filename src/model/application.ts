@@ -10,6 +10,7 @@ import { backPaceSchema, rolloutAtOnceMax } from './rollout.ts';
 import { applicationRouteSchema, routeName } from './route.ts';
 import { scheduleNameSchema } from './schedule.ts';
 import { secretKindSchema, secretNameSchema } from './secret.ts';
+import { secretText, usesOf } from './secret-use.ts';
 import { volumeDriverSchema, volumeNameSchema } from './volume.ts';
 import { standbySettingSchema } from './volume-standby.ts';
 
@@ -215,10 +216,6 @@ function* serviceProblems(
     else if (condition === 'completed' && other.lrp.completes === undefined)
       yield `service ${name} waits until ${service} has completed, but ${service} is restarted when it ends`;
   }
-  for (const kind of ['secret', 'file'] as const) {
-    for (const use of lrp[`${kind}s`] ?? []) {
-      if (!secrets.has(`${kind} ${use.name}`))
-        yield `service ${name} names ${kind} ${use.name}, which is not listed`;
-    }
-  }
+  for (const use of usesOf(lrp).map(secretText))
+    if (!secrets.has(use)) yield `service ${name} names ${use}, which is not listed`;
 }

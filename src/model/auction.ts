@@ -42,6 +42,8 @@ export interface AuctionCell {
   /** Absent: its agent is older. */
   readonly allowed?: Allowed | undefined;
   readonly hasServiceAddresses?: boolean;
+  /** Absent: its release does not know them. */
+  readonly runsSidecars?: boolean;
   readonly devices?: CellPresence['devices'];
   /** What all claims on the cell take of them. */
   readonly usedDevices?: DeviceCounts | undefined;

@@ -146,6 +146,19 @@ export const capabilities = {
       event: ['type=schedule.changed', 'type=schedule.started', 'type=schedule.failed'],
     },
   },
+  sidecars: {
+    servers: 'sidecars',
+    cells: 'sidecars',
+    what: 'sidecars',
+    format: newestFormat,
+    fields: { desired: ['sidecars'], definition: ['sidecars'], revision: ['services.lrp.sidecars'] },
+  },
+  // The sentence beside the cause names the sidecar too.
+  sidecarCrashes: {
+    what: 'which sidecar crashed',
+    format: 1,
+    fields: { actual: ['crashCause.sidecar'], task: ['crashCause.sidecar'] },
+  },
   // An older cell would start a container for it.
   tasksInside: {
     cells: 'tasks-inside',

@@ -72,10 +72,17 @@ export interface AsksRights {
   readonly networkMode?: string | undefined;
   readonly pidMode?: string | undefined;
   readonly logging?: { readonly driver: string } | undefined;
+  readonly sidecars?: readonly AsksRights[] | undefined;
 }
 
-/** The rights beyond the default that an LRP or a task asks for. */
-export function rightsOf({
+/** The rights beyond the default that an LRP or a task asks for, with its sidecars. */
+export function rightsOf(work: AsksRights): ContainerRight[] {
+  const { sidecars = [], networkMode } = work;
+  const all = [work, ...sidecars.map((one) => ({ ...one, networkMode }))].flatMap(ownRightsOf);
+  return [...new Map(all.map((right) => [JSON.stringify(right), right])).values()];
+}
+
+function ownRightsOf({
   privileged,
   dockerDefaults,
   capAdd = [],

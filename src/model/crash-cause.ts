@@ -45,6 +45,8 @@ export const hasStarted = (code: string | undefined): boolean =>
 export const crashCauseSchema = z.object({
   /** One of `crashCodes`, or a code of a later release: treat that as any other crash. */
   code: z.string(),
+  /** The sidecar that it happened to. Absent: the main container. */
+  sidecar: z.string().max(63).optional(),
   /** The exit status of the main process. */
   status: z.number().int().optional(),
   /** The signal that ended it, such as `SIGSEGV`. */

@@ -8,6 +8,7 @@ import { defaults } from './defaults.ts';
 import { processGuidSchema } from './ids.ts';
 import { fixedPortsSchema, placementSchema, prioritySchema } from './placement.ts';
 import { exposedPortsSchema } from './service.ts';
+import { sidecarsSchema } from './sidecar.ts';
 import { workloadShape } from './workload.ts';
 
 const { annotation: _ofTheLrp, ...containerShape } = workloadShape;
@@ -59,6 +60,8 @@ export const definitionShape = {
   restart: restartPolicySchema.optional(),
   /** `true`, with `completes: may`: an instance that fails is not restarted. It is still replaced when its cell is lost. */
   noRestart: z.boolean().optional(),
+  /** More containers of each instance, which share its network. docs/sidecars.md lists their fields. */
+  sidecars: sidecarsSchema.optional(),
   placement: placementSchema,
   /** Higher is placed first. */
   priority: prioritySchema,

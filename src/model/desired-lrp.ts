@@ -85,6 +85,8 @@ export const updatedFieldsSchema = z.strictObject({
   completes: shape.completes.nullable(),
   restart: shape.restart.nullable(),
   noRestart: shape.noRestart.nullable(),
+  // Replaces all of them. Null or an empty list: none.
+  sidecars: shape.sidecars.nullable(),
   placement: shape.placement.unwrap().optional(),
   priority: shape.priority.unwrap().optional(),
   fixedPorts: shape.fixedPorts.unwrap().optional(),

@@ -6,14 +6,17 @@ export const gpu = 'gpu';
 export interface AsksDevices {
   readonly gpus?: number | undefined;
   readonly devices?: readonly string[] | undefined;
+  readonly sidecars?: readonly AsksDevices[] | undefined;
 }
 
 /** How many of each name. */
 export type DeviceCounts = ReadonlyMap<string, number>;
 export const noDevices: DeviceCounts = new Map();
 
-/** What one container of an LRP or a task takes. */
-export function devicesOf({ gpus, devices }: AsksDevices = {}): DeviceCounts {
+/** What an instance with its sidecars or a task takes. */
+export function devicesOf({ gpus, devices, sidecars }: AsksDevices = {}): DeviceCounts {
+  if (sidecars !== undefined)
+    return sidecars.reduce((sum, one) => addDevices(sum, devicesOf(one)), devicesOf({ gpus, devices }));
   if (gpus === undefined && devices === undefined) return noDevices;
   const counts = new Map<string, number>(gpus === undefined ? [] : [[gpu, gpus]]);
   for (const name of devices ?? []) counts.set(name, (counts.get(name) ?? 0) + 1);

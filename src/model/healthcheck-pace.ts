@@ -1,5 +1,6 @@
 /** The times of a health check of Docker's kind. Apart from the schemas, which the CLI does not load. */
 import type { Healthcheck } from './check.ts';
+import { containersOf, type WithSidecars } from './sidecar-use.ts';
 
 /** Timers cannot wait for a month. */
 const weekMs = 7 * 86_400_000;
@@ -19,3 +20,12 @@ export function paceOf(own: Healthcheck, image: Healthcheck = {}) {
   const patienceMs = Math.min(periodMs + failures * (intervalMs + timeoutMs), weekMs);
   return { intervalMs, timeoutMs, failures, start, patienceMs };
 }
+
+type Checked = { readonly healthcheck?: Healthcheck | undefined };
+
+/** The time that Docker would give the containers of an instance, which may start one after the other. */
+export const checksPatienceMs = (work: WithSidecars<Checked>, image?: Healthcheck): number =>
+  containersOf<Checked>(work).reduce(
+    (sum, { healthcheck }) => sum + (healthcheck ? paceOf(healthcheck, image).patienceMs : 0),
+    0,
+  );

@@ -1,6 +1,11 @@
-/** The parts of an image's name, and what a cell asks its engine for. It loads nothing, so every command may use it. */
+/** The parts of an image's name, and what a cell asks its engine for. It loads no schema, so every command may use it. */
 
-import type { Defined } from './definition.ts';
+import { containersOf, type WithSidecars } from './sidecar-use.ts';
+
+interface Named {
+  readonly image: string;
+  readonly imageDigest?: string | undefined;
+}
 
 /** The first part names a registry when no image name could begin with it. */
 export const isRegistry = (first: string): boolean => first === 'localhost' || /[.:A-Z]/.test(first);
@@ -56,7 +61,10 @@ export const isExact = (image: string): boolean =>
 export const isBuiltName = (image: string): boolean => /:built-[a-f\d]{16}$/.test(image);
 
 /** The image as a cell asks its engine for it. */
-export function imageToRun({ image, imageDigest }: Pick<Defined, 'image' | 'imageDigest'>): string {
+export function imageToRun({ image, imageDigest }: Named): string {
   if (imageDigest === undefined || splitImage(image).digest !== undefined) return image;
   return `${image}@${imageDigest}`;
 }
+
+/** The same for all containers of an instance, the main one first. */
+export const imagesToRun = (work: WithSidecars<Named>): string[] => containersOf<Named>(work).map(imageToRun);

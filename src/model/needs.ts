@@ -7,6 +7,7 @@ import type { Task } from './task.ts';
 export interface Needs {
   readonly rights: readonly ContainerRight[];
   readonly limitsEgress: boolean;
+  readonly hasSidecars?: boolean;
   readonly devices: DeviceCounts;
   /** All of it in words. Equal words mean equal needs. */
   readonly text: string;
@@ -17,16 +18,25 @@ const known = new WeakMap<DesiredLrp | Task, Needs>();
 /** Undefined for most work. All instances of an LRP share the answer. */
 export function needsOf(work: DesiredLrp | Task): Needs | undefined {
   const limitsEgress = 'service' in work && work.service?.egress !== undefined;
+  const hasSidecars = 'sidecars' in work && work.sidecars !== undefined;
   const asked = work.capAdd ?? work.sysctls ?? work.ulimits ?? work.gpus ?? work.devices;
   const option = work.securityOpt ?? work.networkMode ?? work.pidMode ?? work.logging;
-  if ((asked ?? option) === undefined && !work.privileged && !limitsEgress) return undefined;
+  if ((asked ?? option) === undefined && !work.privileged && !limitsEgress && !hasSidecars) return undefined;
   if (known.has(work)) return known.get(work);
   const [rights, devices] = [rightsOf(work), devicesOf(work)];
   const words = [
     ...rights.map((right) => `${rightText(right)}${right.isDockers ? ' as in Docker' : ''}`),
     ...(limitsEgress ? ['egress rules'] : []),
+    ...(hasSidecars ? ['sidecars'] : []),
     ...[...devices].map(deviceText),
   ];
-  if (words.length > 0) known.set(work, { rights, limitsEgress, devices, text: words.join(', ') });
+  if (words.length > 0)
+    known.set(work, {
+      rights,
+      limitsEgress,
+      ...(hasSidecars && { hasSidecars }),
+      devices,
+      text: words.join(', '),
+    });
   return known.get(work);
 }

@@ -10,7 +10,7 @@ import type { Millis } from './ids.ts';
  */
 type Ending = 'completed' | 'failed';
 
-type Cause = Pick<CrashCause, 'code' | 'status' | 'isUnseen'>;
+type Cause = Pick<CrashCause, 'code' | 'status' | 'isUnseen' | 'sidecar'>;
 
 /** After SIGKILL or SIGTERM, and what an engine says after a power cut. */
 const shutdownStatuses: readonly number[] = [137, 143, 255, -1];
@@ -25,6 +25,9 @@ export function endingOf(
 ): Ending | undefined {
   const { completes, restart, noRestart } = lrp ?? {};
   if (completes === undefined || cause === undefined) return undefined;
+  // The main container was stopped in the middle of its work.
+  if (cause.sidecar !== undefined)
+    return completes === 'must' && restart === undefined ? 'failed' : undefined;
   const isClean = cause.code === 'exited' && cause.status === 0;
   // A server also exits with status 0 when its host or its engine shuts down.
   if (completes === 'may' && isClean) return cause.isUnseen === true ? undefined : 'completed';

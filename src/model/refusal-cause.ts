@@ -65,6 +65,8 @@ export const refusalCodes = [
   'devices-in-use',
   /** It has egress rules, and only a cell with service addresses can enforce them. */
   'service-addresses',
+  /** All cells that it may use run a release without sidecars. */
+  'sidecars',
   'none',
 ] as const;
 export type RefusalCode = (typeof refusalCodes)[number];
@@ -139,6 +141,8 @@ export function refusalText(cause: RefusalCause): string {
       return `insufficient resources: no cell that it may use has ${wanted.join(' and ')} free`;
     case 'service-addresses':
       return `${noCell} with service addresses, which its egress rules need`;
+    case 'sidecars':
+      return `${noCell} with a release that knows sidecars`;
     case 'none':
       return noCell;
   }

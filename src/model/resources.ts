@@ -43,8 +43,16 @@ export function subtractResources(a: Resources, b: Resources): Resources {
   };
 }
 
-/** The memory that a container takes from its cell: its limit, or its reservation if it has no limit. */
-export const reservedMb = (work: {
+export interface Limited {
   readonly memoryMb: number;
+  readonly diskMb: number;
   readonly memoryReservationMb?: number | undefined;
-}): number => work.memoryMb || (work.memoryReservationMb ?? 0);
+  readonly sidecars?: readonly Limited[] | undefined;
+}
+
+/** The memory that an instance or a task takes from its cell: for each container its limit, or else its reservation. */
+export const reservedMb = ({ memoryMb, memoryReservationMb = 0, sidecars }: Limited): number =>
+  (memoryMb || memoryReservationMb) + (sidecars?.reduce((sum, one) => sum + reservedMb(one), 0) ?? 0);
+
+export const reservedDiskMb = ({ diskMb, sidecars }: Limited): number =>
+  diskMb + (sidecars?.reduce((sum, one) => sum + one.diskMb, 0) ?? 0);

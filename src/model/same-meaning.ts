@@ -43,6 +43,13 @@ const inOneOrder: { readonly [Name in keyof Defined]?: (defined: Defined) => unk
   expose: ({ expose }) => plain(expose),
   innerNetworks: ({ innerNetworks }) => plain(innerNetworks),
   dockerDefaults: ({ dockerDefaults: own }) => own && { ...own, unsetEnv: plain(own.unsetEnv) },
+  sidecars: ({ sidecars }) =>
+    sidecars?.map((one) => {
+      // A sidecar has the fields of a definition under the same names.
+      const own = one as unknown as Defined;
+      const fields = Object.entries(one) as [keyof Defined, unknown][];
+      return Object.fromEntries(fields.map(([name, value]) => [name, inOneOrder[name]?.(own) ?? value]));
+    }),
   placement: ({ placement }) =>
     Object.fromEntries(
       Object.entries(placement).map(([name, value]) => [name, Array.isArray(value) ? plain(value) : value]),

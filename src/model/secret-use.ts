@@ -1,5 +1,6 @@
 /** How LRPs and tasks use secrets and files. Apart from the schemas, which the CLI does not load. */
 import type { SecretKind, SecretUse } from './secret.ts';
+import { containersOf } from './sidecar-use.ts';
 
 /** In base64 it still fits into one request. */
 export const secretMaxBytes = 500 * 1_024;
@@ -11,23 +12,28 @@ export interface SecretId {
   readonly name: string;
 }
 
-export type KnownUse = SecretUse & SecretId;
+/** `sidecar`: the one that gets it. Absent: the main container. */
+export type KnownUse = SecretUse & SecretId & { readonly sidecar?: string };
 
 /** An LRP, a definition or a task. */
 export interface SecretUser {
   readonly secrets?: SecretUse[] | undefined;
   readonly files?: SecretUse[] | undefined;
+  readonly sidecars?: readonly (SecretUser & { readonly name: string })[] | undefined;
 }
 
-export const hasSecrets = ({ secrets, files }: SecretUser): boolean => (secrets ?? files) !== undefined;
+export const hasSecrets = ({ secrets, files, sidecars }: SecretUser): boolean =>
+  (secrets ?? files) !== undefined || sidecars?.some(hasSecrets) === true;
 
-export const usesOf = ({ secrets = [], files = [] }: SecretUser): KnownUse[] => [
+/** Of all its containers, the main one first. */
+export const usesOf = ({ secrets = [], files = [], sidecars = [] }: SecretUser): KnownUse[] => [
   ...secrets.map((use) => ({ ...use, kind: 'secret' as const })),
   ...files.map((use) => ({ ...use, kind: 'file' as const })),
+  ...sidecars.flatMap((one) => usesOf(one).map((use) => ({ ...use, sidecar: one.name }))),
 ];
 
 export const usesOfOne = (user: SecretUser, { kind, name }: SecretId): SecretUse[] =>
-  (user[`${kind}s`] ?? []).filter((use) => use.name === name);
+  containersOf<SecretUser>(user).flatMap((one) => one[`${kind}s`]?.filter((use) => use.name === name) ?? []);
 
 /** `secret db-password`. */
 export const secretText = ({ kind, name }: SecretId): string => `${kind} ${name}`;
@@ -55,3 +61,21 @@ export function secretFacts(user: SecretUser): (readonly [string, string])[] {
   const byName = Map.groupBy(usesOf(user), secretText);
   return [...byName].map(([name, uses]) => [name, uses.map(useText).join('; ')]);
 }
+
+/** The work with each secret and file of all its containers changed. */
+export function mapUses<T extends SecretUser>(
+  work: T,
+  change: (use: SecretUse, kind: SecretKind) => SecretUse,
+): T {
+  const { secrets, files, sidecars } = work;
+  return {
+    ...work,
+    ...(secrets && { secrets: secrets.map((use) => change(use, 'secret')) }),
+    ...(files && { files: files.map((use) => change(use, 'file')) }),
+    ...(sidecars && { sidecars: sidecars.map((one) => mapUses(one, change)) }),
+  };
+}
+
+/** The work with the newest version of each secret and file. */
+export const withoutVersions = <T extends SecretUser>(work: T): T =>
+  mapUses(work, ({ version: _version, ...use }) => use);

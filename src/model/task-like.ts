@@ -25,6 +25,7 @@ export const likeChangeSchema = updatedFieldsSchema
     completes: true,
     restart: true,
     noRestart: true,
+    sidecars: true,
     priority: true,
   })
   .extend(taskSpecSchema.pick({ resultFile: true, interactive: true }).shape);
@@ -76,7 +77,7 @@ function withoutOwnNames({ guid, service, hostname, extraHosts = [] }: DesiredLr
 const withoutSignal = ({ signal: _signal, ...use }: SecretUse): SecretUse => use;
 
 function mountAt(lrp: DesiredLrp, mount: Mount, place: Place): Mount {
-  const [use] = volumesOf({ ...lrp, mounts: [mount] }, place);
+  const [use] = volumesOf({ ...lrp, mounts: [mount], sidecars: [] }, place);
   if (use === undefined) return mount;
   const { each: _each, ...shared } = use.mount;
   return { ...shared, volume: use.name };

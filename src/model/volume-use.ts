@@ -30,6 +30,7 @@ export type VolumeMount = Extract<Mount, { kind: 'volume' }>;
 export interface Mounting {
   readonly domain: string;
   readonly mounts?: readonly Mount[] | undefined;
+  readonly sidecars?: readonly Pick<Mounting, 'mounts'>[] | undefined;
   readonly everyCell?: boolean | undefined;
 }
 
@@ -43,8 +44,17 @@ export interface VolumeUse extends VolumeId {
   readonly mount: VolumeMount;
 }
 
-export const volumeMounts = ({ mounts = [] }: Pick<Mounting, 'mounts'>): VolumeMount[] =>
-  mounts.filter((mount) => mount.kind === 'volume');
+export type WithMounts = Pick<Mounting, 'mounts' | 'sidecars'>;
+
+export const hasMounts = (work: WithMounts | undefined): boolean =>
+  work !== undefined && (work.mounts !== undefined || work.sidecars?.some(hasMounts) === true);
+
+/** Of all its containers, the main one first. */
+export const allMounts = ({ mounts = [], sidecars }: WithMounts): readonly Mount[] =>
+  sidecars === undefined ? mounts : [...mounts, ...sidecars.flatMap(allMounts)];
+
+export const volumeMounts = (work: WithMounts): VolumeMount[] =>
+  allMounts(work).filter((mount) => mount.kind === 'volume');
 
 /** The volumes that one instance or task mounts, in the order of its mounts. */
 export function volumesOf(work: Mounting, { index, cellId }: Place = {}): VolumeUse[] {

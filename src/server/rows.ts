@@ -7,7 +7,14 @@ import type { DesiredLrp } from '../model/desired-lrp.ts';
 import { devicesOf } from '../model/devices.ts';
 import type { CellId } from '../model/ids.ts';
 import { instanceName } from '../model/instance-name.ts';
-import { addResources, noResources, type Resources, reservedMb, withOverhead } from '../model/resources.ts';
+import {
+  addResources,
+  noResources,
+  type Resources,
+  reservedDiskMb,
+  reservedMb,
+  withOverhead,
+} from '../model/resources.ts';
 import { keepsCrashing } from '../model/restart-policy.ts';
 import type { Task } from '../model/task.ts';
 import { lrpOf } from '../store/core/definitions.ts';
@@ -94,7 +101,7 @@ export function cellView(state: ClusterState, cellId: CellId): CellView | undefi
   const take = (work: DesiredLrp | Task | undefined, guid: string, index?: number): void => {
     used = addResources(used, {
       memoryMb: work === undefined ? 0 : reservedMb(work),
-      diskMb: work?.diskMb ?? 0,
+      diskMb: work === undefined ? 0 : reservedDiskMb(work),
       containers: 1,
     });
     for (const [name, count] of devicesOf(work))

@@ -16,6 +16,10 @@ export interface ContainerIdentity {
   readonly index: number;
   /** The instance guid, or the attempt of a task. */
   readonly instanceGuid: string;
+  /** Its name, if it is a sidecar of the instance. */
+  readonly sidecar?: string | undefined;
+  /** Only for a sidecar: its place in the order of starts. The main container has 0. */
+  readonly turn?: number | undefined;
   /** The definition of its LRP when it was created. Absent for tasks, and for containers of older agents. */
   readonly definition?: string | undefined;
   /** How long an instance gets to stop. Absent for containers of older agents. */
@@ -33,6 +37,13 @@ export interface ContainerIdentity {
   /** What the cell must know to show its log: values of secrets, or only the passwords that its definition spells out. */
   readonly hides?: 'secrets' | 'passwords' | undefined;
 }
+
+/** Tells the containers of one instance apart. */
+export const containerKey = ({
+  instanceGuid,
+  sidecar,
+}: Pick<ContainerIdentity, 'instanceGuid' | 'sidecar'>): string =>
+  sidecar === undefined ? instanceGuid : `${instanceGuid}.${sidecar}`;
 
 export interface MountedSet {
   readonly volumeId: string;
@@ -125,12 +136,18 @@ export interface ContainerSpec {
   readonly openPorts?: readonly PortMapping[] | undefined;
   /** Absent: the default network of the engine, with any address. */
   readonly place?: ContainerPlace | undefined;
+  /** It has no place and no ports, but uses the network of this container, which must run. */
+  readonly networkOf?: { readonly id: string; readonly isBound: boolean } | undefined;
   readonly exposed?: readonly ExposedMapping[] | undefined;
 }
 
 /** Whether the container cannot forge addresses, even with `NET_RAW`. Without a network it can send nothing. */
-export const isBound = ({ place, options }: Pick<ContainerSpec, 'place' | 'options'>): boolean =>
-  place?.mac !== undefined || options?.networkMode === 'none';
+export const isBound = ({
+  place,
+  options,
+  networkOf,
+}: Pick<ContainerSpec, 'place' | 'options' | 'networkOf'>): boolean =>
+  networkOf?.isBound === true || place?.mac !== undefined || options?.networkMode === 'none';
 
 export type ContainerState = 'created' | 'running' | 'exited';
 

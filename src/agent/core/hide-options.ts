@@ -7,7 +7,10 @@ import type { Volume } from '../../model/volume.ts';
 import type { EnvVar } from '../../model/workload.ts';
 import { type Hide, hiderOf, spelledIn, type Work } from '../secrets/core/hide-secrets.ts';
 
-export type WithOptions = Pick<ContainerOptions, 'logging'> & Work & { readonly env: readonly EnvVar[] };
+export interface WithOptions extends Pick<ContainerOptions, 'logging'>, Work {
+  readonly env: readonly EnvVar[];
+  readonly sidecars?: readonly WithOptions[] | undefined;
+}
 
 /** The engine may quote one piece of `a=1,b=2`, only its value, or only a word of that. */
 const partsOf = (option: string): string[] => [

@@ -23,6 +23,8 @@ export interface Deed {
     | 'finishing'
     | 'stopping';
   readonly since: number;
+  /** Absent: the main container. */
+  readonly sidecar?: string | undefined;
   /** Why it cannot have its mounts yet. */
   readonly reason?: string;
   /** What it finishes. `count` is absent while an edge host does not tell. */

@@ -12,7 +12,8 @@ import type { ImageFolders } from '../../model/image-data.ts';
 import { crashBackoffMs } from '../../model/restart-policy.ts';
 import type { Container } from './container.ts';
 import { exitReason } from './exit-reason.ts';
-import { type Health, lastOutput } from './health.ts';
+import { lastOutput } from './health.ts';
+import { type Parts } from './sidecars.ts';
 
 /** An instance that ended by itself or never ran, before the servers know it. */
 export interface Crash {
@@ -28,7 +29,7 @@ export interface Crash {
 }
 
 /** What the cell knows about one instance. */
-export interface InstanceView {
+export interface InstanceView extends Parts {
   readonly instanceGuid: string;
   readonly guid: string;
   readonly index: number;
@@ -36,12 +37,8 @@ export interface InstanceView {
   readonly assigned: AssignedLrp | undefined;
   /** The last definition. Undefined for a container that was only found. */
   readonly desired: DesiredLrp | undefined;
-  readonly container: Container | undefined;
   /** The engine has listed its containers since the cell first heard of this instance. */
   readonly looked: boolean;
-  /** It had a container. If there is none now, somebody removed it. */
-  readonly hadContainer: boolean;
-  readonly health: Health | undefined;
   readonly crash: Crash | undefined;
   /** Restarts by this cell alone, while no server answered. */
   readonly localRestart: Pick<Crash, 'count' | 'reason' | 'cause'> | undefined;
@@ -158,7 +155,8 @@ function stop(seen: InstanceView, container: Container, because: string): Instan
 
 /** How long it gets to stop. A container that no server knows says it itself. */
 export function graceOf({ desired, container }: Pick<InstanceView, 'desired' | 'container'>): number {
-  return desired?.stopGraceMs ?? container?.identity.stopGraceMs ?? defaults.stopGraceMs;
+  const defined = container?.identity.sidecar === undefined ? desired : undefined;
+  return defined?.stopGraceMs ?? container?.identity.stopGraceMs ?? defaults.stopGraceMs;
 }
 
 export type InstanceReport =

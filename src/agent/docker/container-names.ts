@@ -8,9 +8,10 @@ const target = '/etc/resolv.conf';
  * resolv.conf is mounted, because the engine's own name server would not answer while the engine restarts. As under
  * Docker, the container may write to it, and a mount of its own wins. `z` is for hosts with SELinux.
  */
-export function resolvConfBinds({ place, options, files = [], mounts = [] }: ContainerSpec): string[] {
-  if (place === undefined || [...files, ...mounts].some((one) => one.target === target)) return [];
-  return [`${place.resolvConf}:${target}:${options?.readOnly ? 'ro' : 'rw'},z`];
+export function resolvConfBinds(spec: ContainerSpec, source = spec.place?.resolvConf): string[] {
+  const { options, files = [], mounts = [] } = spec;
+  if (source === undefined || [...files, ...mounts].some((one) => one.target === target)) return [];
+  return [`${source}:${target}:${options?.readOnly ? 'ro' : 'rw'},z`];
 }
 
 /**
@@ -19,3 +20,18 @@ export function resolvConfBinds({ place, options, files = [], mounts = [] }: Con
  */
 export const engineResolver = ({ place }: ContainerSpec): Docker.HostConfig =>
   place?.nameServers === undefined ? {} : { Dns: [...place.nameServers], DnsOptions: ['attempts:3'] };
+
+/** As under Docker, containers with one network have one resolv.conf. A VPN writes its own name server into it. */
+export async function withSharedResolvConf(
+  docker: Docker,
+  spec: ContainerSpec,
+  settings: Docker.ContainerCreateOptions,
+  abortSignal: AbortSignal,
+): Promise<Docker.ContainerCreateOptions> {
+  if (spec.networkOf === undefined) return settings;
+  const { Mounts } = await docker.getContainer(spec.networkOf.id).inspect({ abortSignal });
+  const { Source, RW } = Mounts.find(({ Destination }) => Destination === target) ?? {};
+  const own = RW === true ? spec : { ...spec, options: { readOnly: true } };
+  const Binds = [...(settings.HostConfig?.Binds ?? []), ...resolvConfBinds(own, Source)];
+  return { ...settings, HostConfig: { ...settings.HostConfig, Binds } };
+}

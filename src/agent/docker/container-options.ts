@@ -61,7 +61,8 @@ function logConfig({ logging }: ContainerOptions): NonNullable<Docker.HostConfig
 }
 
 /** A container with a place has a resolv.conf from the router. For others, the engine writes one. */
-export function networkOptions({ place, options = {} }: ContainerSpec): Docker.HostConfig {
+export function networkOptions({ place, networkOf, options = {} }: ContainerSpec): Docker.HostConfig {
+  if (networkOf !== undefined) return { NetworkMode: `container:${networkOf.id}` };
   const { networkMode = place?.network, extraHosts = [], dns, dnsSearch, dnsOptions } = options;
   const hosts = [
     ...extraHosts,
@@ -100,9 +101,9 @@ function podmanCapabilities(options: ContainerOptions): Docker.HostConfig {
 }
 
 /** Docker lets every user listen on port 80 in the container's own network. Podman must be told. */
-function withLowPorts({ place, options = {} }: ContainerSpec): ContainerOptions['sysctls'] {
+function withLowPorts({ place, networkOf, options = {} }: ContainerSpec): ContainerOptions['sysctls'] {
   const { networkMode = place?.network, sysctls } = options;
-  if (networkMode === 'host') return sysctls;
+  if (networkMode === 'host' || networkOf !== undefined) return sysctls;
   return [{ name: 'net.ipv4.ip_unprivileged_port_start', value: '0' }, ...(sysctls ?? [])];
 }
 

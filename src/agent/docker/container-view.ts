@@ -1,7 +1,7 @@
 /** Translates between containers of the engine and those of Skep, by labels and names. */
 
 import type Docker from 'dockerode';
-import type { MountedSet } from '../core/container.ts';
+import { containerKey, type MountedSet } from '../core/container.ts';
 import type { Container, ContainerIdentity, ContainerSpec, ContainerState } from '../runtime.ts';
 import { imageVolumesOf } from './image-volumes.ts';
 
@@ -14,6 +14,8 @@ const names = {
   guid: 'skep.guid',
   index: 'skep.index',
   instanceGuid: 'skep.instance',
+  sidecar: 'skep.sidecar',
+  turn: 'skep.turn',
   definition: 'skep.definition',
   stopGraceMs: 'skep.stop-grace-ms',
   application: 'skep.application',
@@ -33,7 +35,11 @@ export function labelsOf(identity: ContainerIdentity): Record<string, string> {
   return {
     [names.clusterId]: identity.clusterId,
     [names.cellId]: identity.cellId,
-    [names.kind]: identity.kind,
+    // Older releases skip a container of this kind. Otherwise they would take it for the instance.
+    [names.kind]: identity.sidecar === undefined ? identity.kind : 'sidecar',
+    ...(identity.sidecar === undefined
+      ? {}
+      : { [names.sidecar]: identity.sidecar, [names.turn]: String(identity.turn) }),
     [names.guid]: identity.guid,
     [names.index]: String(identity.index),
     [names.instanceGuid]: identity.instanceGuid,
@@ -96,7 +102,8 @@ export function identityOf(
 ): ContainerIdentity | undefined {
   const clusterId = labels[names.clusterId];
   const cellId = labels[names.cellId];
-  const kind = labels[names.kind];
+  const sidecar = labels[names.kind] === 'sidecar' ? labels[names.sidecar] : undefined;
+  const kind = sidecar ? 'lrp' : labels[names.kind];
   const guid = labels[names.guid];
   const index = labels[names.index] ?? '';
   const instanceGuid = labels[names.instanceGuid];
@@ -116,6 +123,7 @@ export function identityOf(
     guid,
     index: Number(index),
     instanceGuid,
+    ...(sidecar ? { sidecar, turn: Number(labels[names.turn]) || 1 } : {}),
     ...(definition ? { definition } : {}),
     ...(/^\d{1,9}$/.test(grace) ? { stopGraceMs: Number(grace) } : {}),
     ...(application ? { application } : {}),
@@ -141,7 +149,7 @@ export const ownerLabels = ({ clusterId, cellId }: Owner): Record<string, string
 
 /** The engine refuses a name that is in use. So an instance never gets two containers. */
 export function containerName(identity: ContainerIdentity): string {
-  return `skep-${identity.guid}-${identity.index}-${identity.instanceGuid}`;
+  return `skep-${identity.guid}-${identity.index}-${containerKey(identity)}`;
 }
 
 /**

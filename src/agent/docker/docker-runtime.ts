@@ -12,6 +12,7 @@ import type { Container, ContainerSpec, Runtime } from '../runtime.ts';
 import { attachTo } from './attach.ts';
 import { readContainerFile } from './container-file.ts';
 import { readLogs } from './container-logs.ts';
+import { withSharedResolvConf } from './container-names.ts';
 import { createOptions } from './container-spec.ts';
 import { containerFrom, identityOf, ownerFilter } from './container-view.ts';
 import { engineStatus } from './docker-errors.ts';
@@ -125,7 +126,8 @@ function createContainer(
     const create: CreateHelper = (...helper) => createOf(docker, spec.image, ...helper);
     const preparing = { docker, engineName: info.name, create, signal: abortSignal };
     await prepareMounts(spec.mounts ?? [], preparing, engine.address.kind === 'socket');
-    return (await createOf(docker, spec.image, name, settings, abortSignal)).id;
+    const whole = await withSharedResolvConf(docker, spec, settings, abortSignal);
+    return (await createOf(docker, spec.image, name, whole, abortSignal)).id;
   });
 }
 

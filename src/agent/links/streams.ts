@@ -26,6 +26,7 @@ import type { CellSecrets } from '../secrets/cell-secrets.ts';
 import { type ServerRole, serveOrder } from '../server-role.ts';
 import { drain, sendControl, sendData, sendError } from './send.ts';
 import { serveImage } from './serve-image.ts';
+import { type StreamTarget, target } from './stream-target.ts';
 
 const dialDeadlineMs = 5_000;
 /** When the client of a process is gone, the process is asked to end, and killed after this time. */
@@ -79,12 +80,6 @@ export interface StreamService<R> {
 export type StatsRequest = Extract<StreamRequest, { kind: 'stats' }>;
 export type UpgradeRequest = Extract<StreamRequest, { kind: 'upgrade' }>;
 export type ConsoleRequest = Extract<StreamRequest, { kind: 'console' | 'consoles' }>;
-
-/** The container of a stream: by instance guid or attempt, and for crashed ones also by index. */
-export interface StreamTarget {
-  readonly instanceGuid: string;
-  readonly index?: { readonly guid: string; readonly index: number } | undefined;
-}
 
 export interface Streams {
   open(address: string, streamId: string, request: StreamRequest): void;
@@ -223,28 +218,6 @@ async function serveDoing(
     throw new SkepError('ResourceNotFound', `cell ${cellId} has not heard of this instance`);
   }
   await sendData(socket, doing);
-}
-
-function target(options: StreamsOptions, request: LogsRequest | ProcessRequest): Container {
-  const previous = request.kind === 'logs' && request.previous;
-  const index = request.kind === 'logs' ? request.instance : undefined;
-  const container = options.find({ instanceGuid: request.instanceGuid, index }, previous);
-  if (container === undefined) {
-    const what = previous
-      ? 'no earlier container of this instance is kept here'
-      : 'its container does not exist';
-    throw new SkepError(previous ? 'ResourceNotFound' : 'NotRunning', what, {
-      hint: previous
-        ? 'a cell keeps only the newest crashed container of each index, and fewer when its disk is full'
-        : 'see "skep why"',
-    });
-  }
-  if (request.kind !== 'logs' && container.state !== 'running') {
-    throw new SkepError('NotRunning', 'its container does not run', {
-      hint: 'see "skep why" for the reason',
-    });
-  }
-  return container;
 }
 
 export type LogsRequest = Extract<StreamRequest, { kind: 'logs' }>;

@@ -12,6 +12,7 @@ import { type Loop, startLoop } from '../../base/loop.ts';
 import { defaults } from '../../model/defaults.ts';
 import { definitionOf } from '../../model/desired-lrp.ts';
 import { hasSecrets, type KnownUse, type SecretUser, secretText, usesOf } from '../../model/secret-use.ts';
+import { containersOf } from '../../model/sidecar-use.ts';
 import { isSameVolume, type Mounting, volumesOf } from '../../model/volume-use.ts';
 import { clipReason } from '../../model/workload.ts';
 import type { Assigned } from '../core/assignments.ts';
@@ -87,7 +88,7 @@ export class CellSecrets {
   }
 
   #hidesOf(work: SecretUser & Work): ContainerIdentity['hides'] {
-    if (work.secrets?.length) return 'secrets';
+    if (usesOf(work).some(({ kind }) => kind === 'secret')) return 'secrets';
     return this.#options.secretFolder !== undefined && spelledIn(work).length > 0 ? 'passwords' : undefined;
   }
 
@@ -124,10 +125,15 @@ export class CellSecrets {
   }
 
   /** Fills in the references of a check. The values outlive the agent, so this needs no server. */
-  async filler(owner: string, work: SecretUser, signal: AbortSignal): Promise<(text: string) => string> {
+  async filler(
+    owner: string,
+    work: SecretUser & Work,
+    signal: AbortSignal,
+    sidecar?: string,
+  ): Promise<(text: string) => string> {
     if (usesOf(work).every(({ ref }) => ref === undefined)) return (text) => text;
     await this.ensure(owner, work, signal);
-    return this.#heldBy(owner).filler(usesOf(work));
+    return this.#heldBy(owner).filler(usesOf(work), sidecar);
   }
 
   #noteSpelled(owner: string, work: Work): void {
@@ -152,7 +158,8 @@ export class CellSecrets {
     const volumes = this.#options
       .assigned()
       .volumes.records.filter((one) => uses.some((use) => isSameVolume(one, use)));
-    return (text) => optionHider(work, volumes)(hide(text));
+    return (text) =>
+      containersOf<WithOptions>(work).reduce((rest, one) => optionHider(one, volumes)(rest), hide(text));
   }
 
   /** Why a running instance does not have the newest values. */
@@ -221,15 +228,21 @@ export class CellSecrets {
     if (trouble !== undefined) throw new SkepError('Unavailable', trouble.reason);
   }
 
-  async #refresh({ assigned: lrp, container }: InstanceView, held: HeldSecrets): Promise<void> {
+  async #refresh({ assigned: lrp, container, sidecars }: InstanceView, held: HeldSecrets): Promise<void> {
     const { runtime, signal, log } = this.#options;
     if (lrp?.secretsStamp === undefined || lrp.secretsStamp === held.stamp) return;
     // A program that is still starting may not listen for the signal yet.
     if (container?.state !== 'running' || lrp.actual.containerId !== container.id) return;
     const uses = [...usesOf(lrp.desired).entries()].filter(([, use]) => use.signal !== undefined);
-    for (const name of held.rewrite(await this.#fetch(uses, signal))) {
-      await runtime.kill(container.id, name, { signal });
-      log.info('instance.signalled', { instance: `${lrp.actual.guid}/${lrp.actual.index}`, signal: name });
+    for (const owed of held.rewrite(await this.#fetch(uses, signal))) {
+      const [name = '', sidecar] = owed.split(' ');
+      const to = sidecar === undefined ? container : sidecars?.get(sidecar)?.container;
+      if (to !== undefined) await runtime.kill(to.id, name, { signal });
+      log.info('instance.signalled', {
+        instance: `${lrp.actual.guid}/${lrp.actual.index}`,
+        signal: name,
+        sidecar,
+      });
     }
     held.signalled(lrp.secretsStamp);
   }

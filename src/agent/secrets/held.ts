@@ -1,5 +1,5 @@
 /**
- * The secrets and files of one container. Each value is a file, named by its place in the list of uses. A note beside
+ * The secrets and files of one container and its sidecars. Each value is a file, named by its place in the list of uses. A note beside
  * them tells the next agent what they are.
  */
 import { isUtf8 } from 'node:buffer';
@@ -19,7 +19,7 @@ const noteSchema = z.object({
   names: z.array(z.string()).optional(),
   /** The stamp of the assignment that the files follow. */
   stamp: z.string().optional(),
-  /** Signals that the container has yet to get. */
+  /** Signals that the containers have yet to get: `SIGHUP`, or `SIGHUP proxy` for a sidecar. */
   owed: z.array(z.string()),
 });
 type Note = z.infer<typeof noteSchema>;
@@ -104,7 +104,7 @@ export class HeldSecrets {
   rewrite(values: readonly Fetched[]): readonly string[] {
     const before = this.#note?.owed ?? [];
     const changed = values.filter(({ at, value }) => !this.#read(`${at}`).equals(value));
-    const owed = [...new Set([...before, ...changed.flatMap(({ use }) => use.signal ?? [])])];
+    const owed = [...new Set([...before, ...changed.flatMap(({ use }) => signalOf(use))])];
     this.#save({ hidden: [], ...this.#note, owed });
     for (const one of changed) {
       // The log may still have the value before.
@@ -121,8 +121,9 @@ export class HeldSecrets {
 
   /** The container with its mounts and variables. */
   addTo(spec: ContainerSpec, uses: readonly KnownUse[]): ContainerSpec {
+    const { sidecar } = spec.identity;
     const files = uses.flatMap((use, at) =>
-      (use.env ?? use.ref) === undefined
+      use.sidecar === sidecar && (use.env ?? use.ref) === undefined
         ? [
             {
               source: this.#folder.pathOf(this.#owner, use.folder ? `${at}.d` : `${at}`),
@@ -132,9 +133,11 @@ export class HeldSecrets {
         : [],
     );
     const variables = uses.flatMap((use, at) =>
-      use.env === undefined ? [] : [{ name: use.env, value: variableOf(use, this.#read(`${at}`)) }],
+      use.sidecar !== sidecar || use.env === undefined
+        ? []
+        : [{ name: use.env, value: variableOf(use, this.#read(`${at}`)) }],
     );
-    const fill = this.filler(uses);
+    const fill = this.filler(uses, sidecar);
     return {
       ...spec,
       files,
@@ -145,10 +148,12 @@ export class HeldSecrets {
   }
 
   /** Puts the values in the place of their references. */
-  filler(uses: readonly KnownUse[]): (text: string) => string {
+  filler(uses: readonly KnownUse[], sidecar: string | undefined): (text: string) => string {
     const values = new Map(
       uses.flatMap((use, at) =>
-        use.ref === undefined ? [] : [[use.ref, variableOf(use, this.#read(`${at}`))]],
+        use.sidecar !== sidecar || use.ref === undefined
+          ? []
+          : [[use.ref, variableOf(use, this.#read(`${at}`))]],
       ),
     );
     return (text) => fillReferences(text, values);
@@ -195,6 +200,9 @@ export class HeldSecrets {
     this.#hide = undefined;
   }
 }
+
+const signalOf = ({ signal, sidecar }: KnownUse): string[] =>
+  signal === undefined ? [] : [sidecar === undefined ? signal : `${signal} ${sidecar}`];
 
 /** `POSTGRES_DB=shop` of the application `shop`. Its mask would spoil the log, and tell every reader the value. */
 const isOnlyAName = ({ use: { ref }, value, names = [] }: Fetched, work: Work): boolean =>

@@ -24,6 +24,8 @@ export interface Starting {
   readonly user: VolumeOpener;
   /** Or the attempt of a task. */
   readonly instanceGuid: string;
+  readonly sidecar?: string | undefined;
+  /** Without its other containers. */
   readonly work: Mounting & Mounted;
   readonly image: string;
   /** What an instance runs. Absent for a task. */
@@ -72,7 +74,8 @@ async function leftFor({
   starting,
   homed,
 }: ImageMounting): Promise<Map<string, NotedVolume>> {
-  const { user, instanceGuid, signal } = starting;
+  const { instanceGuid, sidecar, signal } = starting;
+  const user = { ...starting.user, sidecar };
   const { desired, actual } = assigned.lrps.get(instanceGuid) ?? {};
   if (user.kind !== 'lrp' || desired === undefined) return new Map();
   if (![...cell.imageVolumes.notes].some((note) => userText(note) === userText(user))) return new Map();
@@ -89,7 +92,7 @@ async function leftFor({
 /** Mounts the directory from the volume above it. False: it stays out of that volume. */
 async function joinVolume(mounting: ImageMounting, target: string, left: NotedVolume | undefined) {
   const { cell, assigned, files, starting, prepared, homed } = mounting;
-  const user = { index: 0, ...starting.user };
+  const user = { index: 0, ...starting.user, sidecar: starting.sidecar };
   const use = homed.find(({ mount }) => mount === volumeAbove(starting.work, target));
   const above = prepared.mounts.find((one) => one.target === use?.mount.path);
   if (use === undefined || above?.kind !== 'folder') return false;

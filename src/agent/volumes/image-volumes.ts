@@ -14,6 +14,7 @@ import { isSameVolume, unmounted, volumesOf } from '../../model/volume-use.ts';
 import type { CellOptions, CellParts } from '../cell-parts.ts';
 import type { Assigned } from '../core/assignments.ts';
 import type { Container } from '../core/container.ts';
+import { lrpOfPart } from '../core/sidecars.ts';
 import {
   dueForDeletion,
   isSoleUser,
@@ -197,7 +198,8 @@ export class ImageVolumes {
   #joinOf(note: NotedVolume): Join | undefined {
     const assigned = this.#options.assigned();
     const { cellId } = this.#options.cell().config;
-    const work = assigned.lrps.get(note.instanceGuid)?.desired;
+    const desired = assigned.lrps.get(note.instanceGuid)?.desired;
+    const work = desired && lrpOfPart(desired, note.sidecar);
     const mount = work && note.fate === undefined ? volumeAbove(work, note.target) : undefined;
     const use = work && volumesOf(work, { ...note, cellId }).find((one) => one.mount === mount);
     const record = use && assigned.volumes.records.find((one) => isSameVolume(one, use));

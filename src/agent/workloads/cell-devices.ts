@@ -8,6 +8,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { defaults } from '../../model/defaults.ts';
 import { type AsksDevices, type DeviceCounts, devicesOf, deviceText } from '../../model/devices.ts';
+import { containerKey } from '../core/container.ts';
 import type { SpecOwner } from '../core/container-spec.ts';
 import { chooseDevices, countedDevices, type Device, type HostDevices, usableWith } from '../core/devices.ts';
 import type { Engine } from '../engine.ts';
@@ -30,7 +31,7 @@ export class CellDevices {
   readonly #options: Options;
   readonly #owner: () => SpecOwner;
   readonly #inTurn = limit(1);
-  /** Devices of containers that do not run yet, by instance guid. */
+  /** Devices of containers that do not run yet, by `containerKey`. */
   readonly #reserved = new Map<string, readonly Device[]>();
   #counted: Pick<CellPresence, 'devices'> = {};
 
@@ -52,14 +53,14 @@ export class CellDevices {
   }
 
   /** Waits until the devices are free. Throws `InsufficientResources` when the host lacks them, or they stay in use. */
-  async reserve(instanceGuid: string, work: AsksDevices, signal: AbortSignal): Promise<void> {
+  async reserve(key: string, work: AsksDevices, signal: AbortSignal): Promise<void> {
     const wanted = devicesOf(work);
     if (wanted.size === 0) return;
     const { clock } = this.#options;
     const since = clock.monotonic();
     const found = await this.#find(wanted);
     for (;;) {
-      const holders = await this.#inTurn.run(() => this.#take(instanceGuid, found, wanted, signal), signal);
+      const holders = await this.#inTurn.run(() => this.#take(key, found, wanted, signal), signal);
       if (holders === undefined) return;
       const graceMs = Math.max(
         0,
@@ -76,12 +77,12 @@ export class CellDevices {
   }
 
   addTo(spec: ContainerSpec): ContainerSpec {
-    return { ...spec, devices: this.#reserved.get(spec.identity.instanceGuid) };
+    return { ...spec, devices: this.#reserved.get(containerKey(spec.identity)) };
   }
 
   /** The container runs, or never will. From now on the engine knows. */
-  release(instanceGuid: string): void {
-    this.#reserved.delete(instanceGuid);
+  release(key: string): void {
+    this.#reserved.delete(key);
   }
 
   async #find(wanted: DeviceCounts): Promise<readonly Device[]> {
@@ -95,7 +96,7 @@ export class CellDevices {
 
   /** Undefined: they are reserved. Otherwise the containers that use such devices. */
   async #take(
-    instanceGuid: string,
+    key: string,
     found: readonly Device[],
     wanted: DeviceCounts,
     signal: AbortSignal,
@@ -110,11 +111,11 @@ export class CellDevices {
     const holders = (await this.#options.runtime.list({ ...this.#owner(), signal })).filter(
       ({ state, deviceIds }) => state === 'running' && found.some(({ id }) => deviceIds?.includes(id)),
     );
-    for (const { identity, deviceIds = [] } of holders) taken.set(identity.instanceGuid, deviceIds);
-    taken.delete(instanceGuid);
+    for (const { identity, deviceIds = [] } of holders) taken.set(containerKey(identity), deviceIds);
+    taken.delete(key);
     const chosen = chooseDevices(found, wanted, [...taken.values()].flat());
     if (chosen === undefined) return holders;
-    this.#reserved.set(instanceGuid, chosen);
+    this.#reserved.set(key, chosen);
     return undefined;
   }
 

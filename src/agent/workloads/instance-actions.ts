@@ -13,26 +13,35 @@ import {
   rightText,
 } from '../../model/container-rights.ts';
 import type { KnownCause } from '../../model/crash-cause.ts';
-import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { killedStatus } from '../../model/exit-status.ts';
 import { imageToRun } from '../../model/image-name.ts';
 import { endingOf } from '../../model/one-shot.ts';
+import { withSidecarName } from '../../model/sidecar-use.ts';
 import { startFailure } from '../../model/start-failure.ts';
 import type { CellContext } from '../cell-context.ts';
-import type { Container, ContainerSpec } from '../core/container.ts';
-import { lrpSpec } from '../core/container-spec.ts';
+import { type Container, type ContainerSpec, containerKey } from '../core/container.ts';
 import { withDockerRights } from '../core/docker-rights.ts';
 import { withLastLines } from '../core/exit-reason.ts';
 import { type Health, lastOutput, startHealth } from '../core/health.ts';
 import { withHealthcheck } from '../core/healthcheck.ts';
 import type { Deed } from '../core/instance-doing.ts';
-import type { InstanceStep } from '../core/instance-step.ts';
+import { type PartStep } from '../core/sidecar-step.ts';
+import { containersIn, lrpOfPart, networkOwner, startOrder, withSharedNetwork } from '../core/sidecars.ts';
 import { hiddenError, type StartError } from '../core/start-error.ts';
 import { isNoAnswer } from '../engine.ts';
 import { SecretAway } from '../secrets/cell-secrets.ts';
-import type { Starting } from '../volumes/image-mounts.ts';
 import { monitorHealth } from './health-monitor.ts';
-import { crashCountAt, type Instance, sawContainer, stopMonitor } from './instance.ts';
+import {
+  crashCountAt,
+  type Instance,
+  partOf,
+  removedContainer,
+  removeInTurn,
+  reread,
+  sawContainer,
+  stopMonitors,
+} from './instance.ts';
+import { definitionFor, freshContainer, restartedAfter, specOf, startingOf } from './instance-start.ts';
 import type { KeptContainers } from './kept-containers.ts';
 import { endCause, readLastLines } from './last-lines.ts';
 import { logEndOf } from './log-end.ts';
@@ -52,7 +61,7 @@ export function requireRights(cell: Pick<CellContext, 'config' | 'network'>, wor
 
 const maxPortTries = 8;
 
-type StepOf<K extends InstanceStep['kind']> = Extract<InstanceStep, { readonly kind: K }>;
+type StepOf<K extends PartStep['kind']> = Extract<PartStep, { readonly kind: K }>;
 
 export class InstanceActions {
   readonly #cell: CellContext;
@@ -66,48 +75,61 @@ export class InstanceActions {
     this.#onHealth = onHealth;
   }
 
-  async launch(instance: Instance): Promise<void> {
+  /** @param sidecar here and below, undefined is the main container */
+  async launch(instance: Instance, sidecar?: string): Promise<void> {
     const { desired } = instance;
     if (desired === undefined) return;
     const cell = this.#cell;
     instance.launch = new AbortController();
-    instance.launchedAt = cell.clock.monotonic();
+    const key = containerKey({ instanceGuid: instance.key, sidecar });
+    const order = startOrder(desired).map((one) => one?.name);
+    const isFirst = sidecar === order[0];
+    if (isFirst) instance.launchedAt = cell.clock.monotonic();
     const unwanted = AbortSignal.any([cell.signal, instance.launch.signal]);
     try {
       requireRights(cell, desired);
       await cell.secrets.ensure(instance.key, desired, unwanted);
-      this.#at(instance, 'image');
-      await cell.images.ensure(imageToRun(desired), { signal: unwanted, pull: desired.pull });
-      this.#at(instance, 'devices');
-      await cell.devices.reserve(instance.key, desired, unwanted);
-      this.#at(instance, 'queued');
-      await cell.mounts.run(startingOf(cell, instance, desired, unwanted), () =>
-        this.#createAndStart(instance, unwanted),
+      // Nothing starts while an image is missing.
+      for (const name of isFirst ? order : []) {
+        const work = lrpOfPart(desired, name);
+        this.#at(instance, 'image', name);
+        await cell.images.ensure(imageToRun(work), { signal: unwanted, pull: work.pull });
+      }
+      this.#at(instance, 'devices', sidecar);
+      await cell.devices.reserve(key, lrpOfPart(desired, sidecar), unwanted);
+      this.#at(instance, 'queued', sidecar);
+      await cell.mounts.run(startingOf(cell, instance, sidecar, unwanted), () =>
+        this.#createAndStart(instance, sidecar, unwanted),
       );
     } catch (error) {
       if (unwanted.aborted || (await cell.engine.isAwayAfter(error))) return;
       if (error instanceof SecretAway) throw error;
-      if (instance.container !== undefined && isNoAnswer(error)) throw this.#hidden(instance, error);
-      const what = instance.container === undefined ? 'create' : 'run';
-      this.#notStarted(instance, what, error);
+      const { container } = partOf(instance, sidecar);
+      if (container !== undefined && isNoAnswer(error)) throw this.#hidden(instance, error);
+      await this.#notStarted(
+        instance,
+        container === undefined ? 'create' : 'run',
+        error,
+        instance.deed?.sidecar,
+      );
     } finally {
       instance.deed = undefined;
       instance.launch = undefined;
-      cell.devices.release(instance.key);
+      cell.devices.release(key);
     }
   }
 
   /** Starts a container that an earlier agent created but did not start. */
-  async start(instance: Instance, containerId: string): Promise<void> {
+  async start(instance: Instance, containerId: string, sidecar?: string): Promise<void> {
     try {
       // The host may have restarted since.
       await this.#cell.secrets.ensure(instance.key, instance.desired ?? {}, this.#cell.signal);
-      await this.#start(instance, containerId);
+      await this.#start(instance, containerId, sidecar);
     } catch (error) {
       if (await this.#cell.engine.isAwayAfter(error)) return;
       if (isNoAnswer(error)) throw this.#hidden(instance, error);
-      if (isPortConflict(error)) await this.#removeForAnother(instance, containerId, error);
-      else this.#notStarted(instance, 'run', error);
+      if (isPortConflict(error)) await this.#removeForAnother(instance, containerId, sidecar, error);
+      else await this.#notStarted(instance, 'run', error, sidecar);
     } finally {
       instance.deed = undefined;
     }
@@ -118,43 +140,48 @@ export class InstanceActions {
     const { desired, assigned } = instance;
     if (desired === undefined || assigned === undefined) return;
     const { clock, checks, hostPorts, runtime, secrets, signal } = this.#cell;
-    const ofImage = desired.healthcheck && (await runtime.imageHealthcheck(container.id, { signal }));
-    const fill = await secrets.filler(instance.key, desired, signal);
+    const { sidecar } = container.identity;
+    const [part, work] = [partOf(instance, sidecar), lrpOfPart(desired, sidecar)];
+    const ofImage = work.healthcheck && (await runtime.imageHealthcheck(container.id, { signal }));
+    const fill = await secrets.filler(instance.key, desired, signal, sidecar);
     // The container may have ended meanwhile.
-    if (instance.container?.id !== container.id || instance.container.state !== 'running') return;
+    if (part.container?.id !== container.id || part.container.state !== 'running') return;
     const now = clock.monotonic();
     const { state, containerId, routable, since } = assigned.actual;
-    const adopted = state === 'RUNNING' && containerId === container.id ? { routable } : undefined;
+    const adopted = state === 'RUNNING' && containerId === instance.container?.id ? { routable } : undefined;
+    const reached = withSharedNetwork(container, instance);
     hostPorts.adopt(
       instance.key,
-      container.ports.map((port) => port.hostPort),
+      reached.ports.map((port) => port.hostPort),
     );
     // A container that was found gets the whole start timeout, because nobody has checked it in the meantime.
-    const health = startHealth(withHealthcheck(desired, ofImage ?? {}), { startedAt: now, adopted }, now);
-    instance.health = health;
+    const health = startHealth(withHealthcheck(work, ofImage ?? {}), { startedAt: now, adopted }, now);
+    part.health = health;
     const ranMs = adopted === undefined ? 0 : Math.max(0, clock.now() - since);
-    instance.healthySince = health.phase === 'healthy' ? now - ranMs : undefined;
+    if (part === instance) instance.healthySince = health.phase === 'healthy' ? now - ranMs : undefined;
     this.#countStart(instance);
-    instance.monitor?.stop();
+    part.monitor?.stop();
     const hide = secrets.hider(instance.key);
-    instance.monitor = monitorHealth({ ...checks, hide, fill }, container, health, (next) => {
-      if (next.phase === 'healthy') instance.healthySince ??= clock.monotonic();
+    part.monitor = monitorHealth({ ...checks, hide, fill }, reached, health, (next) => {
+      if (next.phase === 'healthy' && part === instance) instance.healthySince ??= clock.monotonic();
       this.#countStart(instance);
-      const before = instance.health ?? health;
-      instance.health = next;
-      this.#logHealth(instance, before, next);
+      const before = part.health ?? health;
+      part.health = next;
+      this.#logHealth(withSidecarName(instance.label, sidecar), before, next);
       this.#onHealth(instance);
     });
   }
 
-  async crash(instance: Instance, { container, reason }: StepOf<'crash'>): Promise<void> {
-    stopMonitor(instance);
-    if (container === undefined) return this.#crashed(instance, reason, { code: 'vanished' });
+  async crash(instance: Instance, { container, reason, sidecar }: StepOf<'crash'>): Promise<void> {
+    stopMonitors(instance);
+    if (container === undefined) return this.#crashed(instance, reason, { code: 'vanished' }, sidecar);
     const lines = await readLastLines(this.#cell, container, instance.desired);
-    const image = instance.desired && imageToRun(instance.desired);
-    const cause = instance.health?.crashCause ?? (await endCause(this.#cell, image, container, lines));
+    const image = instance.desired && imageToRun(lrpOfPart(instance.desired, sidecar));
+    const cause =
+      partOf(instance, sidecar).health?.crashCause ?? (await endCause(this.#cell, image, container, lines));
     const isUnseen =
       instance.desired?.completes !== undefined &&
+      container.state === 'exited' &&
       (container.finishedAt ?? 0) < this.#cell.engine.answersSince;
     this.#crashed(
       instance,
@@ -163,25 +190,27 @@ export class InstanceActions {
         lines.map(({ text }) => text),
       ),
       isUnseen ? { ...cause, isUnseen } : cause,
+      sidecar,
     );
   }
 
-  async stop(instance: Instance, { containerId, graceMs, because }: StepOf<'stop'>): Promise<void> {
+  async stop(instance: Instance, { containerId, graceMs, because, sidecar }: StepOf<'stop'>): Promise<void> {
     const { runtime, signal, log, clock } = this.#cell;
-    stopMonitor(instance);
-    log.info('instance.stopping', { instance: instance.label, because });
-    if (instance.assigned?.actual.retire !== undefined) {
+    stopMonitors(instance);
+    log.info('instance.stopping', { instance: withSidecarName(instance.label, sidecar), because });
+    if (instance.assigned?.actual.retire !== undefined && instance.hasFinished !== true) {
       this.#at(instance, 'finishing');
       await this.#cell.network.finish(instance.key, instance.assigned.actual, (requests) => {
         instance.deed &&= { ...instance.deed, requests };
       });
+      instance.hasFinished = true;
     }
-    this.#at(instance, 'stopping');
+    this.#at(instance, 'stopping', sidecar);
     const askedAt = clock.monotonic();
     try {
       await runtime.stop(containerId, { graceMs, signal });
       const container = await runtime.inspect(containerId, { signal });
-      sawContainer(instance, container);
+      sawContainer(partOf(instance, sidecar), container);
       const isLate = clock.monotonic() - askedAt >= graceMs;
       if (isLate && container?.exitCode === killedStatus && !container.oomKilled)
         instance.killedAfterMs = graceMs;
@@ -190,88 +219,101 @@ export class InstanceActions {
     }
   }
 
-  async remove(instance: Instance, { container, keep }: StepOf<'remove'>): Promise<void> {
-    const { imageVolumes, clock, hostPorts } = this.#cell;
-    const end = logEndOf(instance, clock.monotonic(), clock.now());
-    const surplus = keep ? this.#kept.keep(container, clock.now(), end) : [container];
-    for (const one of surplus) await imageVolumes.removeContainer(one.id);
-    hostPorts.release(instance.key);
-    sawContainer(instance, undefined);
-    instance.hadContainer = false;
+  async remove(instance: Instance, { container, keep, sidecar }: StepOf<'remove'>): Promise<void> {
+    const { clock, hostPorts } = this.#cell;
+    const end = logEndOf(instance, clock.monotonic(), clock.now(), sidecar);
+    await removeInTurn(this.#cell, keep ? this.#kept.keep(container, clock.now(), end) : [container]);
+    removedContainer(instance, sidecar);
+    if (containersIn(instance).length === 0) hostPorts.release(instance.key);
   }
 
   /** Creates the container with free host ports. If another program has just taken one, it tries others. */
-  async #createAndStart(instance: Instance, unwanted: AbortSignal): Promise<void> {
+  async #createAndStart(
+    instance: Instance,
+    sidecar: string | undefined,
+    unwanted: AbortSignal,
+  ): Promise<void> {
     for (let tries = 1; ; tries++) {
-      this.#at(instance, 'creating');
-      const created = await this.#create(instance, unwanted);
-      if (created === undefined) return this.#discover(instance);
+      this.#at(instance, 'creating', sidecar);
+      const owner = networkOwner(instance);
+      const created = await this.#create(instance, specOf(this.#cell, instance, sidecar, owner), unwanted);
+      if (created === undefined) return this.#discover(instance, sidecar);
       const { id } = created;
-      sawContainer(instance, created);
-      restartedAfter(instance);
+      sawContainer(partOf(instance, sidecar), created);
+      if (owner === undefined) restartedAfter(instance);
       if (unwanted.aborted) return;
       try {
-        return await this.#start(instance, id);
+        return await this.#start(instance, id, sidecar);
       } catch (error) {
         if (!isPortConflict(error) || tries >= maxPortTries) throw error;
-        await this.#removeForAnother(instance, id, error);
+        await this.#removeForAnother(instance, id, sidecar, error);
       }
     }
   }
 
   /** Undefined when the container exists, because an earlier agent created it. */
-  async #create(instance: Instance, unwanted: AbortSignal): Promise<Container | undefined> {
+  async #create(
+    instance: Instance,
+    asked: ContainerSpec,
+    unwanted: AbortSignal,
+  ): Promise<Container | undefined> {
     const { network, runtime } = this.#cell;
-    const lrp = definitionFor(instance);
+    const create = async (placed: ContainerSpec): Promise<Container> => {
+      const spec = withDockerRights(placed, allowedOn(this.#cell));
+      return freshContainer(await runtime.create(spec, { signal: unwanted }), spec);
+    };
     try {
-      return await network.create(specOf(this.#cell, instance, lrp), lrp, unwanted, async (placed) => {
-        const spec = withDockerRights(placed, allowedOn(this.#cell));
-        return freshContainer(await runtime.create(spec, { signal: unwanted }), spec);
-      });
+      return await (asked.networkOf
+        ? create(asked)
+        : network.create(asked, definitionFor(instance), unwanted, create));
     } catch (error) {
       if (error instanceof SkepError && error.code === 'ResourceExists') return undefined;
       throw error;
     }
   }
 
-  async #start(instance: Instance, id: string): Promise<void> {
+  async #start(instance: Instance, id: string, sidecar: string | undefined): Promise<void> {
     const { runtime, signal } = this.#cell;
-    this.#at(instance, 'starting');
+    const part = partOf(instance, sidecar);
+    this.#at(instance, 'starting', sidecar);
     await runtime.start(id, { signal });
-    sawContainer(instance, await runtime.inspect(id, { signal }));
-    this.#cell.imageVolumes.saw(instance.container);
+    sawContainer(part, await runtime.inspect(id, { signal }));
+    this.#cell.imageVolumes.saw(part.container);
   }
 
-  async #removeForAnother(instance: Instance, id: string, error: unknown): Promise<void> {
+  async #removeForAnother(
+    instance: Instance,
+    id: string,
+    sidecar: string | undefined,
+    error: unknown,
+  ): Promise<void> {
     const { imageVolumes, log } = this.#cell;
     log.info('instance.port_taken', {
       instance: instance.label,
       reason: this.#hidden(instance, error).message,
     });
     await imageVolumes.removeContainer(id, false);
-    sawContainer(instance, undefined);
-    instance.hadContainer = false;
+    removedContainer(instance, sidecar);
   }
 
-  /** Only for `skep why`. No step depends on it. */
-  #at(instance: Instance, kind: Deed['kind']): void {
-    instance.deed = { kind, since: this.#cell.clock.monotonic() };
+  /** For `skep why`, and to name the container whose launch fails. */
+  #at(instance: Instance, kind: Deed['kind'], sidecar?: string): void {
+    instance.deed = { kind, since: this.#cell.clock.monotonic(), sidecar };
   }
 
-  async #discover(instance: Instance): Promise<void> {
+  async #discover(instance: Instance, sidecar: string | undefined): Promise<void> {
     const { runtime, signal } = this.#cell;
     const { clusterId, cellId } = this.#cell.owner();
     const all = await runtime.list({ clusterId, cellId, signal });
-    sawContainer(
-      instance,
-      all.find(({ identity }) => identity.kind === 'lrp' && identity.instanceGuid === instance.key),
-    );
+    const key = containerKey({ instanceGuid: instance.key, sidecar });
+    const found = all.find(({ identity }) => identity.kind === 'lrp' && containerKey(identity) === key);
+    sawContainer(partOf(instance, sidecar), found);
   }
 
   /** Logs each change of the state once, and the output of a failed check when it is new. */
-  #logHealth(instance: Instance, before: Health, after: Health): void {
+  #logHealth(instance: string, before: Health, after: Health): void {
     const { log } = this.#cell;
-    const fields = { instance: instance.label, output: lastOutput(after) };
+    const fields = { instance, output: lastOutput(after) };
     if (before.phase !== after.phase && after.phase === 'healthy') log.info('instance.healthy', fields);
     else if (before.routable !== after.routable && after.phase === 'healthy') {
       log.info(after.routable ? 'instance.ready' : 'instance.not_ready', fields);
@@ -297,12 +339,26 @@ export class InstanceActions {
     return hiddenError(error, this.#cell.secrets.errorHider(key));
   }
 
-  #notStarted(instance: Instance, what: 'create' | 'run', error: unknown): void {
+  async #notStarted(
+    instance: Instance,
+    what: 'create' | 'run',
+    error: unknown,
+    sidecar?: string,
+  ): Promise<void> {
+    const owner = networkOwner(instance);
+    // Nobody can join the network of a container that has just ended. The next step reports that crash.
+    if (owner !== undefined && owner.identity.sidecar !== sidecar) {
+      const part = partOf(instance, owner.identity.sidecar);
+      await reread(this.#cell, [part]);
+      if (part.container?.state !== 'running') return;
+    }
     const { message, crashCause } = this.#hidden(instance, error);
-    this.#crashed(instance, startFailure(what, message), crashCause);
+    this.#crashed(instance, startFailure(what, message), crashCause, sidecar);
   }
 
-  #crashed(instance: Instance, reason: string, cause: KnownCause): void {
+  #crashed(instance: Instance, said: string, own: KnownCause, sidecar: string | undefined): void {
+    const [reason, cause] =
+      sidecar === undefined ? [said, own] : [`Sidecar ${sidecar}: ${said}`, { ...own, sidecar }];
     const at = this.#cell.clock.monotonic();
     const ending = endingOf(instance.desired, cause);
     instance.crash = {
@@ -313,7 +369,9 @@ export class InstanceActions {
       ...(ending && { isLast: true }),
     };
     instance.launchedAt = undefined;
-    // The container has ended or never ran, so the next instance of this index may use the ports.
+    // Its other containers need time to stop, and clients must turn away before.
+    if (instance.sidecars !== undefined) this.#onHealth(instance);
+    // The crash is reported when no container runs, so the next instance of this index may use the ports.
     this.#cell.hostPorts.release(instance.key);
     if (ending === 'completed')
       return this.#cell.log.info('instance.completed', { instance: instance.label });
@@ -321,73 +379,6 @@ export class InstanceActions {
     if (!ending) this.#cell.countRestart(instance.guid, instance.label);
     this.#cell.log.warn('instance.crashed', { instance: instance.label, reason });
   }
-}
-
-function startingOf(
-  { clock }: CellContext,
-  instance: Instance,
-  work: DesiredLrp,
-  signal: AbortSignal,
-): Starting {
-  const since = clock.monotonic();
-  const { index, instanceGuid } = instance;
-  return {
-    user: { kind: 'lrp', guid: work.guid, index, instanceGuid },
-    instanceGuid,
-    work,
-    image: imageToRun(work),
-    writer: { lrp: work.guid, lrpEpoch: work.epoch, definition: work.generation, image: imageToRun(work) },
-    isRestart: (instance.crash ?? instance.localRestart) !== undefined,
-    signal,
-    onWait(reason) {
-      instance.deed = { kind: 'mounts', since, reason };
-    },
-  };
-}
-
-function definitionFor({ desired, guid }: Instance): DesiredLrp {
-  if (desired === undefined) throw new SkepError('Internal', `no definition of ${guid} to launch from`);
-  return desired;
-}
-
-function specOf(cell: CellContext, { instanceGuid, index }: Instance, desired: DesiredLrp): ContainerSpec {
-  // Without a network of its own, the engine has nothing to publish.
-  const { ports: asked = [], fixedPorts: fixed = [] } = desired.networkMode === undefined ? desired : {};
-  const free = asked.filter(
-    (port) => !fixed.some((one) => one.containerPort === port && one.protocol === undefined),
-  );
-  const insisted = fixed.map(({ hostPort }) => hostPort);
-  const hosts = cell.hostPorts.reserve(instanceGuid, free.length, insisted);
-  const picked = free.map((containerPort, at) => ({ containerPort, hostPort: hosts[at] ?? 0 }));
-  const ports = [...picked, ...fixed];
-  const spec = lrpSpec(cell.owner(), desired, { instanceGuid, index }, ports);
-  return cell.secrets.addTo(cell.devices.addTo(cell.mounts.addTo(spec)), desired);
-}
-
-/** The cell restarts the instance by itself. The crash before it is then reported with the new container. */
-function restartedAfter(instance: Instance): void {
-  const { crash } = instance;
-  instance.crash = undefined;
-  instance.health = undefined;
-  instance.healthySince = undefined;
-  if (crash !== undefined) instance.localRestart = crash;
-}
-
-function freshContainer(id: string, spec: ContainerSpec): Container {
-  return {
-    id,
-    identity: spec.identity,
-    state: 'created',
-    exitCode: undefined,
-    oomKilled: false,
-    startedAt: undefined,
-    finishedAt: undefined,
-    pid: 0,
-    ipAddress: spec.place?.address ?? '',
-    ports: spec.ports,
-    ...(spec.devices && { deviceIds: spec.devices.map(({ id }) => id) }),
-    ...(spec.place && { network: spec.place.network, exposed: spec.exposed }),
-  };
 }
 
 function isPortConflict(error: unknown): boolean {

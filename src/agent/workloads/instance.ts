@@ -4,16 +4,28 @@
  */
 import { instanceName } from '../../model/ids.ts';
 import { nextCrashCount } from '../../model/restart-policy.ts';
+import { type CellContext } from '../cell-context.ts';
 import type { Container } from '../core/container.ts';
 import type { Deed } from '../core/instance-doing.ts';
 import type { InstanceView } from '../core/instance-step.ts';
+import { byTurn, type PartView } from '../core/sidecars.ts';
 import type { HealthMonitor } from './health-monitor.ts';
 import { freshUnit, type Unit } from './unit-workers.ts';
 
 type Changeable<T> = { -readonly [K in keyof T]: T[K] };
 
+/** One container of an instance. */
+export interface Part extends Changeable<PartView> {
+  looked: boolean;
+  monitor: HealthMonitor | undefined;
+}
+
+/** It is also the part of its main container. */
 export interface Instance extends Changeable<InstanceView>, Unit {
   monitor: HealthMonitor | undefined;
+  sidecars?: Map<string, Part> | undefined;
+  /** It has waited for its open requests, so its containers may stop. */
+  hasFinished?: boolean;
   /** By the monotonic clock, as `launchedAt`. */
   healthySince: number | undefined;
   /** When its launch began. Undefined after it was healthy once, and for a container that was found. */
@@ -48,6 +60,23 @@ export function newInstance(names: Pick<InstanceView, 'instanceGuid' | 'guid' | 
   };
 }
 
+/** @param sidecar undefined: the main container */
+export function partOf(instance: Instance, sidecar: string | undefined): Part {
+  if (sidecar === undefined) return instance;
+  const fresh = {
+    container: undefined,
+    looked: false,
+    hadContainer: false,
+    health: undefined,
+    monitor: undefined,
+  };
+  const part = instance.sidecars?.get(sidecar) ?? fresh;
+  (instance.sidecars ??= new Map()).set(sidecar, part);
+  return part;
+}
+
+export const partsOf = (instance: Instance): Part[] => [instance, ...(instance.sidecars?.values() ?? [])];
+
 /** The crash count if it crashed at this moment, by the monotonic clock. */
 export function crashCountAt(
   { crash, localRestart, assigned, desired, healthySince }: Instance,
@@ -58,20 +87,49 @@ export function crashCountAt(
 }
 
 /** Notes what the engine has just said about the container. The checks stop when it does not run. */
-export function sawContainer(instance: Instance, container: Container | undefined): void {
-  instance.container = container;
-  instance.looked = true;
-  if (container !== undefined) instance.hadContainer = true;
-  if (container?.state !== 'running') stopMonitor(instance);
+export function sawContainer(part: Part, container: Container | undefined): void {
+  part.container = container;
+  part.looked = true;
+  if (container !== undefined) part.hadContainer = true;
+  if (container?.state !== 'running') stopMonitor(part);
 }
 
-export function stopMonitor(instance: Instance): void {
-  instance.monitor?.stop();
-  instance.monitor = undefined;
+/** The cell itself has removed the container, so nobody misses it. */
+export function removedContainer(instance: Instance, sidecar: string | undefined): void {
+  const part = partOf(instance, sidecar);
+  sawContainer(part, undefined);
+  part.hadContainer = false;
+}
+
+function stopMonitor(part: Part): void {
+  part.monitor?.stop();
+  part.monitor = undefined;
+}
+
+export function stopMonitors(instance: Instance): void {
+  for (const part of partsOf(instance)) stopMonitor(part);
+}
+
+/** Reads these containers again. */
+export async function reread(
+  { runtime, signal }: Pick<CellContext, 'runtime' | 'signal'>,
+  parts: Iterable<Part>,
+): Promise<void> {
+  for (const part of parts)
+    if (part.container !== undefined)
+      sawContainer(part, await runtime.inspect(part.container.id, { signal }));
 }
 
 /** Stops everything that could still act for this instance. */
 export function retireInstance(instance: Instance): void {
-  stopMonitor(instance);
+  stopMonitors(instance);
   instance.launch?.abort();
+}
+
+/** The container whose network the others use goes last. */
+export async function removeInTurn(
+  { imageVolumes }: CellContext,
+  containers: readonly Container[],
+): Promise<void> {
+  for (const { id } of containers.toSorted(byTurn).reverse()) await imageVolumes.removeContainer(id);
 }

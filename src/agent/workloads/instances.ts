@@ -14,14 +14,25 @@ import type { CellNetwork, HeldContainer } from '../cell-network.ts';
 import type { Assigned } from '../core/assignments.ts';
 import type { Container } from '../core/container.ts';
 import { doingOf } from '../core/instance-doing.ts';
+import type { InstanceReport } from '../core/instance-step.ts';
 import {
-  dueInstanceReport,
-  type InstanceReport,
-  type InstanceStep,
-  nextInstanceStep,
-} from '../core/instance-step.ts';
-import type { StreamTarget } from '../links/streams.ts';
-import { type Instance, newInstance, retireInstance, sawContainer } from './instance.ts';
+  awaitedSidecar,
+  duePartsReport,
+  nextPartStep,
+  type PartStep,
+  viewOfPart,
+} from '../core/sidecar-step.ts';
+import { containersIn, networkOwner } from '../core/sidecars.ts';
+import { type StreamTarget } from '../links/stream-target.ts';
+import {
+  type Instance,
+  newInstance,
+  partOf,
+  removeInTurn,
+  reread,
+  retireInstance,
+  sawContainer,
+} from './instance.ts';
 import { InstanceActions } from './instance-actions.ts';
 import { keptContainers } from './kept-containers.ts';
 import { logEndOf } from './log-end.ts';
@@ -31,7 +42,7 @@ import { type ListMark, type PassiveStep, Units } from './units.ts';
 const givenUpAtOnce = 8;
 
 type ReportName = InstanceReport['method'];
-type ActiveStep = Exclude<InstanceStep, PassiveStep>;
+type ActiveStep = Exclude<PartStep, PassiveStep>;
 
 /** `unclaimed`: there is a container, but no server assigns it to this cell. */
 export type InstanceStage = 'starting' | 'running' | 'crashed' | 'stopping' | 'unclaimed';
@@ -48,13 +59,14 @@ export class Instances {
     this.#cell = cell;
     this.#units = new Units<Instance, ReportName, ActiveStep>(cell, {
       isReady: () => this.#hasListed,
-      nextStep: (instance) => nextInstanceStep(instance, cell.clock.monotonic()),
+      nextStep: (instance) => nextPartStep(instance, cell.clock.monotonic()),
       act: (instance, step) => this.#act(instance, step),
       saw: sawContainer,
+      rereadOthers: ({ sidecars }) => reread(cell, sidecars?.values() ?? []),
       retire: retireInstance,
       forgotten: ({ key }) => cell.hostPorts.release(key),
       dueReport: (instance) =>
-        dueInstanceReport(
+        duePartsReport(
           withoutOwnPause(cell, instance),
           cell.config.address,
           exposedBy(cell, instance),
@@ -81,7 +93,10 @@ export class Instances {
 
   /** A container that is only kept for its log counts too. */
   has(instanceGuid: string): boolean {
-    return (this.get(instanceGuid) ?? this.#kept.find({ instanceGuid })) !== undefined;
+    return (
+      this.get(instanceGuid) !== undefined ||
+      this.#kept.all.some(({ identity }) => identity.instanceGuid === instanceGuid)
+    );
   }
 
   countByStage(): Record<InstanceStage, number> {
@@ -110,16 +125,18 @@ export class Instances {
    */
   observe(containers: readonly Container[], mark: ListMark): void {
     this.#hasListed = true;
-    const listed = new Map(containers.map((container) => [container.identity.instanceGuid, container]));
-    for (const [instanceGuid, container] of listed) {
+    const listed = Map.groupBy(containers, ({ identity }) => identity.instanceGuid);
+    for (const container of containers) {
+      const { instanceGuid, guid, index, sidecar } = container.identity;
       // A container was kept for its log and runs again. The cell asks the servers about it, as for any unknown
       // container.
       if (container.state === 'running') this.#kept.release(container.id);
       if (this.#units.get(instanceGuid) !== undefined || this.#kept.has(container.id)) continue;
-      const { guid, index } = container.identity;
-      sawContainer(this.#units.add(newInstance({ instanceGuid, guid, index })), container);
+      const instance = this.#units.add(newInstance({ instanceGuid, guid, index }));
+      sawContainer(partOf(instance, sidecar), container);
+      instance.looked = true;
     }
-    for (const instance of this.#units.all) this.#compare(instance, listed.get(instance.key), mark);
+    for (const instance of this.#units.all) this.#compare(instance, listed.get(instance.key) ?? [], mark);
     // Somebody may have removed a container that is kept.
     const ids = new Set(containers.map(({ id }) => id));
     for (const { id } of this.#kept.all) if (!ids.has(id)) this.#kept.release(id);
@@ -166,12 +183,12 @@ export class Instances {
   }
 
   /** The container of an instance. `previous`: the crashed one before it. */
-  find({ instanceGuid, index }: StreamTarget, previous: boolean): Container | undefined {
+  find({ instanceGuid, index, sidecar }: StreamTarget, previous: boolean): Container | undefined {
     const instance = this.#units.get(instanceGuid);
-    if (!previous) return instance?.container ?? this.#kept.find({ instanceGuid });
+    if (!previous) return containerOf(instance, sidecar) ?? this.#kept.find({ instanceGuid }, sidecar);
     const wanted = instance ?? index;
-    if (wanted === undefined) return this.#kept.find({ instanceGuid });
-    return this.#justCrashed(wanted) ?? this.#kept.find(wanted);
+    if (wanted === undefined) return this.#kept.find({ instanceGuid }, sidecar);
+    return this.#justCrashed(wanted, sidecar) ?? this.#kept.find(wanted, sidecar);
   }
 
   /** What the cell knows about the end of a container. Nothing for tasks, and after a restart of the agent. */
@@ -179,15 +196,19 @@ export class Instances {
     const { clock } = this.#cell;
     const instance = this.#units.get(container.identity.instanceGuid);
     if (instance === undefined) return this.#kept.endOf(container.id);
-    return logEndOf(instance, clock.monotonic(), clock.now());
+    return logEndOf(instance, clock.monotonic(), clock.now(), container.identity.sidecar);
   }
 
   /** The crash is reported before the container is kept. */
-  #justCrashed({ guid, index }: { readonly guid: string; readonly index: number }): Container | undefined {
+  #justCrashed(
+    { guid, index }: { readonly guid: string; readonly index: number },
+    sidecar?: string,
+  ): Container | undefined {
     const ended = this.#units.all.find(
       (one) => one.guid === guid && one.index === index && one.ended && one.crash !== undefined,
     );
-    return ended?.container?.state === 'exited' ? ended.container : undefined;
+    const container = containerOf(ended, sidecar);
+    return container?.state === 'exited' ? container : undefined;
   }
 
   /**
@@ -204,7 +225,9 @@ export class Instances {
     const instance = this.#units.get(instanceGuid);
     if (instance === undefined) return undefined;
     const { ok, reason = 'no reason is known' } = engine.status;
-    const image = instance.desired && imageToRun(instance.desired);
+    const sidecar = instance.deed === undefined ? awaitedSidecar(instance) : instance.deed.sidecar;
+    const view = viewOfPart(instance, sidecar);
+    const image = view.desired && imageToRun(view.desired);
     const around = {
       cellId: config.cellId,
       engineAway: ok ? undefined : reason,
@@ -212,8 +235,8 @@ export class Instances {
       pull: image === undefined ? undefined : images.pulling(image),
     };
     const now = clock.now();
-    const doing = doingOf(instance, around, now, now - clock.monotonic());
-    return { ...this.#cell.secrets.troubleOf(instanceGuid), ...doing };
+    const doing = doingOf(view, around, now, now - clock.monotonic());
+    return { ...this.#cell.secrets.troubleOf(instanceGuid), ...doing, ...(sidecar && { sidecar }) };
   }
 
   /** All containers, and what is known about them. */
@@ -221,9 +244,9 @@ export class Instances {
     return this.#units.all.flatMap((instance) => heldOf(instance) ?? []);
   }
 
-  /** Containers that run now. */
+  /** Containers that run now, also sidecars. */
   running(): Container[] {
-    return this.#units.running();
+    return this.#units.all.flatMap(containersIn).filter(({ state }) => state === 'running');
   }
 
   /** Stops the checks. All containers keep running. */
@@ -252,28 +275,31 @@ export class Instances {
     return instance;
   }
 
-  #compare(instance: Instance, listed: Container | undefined, mark: ListMark): void {
+  #compare(instance: Instance, listed: readonly Container[], mark: ListMark): void {
     // If the worker changed the container after the list was asked for, the list is too old.
     const isStale = instance.looked && (instance.busy || instance.changedAt > mark.sequence);
-    if (listed !== undefined && !isStale) sawContainer(instance, listed);
+    if (!isStale) for (const one of listed) sawContainer(partOf(instance, one.identity.sidecar), one);
     if (mark.known.has(instance.key)) instance.looked = true;
     instance.reported = undefined;
-    this.#units.compared(instance, listed !== undefined);
+    const isListed = (sidecar?: string) => listed.some(({ identity }) => identity.sidecar === sidecar);
+    this.#units.compared(instance, isListed());
+    for (const [name, { container }] of instance.sidecars ?? [])
+      if (container !== undefined && !isListed(name)) this.touch(instance.key);
   }
 
   /** If the engine refuses, the next list of containers brings the container back. */
   #removeAll(containers: readonly Container[]): void {
-    const { imageVolumes } = this.#cell;
-    for (const { id } of containers) this.#units.workers.run(id, () => imageVolumes.removeContainer(id));
+    for (const [key, own] of Map.groupBy(containers, ({ identity }) => identity.instanceGuid))
+      this.#units.workers.run(`kept ${key}`, () => removeInTurn(this.#cell, own));
     this.#cell.secrets.look();
   }
 
   #act(instance: Instance, step: ActiveStep): Promise<void> {
     switch (step.kind) {
       case 'launch':
-        return this.#actions.launch(instance);
+        return this.#actions.launch(instance, step.sidecar);
       case 'start':
-        return this.#actions.start(instance, step.containerId);
+        return this.#actions.start(instance, step.containerId, step.sidecar);
       case 'watch':
         return this.#actions.watch(instance, step.container);
       case 'crash':
@@ -293,7 +319,12 @@ function withoutOwnPause({ volumes }: CellContext, instance: Instance): Instance
   return container?.isPaused === true ? { ...instance, container: volumes.pauses.hide(container) } : instance;
 }
 
-function heldOf({ container, desired: work, assigned }: Instance): HeldContainer | undefined {
+const containerOf = (instance: Instance | undefined, sidecar: string | undefined): Container | undefined =>
+  (sidecar === undefined ? instance : instance?.sidecars?.get(sidecar))?.container;
+
+function heldOf(instance: Instance): HeldContainer | undefined {
+  const { desired: work, assigned } = instance;
+  const container = networkOwner(instance);
   return container && { container, work, recorded: assigned?.actual.netInfo?.exposed };
 }
 
@@ -303,7 +334,8 @@ function exposedBy({ network }: CellContext, instance: Instance): ReturnType<Cel
 }
 
 /** For people and metrics. No decision depends on it. */
-function stageOf({ assigned, crash, health }: Instance): InstanceStage {
+function stageOf(instance: Instance): InstanceStage {
+  const { assigned, crash, health } = viewOfPart(instance, awaitedSidecar(instance));
   if (assigned === undefined) return 'unclaimed';
   if (assigned.actual.retire !== undefined) return 'stopping';
   if (crash !== undefined) return 'crashed';

@@ -1,10 +1,11 @@
 /**
- * Keeps crashed containers, so that people can read their logs. Of each index the newest one stays until its LRP is
- * removed. When there are too many, or the disk is full, the oldest go first.
+ * Keeps crashed containers, so that people can read their logs. Of each index the newest one stays, with its sidecars,
+ * until its LRP is removed. When there are too many, or the disk is full, the oldest go first.
  */
 import type { LogEnd } from '../../api/cells/log-end.ts';
 import { instanceName, type Millis } from '../../model/ids.ts';
-import type { Container } from '../core/container.ts';
+import { withSidecarName } from '../../model/sidecar-use.ts';
+import { type Container, containerKey } from '../core/container.ts';
 
 /** For all indexes together. */
 const keptMax = 256;
@@ -35,6 +36,7 @@ export interface KeptContainers {
   /** Finds the container by index, or by the instance guid that it had. */
   find(
     query: { readonly instanceGuid: string } | { readonly guid: string; readonly index: number },
+    sidecar?: string,
   ): Container | undefined;
   /**
    * Takes in what a server said, and returns the containers that must be removed.
@@ -50,12 +52,19 @@ export interface KeptContainers {
 
 export function keptContainers(): KeptContainers {
   const kept = new Map<string, Kept>();
-  const nameOf = ({ identity: { guid, index } }: Container): string => instanceName(guid, index);
+  const indexOf = ({ identity: { guid, index } }: Container): string => instanceName(guid, index);
+  const nameOf = (container: Container): string =>
+    withSidecarName(indexOf(container), container.identity.sidecar);
+
+  function drop(entries: readonly Kept[]): Container[] {
+    for (const { container } of entries) kept.delete(nameOf(container));
+    return entries.map(({ container }) => container);
+  }
 
   function giveUp(count: number): Container[] {
-    const oldest = [...kept].sort(([, a], [, b]) => a.endedAt - b.endedAt).slice(0, count);
-    for (const [name] of oldest) kept.delete(name);
-    return oldest.map(([, { container }]) => container);
+    const all = [...kept.values()].sort((a, b) => a.endedAt - b.endedAt);
+    const oldest = new Set(all.slice(0, count).map(({ container }) => indexOf(container)));
+    return drop(all.filter(({ container }) => oldest.has(indexOf(container))));
   }
 
   return {
@@ -65,11 +74,16 @@ export function keptContainers(): KeptContainers {
     keep(container, now, end = {}) {
       const name = nameOf(container);
       const endedAt = container.finishedAt ?? now;
-      const before = kept.get(name);
-      const isOther = before !== undefined && before.container.id !== container.id;
-      if (isOther && before.endedAt > endedAt) return [container];
+      const others = [...kept.values()].filter(
+        ({ container: one }) =>
+          one.id !== container.id &&
+          indexOf(one) === indexOf(container) &&
+          (nameOf(one) === name || one.identity.instanceGuid !== container.identity.instanceGuid),
+      );
+      if (others.some((one) => one.endedAt > endedAt)) return [container];
+      const replaced = drop(others);
       kept.set(name, { container, endedAt, end, heardAt: now });
-      return [...(isOther ? [before.container] : []), ...giveUp(Math.max(0, kept.size - keptMax))];
+      return [...replaced, ...giveUp(Math.max(0, kept.size - keptMax))];
     },
     endOf: (containerId) =>
       [...kept.values()].find(({ container }) => container.id === containerId)?.end ?? {},
@@ -77,10 +91,11 @@ export function keptContainers(): KeptContainers {
     release(containerId) {
       for (const [name, { container }] of kept) if (container.id === containerId) kept.delete(name);
     },
-    find(query) {
-      if ('guid' in query) return kept.get(instanceName(query.guid, query.index))?.container;
+    find(query, sidecar) {
+      if ('guid' in query)
+        return kept.get(withSidecarName(instanceName(query.guid, query.index), sidecar))?.container;
       return [...kept.values()].find(
-        ({ container }) => container.identity.instanceGuid === query.instanceGuid,
+        ({ container }) => containerKey(container.identity) === containerKey({ ...query, sidecar }),
       )?.container;
     },
     heard(asked, wanted, now) {

@@ -4,17 +4,18 @@ import type { Millis } from '../../model/ids.ts';
 import { crashBackoffMs } from '../../model/restart-policy.ts';
 import { clipReason } from '../../model/workload.ts';
 import { whyUnwanted } from '../core/instance-step.ts';
-import { crashCountAt, type Instance } from './instance.ts';
+import { crashCountAt, type Instance, partOf } from './instance.ts';
 
 /**
  * The cell counts crashes by the same rules as the servers, so it knows when they start the instance again.
  *
  * @param monotonic the monotonic clock at `now`
  */
-export function logEndOf(instance: Instance, monotonic: number, now: Millis): LogEnd {
-  const { crash, health } = instance;
+export function logEndOf(instance: Instance, monotonic: number, now: Millis, sidecar?: string): LogEnd {
+  const { crash } = instance;
   const unwanted = crash === undefined ? whyUnwanted(instance) : undefined;
-  const reason = unwanted ?? health?.verdict;
+  const isBystander = crash !== undefined && crash.cause?.sidecar !== sidecar;
+  const reason = unwanted ?? (isBystander ? crash.reason : partOf(instance, sidecar).health?.verdict);
   const stopped = reason === undefined ? {} : { wasStopped: true, reason: clipReason(reason) };
   if (unwanted !== undefined || crash?.isLast === true) return stopped;
   const waitMs = crashBackoffMs(crash?.count ?? crashCountAt(instance, monotonic), instance.desired?.restart);

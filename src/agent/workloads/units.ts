@@ -38,6 +38,8 @@ interface KindRules<U extends HeldUnit, N extends CellRequestName, A extends { r
   act(unit: U, step: A): Promise<void>;
   /** Notes the container that was just read. Undefined: there is none. */
   saw(unit: U, container: Container | undefined): void;
+  /** Reads its other containers again. */
+  rereadOthers?(unit: U): Promise<void>;
   /** Stops everything that could still act for the unit. */
   retire(unit: U): void;
   /** The unit no longer exists. */
@@ -143,6 +145,7 @@ export class Units<U extends HeldUnit, N extends CellRequestName, A extends { re
   }
 
   async #reread(unit: U): Promise<void> {
+    await this.#rules.rereadOthers?.(unit);
     if (unit.container === undefined) return;
     const { runtime, signal } = this.#cell;
     this.#rules.saw(unit, await runtime.inspect(unit.container.id, { signal }));

@@ -232,10 +232,12 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
      * crashed one is wanted.
      */
     instance: z.object({ guid: z.string(), index: z.number().int().min(0) }).optional(),
+    sidecar: z.string().optional(),
   }),
   z.object({
     kind: z.literal('exec'),
     instanceGuid: z.string(),
+    sidecar: z.string().optional(),
     args: z.array(z.string()).min(1),
     tty: z.boolean(),
     stdin: z.boolean(),

@@ -90,6 +90,8 @@ export function refusalShort(refusal: Refusal, need: Need | undefined, lostWith:
       return `needs ${wanted.join(' and ')}; too few are free`;
     case 'service-addresses':
       return 'its egress rules need a cell with service addresses';
+    case 'sidecars':
+      return 'its sidecars need a cell with a newer release';
     case 'none':
       return 'no cell can take it';
     default:

@@ -12,7 +12,7 @@ import type { Task } from '../../model/task.ts';
 export function crashText(cause: CrashCause | undefined, count = 1): string {
   if (cause === undefined) return 'crashed';
   const say = Object.hasOwn(crashes, cause.code) ? crashes[cause.code as CrashCode] : crashes.exited;
-  return say(cause, count);
+  return `${cause.sidecar === undefined ? '' : `sidecar ${cause.sidecar}: `}${say(cause, count)}`;
 }
 
 const andSaid = (what: string, said: string): string => (said === '' ? what : `${what}: ${said}`);

@@ -74,6 +74,7 @@ function workWithoutValues(work: Parts, env: readonly EnvVar[]): Parts {
     ...shownCommands(work),
     ...(env.length > 0 && { env: env.map(({ name }) => ({ name, value: '' })), envHidden: true }),
     ...(logging?.options && { logging: withoutOptions(logging) }),
+    ...(Array.isArray(work['sidecars']) && { sidecars: withoutValues(work['sidecars']) }),
   };
 }
 
@@ -141,6 +142,20 @@ export function withoutValues(answer: unknown): unknown {
 
 /** Lets a viewer see which variable or word an update changed. `history` has the newest first. */
 export function withEnvSince<T extends Definition>(history: readonly T[]): (T & { envSince: number[] })[] {
+  const versionsOf = (name: string) =>
+    history.flatMap(({ sidecars = [], number }) =>
+      sidecars.flatMap((one) => (one.name === name ? { ...one, number } : [])),
+    );
+  const marked = sinceIn(history);
+  return history.map((one) => ({
+    ...marked(one),
+    ...(one.sidecars && { sidecars: one.sidecars.map((own) => sinceIn(versionsOf(own.name))(own)) }),
+  }));
+}
+
+type WithValues = Commands & { readonly env: readonly EnvVar[] };
+
+function sinceIn(history: readonly (WithValues & { readonly number: number })[]) {
   const textOf = ({ name, value }: EnvVar): string => `${name}=${value}`;
   const oldest = new Map(
     history.flatMap(({ env, number }) => env.map((one) => [textOf(one), number] as const)),
@@ -148,11 +163,11 @@ export function withEnvSince<T extends Definition>(history: readonly T[]): (T & 
   const oldestWord = new Map(
     history.flatMap((one) => hiddenWords(one).map((word) => [word, one.number] as const)),
   );
-  return history.map((one) => ({
+  return <T extends WithValues>(one: T) => ({
     ...one,
     ...shownCommands(one, (word) => `(hidden, from definition ${oldestWord.get(word)})`),
-    envSince: one.env.map((each) => oldest.get(textOf(each)) ?? one.number),
-  }));
+    envSince: one.env.map((each) => oldest.get(textOf(each)) ?? 0),
+  });
 }
 
 /** The variables as people read them: a hidden value does not look like an empty one. */
@@ -166,6 +181,8 @@ export function shownEnv({ env, envHidden, envSince }: HiddenValues): readonly E
 
 export function hiddenDifference(difference: Difference): Difference {
   const { field, before, after } = difference;
+  const [, ofSidecar] = /^sidecar \S+ (.*)/s.exec(field) ?? [];
+  if (ofSidecar !== undefined) return { ...hiddenDifference({ ...difference, field: ofSidecar }), field };
   // The options follow the name of the driver. A long text may begin among them.
   const driverOf = (text: string | undefined) => text?.replace(/(^…| ).*/s, ` ${hidden}`).trim();
   if (field === 'log driver') return { field, before: driverOf(before), after: driverOf(after) };

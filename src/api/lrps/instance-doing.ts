@@ -33,6 +33,8 @@ export const instanceDoingSchema = z.object({
     'stopping',
     'crashed',
   ]),
+  /** The sidecar that the phase is about. Absent: the main container. */
+  sidecar: textSchema.optional(),
   /** When this phase began. */
   since: z.number().optional(),
   /** Why it waits, stops or crashed. */
@@ -89,7 +91,7 @@ const skewStepMs = 5_000;
 export function doingText(told: InstanceDoing, now: Millis): string {
   const doing = byClockOf(now, told);
   const { trouble, engineAway, at } = doing;
-  const parts = [phaseText(doing)];
+  const parts = [`${doing.sidecar === undefined ? '' : `sidecar ${doing.sidecar}: `}${phaseText(doing)}`];
   if (engineAway !== undefined) parts.push(`its container engine does not answer: ${engineAway}`);
   if (trouble !== undefined) {
     const again = trouble.againAt <= at ? 'the next try is now' : `next try ${atText(trouble.againAt)}`;

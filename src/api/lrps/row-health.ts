@@ -7,7 +7,7 @@ import { pullingWords, roughSpan } from '../../base/core/words.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
-import { imageToRun } from '../../model/image-name.ts';
+import { imagesToRun } from '../../model/image-name.ts';
 import { lastCrash } from '../../model/old-reason.ts';
 import { nextStartOf } from '../../model/restart-policy.ts';
 import { hasFailedLately, type Task } from '../../model/task.ts';
@@ -128,7 +128,7 @@ function retryOf(lrp: ActualLrp): Millis | null {
 }
 
 function pullingText({ cellId }: ActualLrp, desired: DesiredLrp | undefined, facts: RowFacts): string {
-  const progress = desired && facts.pullOn(cellId, imageToRun(desired));
+  const progress = desired && imagesToRun(desired).flatMap((image) => facts.pullOn(cellId, image) ?? [])[0];
   return progress === undefined ? '' : `: ${pullingWords(progress)}`;
 }
 

@@ -15,7 +15,7 @@ import { keepsCrashing } from '../../model/restart-policy.ts';
 import type { Roster } from '../../model/roster.ts';
 import { isShortOfAddresses, noAddressLeft, type Service } from '../../model/service.ts';
 import type { Task } from '../../model/task.ts';
-import { mountText } from '../../model/volume-use.ts';
+import { allMounts, mountText } from '../../model/volume-use.ts';
 import { isAsleep } from '../lrps/autoscale-text.ts';
 import { lastCrashText } from '../lrps/crash-text.ts';
 import type { Told } from '../lrps/instance-doing.ts';
@@ -194,7 +194,9 @@ function countedText(
   if (isAsleep(desired)) return all('it sleeps');
   if (wanted === 0) {
     const isNowhere = desired.everyCell === true;
-    const folders = (desired.mounts ?? []).filter(({ kind }) => kind === 'host').map(mountText);
+    const folders = allMounts(desired)
+      .filter(({ kind }) => kind === 'host')
+      .map(mountText);
     const needs = [needsOf(desired)?.text ?? [], folders].flat().join('; ');
     return all(
       isNowhere

@@ -7,6 +7,9 @@ import type { Defined, Definition, RestartPolicy } from '../../model/definition.
 import { meansTheSame } from '../../model/same-meaning.ts';
 import { secretFacts } from '../../model/secret-use.ts';
 import type { ExposedPort } from '../../model/service.ts';
+import { type Sidecar } from '../../model/sidecar.ts';
+import { definitionOfSidecar, startText } from '../../model/sidecar-definition.ts';
+import { withoutSidecars } from '../../model/sidecar-use.ts';
 import { mountFacts } from '../../model/volume-use.ts';
 import { shownEnv } from '../lrps/hidden-values.ts';
 import { healthcheckText, optionFacts } from '../lrps/option-facts.ts';
@@ -28,6 +31,37 @@ type Facts = ReadonlyMap<string, string>;
 
 /** In the order in which people look for them. Empty: nothing differs. */
 export function differencesOf(before: Defined, after: Defined): Difference[] {
+  return [
+    ...ownDifferences(withoutSidecars(before), withoutSidecars(after)),
+    ...sidecarDifferences(before, after),
+  ];
+}
+
+/** A new sidecar is one line. One that stays has a line for each field, such as `sidecar vpn env COUNTRY`. */
+function sidecarDifferences(before: Defined, after: Defined): Difference[] {
+  const [old, fresh] = [before.sidecars ?? [], after.sidecars ?? []];
+  const namesIn = (list: readonly Sidecar[], other: readonly Sidecar[]) =>
+    list.flatMap(({ name }) => (other.some((one) => one.name === name) ? name : [])).join(', ');
+  const changed = (field: string, was: string, is: string): Difference[] =>
+    was === is ? [] : [{ field, before: was, after: is }];
+  return [
+    ...old.flatMap(({ name, image }) =>
+      fresh.some((one) => one.name === name) ? [] : { field: `sidecar ${name}`, before: image },
+    ),
+    ...fresh.flatMap((sidecar): Difference[] => {
+      const field = `sidecar ${sidecar.name}`;
+      const was = old.find(({ name }) => name === sidecar.name);
+      if (was === undefined) return [{ field, after: imageText(sidecar.image, sidecar.imageDigest) }];
+      return [
+        ...ownDifferences(definitionOfSidecar(after, was), definitionOfSidecar(after, sidecar)),
+        ...changed('start', startText(was), startText(sidecar)),
+      ].map((one) => ({ ...one, field: `${field} ${one.field}` }));
+    }),
+    ...changed('order of sidecars', namesIn(old, fresh), namesIn(fresh, old)),
+  ];
+}
+
+function ownDifferences(before: Defined, after: Defined): Difference[] {
   const same = Object.entries(before).filter(([name]) => meansTheSame(name as keyof Defined, before, after));
   const [old, fresh] = [factsOf(before), factsOf({ ...after, ...Object.fromEntries(same) })];
   const fields = new Set([...fresh.keys(), ...old.keys()]);

@@ -34,7 +34,10 @@ export function secretFlagOf(field: string): string | undefined {
   return kind && `--${kind} ${option}`.trim();
 }
 
-export function secretFieldsOf(note: Cli['note'], { secret: secrets, file: files }: SecretFlags): SecretUser {
+export function secretFieldsOf(
+  note: Cli['note'],
+  { secret: secrets, file: files }: SecretFlags,
+): Omit<SecretUser, 'sidecars'> {
   for (const { name } of secrets?.filter(({ env }) => env !== undefined) ?? []) {
     note(
       `--secret ${name}: Docker stores an environment variable in the clear on the host, and docker inspect shows it. A file is safer.`,

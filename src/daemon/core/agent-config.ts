@@ -71,7 +71,7 @@ const cellSchema = z.strictObject({
   diskMb: mebibytes.optional(),
   /** How many containers may run here. */
   containers: z.number().int().min(1, 'must be 1 or more').max(10_000).default(250),
-  /** Memory in MiB that each container takes beside its own limit, for example for a sidecar. Placement counts it. */
+  /** Memory in MiB that each instance or task takes beside its own limit, for example for its runtime. Placement counts it. */
   overheadMemoryMb: z
     .number()
     .int('must be a whole number of MiB')

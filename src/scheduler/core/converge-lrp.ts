@@ -3,10 +3,11 @@
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { defaults } from '../../model/defaults.ts';
 import { type DesiredLrp, isWanted } from '../../model/desired-lrp.ts';
-import { paceOf } from '../../model/healthcheck-pace.ts';
+import { checksPatienceMs } from '../../model/healthcheck-pace.ts';
 import type { CellId, Millis, ProcessGuid } from '../../model/ids.ts';
 import { andLost, type MoveCause } from '../../model/move-cause.ts';
 import { nextStartOf } from '../../model/restart-policy.ts';
+import { containersOf, stopTimeMs } from '../../model/sidecar-use.ts';
 import { takesOver } from '../../model/trouble.ts';
 import { nextDefinition, runsOnce } from '../../store/core/definitions.ts';
 import { actualKey } from '../../store/core/keys.ts';
@@ -146,7 +147,7 @@ function stopping(
   const retire = record?.value.retire;
   if (record === undefined || retire === undefined || retire.overdueAt !== undefined) return nothing;
   if (!isAlive(record.value) || isLost(state, record.value.cellId)) return nothing;
-  const dueAt = retire.since + defaults.stopDeadlineMs + (desired?.stopGraceMs ?? 0);
+  const dueAt = retire.since + defaults.stopDeadlineMs + stopTimeMs(desired);
   if (dueAt > now) return { ...nothing, dueAt };
   const minutes = Math.round((now - retire.since) / 60_000);
   const because = { code: 'not-stopped', cellId: record.value.cellId, minutes } as const;
@@ -279,15 +280,14 @@ function crashed(record: Actual, now: Millis): IndexVerdict {
  * A claimed instance must start in time. It gets more time when its LRP allows a longer start, because the image is
  * pulled first, and when its image is slow to pull: another cell would have to begin again.
  */
-function claimed(
-  { state, now }: ConvergeContext,
-  record: Actual,
-  { startTimeoutMs, healthcheck }: DesiredLrp,
-): IndexVerdict {
-  if (startTimeoutMs === 0 || record.value.retire !== undefined) return nothing;
+function claimed({ state, now }: ConvergeContext, record: Actual, desired: DesiredLrp): IndexVerdict {
+  const containers = containersOf<Pick<DesiredLrp, 'startTimeoutMs' | 'healthcheck'>>(desired);
+  if (containers.some(({ startTimeoutMs }) => startTimeoutMs === 0) || record.value.retire !== undefined)
+    return nothing;
   if (waitsForImage(state, record.value)) return nothing;
   // Only the cell knows the start period of the image. An hour covers it.
-  const patienceMs = healthcheck ? paceOf(healthcheck, { startPeriodMs: 3_600_000 }).patienceMs : 0;
+  const patienceMs = checksPatienceMs(desired, { startPeriodMs: 3_600_000 });
+  const startTimeoutMs = containers.reduce((sum, one) => sum + one.startTimeoutMs, 0);
   const allowedMs =
     defaults.claimDeadlineMs +
     Math.max(patienceMs, startTimeoutMs > defaults.claimDeadlineMs ? startTimeoutMs : 0);

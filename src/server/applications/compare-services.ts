@@ -113,6 +113,7 @@ function compareService(
     refuseWatch(state, next);
     const differences = [
       { field: 'image', after: lrp.image },
+      ...(lrp.sidecars ?? []).map((one) => ({ field: `sidecar ${one.name}`, after: one.image })),
       { field: 'instances', after: instancesText(next) },
       ...watchDifferences({}, next).map(({ field, after }) => ({ field, after })),
     ];

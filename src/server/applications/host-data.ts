@@ -9,6 +9,7 @@ import type { Plan } from '../../api/status/plan-shapes.ts';
 import type { Revision } from '../../model/application-record.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import { hostMountRefusal, isWithin, systemPath } from '../../model/host-mounts.ts';
+import { allMounts } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { Comparing, ServiceChange } from './compare-services.ts';
 import { ownLrp } from './records.ts';
@@ -17,8 +18,10 @@ type Service = Revision['services'][number];
 /** The cell of each LRP. */
 type Pins = ReadonlyMap<string, string>;
 
-const pathsOf = ({ mounts = [], everyCell }: DesiredLrpSpec) =>
-  mounts.flatMap((one) => (one.kind === 'host' && !everyCell && !systemPath.test(one.source) ? one : []));
+const pathsOf = (lrp: DesiredLrpSpec) =>
+  allMounts(lrp).flatMap((one) =>
+    one.kind === 'host' && !lrp.everyCell && !systemPath.test(one.source) ? one : [],
+  );
 
 const dataOf = (lrp: DesiredLrpSpec): string[] =>
   pathsOf(lrp).flatMap(({ source, readOnly }) => (lrp.placement.sticky && !readOnly ? source : []));

@@ -13,6 +13,7 @@ import { plainFolder, volumeAbove, writesAlone } from '../../model/image-data.ts
 import { imageToRun } from '../../model/image-name.ts';
 import { mountsSchema } from '../../model/mount.ts';
 import { pathOf, usesOf } from '../../model/secret-use.ts';
+import { withoutSidecars } from '../../model/sidecar-use.ts';
 import { unmounted, volumeMounts } from '../../model/volume-use.ts';
 import { hasOlderHost } from '../../store/core/older-hosts.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
@@ -98,7 +99,7 @@ const lrpBefore = ({ state, current, target }: Comparing, { name, lrp }: Applica
 
 /** Those of the directories whose data goes with the container. */
 export function unkept(folders: readonly string[], lrp: DesiredLrpSpec): string[] {
-  const carried = usesOf(lrp).map(pathOf);
+  const carried = usesOf(withoutSidecars(lrp)).map(pathOf);
   const paths = unmounted(folders, lrp).map((folder) => folder.replace(/\/+$/, ''));
   return [...new Set(paths)].filter((path) => !carried.includes(path)).sort();
 }
@@ -163,7 +164,7 @@ function staysBelow(
 function keptMounts(comparing: Comparing, service: ApplicationService, declared: Declared): VolumeMount[] {
   const [{ current }, { name, lrp }] = [comparing, service];
   const before = lrpBefore(comparing, service);
-  return (before ? volumeMounts(before) : []).filter(({ volume, path, each }) => {
+  return (before ? volumeMounts(withoutSidecars(before)) : []).filter(({ volume, path, each }) => {
     const isNamedSo = [volume, volume.replace(/-\d+$/, '')].includes(unnamedVolumeOf(name, path));
     const isMoved = volumeMounts(lrp).some((mount) => mount.volume === volume && mount.each);
     const wasInFile = current?.volumes.some((one) => one.name === volume) === true;

@@ -45,6 +45,7 @@ import {
 import { asHostsKnowIt, rightsWarnings } from './rights.ts';
 import { compareSchedules, type ScheduleChange, scheduleDifference } from './schedules.ts';
 import { type ComparedSecret, compareSecrets, secretsAfter, withVersions } from './secrets.ts';
+import { sidecarWarnings, withSidecarDigests } from './sidecars.ts';
 import { compareVolumes, outdatedWarnings, type VolumeChange, volumesAfter } from './volumes.ts';
 
 type Wish = HandlerInput<'planApplication'>['body'];
@@ -94,7 +95,7 @@ export async function prepare(
   refuseOwnedSecrets(state, name, secrets);
   const images = { last: lastImages(current, running, updated), kept, pull: wish.pull };
   const digests = earlier?.digests ?? (await digestsOf(context, spec, images, signal));
-  const known = asHostsKnowIt(state, spec, running);
+  const known = asHostsKnowIt(state, await withSidecarDigests(context, spec, images, signal), running);
   const asked = revisionOf(known.spec, (current?.number ?? 0) + 1, { running, secrets, digests, kept });
   const adoptions = await adoptionsFor(context, withoutKeptVolumes(asked, kept), wish, signal);
   const withVolumes = withParts(state, {
@@ -130,6 +131,7 @@ export async function prepare(
     ...known.warnings,
     ...rightsWarnings(state, services),
     ...hostPathWarnings(state, services),
+    ...sidecarWarnings(context, services),
     ...(await admitPorts(context, after, target, services, signal)),
   ];
   const hasChanges =

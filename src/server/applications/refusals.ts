@@ -12,6 +12,7 @@ import type { ProcessGuid } from '../../model/ids.ts';
 import { hasLaterFields, imagePort, routeName } from '../../model/route.ts';
 import { secretText } from '../../model/secret-use.ts';
 import { applicationZone } from '../../model/service.ts';
+import { hasMounts } from '../../model/volume-use.ts';
 import { utf8Length } from '../../model/workload.ts';
 import { applicationKey, desiredKey } from '../../store/core/keys.ts';
 import { knownNetworks } from '../../store/core/networks.ts';
@@ -130,9 +131,10 @@ export function rivalsOf(
 ): Map<ProcessGuid, Versioned<DesiredLrp>> {
   const rivals = new Map<ProcessGuid, Versioned<DesiredLrp>>();
   for (const [guid, record] of state.desired) {
-    const { domain, service, fixedPorts, networks, mounts } = record.value;
+    const { domain, service, fixedPorts, networks } = record.value;
     const mayClash =
-      (service?.publish ?? networks ?? mounts) !== undefined ||
+      (service?.publish ?? networks) !== undefined ||
+      hasMounts(record.value) ||
       fixedPorts.length > 0 ||
       applicationZone(domain) === name ||
       areNested(domain, name);

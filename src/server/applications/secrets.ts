@@ -7,8 +7,7 @@ import type { ApplicationSecret, ApplicationSpec } from '../../model/application
 import { applicationLimits } from '../../model/application-names.ts';
 import type { Revision } from '../../model/application-record.ts';
 import type { DesiredLrp, DesiredLrpSpec } from '../../model/desired-lrp.ts';
-import type { SecretUse } from '../../model/secret.ts';
-import { type SecretId, secretMaxBytes, secretText, usesOfOne } from '../../model/secret-use.ts';
+import { mapUses, type SecretId, secretMaxBytes, secretText, usesOfOne } from '../../model/secret-use.ts';
 import { secretKey } from '../../store/core/keys.ts';
 import { firstVersion, secretOf } from '../../store/core/secrets.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -136,20 +135,12 @@ export function withVersions(
   running: DesiredLrp | undefined,
   compared: ReadonlyMap<string, ComparedSecret>,
 ): DesiredLrpSpec {
-  const pinned =
-    (kind: SecretId['kind']) =>
-    ({ version: _sent, ...use }: SecretUse): SecretUse => {
-      const secret = compared.get(secretKey({ kind, name: use.name }));
-      if (secret === undefined || use.signal !== undefined) return use;
-      const had = usesOfOne(running ?? {}, secret).find(({ version = 0 }) => secret.equal.has(version));
-      return { ...use, version: had?.version ?? secret.version };
-    };
-  const { secrets, files } = lrp;
-  return {
-    ...lrp,
-    ...(secrets && { secrets: secrets.map(pinned('secret')) }),
-    ...(files && { files: files.map(pinned('file')) }),
-  };
+  return mapUses(lrp, ({ version: _sent, ...use }, kind) => {
+    const secret = compared.get(secretKey({ kind, name: use.name }));
+    if (secret === undefined || use.signal !== undefined) return use;
+    const had = usesOfOne(running ?? {}, secret).find(({ version = 0 }) => secret.equal.has(version));
+    return { ...use, version: had?.version ?? secret.version };
+  });
 }
 
 /** The records of secrets as they would be after the apply. */

@@ -6,7 +6,7 @@ import { withinRange } from '../../model/autoscale.ts';
 import { defaults } from '../../model/defaults.ts';
 import { definedBy, definedFields } from '../../model/definition.ts';
 import type { DesiredLrp, UpdatedFields } from '../../model/desired-lrp.ts';
-import { paceOf } from '../../model/healthcheck-pace.ts';
+import { checksPatienceMs } from '../../model/healthcheck-pace.ts';
 import { phaseOf } from '../../model/rollout.ts';
 import { changedFields } from '../../model/same-meaning.ts';
 import { lrpAt, runsOnce } from '../../store/core/definitions.ts';
@@ -22,8 +22,8 @@ interface Target {
 }
 
 /** How long an instance may take until it is healthy. Its health check gets the time that Docker would give it. */
-export function timeoutOf({ update, lrp: { healthcheck } }: ApplicationService): number {
-  return update.timeoutMs ?? defaults.updateTimeoutMs + (healthcheck ? paceOf(healthcheck).patienceMs : 0);
+export function timeoutOf({ update, lrp }: ApplicationService): number {
+  return update.timeoutMs ?? defaults.updateTimeoutMs + checksPatienceMs(lrp);
 }
 
 /** Somebody has scaled it to 0. Autoscaling leaves it so. */

@@ -9,7 +9,7 @@ import { pullOn } from '../../model/cell.ts';
 import { neverRan } from '../../model/crash-cause.ts';
 import { defaults } from '../../model/defaults.ts';
 import { type DesiredLrp, wantedIndexes, wantedInstances } from '../../model/desired-lrp.ts';
-import { imageToRun } from '../../model/image-name.ts';
+import { imagesToRun } from '../../model/image-name.ts';
 import { nextStartOf } from '../../model/restart-policy.ts';
 import { phaseOf } from '../../model/rollout.ts';
 import { type IndexRecords, isTurn, serves, troubleOf, troubles } from '../../model/trouble.ts';
@@ -78,7 +78,8 @@ const instancesOf = (state: ClusterState, desired: DesiredLrp): IndexRecords[] =
     .map((index) => valuesOf(state.actual.get(desired.guid)?.get(index)));
 
 const isPulling = (state: ClusterState, desired: DesiredLrp, lrp: ActualLrp | undefined): boolean =>
-  lrp?.state === 'CLAIMED' && pullOn(state.cells, lrp.cellId, imageToRun(desired)) !== undefined;
+  lrp?.state === 'CLAIMED' &&
+  imagesToRun(desired).some((image) => pullOn(state.cells, lrp.cellId, image) !== undefined);
 
 /** Whether all its containers have been started, healthy or not. */
 export function hasStarted(state: ClusterState, desired: DesiredLrp, now: number): boolean {

@@ -5,6 +5,7 @@ import type { Application, Revision, Step } from '../../model/application-record
 import { defaults } from '../../model/defaults.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { imagePort, routeName } from '../../model/route.ts';
+import { stopTimeMs } from '../../model/sidecar-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { isOver } from './next-record.ts';
 import { ownLrp } from './records.ts';
@@ -53,7 +54,7 @@ function judged({ state, application, revision, now }: Applying, step: Step): St
   if (step.action === 'remove') {
     const lrp = guid && state.desired.get(guid)?.value;
     if (!lrp || lrp.removedAt === undefined) return { ...step, state: 'done' };
-    const limitMs = defaults.stopDeadlineMs + lrp.stopGraceMs;
+    const limitMs = defaults.stopDeadlineMs + stopTimeMs(lrp);
     const text = `it has not stopped within ${spanOf(limitMs)}: skep why ${guid}`;
     return now - (step.since ?? 0) < limitMs ? step : { ...step, state: 'failed', text };
   }

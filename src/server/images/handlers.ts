@@ -7,7 +7,7 @@ import { inSlices } from '../../base/slices.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import { newFields } from '../../model/cell.ts';
 import type { CellId } from '../../model/ids.ts';
-import { fullImageName, imageToRun, isExact, splitImage } from '../../model/image-name.ts';
+import { fullImageName, imagesToRun, isExact, splitImage } from '../../model/image-name.ts';
 import { historyOf, lrpOf } from '../../store/core/definitions.ts';
 import { pushedImageKey } from '../../store/core/keys.ts';
 import { neededImages } from '../../store/core/needed-images.ts';
@@ -64,7 +64,10 @@ async function imagesOfCells(
   const able = cells.filter((cellId) => !unable.some((one) => one.cellId === cellId));
   const { answers, silent } = await askCells(context, 'images', toEach(able, {}), signal, listDeadlineMs);
   const found = answers.flatMap(({ cellId, answer: stored }) => {
-    const running = Map.groupBy(workOn(state, cellId), (work) => fullImageName(imageToRun(work)));
+    const uses = workOn(state, cellId).flatMap((work) =>
+      imagesToRun(work).map((image) => ({ image, guid: work.guid })),
+    );
+    const running = Map.groupBy(uses, ({ image }) => fullImageName(image));
     const rows = stored.map((image): ImageRow => {
       const names = [image.id, ...image.names].map(fullImageName);
       const usedBy = new Set<string>(
@@ -99,7 +102,7 @@ function* namersOf(state: ClusterState): Generator<void, ReadonlyMap<string, Rea
   };
   for (const { value: desired } of state.desired.values()) {
     if (desired.removedAt !== undefined) continue;
-    for (const defined of historyOf(state, desired)) add(imageToRun(defined), desired.guid);
+    for (const image of historyOf(state, desired).flatMap(imagesToRun)) add(image, desired.guid);
     yield;
   }
   for (const { value: task } of state.tasks.values()) {

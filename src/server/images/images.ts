@@ -61,7 +61,7 @@ type Asking = Pick<ApiContext, 'clock' | 'dispatcher' | 'bbs' | 'vault'>;
 export async function pinImage(
   context: ApiContext,
   state: ClusterState,
-  before: Defined | undefined,
+  before: Pick<Defined, 'image' | 'imageDigest'> | undefined,
   { image, pull }: Pick<Defined, 'image' | 'pull'>,
   signal: AbortSignal,
 ): Promise<string | undefined> {

@@ -4,14 +4,15 @@ import type { InstanceView, TaskView } from '../../api/lrps/row-shapes.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { pullOn } from '../../model/cell.ts';
 import type { ProcessGuid, TaskGuid } from '../../model/ids.ts';
-import { imageToRun } from '../../model/image-name.ts';
+import { imagesToRun } from '../../model/image-name.ts';
 import type { Task } from '../../model/task.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import type { ActualRef, ClusterState, Touched } from '../../store/core/state.ts';
 
 export function instanceWithPull(state: ClusterState, lrp: ActualLrp): InstanceView {
   const wanted = lrp.state === 'CLAIMED' ? lrpOf(state, lrp) : undefined;
-  const pulling = wanted && pullOn(state.cells, lrp.cellId, imageToRun(wanted));
+  const pulling =
+    wanted && imagesToRun(wanted).flatMap((image) => pullOn(state.cells, lrp.cellId, image) ?? [])[0];
   return pulling === undefined ? lrp : { ...lrp, pulling };
 }
 

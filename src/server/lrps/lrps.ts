@@ -31,6 +31,7 @@ import { asKnown } from '../away-cells.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
 import { usageField } from '../figures.ts';
 import { pinImage, pinNotes } from '../images/images.ts';
+import { pinSidecars, sidecarNotes } from '../images/sidecars.ts';
 import { refuseWatch } from '../images/watch/findings.ts';
 import { noSuchLrp } from '../lookup.ts';
 import { inOrder, pageOf } from '../paging.ts';
@@ -72,7 +73,8 @@ function knownView({ figures }: ApiContext, state: ClusterState, desired: Desire
 const desireLrp: Handler<'desireLrp'> = async (context, { body }, call) => {
   await admitNewVolumes(context, body, undefined, call.signal);
   const pin = () => pinImage(context, context.replica.state, undefined, body, call.signal);
-  return await createLrp(context, body, pin, call);
+  const sidecars = await pinSidecars(context, undefined, body, call.signal);
+  return await createLrp(context, { ...body, ...sidecars }, pin, call);
 };
 
 /** @param pin finds the exact image */
@@ -116,6 +118,7 @@ export async function createLrp(
     ...autoscaleNotes(state, undefined, written.result),
     ...mountNotes(state, undefined, written.result),
     ...pinNotes(context, body.image, imageDigest),
+    ...sidecarNotes(context, body.guid, body),
     ...newImageNotes(state, written.result, context.images?.volumesOf(body.image)),
   ]);
   return { revision: written.revision, desired: written.result, ...told };

@@ -25,6 +25,7 @@ const valueOf = ({ env }: Defined, variable: string) => env.find(({ name }) => n
 function usesFor(lrp: Defined, variable: string): KnownUse[] {
   const [value = '', file] = [valueOf(lrp, variable), valueOf(lrp, `${variable}_FILE`)];
   return usesOf(lrp).filter((use) => {
+    if (use.sidecar !== undefined) return false;
     if (use.ref !== undefined) return value.includes(`\${${use.ref}}`);
     return use.env === undefined ? file !== undefined && isWithin(file, pathOf(use)) : use.env === variable;
   });
@@ -42,10 +43,12 @@ function hasData(state: ClusterState, lrp: DesiredLrp, directory: string): boole
   const data = (directory === '/var/lib/postgresql' && valueOf(lrp, 'PGDATA')) || directory;
   const mounts = (lrp.mounts ?? []).filter(({ path }) => isWithin(path, data) || isWithin(data, path));
   if (mounts.some(({ kind }) => kind === 'host')) return true;
-  return volumesOf({ ...lrp, mounts }, { index: 0, cellId: lrp.cells?.[0] ?? undefined }).some((use) => {
-    const volume = volumeOf(state, use);
-    return volume !== undefined && volume.isNew !== true;
-  });
+  return volumesOf({ ...lrp, mounts, sidecars: [] }, { index: 0, cellId: lrp.cells?.[0] ?? undefined }).some(
+    (use) => {
+      const volume = volumeOf(state, use);
+      return volume !== undefined && volume.isNew !== true;
+    },
+  );
 }
 
 function warningsOf(

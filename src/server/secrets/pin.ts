@@ -11,6 +11,7 @@ import {
   secretText,
   usesOf,
 } from '../../model/secret-use.ts';
+import { withoutSidecars } from '../../model/sidecar-use.ts';
 import type { EnvVar } from '../../model/workload.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { secretOf } from '../../store/core/secrets.ts';
@@ -28,18 +29,22 @@ export const noSuchVersion = (id: SecretId, version: number): SkepError =>
     hint: `to see which versions are kept: skep ${id.kind} history ${id.name}`,
   });
 
-type Work = SecretUser & { readonly env: readonly EnvVar[] };
+interface Work extends SecretUser {
+  readonly env: readonly EnvVar[];
+  readonly sidecars?: readonly (Work & { readonly name: string })[] | undefined;
+}
 
 /** Throws when a container could not get one of them. An empty list becomes none. */
 export function pinSecrets<T extends Work>(state: ClusterState, work: T): T {
-  const { secrets = [], files = [], ...rest } = work;
+  const { secrets = [], files = [], sidecars = [], ...rest } = work;
   if (secrets.length + files.length > 0)
     refuseOlderHosts(state, capabilities.definitions, 'secrets and files');
-  refuseClash(work);
+  refuseClash(withoutSidecars(work));
   return {
     ...(rest as T),
     ...(secrets.length > 0 && { secrets: secrets.map((use) => pinned(state, { ...use, kind: 'secret' })) }),
     ...(files.length > 0 && { files: files.map((use) => pinned(state, { ...use, kind: 'file' })) }),
+    ...(sidecars.length > 0 && { sidecars: sidecars.map((one) => pinSecrets(state, one)) }),
   };
 }
 

@@ -6,8 +6,8 @@
 import { rolloutRoutes } from '../../api/updates/rollout-routes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
-import type { Secret, SecretUse } from '../../model/secret.ts';
-import { secretText } from '../../model/secret-use.ts';
+import type { Secret } from '../../model/secret.ts';
+import { secretText, withoutVersions } from '../../model/secret-use.ts';
 import { clipReason } from '../../model/workload.ts';
 import { secretKey } from '../../store/core/keys.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
@@ -63,9 +63,9 @@ async function begin(
     return await skip(context, lrp, due, `an update deletes its data in ${folders.join(', ')}`, call);
   }
   // All become the newest, because a certificate works only together with its key.
-  const newest = (uses: readonly SecretUse[] = []) => uses.map(({ version: _old, ...use }) => use);
+  const { secrets = [], files = [], sidecars } = withoutVersions(lrp);
   const body = rolloutRoutes.startUpdate.body.parse({
-    change: { secrets: newest(lrp.secrets), files: newest(lrp.files) },
+    change: { secrets, files, sidecars },
     ifDefinition: lrp.generation,
     message: clipReason(`new version of ${due.map(secretText).join(', ')}`),
   });

@@ -20,6 +20,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { autoscaleNotes, explainAutoscale } from '../autoscale/explain.ts';
 import { type ApiContext, type Call, currentState, type Handler, type Question } from '../context.ts';
 import { imageOutlook, pinWished } from '../images/images.ts';
+import { sidecarNotes, withPinnedSidecars } from '../images/sidecars.ts';
 import { noSuchLrp } from '../lookup.ts';
 import { refuseRemoved } from '../lrps/lrps.ts';
 import { awayEdgeWarnings } from '../routes/host-state.ts';
@@ -100,8 +101,9 @@ async function planUpdate(
   const desired = refuseRemoved(state, guid, state.desired.get(guid)?.value);
   const running = activeRollout(state, guid);
   const imageDigest = await pinWished(context, state, desired, wish, call.signal);
+  const pinned = await withPinnedSidecars(context, desired, wish, call.signal);
   const now = context.clock.now();
-  const { next, atOnce, isDone } = wishedOf(state, desired, running, { ...wish, imageDigest }, now);
+  const { next, atOnce, isDone } = wishedOf(state, desired, running, { ...pinned, imageDigest }, now);
   await admitNewVolumes(context, next, desired, call.signal);
   const definition = desired.generation;
   const differences = differencesOf(desired, next);
@@ -112,7 +114,7 @@ async function planUpdate(
   differences.push(...reached, ...autoscaleDifferences(desired, next), ...watched);
   const { notes = [] } = reached.length === 0 ? {} : await admitService(context, next, desired, call.signal);
   notes.push(...autoscaleNotes(state, desired, next), ...mountNotes(state, desired, next));
-  notes.push(...passwordWarnings(state, desired, next));
+  notes.push(...passwordWarnings(state, desired, next), ...(isDone ? [] : sidecarNotes(context, guid, next)));
   if (wish.before !== undefined) notes.push(...mountsLeftOut(next));
   const known = { definition, differences, ...(notes.length === 0 ? {} : { warnings: notes }) };
   if (isDone && next !== desired && !isScaled) {

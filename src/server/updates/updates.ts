@@ -18,6 +18,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { withNotes } from '../autoscale/explain.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { cellsWithout, pinNotes, pinWished } from '../images/images.ts';
+import { sidecarNotes, withPinnedSidecars } from '../images/sidecars.ts';
 import { noSuchLrp } from '../lookup.ts';
 import { livingLrp } from '../lrps/lrps.ts';
 import { admitService, refuseSwarmPorts } from '../services/admit-service.ts';
@@ -43,17 +44,20 @@ export const startUpdate: Handler<'startUpdate'> = async (context, { params: { g
   if (shown === undefined) throw noSuchLrp(state, guid);
   const wished = {
     ...shown,
-    mounts: mountsAfter(state, shown, body),
+    ...mountsAfter(state, shown, body),
     instances: body.instances ?? shown.instances,
     autoscale: body.autoscale ?? shown.autoscale,
   };
   await admitNewVolumes(context, wished, shown, call.signal);
   const imageDigest = await pinWished(context, state, shown, body, call.signal);
-  return await beginUpdate(context, shown, { ...body, imageDigest }, call);
+  const pinned = await withPinnedSidecars(context, shown, body, call.signal);
+  return await beginUpdate(context, shown, { ...pinned, imageDigest }, call);
 };
 
-const mountsAfter = (state: ClusterState, shown: DesiredLrp, { change, to }: UpdateWish) =>
-  change?.mounts ?? lrpAt(state, shown, to ?? shown.generation)?.mounts;
+function mountsAfter(state: ClusterState, shown: DesiredLrp, { change, to }: UpdateWish) {
+  const { mounts, sidecars } = lrpAt(state, shown, to ?? shown.generation) ?? {};
+  return { mounts: change?.mounts ?? mounts, sidecars: change?.sidecars ?? sidecars };
+}
 
 /** The same when the exact image is known. */
 export async function beginUpdate(
@@ -76,7 +80,7 @@ export async function beginUpdate(
   const keys = [desiredKey(guid), rolloutKey(guid), definitionKey(guid, number), taskKey(task)];
   const uniques = [
     ...uniquesOf({ service, fixedPorts: body.change?.fixedPorts }),
-    ...storageUniques(state, { domain: shown.domain, mounts: mountsAfter(state, shown, body) }),
+    ...storageUniques(state, { domain: shown.domain, ...mountsAfter(state, shown, body) }),
   ];
   const { revision, result } = await write<Begun>(context, call, [...keys, ...uniques], (records) => {
     const [record, rolloutRecord, definitionRecord, taskRecord] = records;
@@ -111,7 +115,11 @@ export async function beginUpdate(
       result: { definition: next.generation, fields, id: rollout.id },
     };
   });
-  return { revision, ...result, ...withNotes(notes, pinNotes(context, body.change?.image, imageDigest)) };
+  const ofImages = [
+    ...pinNotes(context, body.change?.image, imageDigest),
+    ...sidecarNotes(context, guid, body.change),
+  ];
+  return { revision, ...result, ...withNotes(notes, ofImages) };
 }
 
 const changedMeanwhile = (guid: string): SkepError =>

@@ -28,6 +28,16 @@ export function admitMounts<T extends Mounting>(
   work: T,
   made: readonly Volume[] = [],
 ): T {
+  const { domain, everyCell, sidecars } = work;
+  const admitted = sidecars?.map((one) => {
+    const { mounts: _asked, ...rest } = one;
+    const { mounts } = admitOwnMounts(state, { ...one, domain, everyCell }, made);
+    return { ...rest, ...(mounts && { mounts }) };
+  });
+  return admitOwnMounts(state, admitted ? { ...work, sidecars: admitted } : work, made);
+}
+
+function admitOwnMounts<T extends Mounting>(state: ClusterState, work: T, made: readonly Volume[]): T {
   if (work.mounts === undefined) return work;
   const { mounts, ...rest } = work;
   if (mounts.length === 0) return rest as T;
@@ -74,7 +84,7 @@ function deviceOf({ driver }: Volume): string | undefined {
 }
 
 /** For `write`: two servers must not give one storage to two applications at the same moment. */
-export const storageUniques = (state: ClusterState, work: Pick<Mounting, 'domain' | 'mounts'>): Unique[] =>
+export const storageUniques = (state: ClusterState, work: Mounting): Unique[] =>
   volumeMounts(work).flatMap(({ volume: name, readOnly }) => {
     const volume = readOnly === true ? undefined : volumeOf(state, { domain: work.domain, name });
     const device = volume && deviceOf(volume);

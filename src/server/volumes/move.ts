@@ -12,6 +12,7 @@ import { spanOf } from '../../base/core/words.ts';
 import { requestWaitMsOf } from '../../model/cell-spec.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
+import { stopTimeMs } from '../../model/sidecar-use.ts';
 import { switchData, type Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { imagesForMove } from '../../store/core/needed-images.ts';
@@ -160,8 +161,8 @@ async function stopUsers(move: Move, transfer: Transfer): Promise<{ awaySince: n
 
 async function awaitStop(move: Move): Promise<void> {
   const { state } = move.context.replica;
-  const graces = mounters(state, move).map(
-    ({ guid }) => state.desired.get(guid as ProcessGuid)?.value.stopGraceMs ?? 0,
+  const graces = mounters(state, move).map(({ guid }) =>
+    stopTimeMs(state.desired.get(guid as ProcessGuid)?.value),
   );
   const waitMs =
     Math.max(defaults.stopGraceMs, ...graces) + requestWaitMsOf(state.settings?.value) + stopWaitMs;

@@ -1,7 +1,7 @@
 /** What somebody should know about the mounts of an LRP that is created or changed. */
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { engineSockets } from '../../model/host-mounts.ts';
-import { type VolumeMount, volumeMounts, volumesOf, volumeText } from '../../model/volume-use.ts';
+import { hasMounts, type VolumeMount, volumeMounts, volumesOf, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { hostFoldersOf, volumeOf } from '../../store/core/volumes.ts';
 
@@ -9,7 +9,7 @@ const mostOf = ({ autoscale, instances }: DesiredLrp): number => autoscale?.max 
 
 /** Says each thing once: when it becomes true. */
 export function mountNotes(state: ClusterState, before: DesiredLrp | undefined, next: DesiredLrp): string[] {
-  if ((before?.mounts ?? next.mounts) === undefined) return [];
+  if (!hasMounts(before) && !hasMounts(next)) return [];
   const known = before === undefined ? [] : standingNotes(state, before);
   const notes = standingNotes(state, next).filter((note) => !known.includes(note));
   return before === undefined ? notes : [...notes, ...changeNotes(state, before, next)];
@@ -53,7 +53,7 @@ function changeNotes(state: ClusterState, before: DesiredLrp, next: DesiredLrp):
       (a) => !volumeMounts(other).some((b) => a.volume === b.volume && a.each === b.each),
     );
   const first = (mount: VolumeMount) =>
-    volumesOf({ ...next, mounts: [mount] }, { index: 0, cellId: next.cells?.[0] ?? undefined });
+    volumesOf({ ...next, mounts: [mount], sidecars: [] }, { index: 0, cellId: next.cells?.[0] ?? undefined });
   const text = ({ volume, each }: VolumeMount): string =>
     volumeText({ domain: next.domain, name: each === true ? `${volume}.*` : volume });
   const empty = only(next, before).filter((mount) =>

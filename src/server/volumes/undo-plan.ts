@@ -6,7 +6,7 @@ import { someOf } from '../../base/core/text.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { Rollout } from '../../model/rollout.ts';
 import type { DataSet, Volume } from '../../model/volume.ts';
-import { volumeMounts, volumeText } from '../../model/volume-use.ts';
+import { allMounts, volumeMounts, volumeText } from '../../model/volume-use.ts';
 import { lrpAt } from '../../store/core/definitions.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -96,7 +96,7 @@ export function undoPlan(state: ClusterState, desired: DesiredLrp, wanted?: numb
       ),
     };
   });
-  for (const mount of desired.mounts ?? [])
+  for (const mount of allMounts(desired))
     if (mount.kind === 'host' && mount.readOnly !== true)
       warnings.push(`the host directory ${mount.source} does not return`);
   return { guid, from, to: before.from, volumes: rows, warnings };

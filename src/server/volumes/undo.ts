@@ -10,6 +10,7 @@ import { defaults } from '../../model/defaults.ts';
 import { definedBy } from '../../model/definition.ts';
 import { redefineLrp } from '../../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
+import { stopTimeMs } from '../../model/sidecar-use.ts';
 import { switchData, type Volume } from '../../model/volume.ts';
 import type { JobOf } from '../../model/volume-job.ts';
 import { volumeText } from '../../model/volume-use.ts';
@@ -105,7 +106,7 @@ async function stopUsers(job: Job, text: string): Promise<number> {
       .filter(({ cellId }) => state.cells.has(cellId));
     const [first] = left;
     if (first === undefined) return clock.now();
-    const graces = left.map(({ guid }) => state.desired.get(guid as ProcessGuid)?.value.stopGraceMs ?? 0);
+    const graces = left.map(({ guid }) => stopTimeMs(state.desired.get(guid as ProcessGuid)?.value));
     const waitMs =
       Math.max(defaults.stopGraceMs, ...graces) + requestWaitMsOf(state.settings?.value) + stopWaitMs;
     if (clock.monotonic() - startedAt < waitMs) continue;

@@ -13,7 +13,7 @@ import { waysText } from './problems.ts';
 /** Which homes tie the LRP down. Empty: none. */
 export function homesText(state: ClusterState, guid: string): string {
   const lrp = state.desired.get(guid as ProcessGuid)?.value;
-  const uses = lrp?.mounts === undefined || lrp.removedAt !== undefined ? [] : volumesOf(lrp);
+  const uses = lrp === undefined || lrp.removedAt !== undefined ? [] : volumesOf(lrp);
   const shared = uses.filter(({ mount }) => mount.each !== true).flatMap((use) => volumeOf(state, use) ?? []);
   const homed = shared.find(({ home }) => home !== undefined);
   if (homed !== undefined) {

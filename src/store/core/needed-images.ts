@@ -3,7 +3,7 @@
 import { type Defined } from '../../model/definition.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
-import { fullImageName, imageToRun } from '../../model/image-name.ts';
+import { fullImageName, imagesToRun } from '../../model/image-name.ts';
 import type { VolumeId } from '../../model/volume-use.ts';
 import { lrpOf } from './definitions.ts';
 import type { ClusterState } from './state.ts';
@@ -27,9 +27,9 @@ export function* neededImages(
   };
   for (const { value: desired } of state.desired.values()) {
     if (desired.removedAt !== undefined) continue;
-    for (const defined of definitionsInUse(state, desired)) need(imageToRun(defined));
+    for (const image of definitionsInUse(state, desired).flatMap(imagesToRun)) need(image);
     for (const { value } of state.definitions.get(desired.guid)?.values() ?? []) {
-      if (value.epoch === desired.epoch) need(imageToRun(value), kept);
+      if (value.epoch === desired.epoch) for (const image of imagesToRun(value)) need(image, kept);
     }
     yield;
   }
@@ -46,7 +46,7 @@ export function* neededImages(
 export function imagesForMove(state: ClusterState, volumes: readonly VolumeId[]): string[] {
   const users = volumes.flatMap((id) => usersOf(state, id).filter(({ kind }) => kind === 'lrp'));
   const lrps = users.flatMap(({ guid }) => state.desired.get(guid as ProcessGuid)?.value ?? []);
-  return [...new Set(lrps.map(imageToRun))];
+  return [...new Set(lrps.flatMap(imagesToRun))];
 }
 
 /** The images that the instances and tasks of a cell name, and those of instances that come with a volume. */
@@ -56,7 +56,7 @@ export function imagesOfCell(state: ClusterState, cellId: CellId): string[] {
   );
   const tasks = [...(state.tasksByCell.get(cellId) ?? [])].map((guid) => state.tasks.get(guid)?.value);
   const coming = volumesOn(state, cellId).filter(({ job }) => job?.kind === 'move' && job.to === cellId);
-  const named = [...lrps, ...tasks].filter((work) => work !== undefined).map(imageToRun);
+  const named = [...lrps, ...tasks].filter((work) => work !== undefined).flatMap(imagesToRun);
   return [...new Set([...named, ...imagesForMove(state, coming)])];
 }
 

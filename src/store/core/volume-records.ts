@@ -1,8 +1,7 @@
 /** The records of volumes, with indexes that find them by cell and find their users. */
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
-import type { Mount } from '../../model/mount.ts';
 import type { Discard, Volume } from '../../model/volume.ts';
-import { volumeMounts } from '../../model/volume-use.ts';
+import { hasMounts, volumeMounts, type WithMounts } from '../../model/volume-use.ts';
 import { setOrDelete } from './sorted-keys.ts';
 
 interface Stored<T = Volume> {
@@ -29,15 +28,13 @@ interface Marks {
   readonly volumeCells: Set<CellId>;
 }
 
-type WithMounts = { readonly mounts?: readonly Mount[] | undefined } | undefined;
-
 /** Who names which volume in a mount. An LRP may do so in several records, so this counts them. */
 class Namers<Guid extends string> {
   readonly #byName = new Map<string, Map<Guid, number>>();
 
-  change(guid: Guid, before: WithMounts, after: WithMounts): void {
-    if (before?.mounts !== undefined) this.#count(guid, before, -1);
-    if (after?.mounts !== undefined) this.#count(guid, after, 1);
+  change(guid: Guid, before: WithMounts | undefined, after: WithMounts | undefined): void {
+    if (before && hasMounts(before)) this.#count(guid, before, -1);
+    if (after && hasMounts(after)) this.#count(guid, after, 1);
   }
 
   /** A mount of `data` with `each` stands for `data.0` and `data.host-a.example.com`. */
@@ -47,7 +44,7 @@ class Namers<Guid extends string> {
     return [...new Set(names.flatMap((one) => [...(this.#byName.get(one)?.keys() ?? [])]))].sort();
   }
 
-  #count(guid: Guid, work: NonNullable<WithMounts>, step: number): void {
+  #count(guid: Guid, work: WithMounts, step: number): void {
     for (const { volume } of volumeMounts(work)) {
       const counts = this.#byName.get(volume) ?? new Map<Guid, number>();
       const count = (counts.get(guid) ?? 0) + step;

@@ -6,6 +6,7 @@ import type { CellId, InstanceGuid, ProcessGuid, TaskGuid } from '../../model/id
 import { ownUsesOf } from '../../model/schedule.ts';
 import type { Volume } from '../../model/volume.ts';
 import {
+  allMounts,
   isSameVolume,
   type Mounting,
   type VolumeId,
@@ -157,8 +158,9 @@ function mountedWith(state: ClusterState, user: VolumeUser, id: VolumeId): Volum
 }
 
 /** What it mounts of the host, also through a volume with `o=bind`. */
-export function hostFoldersOf(state: ClusterState, { domain, mounts = [] }: Mounting): HostPath[] {
-  return mounts.flatMap((mount) => {
+export function hostFoldersOf(state: ClusterState, work: Mounting): HostPath[] {
+  const { domain } = work;
+  return allMounts(work).flatMap((mount) => {
     const folder: HostPath | undefined =
       mount.kind === 'host' ? mount : boundFolder(volumeOf(state, { domain, name: mount.volume }) ?? {});
     return folder

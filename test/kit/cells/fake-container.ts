@@ -10,7 +10,7 @@ import {
   type Prober,
   tcpFailure,
 } from '../../../src/agent/workloads/prober.ts';
-import type { SkepError } from '../../../src/base/core/errors.ts';
+import { SkepError } from '../../../src/base/core/errors.ts';
 import type { ExposedPort } from '../../../src/model/service.ts';
 import type { FakeProcessOptions } from './fake-process.ts';
 
@@ -87,7 +87,9 @@ export function runFrom(container: FakeContainer, at: number, lines: readonly st
     finishedAt: undefined,
     exitCode: undefined,
     pid: 1_000 + number,
-    ipAddress: container.spec.place?.address ?? `172.17.${number >> 8}.${number & 255}`,
+    ipAddress: container.spec.networkOf
+      ? ''
+      : (container.spec.place?.address ?? `172.17.${number >> 8}.${number & 255}`),
   });
   container.starts += 1;
   for (const text of lines) container.log.push({ at, stream: 'stdout', text });
@@ -116,3 +118,28 @@ export function probed(
   const cause = status === undefined ? 'connection refused' : `received status code ${status}`;
   return { ok: false, output: httpFailure(check.path, check.port, cause) };
 }
+
+/** The container that has the address, and those that share its network. */
+export function atAddress(address: string, running: readonly FakeContainer[]): FakeContainer[] {
+  const owner = running.find(({ ipAddress }) => ipAddress === address);
+  return owner ? [owner, ...running.filter(({ spec }) => spec.networkOf?.id === owner.id)] : [];
+}
+
+export function refuseLostNetwork({ spec }: FakeContainer, all: ReadonlyMap<string, FakeContainer>): void {
+  if (spec.networkOf !== undefined && all.get(spec.networkOf.id)?.state !== 'running')
+    throw new SkepError('NotRunning', `cannot join network of a non running container: ${spec.networkOf.id}`);
+}
+
+/** Podman does so. Docker would remove it. */
+export function refuseSharedNetwork(id: string, all: ReadonlyMap<string, FakeContainer>): void {
+  if (all.has(id) && [...all.values()].some(({ spec }) => spec.networkOf?.id === id))
+    throw new SkepError('Internal', `container ${id} has dependent containers`);
+}
+
+export const isTaken = (container: FakeContainer, port: number, running: readonly FakeContainer[]): boolean =>
+  running.some(
+    (other) =>
+      other !== container &&
+      other.spec.hostAddress === container.spec.hostAddress &&
+      other.spec.ports.some(({ hostPort }) => hostPort === port),
+  );

@@ -1,7 +1,8 @@
 /** What a test can see of the engine in memory (fake-runtime.ts), and do to it. */
 import type { Prober } from '../../../src/agent/workloads/prober.ts';
+import { type Clock } from '../../../src/base/clock.ts';
 import type { SkepError } from '../../../src/base/core/errors.ts';
-import type { FakeContainer } from './fake-container.ts';
+import { type FakeContainer, type ImageScript } from './fake-container.ts';
 import type { FakeProcess } from './fake-process.ts';
 
 export interface FakeRuntimeControls {
@@ -29,4 +30,11 @@ export interface FakeRuntimeControls {
   dropEvents(): void;
   /** Containers that run now. */
   running(): FakeContainer[];
+}
+
+export interface FakeRuntimeOptions {
+  readonly clock: Clock;
+  readonly images?: Readonly<Record<string, ImageScript>>;
+  /** Images that are not in `images` exist too, unless this is true. */
+  readonly onlyKnownImages?: boolean;
 }

@@ -4,6 +4,7 @@
  * as a real engine does. Also a Prober, because it knows which container answers on which port.
  */
 
+import { containerKey } from '../../../src/agent/core/container.ts';
 import type {
   ContainerSpec,
   LogLine,
@@ -17,24 +18,21 @@ import { type Clock, pause, withDeadline } from '../../../src/base/clock.ts';
 import { SkepError } from '../../../src/base/core/errors.ts';
 import { FakeImages } from '../images/fake-images.ts';
 import {
+  atAddress,
   type FakeContainer,
   type ImageScript,
+  isTaken,
   newContainer,
   probed,
+  refuseLostNetwork,
+  refuseSharedNetwork,
   runFrom,
   viewOf,
 } from './fake-container.ts';
 import { type FakeProcess, type FakeProcessOptions, fakeProcess } from './fake-process.ts';
-import type { FakeRuntimeControls } from './fake-runtime-controls.ts';
+import { type FakeRuntimeControls, type FakeRuntimeOptions } from './fake-runtime-controls.ts';
 
 export type FakeRuntime = Runtime & FakeRuntimeControls;
-
-export interface FakeRuntimeOptions {
-  readonly clock: Clock;
-  readonly images?: Readonly<Record<string, ImageScript>>;
-  /** Images that are not in `images` exist too, unless this is true. */
-  readonly onlyKnownImages?: boolean;
-}
 
 /** Where this engine says that its containers lie. */
 export const fakeContainersPath = '/fake/containers';
@@ -145,10 +143,9 @@ class MemoryRuntime implements FakeRuntime {
     if (script === undefined) throw new SkepError('ResourceNotFound', `no such image: ${spec.image}`);
     if (script.createMs !== undefined) await this.#clock.sleep(script.createMs, signal);
     if (script.createError !== undefined) throw script.createError;
-    const { instanceGuid } = spec.identity;
-    if ([...this.containers.values()].some((other) => other.spec.identity.instanceGuid === instanceGuid)) {
-      throw new SkepError('ResourceExists', `a container of ${instanceGuid} exists`);
-    }
+    const key = containerKey(spec.identity);
+    if ([...this.containers.values()].some((other) => containerKey(other.spec.identity) === key))
+      throw new SkepError('ResourceExists', `a container of ${key} exists`);
     const id = `c${++this.#lastId}`;
     this.calls.push(`create ${id}`);
     this.containers.set(id, newContainer(id, spec));
@@ -162,7 +159,10 @@ class MemoryRuntime implements FakeRuntime {
     const script = this.#script(container.spec.image);
     if (script?.startMs !== undefined) await this.#clock.sleep(script.startMs, signal);
     if (script?.startError !== undefined) throw script.startError;
-    const taken = container.spec.ports.find(({ hostPort }) => this.#isTaken(container, hostPort));
+    refuseLostNetwork(container, this.containers);
+    const taken = container.spec.ports.find(
+      ({ hostPort }) => this.#occupied.has(hostPort) || isTaken(container, hostPort, this.running()),
+    );
     if (taken !== undefined) {
       throw new SkepError('ResourceConflict', `port ${taken.hostPort} is already allocated`);
     }
@@ -194,6 +194,7 @@ class MemoryRuntime implements FakeRuntime {
 
   async remove(id: string, { signal }: { readonly signal: AbortSignal }) {
     await this.#reach('remove', signal);
+    refuseSharedNetwork(id, this.containers);
     if (this.containers.has(id)) this.calls.push(`remove ${id}`);
     const { removeMs } = this.#script(this.containers.get(id)?.spec.image ?? '') ?? {};
     if (removeMs !== undefined) await this.#clock.sleep(removeMs, signal);
@@ -367,14 +368,6 @@ class MemoryRuntime implements FakeRuntime {
     return container;
   }
 
-  #isTaken(container: FakeContainer, port: number): boolean {
-    const holds = (other: FakeContainer): boolean =>
-      other !== container &&
-      other.spec.hostAddress === container.spec.hostAddress &&
-      other.spec.ports.some(({ hostPort }) => hostPort === port);
-    return this.#occupied.has(port) || this.running().some(holds);
-  }
-
   #scheduleExit(container: FakeContainer, script: ImageScript | undefined): void {
     const exits = script?.exits;
     if (exits === undefined) return;
@@ -391,9 +384,11 @@ class MemoryRuntime implements FakeRuntime {
   }
 
   #probe(check: Parameters<Prober['probe']>[0], address: string): ProbeResult {
-    const container = this.running().find(({ ipAddress }) => ipAddress === address);
-    const script = container && this.#script(container.spec.image);
-    const status = script?.answers?.(check.port, this.#clock.now() - (container?.startedAt ?? 0));
+    const status = atAddress(address, this.running())
+      .map(({ spec, startedAt = 0 }) =>
+        this.#script(spec.image)?.answers?.(check.port, this.#clock.now() - startedAt),
+      )
+      .find(Boolean);
     return probed(check, address, status);
   }
 }

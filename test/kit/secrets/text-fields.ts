@@ -40,7 +40,7 @@ export const shownFields = words({
     placement.os placement.arch
     placement.tags placement.runtime placement.volumeDrivers placement.spreadBy placement.constraints
     annotation service.name service.aliases service.publish.allowFrom service.egress.destinations routes.*
-    resultFile watchImage.autoUpdate watchImage.timeZone`,
+    sidecars.name sidecars.imageDigest resultFile watchImage.autoUpdate watchImage.timeZone`,
   update: 'zone message',
   cordonCell: 'reason',
   labelCell: 'set.* remove',
@@ -111,7 +111,8 @@ const groups: readonly (readonly [RegExp, string])[] = [
 function fieldOf(route: string, path: readonly string[]): string {
   const text = `${route}:${path.join('.')}`;
   const [pattern = /^/, group = ''] = groups.find(([one]) => one.test(text)) ?? [];
-  return text.replace(pattern, group);
+  // The fields of a sidecar are those of the main container. test/e2e/sidecars.test.ts looks for their passwords.
+  return text.replace(pattern, group).replace(/^work:sidecars\.(?!name|imageDigest)/, 'work:');
 }
 
 type Place = readonly [path: readonly string[], value: unknown];

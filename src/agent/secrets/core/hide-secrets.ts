@@ -1,6 +1,7 @@
 /** Takes the values of secrets out of what a container wrote. Skep stores such text, and viewers may read it. */
 import type { Check, Healthcheck } from '../../../model/check.ts';
 import { innerPassword, isPassword, passwordsOfCommand, spelledPasswords } from '../../../model/passwords.ts';
+import { containersOf } from '../../../model/sidecar-use.ts';
 
 export type Hide = (text: string) => string;
 
@@ -104,10 +105,13 @@ export interface Work {
   readonly healthcheck?: Healthcheck | undefined;
   /** Only a service of a Compose file has it. */
   readonly dockerDefaults?: object | undefined;
+  readonly sidecars?: readonly Work[] | undefined;
 }
 
 /** The passwords that a definition spells out. To hide all its values would leave nothing of a log. */
-export function spelledIn(work: Work): Hidden[] {
+export const spelledIn = (work: Work): Hidden[] => containersOf<Work>(work).flatMap(spelledInOne);
+
+function spelledInOne(work: Work): Hidden[] {
   const { env = [], entrypoint = [], action, checks = [], readinessChecks = [], healthcheck } = work;
   const inside = (line: string): string[] => [
     ...(line.match(innerPassword) ?? []),
@@ -135,12 +139,16 @@ export function spelledIn(work: Work): Hidden[] {
 }
 
 /** Whether a reference is named like a password, or stands in the place of one. */
-export function isPasswordRef(ref: string, { env = [], entrypoint = [], action }: Work): boolean {
+export function isPasswordRef(
+  ref: string,
+  { env = [], entrypoint = [], action, sidecars = [] }: Work,
+): boolean {
   const mark = 'skep.reference';
   const marked = (text: string): string => text.replaceAll(`\${${ref}}`, mark);
   const lines = [[...entrypoint, ...(action?.args ?? [])].join(' '), ...env.map(({ value }) => value)];
   return (
     isPassword(ref, mark) ||
+    sidecars.some((one) => isPasswordRef(ref, one)) ||
     env.some(({ name, value }) => marked(value) !== value && isPassword(name, value)) ||
     lines.flatMap((line) => passwordsOfCommand(marked(line))).some((password) => password.includes(mark))
   );

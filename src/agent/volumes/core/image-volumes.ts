@@ -3,6 +3,7 @@ import { z } from 'zod';
 import type { KeptOnCell } from '../../../api/volumes/kept-data.ts';
 import { instanceName } from '../../../model/ids.ts';
 import { keptDays, keptMax, writesAlone } from '../../../model/image-data.ts';
+import { withSidecarName } from '../../../model/sidecar-use.ts';
 import { isSameVolume, type VolumeUse, volumesOf } from '../../../model/volume-use.ts';
 import type { Assigned } from '../../core/assignments.ts';
 import type { Container, ContainerIdentity } from '../../core/container.ts';
@@ -29,6 +30,7 @@ export const notedVolumeSchema = z.object({
   guid: z.string(),
   index: z.number(),
   instanceGuid: z.string(),
+  sidecar: z.string().optional(),
   definition: z.string().optional(),
   sets: z.array(z.string()),
   /** Absent: its container has not ended. */
@@ -44,10 +46,10 @@ export const notedVolumeSchema = z.object({
 });
 export type NotedVolume = Readonly<z.infer<typeof notedVolumeSchema>>;
 
-type User = Pick<ContainerIdentity, 'kind' | 'guid' | 'index'>;
+type User = Pick<ContainerIdentity, 'kind' | 'guid' | 'index' | 'sidecar'>;
 
-export const userText = ({ kind, guid, index }: User): string =>
-  kind === 'lrp' ? instanceName(guid, index) : `task ${guid}`;
+export const userText = ({ kind, guid, index, sidecar }: User): string =>
+  kind === 'lrp' ? withSidecarName(instanceName(guid, index), sidecar) : `task ${guid}`;
 
 /** The notes on the volumes of a container. A container that has ended changes only those that are still its own. */
 export function notesOf(
@@ -55,8 +57,16 @@ export function notesOf(
   known: ReadonlyMap<string, NotedVolume>,
   now: number,
 ): NotedVolume[] {
-  const { kind, guid, index, instanceGuid, definition, volumes = [] } = identity;
-  const user = { kind, guid, index, instanceGuid, definition, sets: volumes.map(({ setId }) => setId) };
+  const { kind, guid, index, instanceGuid, sidecar, definition, volumes = [] } = identity;
+  const user = {
+    kind,
+    guid,
+    index,
+    instanceGuid,
+    sidecar,
+    definition,
+    sets: volumes.map(({ setId }) => setId),
+  };
   return imageVolumes.map((volume) => {
     const before = known.get(volume.name);
     if (state !== 'exited') return { ...volume, ...user, joins: before?.joins };

@@ -245,6 +245,7 @@ function nature(cell: AuctionCell): string {
     cell.isServer,
     cell.allowed,
     cell.hasServiceAddresses,
+    cell.runsSidecars,
     cell.devices,
     cell.storage,
   ]);

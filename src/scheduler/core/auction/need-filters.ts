@@ -32,6 +32,18 @@ const serviceAddresses: Filter = {
   }),
 };
 
+/** An older agent would start the main container alone, also without its VPN. */
+const sidecars: Filter = {
+  name: 'sidecars',
+  applies: ({ needs }) => needs?.hasSidecars === true,
+  passes: ({ cell }) => cell.runsSidecars === true,
+  cause: () => ({ code: 'sidecars' }),
+  lack: ({ cell }) => ({
+    lacks: 'a release that knows sidecars',
+    change: `upgrade ${cell.cellId}: skep upgrade`,
+  }),
+};
+
 const countOn = ({ devices }: AuctionCell, name: string): number =>
   devices?.find((one) => one.name === name)?.count ?? 0;
 
@@ -89,4 +101,4 @@ export const freeDevices: Filter = {
 };
 
 /** They count when an instance gets its place. One that runs stays when its cell changes. */
-export const needFilters: readonly Filter[] = [devices, rights, serviceAddresses];
+export const needFilters: readonly Filter[] = [devices, rights, serviceAddresses, sidecars];

@@ -7,7 +7,7 @@ import type { ActualLrp } from '../../../model/actual-lrp.ts';
 import type { Work } from '../../../model/auction.ts';
 import { addDevices, type DeviceCounts, devicesOf, noDevices } from '../../../model/devices.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
-import { reservedMb } from '../../../model/resources.ts';
+import { reservedDiskMb, reservedMb } from '../../../model/resources.ts';
 import type { Task } from '../../../model/task.ts';
 import { lrpOf } from '../../../store/core/definitions.ts';
 import { parseKey, taskKey } from '../../../store/core/keys.ts';
@@ -121,13 +121,13 @@ export function claimOf(work: Work): Claim {
 /** If the definition cannot be read, the instance still takes a container slot. */
 function instanceClaim(state: ClusterState, record: ActualLrp): Claim {
   const lrp = lrpOf(state, record);
-  const { diskMb = 0, fixedPorts = [], placement } = lrp ?? {};
+  const { fixedPorts = [], placement } = lrp ?? {};
   const ports = fixedPorts.length === 0 ? noPorts : fixedPorts.map(({ hostPort }) => hostPort);
   // One literal, because an object that is spread into another takes twice the memory.
   return {
     guid: record.guid,
     memoryMb: lrp === undefined ? 0 : reservedMb(lrp),
-    diskMb,
+    diskMb: lrp === undefined ? 0 : reservedDiskMb(lrp),
     isStarting: record.state === 'CLAIMED',
     isLeaving: record.presence === 'EVACUATING',
     keeps: lrp && keepsOf(devicesOf(lrp), ports, placement?.notWith),

@@ -5,6 +5,7 @@
 
 import { allAtOnce } from '../../../base/core/steps.ts';
 import type { AuctionCell, Evictable } from '../../../model/auction.ts';
+import { capabilities, cellKnows } from '../../../model/capabilities.ts';
 import { type CellPresence, serviceAddresses } from '../../../model/cell.ts';
 import { cellLabels } from '../../../model/cell-labels.ts';
 import type { CellSpec } from '../../../model/cell-spec.ts';
@@ -104,6 +105,7 @@ export function plainCell(
     runtimes: presence.runtimes,
     allowed: presence.allowed && { ...presence.allowed, bindsAddresses: presence.bindsAddresses },
     hasServiceAddresses: presence.knows?.includes(serviceAddresses) === true,
+    runsSidecars: cellKnows(presence, capabilities.sidecars),
     devices: presence.devices,
     usedDevices: tally.devices,
     storage: storageOn(presence),

@@ -8,8 +8,9 @@ import type { LrpWork, TaskWork } from '../../../model/auction.ts';
 import { type DesiredLrp, isWanted } from '../../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../../model/ids.ts';
 import { needsOf } from '../../../model/needs.ts';
-import { reservedMb } from '../../../model/resources.ts';
+import { reservedDiskMb, reservedMb } from '../../../model/resources.ts';
 import type { Task } from '../../../model/task.ts';
+import { hasMounts } from '../../../model/volume-use.ts';
 import { lrpToStart } from '../../../store/core/definitions.ts';
 import { activeRollout } from '../../../store/core/rollouts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
@@ -78,8 +79,9 @@ function isAsListed(
 ): boolean {
   if (definition !== desired.generation || desired.everyCell === true) return false;
   if (rules !== desired.placement || rules.sticky || priority !== desired.priority) return false;
-  if (needs !== needsOf(desired) || desired.mounts !== undefined) return false;
-  if (resources.memoryMb !== reservedMb(desired) || resources.diskMb !== desired.diskMb) return false;
+  if (needs !== needsOf(desired) || hasMounts(desired)) return false;
+  if (resources.memoryMb !== reservedMb(desired) || resources.diskMb !== reservedDiskMb(desired))
+    return false;
   return fixedPorts.length + desired.fixedPorts.length === 0 && (home ?? lastResort) === undefined;
 }
 
@@ -94,9 +96,7 @@ export function workOfReplace(state: ClusterState, { record }: DecisionOf<'repla
   if (desired === undefined || !isWanted(desired, index) || !isLost(state, cellId)) return undefined;
   if (slots?.ordinary !== record || slots.evacuating !== undefined) return undefined;
   if (definition !== desired.generation || activeRollout(state, guid) !== undefined) return undefined;
-  return desired.mounts === undefined && desired.everyCell !== true
-    ? lrpWork(desired, index, home)
-    : undefined;
+  return !hasMounts(desired) && desired.everyCell !== true ? lrpWork(desired, index, home) : undefined;
 }
 
 /** The replacement as it is now. Undefined: something has changed, and the converger decides again. */

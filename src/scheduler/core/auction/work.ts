@@ -3,7 +3,7 @@ import type { LrpWork, TaskWork } from '../../../model/auction.ts';
 import { cellOfIndex, type DesiredLrp } from '../../../model/desired-lrp.ts';
 import type { CellId, TaskGuid } from '../../../model/ids.ts';
 import { needsOf } from '../../../model/needs.ts';
-import { type Resources, reservedMb } from '../../../model/resources.ts';
+import { type Limited, type Resources, reservedDiskMb, reservedMb } from '../../../model/resources.ts';
 import type { Task } from '../../../model/task.ts';
 
 const noPorts: readonly number[] = [];
@@ -36,7 +36,7 @@ export function taskWork(guid: TaskGuid, task: Task): TaskWork {
   return { kind: 'task', guid, resources: resourcesOf(task), rules: task.placement, needs: needsOf(task) };
 }
 
-/** What one container takes from a cell. A limit of 0 reserves nothing. */
-export function resourcesOf(limits: Pick<Task, 'memoryMb' | 'diskMb' | 'memoryReservationMb'>): Resources {
-  return { memoryMb: reservedMb(limits), diskMb: limits.diskMb, containers: 1 };
+/** What an instance or a task takes from a cell. Sidecars take no slot. A limit of 0 reserves nothing. */
+export function resourcesOf(limits: Limited): Resources {
+  return { memoryMb: reservedMb(limits), diskMb: reservedDiskMb(limits), containers: 1 };
 }

@@ -6,7 +6,7 @@
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
 import { defaults } from '../../../model/defaults.ts';
 import type { Millis } from '../../../model/ids.ts';
-import { imageToRun } from '../../../model/image-name.ts';
+import { imagesToRun } from '../../../model/image-name.ts';
 import type { MoveCause } from '../../../model/move-cause.ts';
 import { lrpOf, runsOnce } from '../../../store/core/definitions.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
@@ -41,7 +41,7 @@ export function waitsForImage(state: ClusterState, lrp: ActualLrp): boolean {
   if (lrp.state !== 'CLAIMED' || lrp.cellId === undefined) return false;
   const slow = state.cells.get(lrp.cellId)?.value.slowImages;
   const running = slow === undefined ? undefined : lrpOf(state, lrp);
-  return running !== undefined && slow?.includes(imageToRun(running)) === true;
+  return running !== undefined && imagesToRun(running).some((image) => slow?.includes(image));
 }
 
 /** A decision about an instance, or when to look at it again. */

@@ -12,6 +12,7 @@ import {
   type RolloutProblem,
   type RolloutProblemCode,
 } from '../../../model/rollout.ts';
+import { stopTimeMs } from '../../../model/sidecar-use.ts';
 import { isOpen } from '../../../store/core/claims.ts';
 import { lrpOf, runsOnce } from '../../../store/core/definitions.ts';
 import { hasNoPlace, takesPart } from '../../../store/core/rollouts.ts';
@@ -92,7 +93,7 @@ const steadyMsOf = ({ checks, readinessChecks }: DesiredLrp): number =>
 function stoppedBy(state: ClusterState, { ordinary, evacuating }: ActualSlots): Millis {
   const old = ordinary?.value.retire === undefined ? evacuating?.value : ordinary.value;
   if (old?.retire === undefined) return 0;
-  return old.retire.since + requestWaitMsOf(state.settings?.value) + (lrpOf(state, old)?.stopGraceMs ?? 0);
+  return old.retire.since + requestWaitMsOf(state.settings?.value) + stopTimeMs(lrpOf(state, old));
 }
 
 /** Whether nothing replaces it yet, because its cell was lost together with many others. */

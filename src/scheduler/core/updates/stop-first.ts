@@ -4,6 +4,7 @@ import type { ActualLrp } from '../../../model/actual-lrp.ts';
 import { type DesiredLrp, wantedInstances } from '../../../model/desired-lrp.ts';
 import { cellWithData } from '../../../model/image-data.ts';
 import type { Rollout } from '../../../model/rollout.ts';
+import { allMounts } from '../../../model/volume-use.ts';
 import { isOpen } from '../../../store/core/claims.ts';
 import { lrpOf, runsOnce } from '../../../store/core/definitions.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
@@ -26,7 +27,7 @@ export function mustStopFirst({ state, rollout, desired }: Work, old: ActualLrp)
 }
 
 export const writesData = (lrp: DesiredLrp | undefined): boolean =>
-  lrp?.mounts?.some(({ readOnly }) => readOnly !== true) === true;
+  allMounts(lrp ?? {}).some(({ readOnly }) => readOnly !== true);
 
 /** Whether it belongs to its cell, or it or its replacement writes to a mount. */
 export const isSticky = (state: ClusterState, desired: DesiredLrp, old: ActualLrp): boolean =>

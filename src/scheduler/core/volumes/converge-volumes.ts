@@ -4,7 +4,7 @@ import type { ActualLrp } from '../../../model/actual-lrp.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { andLost, type MoveCause } from '../../../model/move-cause.ts';
-import { type VolumeUse, volumesOf, volumeText } from '../../../model/volume-use.ts';
+import { hasMounts, type VolumeUse, volumesOf, volumeText } from '../../../model/volume-use.ts';
 import { claimant } from '../../../store/core/claims.ts';
 import { lrpAt } from '../../../store/core/definitions.ts';
 import { volumeKey } from '../../../store/core/keys.ts';
@@ -41,7 +41,7 @@ export function volumeVerdict(
   desired: DesiredLrp,
 ): ReplacementVerdict | undefined {
   // Most LRPs never had a mount.
-  if (desired.mounts === undefined && !moment.state.definitions.has(desired.guid)) return undefined;
+  if (!hasMounts(desired) && !moment.state.definitions.has(desired.guid)) return undefined;
   for (const record of [suspect, evacuating, ordinary]) {
     const verdict = record && verdictOf(moment, record, desired);
     if (verdict !== undefined) return verdict;
@@ -58,7 +58,7 @@ function verdictOf(
   const { presence, retire, definition = 1 } = record.value;
   const cellId = claimant(record.value);
   const lrp = lrpAt(state, desired, definition);
-  if (cellId === undefined || lrp?.mounts === undefined) return undefined;
+  if (cellId === undefined || lrp === undefined || !hasMounts(lrp)) return undefined;
   const uses = volumesOf(lrp, record.value);
   const because = whyNotOn(state, uses, cellId);
   const hasMoved = because?.code === 'volume-moved';

@@ -8,6 +8,7 @@ import type { Storage } from '../../../model/storage.ts';
 import type { Task } from '../../../model/task.ts';
 import type { Volume } from '../../../model/volume.ts';
 import {
+  hasMounts,
   type Mounting,
   type Place,
   type VolumeId,
@@ -25,7 +26,7 @@ import { isLost } from '../cell-watch.ts';
 
 export function lrpToPlace(state: ClusterState, desired: DesiredLrp, index: number, home?: CellId): LrpWork {
   const work = lrpWork(desired, index, home);
-  if (desired.mounts === undefined) return work;
+  if (!hasMounts(desired)) return work;
   return { ...work, storage: storageOf(state, desired, { index, cellId: cellOfIndex(desired, index) }) };
 }
 
@@ -102,7 +103,7 @@ type Cause = NonNullable<Storage['wait']>['cause'];
 /** The volumes that an instance may change. */
 export function writtenBy(state: ClusterState, instance: ActualLrp): VolumeUse[] {
   const lrp = lrpOf(state, instance);
-  if (lrp?.mounts === undefined) return [];
+  if (lrp === undefined || !hasMounts(lrp)) return [];
   return volumesOf(lrp, instance).filter(({ mount }) => mount.readOnly !== true);
 }
 
@@ -121,7 +122,7 @@ export function writtenAlone(state: ClusterState, instance: ActualLrp): VolumeUs
 /** For the journal: a volume that keeps the replacement of this instance from starting on another cell at once. */
 export function tieOf(state: ClusterState, instance: ActualLrp): { readonly volume?: string } {
   const lrp = lrpOf(state, instance);
-  if (lrp?.mounts === undefined) return {};
+  if (lrp === undefined || !hasMounts(lrp)) return {};
   const use =
     volumesOf(lrp, instance).find((one) => isHomed(volumeOf(state, one))) ?? writtenAlone(state, instance)[0];
   return use === undefined ? {} : { volume: volumeText(use) };

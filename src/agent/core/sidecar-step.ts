@@ -1,0 +1,159 @@
+/**
+ * Decides the next step and the next report of an instance with sidecars. instance-step.ts decides for one container, and
+ * this chooses the container. When one of them crashes, the instance has crashed.
+ */
+import type { ImageFolders } from '../../model/image-data.ts';
+import type { Sidecar } from '../../model/sidecar.ts';
+import { clipReason } from '../../model/workload.ts';
+import type { Container } from './container.ts';
+import type { Health } from './health.ts';
+import {
+  dueInstanceReport,
+  type InstanceReport,
+  type InstanceStep,
+  type InstanceView,
+  nextInstanceStep,
+  whyUnwanted,
+} from './instance-step.ts';
+import { containersIn, lrpOfPart, type PartView, startOrder, withSharedNetwork } from './sidecars.ts';
+
+/** `sidecar`: the one that the step is for. Absent: the main container. */
+export type PartStep = InstanceStep & { readonly sidecar?: string | undefined };
+
+const nothing: PartView = { container: undefined, hadContainer: false, health: undefined };
+
+const hasSidecars = ({ desired, sidecars }: InstanceView): boolean =>
+  desired?.sidecars !== undefined || (sidecars?.size ?? 0) > 0;
+
+const isEnding = (seen: InstanceView): boolean =>
+  seen.ended || seen.assigned === undefined || seen.crash !== undefined || whyUnwanted(seen) !== undefined;
+
+/** The instance as if it had only this container. */
+export function viewOfPart<V extends InstanceView>(seen: V, sidecar: string | undefined): V {
+  const { container, hadContainer, health } =
+    sidecar === undefined ? seen : (seen.sidecars?.get(sidecar) ?? nothing);
+  const desired = seen.desired && lrpOfPart(seen.desired, sidecar);
+  return { ...seen, container, hadContainer, health, desired };
+}
+
+interface Member {
+  readonly sidecar: Sidecar | undefined;
+  readonly view: InstanceView;
+  /** It has done its work, and is not missed. */
+  readonly isDone: boolean;
+}
+
+function membersOf(seen: InstanceView): Member[] {
+  const hasRun = seen.assigned?.actual.state === 'RUNNING' && seen.localRestart === undefined;
+  return startOrder(seen.desired ?? {}).map((sidecar) => {
+    const view = viewOfPart(seen, sidecar?.name);
+    const { container } = view;
+    // Somebody may prune containers that have ended.
+    const isDone =
+      container === undefined
+        ? hasRun && sidecar?.completes === 'must'
+        : sidecar?.completes !== undefined && container.state === 'exited' && container.exitCode === 0;
+    return { sidecar, view, isDone };
+  });
+}
+
+const hasStarted = ({ view, isDone }: Member): boolean => isDone || view.container?.state === 'running';
+
+const isHealthy = ({ sidecar, view, isDone }: Member): boolean =>
+  isDone ||
+  (sidecar?.completes !== 'must' && view.container?.state === 'running' && view.health?.phase === 'healthy');
+
+/** The one that stops next, or that is removed next. Podman removes no container whose network another one uses. */
+function lastContainer(seen: InstanceView): Container | undefined {
+  const all = containersIn(seen);
+  return all.findLast(({ state }) => state === 'running') ?? all.at(-1);
+}
+
+/** @param now by the monotonic clock */
+export function nextPartStep(seen: InstanceView, now: number): PartStep {
+  if (!hasSidecars(seen)) return nextInstanceStep(seen, now);
+  if (!isEnding(seen)) return nextWanted(membersOf(seen), now);
+  const container = lastContainer(seen);
+  const step = nextInstanceStep({ ...seen, container }, now);
+  const first = startOrder(seen.desired ?? {})[0];
+  return { ...step, sidecar: step.kind === 'launch' ? first?.name : container?.identity.sidecar };
+}
+
+function nextWanted(members: readonly Member[], now: number): PartStep {
+  const steps = members.map(({ sidecar, view, isDone }, at): PartStep => {
+    if (isDone) return { kind: 'none' };
+    const isMissed = members.slice(at + 1).some((later) => later.view.container !== undefined);
+    const step = nextInstanceStep({ ...view, hadContainer: view.hadContainer || isMissed }, now);
+    // A container whose check has failed must wait for its turn to stop.
+    if (step.kind === 'stop')
+      return { kind: 'crash', container: view.container, reason: step.because, sidecar: sidecar?.name };
+    const mayStart = members.slice(0, at).every(sidecar?.after === 'started' ? hasStarted : isHealthy);
+    const isStart = step.kind === 'launch' || step.kind === 'start';
+    return isStart && !mayStart ? { kind: 'none' } : { ...step, sidecar: sidecar?.name };
+  });
+  // The others may have ended because the first one did.
+  const endOf = (step: PartStep): number =>
+    (step.kind === 'crash' ? step.container?.finishedAt : undefined) ?? Number.MAX_VALUE;
+  const [crash] = steps.filter(({ kind }) => kind === 'crash').sort((a, b) => endOf(a) - endOf(b));
+  return crash ?? steps.find(({ kind }) => kind !== 'none') ?? { kind: 'none' };
+}
+
+/** The sidecar that the instance waits for. Undefined: the main container, or nothing. */
+export function awaitedSidecar(seen: InstanceView): string | undefined {
+  if (!hasSidecars(seen) || isEnding(seen)) return undefined;
+  const members = membersOf(seen);
+  const isReady = (one: Member): boolean => one.isDone || one.view.health?.routable === true;
+  return (members.find((one) => !isHealthy(one)) ?? members.find((one) => !isReady(one)))?.sidecar?.name;
+}
+
+/** An instance is healthy and ready when all its containers are. It has ended when none of them runs. */
+export function duePartsReport(
+  seen: InstanceView,
+  address: string,
+  exposed: Parameters<typeof dueInstanceReport>[2],
+  imageFolders: ImageFolders | undefined,
+): InstanceReport | undefined {
+  if (!hasSidecars(seen)) return dueInstanceReport(seen, address, exposed, imageFolders);
+  const last = lastContainer(seen);
+  const whole = isEnding(seen)
+    ? { ...seen, container: last }
+    : {
+        ...seen,
+        container: seen.container && withSharedNetwork(seen.container, seen),
+        health: healthOf(seen),
+      };
+  const due = dueInstanceReport(whole, address, exposed, imageFolders);
+  if (due?.method !== 'crashed' || last?.state !== 'running') return due;
+  // Its replacement must not start while it has its ports and volumes. Until then, clients turn away from it.
+  const { state, routable, netInfo, containerId } = seen.assigned?.actual ?? {};
+  if (state !== 'RUNNING' || routable !== true || netInfo === undefined || containerId === undefined)
+    return undefined;
+  const { guid, index, instanceGuid, reason } = due.params;
+  const params = {
+    guid,
+    index,
+    instanceGuid,
+    netInfo,
+    containerId,
+    routable: false,
+    checkOutput: clipReason(reason),
+    ...(imageFolders && { imageFolders }),
+  };
+  return seen.reported === JSON.stringify(params) ? undefined : { method: 'started', params };
+}
+
+/** Undefined until all containers are healthy. */
+function healthOf(seen: InstanceView): Health | undefined {
+  const members = membersOf(seen);
+  if (seen.health === undefined || !members.every(isHealthy)) return undefined;
+  const running = members.filter(({ isDone }) => !isDone);
+  return {
+    ...seen.health,
+    routable: running.every(({ view }) => view.health?.routable === true),
+    probes: running.flatMap(({ sidecar, view }) =>
+      (view.health?.probes ?? []).map((probe) =>
+        sidecar && probe.output ? { ...probe, output: `sidecar ${sidecar.name}: ${probe.output}` } : probe,
+      ),
+    ),
+  };
+}

@@ -1,0 +1,79 @@
+/**
+ * The containers of one instance. They start one after the other, and stop in the reverse order. The first one has the
+ * address and the ports, and the others join its network.
+ */
+import { withoutDefinition } from '../../model/definition.ts';
+import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import type { Sidecar } from '../../model/sidecar.ts';
+import { definitionOfSidecar } from '../../model/sidecar-definition.ts';
+import { withoutSidecars } from '../../model/sidecar-use.ts';
+import type { Container, ContainerSpec } from './container.ts';
+import type { Health } from './health.ts';
+
+/** What the cell knows about one container of an instance. */
+export interface PartView {
+  readonly container: Container | undefined;
+  /** It had a container. If there is none now, somebody removed it. */
+  readonly hadContainer: boolean;
+  readonly health: Health | undefined;
+}
+
+/** The main container, and by their names the sidecars that the cell has seen. */
+export interface Parts extends PartView {
+  readonly sidecars?: ReadonlyMap<string, PartView> | undefined;
+}
+
+/** Undefined stands for the main container. */
+export const startOrder = ({ sidecars = [] }: Pick<DesiredLrp, 'sidecars'>): (Sidecar | undefined)[] => [
+  ...sidecars.filter(({ after }) => after === undefined),
+  undefined,
+  ...sidecars.filter(({ after }) => after !== undefined),
+];
+
+/** The LRP as if it had only this container. */
+export function lrpOfPart(lrp: DesiredLrp, sidecar: string | undefined): DesiredLrp {
+  const own = lrp.sidecars?.find(({ name }) => name === sidecar);
+  return own ? { ...withoutDefinition(lrp), ...definitionOfSidecar(lrp, own) } : withoutSidecars(lrp);
+}
+
+export const byTurn = (a: Container, b: Container): number => (a.identity.turn ?? 0) - (b.identity.turn ?? 0);
+
+/** Those that exist, in the order of their starts. */
+export function containersIn(parts: Parts): Container[] {
+  return [parts, ...(parts.sidecars?.values() ?? [])]
+    .flatMap(({ container }) => container ?? [])
+    .sort(byTurn);
+}
+
+/** The container that has the address and the ports of the instance. */
+export const networkOwner = (parts: Parts): Container | undefined =>
+  parts.sidecars?.size ? containersIn(parts)[0] : parts.container;
+
+/** The container with the address at which it answers. */
+export function withSharedNetwork(container: Container, parts: Parts): Container {
+  const owner = networkOwner(parts);
+  if (owner === undefined || owner.id === container.id) return container;
+  const { ipAddress, network, ports, exposed } = owner;
+  return { ...container, ipAddress, network, ports, exposed };
+}
+
+export function asSidecar(spec: ContainerSpec, lrp: DesiredLrp, sidecar: string | undefined): ContainerSpec {
+  if (sidecar === undefined) return spec;
+  const names = startOrder(lrp).map((one) => one?.name);
+  const turn = names.indexOf(sidecar) - names.indexOf(undefined);
+  return { ...spec, identity: { ...spec.identity, sidecar, turn } };
+}
+
+/** Engines refuse ports, a host name and name servers for a container that joins the network of another. */
+export function joining(spec: ContainerSpec, owner: Container): ContainerSpec {
+  const { application, mac } = owner.identity;
+  const { hostname: _hostname, domainname: _domainname, ...options } = spec.options ?? {};
+  return {
+    ...spec,
+    identity: { ...spec.identity, ...(application && { application }) },
+    options,
+    ports: [],
+    openPorts: undefined,
+    networkOf: { id: owner.id, isBound: mac !== undefined },
+  };
+}

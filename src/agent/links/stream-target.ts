@@ -1,0 +1,38 @@
+/** Finds the container that a stream is about. */
+import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { Container } from '../core/container.ts';
+
+/** The container of a stream: by instance guid or attempt, and for crashed ones also by index. */
+export interface StreamTarget {
+  readonly instanceGuid: string;
+  readonly index?: { readonly guid: string; readonly index: number } | undefined;
+  /** Absent: the main container. */
+  readonly sidecar?: string | undefined;
+}
+
+export function target(
+  options: { find(query: StreamTarget, previous: boolean): Container | undefined },
+  request: Extract<StreamRequest, { kind: 'logs' | 'exec' | 'attach' }>,
+): Container {
+  const previous = request.kind === 'logs' && request.previous;
+  const index = request.kind === 'logs' ? request.instance : undefined;
+  const sidecar = request.kind === 'attach' ? undefined : request.sidecar;
+  const container = options.find({ instanceGuid: request.instanceGuid, index, sidecar }, previous);
+  if (container === undefined) {
+    const what = previous
+      ? 'no earlier container of this instance is kept here'
+      : 'its container does not exist';
+    throw new SkepError(previous ? 'ResourceNotFound' : 'NotRunning', what, {
+      hint: previous
+        ? 'a cell keeps only the newest crashed container of each index, and fewer when its disk is full'
+        : 'see "skep why"',
+    });
+  }
+  if (request.kind !== 'logs' && container.state !== 'running') {
+    throw new SkepError('NotRunning', 'its container does not run', {
+      hint: 'see "skep why" for the reason',
+    });
+  }
+  return container;
+}

@@ -1,0 +1,88 @@
+/** A sidecar: one more container of an instance. It has its own image, and shares the network of the instance. */
+import { z } from 'zod';
+import { checkSchema, healthcheckSchema } from './check.ts';
+import { containerOptionsShape, devicesShape } from './container-options.ts';
+import { defaults } from './defaults.ts';
+import { imageReferenceSchema } from './image-reference.ts';
+import { sidecarNamePattern, sidecarsMax } from './sidecar-use.ts';
+import { runActionSchema, workloadShape as shape } from './workload.ts';
+
+// All containers of an instance have one network, one host name and one resolver.
+const {
+  networkMode: _mode,
+  networks: _networks,
+  innerNetworks: _inner,
+  hostname: _hostname,
+  domainname: _domainname,
+  extraHosts: _hosts,
+  dns: _dns,
+  dnsSearch: _search,
+  dnsOptions: _options,
+  ...ownOptions
+} = containerOptionsShape;
+
+export const sidecarNameSchema = z
+  .string()
+  .regex(
+    sidecarNamePattern,
+    'must be up to 63 letters, digits, ".", "_" and "-", and not begin with "." or "-"',
+  );
+
+export const sidecarShape = {
+  /** Name of the sidecar, for logs and `skep exec`. */
+  name: sidecarNameSchema,
+  image: imageReferenceSchema,
+  /** The exact image. Absent in a request: Skep finds out what `image` means now. */
+  imageDigest: z
+    .string()
+    .regex(/^sha256:[a-f0-9]{64}$/)
+    .optional(),
+  /**
+   * Absent: it starts before the main container, and stops after it. Otherwise it starts when the main container and the
+   * sidecars before it have `started` or are `healthy`, and stops before them.
+   */
+  after: z.enum(['started', 'healthy']).optional(),
+  /** With `after`: status 0 is no crash. `must`: it counts as healthy only when it has ended. */
+  completes: z.enum(['must', 'may']).optional(),
+  pull: shape.pull,
+  action: runActionSchema.default({ kind: 'run', args: [] }),
+  entrypoint: shape.entrypoint,
+  env: shape.env,
+  secrets: shape.secrets,
+  files: shape.files,
+  mounts: shape.mounts,
+  memoryMb: shape.memoryMb,
+  diskMb: shape.diskMb,
+  cpuWeight: shape.cpuWeight,
+  cpuMilli: shape.cpuMilli,
+  maxPids: shape.maxPids,
+  privileged: shape.privileged,
+  ...ownOptions,
+  ...devicesShape,
+  labels: shape.labels,
+  checks: z.array(checkSchema).max(16).default([]),
+  healthcheck: healthcheckSchema.optional(),
+  readinessChecks: z.array(checkSchema).max(16).default([]),
+  startTimeoutMs: z.number().int().min(0).max(86_400_000).default(defaults.startTimeoutMs),
+  stopGraceMs: z.number().int().min(0).max(3_600_000).default(defaults.stopGraceMs),
+};
+
+const sidecarSchema = z
+  .strictObject(sidecarShape)
+  .refine(({ after, completes }) => completes === undefined || after !== undefined, {
+    path: ['completes'],
+    message: 'needs "after", because a sidecar that starts first must run as long as its instance',
+  });
+export type Sidecar = Readonly<z.infer<typeof sidecarSchema>>;
+/** The same before defaults are filled in. */
+export type SidecarInput = z.input<typeof sidecarSchema>;
+
+export const sidecarsSchema = z
+  .array(sidecarSchema)
+  .max(sidecarsMax, `must name at most ${sidecarsMax} sidecars`)
+  .superRefine((all, context) => {
+    const names = all.map(({ name }) => name);
+    const twice = names.find((name, at) => names.indexOf(name) !== at);
+    if (twice !== undefined)
+      context.addIssue({ code: 'custom', message: `must name each sidecar once, but has "${twice}" twice` });
+  });

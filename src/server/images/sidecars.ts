@@ -1,0 +1,74 @@
+/** Pins the images of sidecars, as that of the main container is pinned. */
+import type { UpdateWish } from '../../api/updates/update-shapes.ts';
+import { unkeptText } from '../../api/volumes/kept-data.ts';
+import { capabilities } from '../../model/capabilities.ts';
+import { plainFolder, volumeAbove } from '../../model/image-data.ts';
+import type { Sidecar } from '../../model/sidecar.ts';
+import { unmounted } from '../../model/volume-use.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
+import type { ApiContext } from '../context.ts';
+import { pinImage, pinNotes } from './images.ts';
+import { pushedId } from './pushed.ts';
+
+interface Work {
+  readonly sidecars?: readonly Sidecar[] | null | undefined;
+}
+
+/**
+ * The sidecars with their digests. Throws while a host does not know sidecars.
+ *
+ * @param before what should run so far
+ * @param keeps for `skep up`: an image stays until the file names another one, or somebody pushes one
+ */
+export async function pinSidecars(
+  context: ApiContext,
+  before: Work | undefined,
+  { sidecars }: Work,
+  signal: AbortSignal,
+  keeps = false,
+): Promise<{ sidecars?: Sidecar[] }> {
+  if (!sidecars?.length) return {};
+  const { state } = context.replica;
+  if (!before?.sidecars) refuseOlderHosts(state, capabilities.sidecars);
+  const digestOf = async (sidecar: Sidecar): Promise<string | undefined> => {
+    const old = before?.sidecars?.find(({ name }) => name === sidecar.name);
+    const isSame = old?.image === sidecar.image && old.pull === sidecar.pull;
+    const { imageDigest } = sidecar;
+    // Who edits a definition and names another image may leave the old digest in it.
+    if (imageDigest !== undefined && (isSame || imageDigest !== old?.imageDigest)) return imageDigest;
+    if (keeps && isSame) return (await pushedId(context, sidecar.image, signal)) ?? old.imageDigest;
+    return await pinImage(context, state, old, sidecar, signal);
+  };
+  const pinned = sidecars.map(async (sidecar) => {
+    const { imageDigest: _sent, ...rest } = sidecar;
+    const imageDigest = await digestOf(sidecar);
+    return { ...rest, ...(imageDigest && { imageDigest }) };
+  });
+  return { sidecars: await Promise.all(pinned) };
+}
+
+/** The same for an update. */
+export async function withPinnedSidecars<T extends UpdateWish>(
+  context: ApiContext,
+  before: Work,
+  wish: T,
+  signal: AbortSignal,
+): Promise<T> {
+  const { change } = wish;
+  return change
+    ? { ...wish, change: { ...change, ...(await pinSidecars(context, before, change, signal)) } }
+    : wish;
+}
+
+/** What a user should know about the images that `pinSidecars` has just asked for. */
+export function sidecarNotes(context: ApiContext, guid: string, work: Work | undefined): string[] {
+  return (work?.sidecars ?? []).flatMap((sidecar) => {
+    const { name, image, imageDigest } = sidecar;
+    const declared = (context.images?.volumesOf(image) ?? []).map(plainFolder);
+    const folders = unmounted(declared, sidecar).filter((path) => volumeAbove(sidecar, path) === undefined);
+    return [
+      ...pinNotes(context, image, imageDigest),
+      ...(folders.length === 0 ? [] : [unkeptText(`sidecar ${name} of ${guid}`, folders.sort())]),
+    ];
+  });
+}
