@@ -23,6 +23,8 @@ import type { ImageMemory } from './images/pulled-images.ts';
 import type { Images } from './images/pulls.ts';
 import type { Limit } from './limit.ts';
 import type { Links } from './links/links.ts';
+import type { LogSettings } from './logs/archives.ts';
+import type { CellLogs } from './logs/cell-logs.ts';
 import type { MetricFiles } from './metrics/files.ts';
 import type { Runtime } from './runtime.ts';
 import type { CellSecrets } from './secrets/cell-secrets.ts';
@@ -76,6 +78,8 @@ export interface CellOptions {
   readonly imageMemory?: ImageMemory | undefined;
   /** Absent: images come only from registries. */
   readonly imageCopies?: { readonly engine: ImageEngine; readonly spool: LayerSpool } | undefined;
+  /** Absent: this cell stores no logs. */
+  readonly logFiles?: { readonly directory: string; settings(): LogSettings } | undefined;
   readonly dial: Dial;
   readonly prober: Prober;
   /** Absent: this cell refuses containers with secrets or files. */
@@ -139,6 +143,7 @@ export interface CellParts {
   readonly devices: CellDevices;
   readonly network: CellNetwork;
   readonly secrets: CellSecrets;
+  readonly logs: CellLogs | undefined;
   readonly volumes: CellVolumes;
   /** Limits how many containers are created at once. */
   readonly creations: Limit;

@@ -21,7 +21,7 @@ export function presenceOf(
   const serving = options.serverRole?.capability();
   const { ok, name, reason, volumeDrivers = [], runtimes = [], swarm } = cell.engine.status;
   const whole = capacityOf(facts, { ...capacity, reserveMemoryMb });
-  const troubles = [...(lacks?.troubles ?? []), ...cell.network.troubles];
+  const troubles = [...(lacks?.troubles ?? []), ...cell.network.troubles, ...(cell.logs?.troubles ?? [])];
   return {
     v: 1,
     ...presenceBySettings(config),

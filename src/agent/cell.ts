@@ -19,6 +19,7 @@ import { Consoles } from './console/consoles.ts';
 import { type ConsoleJournal, consoleJournal } from './console/journal.ts';
 import { type Assigned, foldAssignments, nothingKnown } from './core/assignments.ts';
 import type { SpecOwner } from './core/container-spec.ts';
+import { isEngineDiskFull } from './core/host-troubles.ts';
 import { keepRoom } from './disk-room.ts';
 import { type Engine, type EngineStatus, watchEngine } from './engine.ts';
 import { followEvents } from './engine-events.ts';
@@ -29,6 +30,7 @@ import { limit } from './limit.ts';
 import { Links } from './links/links.ts';
 import { type StreamTarget } from './links/stream-target.ts';
 import { type Streams, serveStreams } from './links/streams.ts';
+import { logStreams, startLogs } from './logs/start-logs.ts';
 import { keepPresence, type Presence } from './presence.ts';
 import type { Container, RuntimeEvent } from './runtime.ts';
 import { CellSecrets } from './secrets/cell-secrets.ts';
@@ -150,8 +152,14 @@ class RunningCell implements Cell {
     const { lacks } = this.#options;
     const room = lacks && keepRoom(lacks, () => this.#makeRoom(), this.#options);
     const parts = [this.#engine, this.#links, this.#sweep, this.#confirmer, this.#presence, this.#journal];
-    const more = [this.#options.router, this.#usage, this.#volumes, this.#cell.imageVolumes, this.#consoles];
-    await Promise.all([...[...parts, ...more].map(async (part) => await part?.done), events, room]);
+    const { imageVolumes, logs } = this.#cell;
+    const more = [this.#options.router, this.#usage, this.#volumes, imageVolumes, this.#consoles];
+    await Promise.all([
+      ...[...parts, ...more].map(async (part) => await part?.done),
+      events,
+      room,
+      logs?.done,
+    ]);
     this.#instances.close();
     this.#tasks.close();
   }
@@ -199,8 +207,14 @@ class RunningCell implements Cell {
   #context(images: ImageSupply): CellContext {
     const { config, runtime, clock, rng, log, signal, prober, witness, metrics = noMetrics } = this.#options;
     const engine = this.#engine;
-    const parts = { ...this.#options, cell: () => this.#cell, assigned: () => this.#assigned };
-    const imageVolumes = new ImageVolumes({ ...parts, onChange: () => this.#presence.wake() });
+    const onChange = (): void => this.#presence.wake();
+    const parts = { ...this.#options, cell: () => this.#cell, assigned: () => this.#assigned, onChange };
+    const imageVolumes = new ImageVolumes(parts);
+    const secrets = new CellSecrets({
+      ...parts,
+      links: this.#links,
+      units: () => [this.#instances, this.#tasks],
+    });
     const gather = (volumeId: string) => imageVolumes.joinAll(volumeId);
     const volumes = new CellVolumes({ ...this.#options, owner: () => this.#owner(), gather });
     return {
@@ -217,12 +231,8 @@ class RunningCell implements Cell {
       hostPorts: hostPorts(config.portRange ?? defaultPortRange, rng),
       devices: new CellDevices({ ...this.#options, engine }, () => this.#owner()),
       network: new CellNetwork({ ...this.#options, held: () => this.#held() }),
-      secrets: new CellSecrets({
-        ...this.#options,
-        links: this.#links,
-        units: () => [this.#instances, this.#tasks],
-        assigned: () => this.#assigned,
-      }),
+      secrets,
+      logs: startLogs(parts, secrets),
       volumes,
       adopted: new AdoptedVolumes(this.#options.foreign, () => this.#cell),
       mounts: new CellMounts(parts),
@@ -231,10 +241,7 @@ class RunningCell implements Cell {
       checks: healthChecks({ clock, prober, runtime, engine, witness, pauses: volumes.pauses }),
       owner: () => this.#owner(),
       restoredAt: () => this.#assigned.restoredAt,
-      isDiskFull: () =>
-        (this.#options.lacks?.troubles ?? []).some(
-          ({ code, ofEngine }) => code === 'disk.full' && ofEngine === true,
-        ),
+      isDiskFull: () => isEngineDiskFull(this.#options.lacks?.troubles ?? []),
       countRestart: (guid, instance) => this.#usage.countRestart(guid, instance),
       wakePass: () => this.#sweep.wake(),
       wakeConfirm: () => this.#confirmer.wake(),
@@ -292,6 +299,8 @@ class RunningCell implements Cell {
 
   #startStreams(images: ImageSupply): Streams {
     const { config, installer, log } = this.#options;
+    const stayFor = (ttlMs: number) => this.#presence.stayFor(ttlMs);
+    const presence = { stayFor, stayNoLonger: () => this.#presence.stayNoLonger() };
     return serveStreams({
       ...this.#options,
       stats: this.#usage,
@@ -299,14 +308,8 @@ class RunningCell implements Cell {
       volumes: volumeAsks(this.#cell, this.#options),
       consoles: this.#consoles,
       secrets: this.#cell.secrets,
-      upgrades: new Upgrades({
-        installer,
-        log,
-        presence: {
-          stayFor: (ttlMs) => this.#presence.stayFor(ttlMs),
-          stayNoLonger: () => this.#presence.stayNoLonger(),
-        },
-      }),
+      ...logStreams(this.#cell),
+      upgrades: new Upgrades({ installer, log, presence }),
       cellId: config.cellId,
       find: (target, previous) => this.#find(target, previous),
       clientOf: (attempt) => this.#tasks.clientOf(attempt),
@@ -356,6 +359,7 @@ class RunningCell implements Cell {
   }
 
   #onEvent(event: RuntimeEvent): void {
+    this.#cell.logs?.onEvent(event);
     if (event.kind === 'started') return;
     const part = event.identity.kind === 'lrp' ? this.#instances : this.#tasks;
     part.touch(event.identity.instanceGuid);
@@ -371,6 +375,7 @@ class RunningCell implements Cell {
       this.#instances.observe(of('lrp'), marks.lrp);
       this.#tasks.observe(of('task'), marks.task);
       this.#cell.network.look();
+      this.#cell.logs?.observe(all);
       this.#volumes.lookAtContainers();
       await this.#endLeftConsoles(all);
     } catch (error) {

@@ -67,6 +67,22 @@ export interface LogLine {
   readonly isAfterGap?: boolean;
 }
 
+/** The newest file of Docker's json-file driver. */
+export interface LogFile {
+  readonly path: string;
+  /** How many files the engine keeps. */
+  readonly maxFiles: number;
+}
+
+export interface LogPlace {
+  /** False: the engine keeps none, as for an interactive task. */
+  readonly hasLog: boolean;
+  readonly isRunning: boolean;
+  readonly createdAt: number;
+  /** Absent: only `logs` reads it. */
+  readonly file?: LogFile;
+}
+
 export interface ExecOptions {
   readonly args: readonly string[];
   readonly tty: boolean;
@@ -183,6 +199,8 @@ export interface Runtime {
     onEvent: (event: RuntimeEvent) => void,
   ): Promise<void>;
   logs(id: string, options: LogOptions): AsyncIterable<LogLine>;
+  /** Undefined when there is no such container. */
+  logPlace(id: string, options: { readonly signal: AbortSignal }): Promise<LogPlace | undefined>;
   exec(id: string, options: ExecOptions): Promise<ProcessStream>;
   /**
    * Ends processes that `exec` started and nobody reads any more. They are found by an environment variable whose value

@@ -82,6 +82,7 @@ export async function runCell(
     host: { ...hostFacts({ clock }), devices: hostDevices(() => live.devices) },
     lacks: context.lacks,
     ...imageParts(config.dataDir, engineOptions),
+    logFiles: { directory: join(config.dataDir, 'logs'), settings: () => live },
     dial: cellDial(certificates),
     prober: networkProber(),
     secretFolder: secretFolder(config),

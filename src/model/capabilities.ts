@@ -100,6 +100,17 @@ export const capabilities = {
     format: newestFormat,
     fields: { desired: ['watchImage'], revision: ['services.lrp.watchImage'] },
   },
+  logLimits: {
+    servers: 'log-limits',
+    cells: 'log-limits',
+    what: 'rate limits of logs',
+    format: newestFormat,
+    fields: {
+      desired: ['logLinesPerSecond', 'logBytesPerSecond'],
+      definition: ['logLinesPerSecond', 'logBytesPerSecond'],
+      revision: ['services.lrp.logLinesPerSecond', 'services.lrp.logBytesPerSecond'],
+    },
+  },
   pathLogins: { servers: 'path-logins', cells: 'path-logins', what: 'logins for a path', format: 1 },
   requestWait: {
     servers: 'request-wait',

@@ -6,6 +6,7 @@ import { z } from 'zod';
 import { checkSchema, healthcheckSchema } from './check.ts';
 import { defaults } from './defaults.ts';
 import { processGuidSchema } from './ids.ts';
+import { logRateSchema } from './log-limit.ts';
 import { fixedPortsSchema, placementSchema, prioritySchema } from './placement.ts';
 import { exposedPortsSchema } from './service.ts';
 import { sidecarsSchema } from './sidecar.ts';
@@ -62,6 +63,10 @@ export const definitionShape = {
   noRestart: z.boolean().optional(),
   /** More containers of each instance, which share its network. docs/sidecars.md lists their fields. */
   sidecars: sidecarsSchema.optional(),
+  /** Skep keeps and shows so many log lines of each container in a second, and drops the rest. Absent: no limit. */
+  logLinesPerSecond: logRateSchema,
+  /** The same for the bytes of those lines. Absent: no limit. */
+  logBytesPerSecond: logRateSchema,
   placement: placementSchema,
   /** Higher is placed first. */
   priority: prioritySchema,

@@ -87,6 +87,8 @@ export const updatedFieldsSchema = z.strictObject({
   noRestart: shape.noRestart.nullable(),
   // Replaces all of them. Null or an empty list: none.
   sidecars: shape.sidecars.nullable(),
+  logLinesPerSecond: shape.logLinesPerSecond.nullable(),
+  logBytesPerSecond: shape.logBytesPerSecond.nullable(),
   placement: shape.placement.unwrap().optional(),
   priority: shape.priority.unwrap().optional(),
   fixedPorts: shape.fixedPorts.unwrap().optional(),

@@ -16,6 +16,8 @@ export const hostTroubleCodes = [
   'disk.slow',
   /** The agent cannot write its own log. */
   'log.lost',
+  /** The cell cannot store the logs of its containers. `reason`: why. */
+  'logs.unsaved',
   /** `figure`: how many files the agent may open. */
   'files.open',
   /** `figure`: MiB that are available. */
@@ -52,5 +54,6 @@ export const hostTroubleSchema = z.object({
 });
 export type HostTrouble = Readonly<z.infer<typeof hostTroubleSchema>>;
 
-/** It concerns services and routes, and keeps no server from its work. */
-export const isOfNetwork = ({ code }: HostTrouble): boolean => code.startsWith('network.');
+/** It concerns services, routes or stored logs, and keeps no server from its work. */
+export const isOfCell = ({ code }: HostTrouble): boolean =>
+  code.startsWith('network.') || code === 'logs.unsaved';

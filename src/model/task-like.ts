@@ -26,6 +26,8 @@ export const likeChangeSchema = updatedFieldsSchema
     restart: true,
     noRestart: true,
     sidecars: true,
+    logLinesPerSecond: true,
+    logBytesPerSecond: true,
     priority: true,
   })
   .extend(taskSpecSchema.pick({ resultFile: true, interactive: true }).shape);

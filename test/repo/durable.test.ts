@@ -23,6 +23,10 @@ const exceptions: Readonly<Record<string, readonly [calls: string, reason: strin
     'copyFile rename writeFile',
     'a probe, a removal, and notes of pauses, which a cut ends',
   ],
+  'src/agent/logs/log-archive.ts': [
+    'open',
+    "blocks with checksums; the engine's log has their lines until the sync",
+  ],
   'src/base/node/line-file.ts': ['appendFile rename', 'a log'],
   'src/base/node/prove-user.ts': ['open', 'the proof for one connection'],
   'src/base/processor-share.ts': ['writeFile', '/proc'],

@@ -39,6 +39,7 @@ export function gatedRuntime(options: EngineGateOptions): Runtime {
     info: ({ signal }) => ask(signal, async () => ({ ...(await engine.info({ signal })), ...info })),
     list: ({ signal, ...owner }) => ask(signal, () => engine.list({ ...owner, signal })),
     inspect: (id, { signal }) => ask(signal, () => engine.inspect(id, { signal })),
+    logPlace: (id, { signal }) => ask(signal, () => engine.logPlace(id, { signal })),
     ensureImage: (image, { signal }) => ask(signal, () => engine.ensureImage(image, { signal })),
     exposedPorts: (image, { signal }) => ask(signal, () => engine.exposedPorts(image, { signal })),
     imageHealthcheck: (id, { signal }) => ask(signal, () => engine.imageHealthcheck(id, { signal })),

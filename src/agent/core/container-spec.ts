@@ -6,6 +6,7 @@ import { type DesiredLrp, definitionOf } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
 import { imageToRun } from '../../model/image-name.ts';
 import { isIpv4 } from '../../model/ip.ts';
+import { logLimitOf } from '../../model/log-limit.ts';
 import type { Task } from '../../model/task.ts';
 import { fillTemplates } from '../../model/templates.ts';
 import type { EnvVar } from '../../model/workload.ts';
@@ -119,8 +120,9 @@ function common(
   work: DesiredLrp | Task,
   names: Omit<ContainerIdentity, 'clusterId' | 'cellId'>,
 ): Omit<ContainerSpec, 'env' | 'ports'> {
+  const logLimit = 'instances' in work ? logLimitOf(work) : undefined;
   return {
-    identity: { clusterId: owner.clusterId, cellId: owner.cellId, ...names },
+    identity: { clusterId: owner.clusterId, cellId: owner.cellId, ...names, ...(logLimit && { logLimit }) },
     image: imageToRun(work),
     labels: work.labels,
     entrypoint: work.entrypoint,

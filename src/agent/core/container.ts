@@ -1,6 +1,7 @@
 /** The data about containers: what one is made from, and what the engine says about it. */
 
 import type { ContainerOptions } from '../../model/container-options.ts';
+import type { LogLimit } from '../../model/log-limit.ts';
 import type { Protocol } from '../../model/service.ts';
 import type { EnvVar } from '../../model/workload.ts';
 import type { Device } from './devices.ts';
@@ -24,6 +25,8 @@ export interface ContainerIdentity {
   readonly definition?: string | undefined;
   /** How long an instance gets to stop. Absent for containers of older agents. */
   readonly stopGraceMs?: number | undefined;
+  /** Absent: its log has no rate limit. */
+  readonly logLimit?: LogLimit | undefined;
   /** The domain of its LRP or task. Absent when it was made without service addresses. */
   readonly application?: string | undefined;
   /** It had egress rules when it was made. */

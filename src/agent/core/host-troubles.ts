@@ -62,6 +62,9 @@ export function lacksRoom(troubles: readonly HostTrouble[]): boolean {
   );
 }
 
+export const isEngineDiskFull = (troubles: readonly HostTrouble[]): boolean =>
+  troubles.some(({ code, ofEngine }) => code === 'disk.full' && ofEngine === true);
+
 /** @param ms how long a small write took, or has taken so far */
 export function slowDisk(path: string, ms: number): HostTrouble {
   return { code: 'disk.slow', path, figure: roughly(ms / 1_000) };

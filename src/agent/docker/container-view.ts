@@ -26,6 +26,8 @@ const names = {
   /** One path in each line. */
   joined: 'skep.joined',
   hides: 'skep.hides',
+  /** `LINES/BYTES`. One of them may be empty. */
+  logLimit: 'skep.log-limit',
 } as const;
 
 /** `30001:80/tcp 30002:53/udp`: ports of the host, and where in the container the rules of the kernel lead. */
@@ -51,6 +53,9 @@ export function labelsOf(identity: ContainerIdentity): Record<string, string> {
     ...(identity.volumes === undefined ? {} : { [names.volumes]: identity.volumes.map(setText).join(' ') }),
     ...(identity.joined === undefined ? {} : { [names.joined]: identity.joined.join('\n') }),
     ...(identity.hides === undefined ? {} : { [names.hides]: identity.hides }),
+    ...(identity.logLimit && {
+      [names.logLimit]: [identity.logLimit.lines, identity.logLimit.bytes].join('/'),
+    }),
   };
 }
 
@@ -132,7 +137,14 @@ export function identityOf(
     ...(volumes ? { volumes: setsOf(volumes) } : {}),
     ...(joined ? { joined: joined.split('\n') } : {}),
     ...(hides ? { hides: hides === 'passwords' ? hides : 'secrets' } : {}),
+    ...logLimitIn(labels[names.logLimit]),
   };
+}
+
+function logLimitIn(label = ''): Pick<ContainerIdentity, 'logLimit'> {
+  const [, lines, bytes] = /^(\d*)\/(\d*)$/.exec(label) ?? [];
+  if (!lines && !bytes) return {};
+  return { logLimit: { lines: lines ? Number(lines) : undefined, bytes: bytes ? Number(bytes) : undefined } };
 }
 
 /** Selects the containers of one cell. */

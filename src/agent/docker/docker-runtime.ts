@@ -25,6 +25,7 @@ import { ExposedPorts, heldImage, imageHealthcheck, listImages, removeImage } fr
 import { hasVolume, removeVolume } from './image-volumes.ts';
 import { ensureImage } from './images.ts';
 import { KnownContainers } from './known-containers.ts';
+import { findLogPlace } from './log-place.ts';
 import { MemoryKills } from './memory-kills.ts';
 import { prepareMounts } from './mounts.ts';
 import { withFreeOpenPorts } from './open-ports.ts';
@@ -106,6 +107,7 @@ export function dockerRuntime({ dockerHost, clock, log }: DockerRuntimeOptions):
     volumes: engineVolumes(engine, info),
     events: (owner, onEvent) => followEvents(engine, owner, onEvent),
     logs: (id, logOptions) => readLogs(engine, id, logOptions, info),
+    logPlace: async (id, { signal }) => findLogPlace(engine, id, await info(), signal),
     exec: (id, execOptions) => execIn(engine, id, execOptions),
     endExecs: (id, endOptions) => endLeftExecs(engine, id, endOptions),
     attach: (id, attachOptions) => attachTo(engine, id, attachOptions),

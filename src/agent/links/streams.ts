@@ -21,19 +21,19 @@ import type { Container } from '../core/container.ts';
 import { hiddenError } from '../core/start-error.ts';
 import { takenBesideSwarm } from '../core/swarm.ts';
 import type { Witness } from '../host.ts';
+import type { CellLogs } from '../logs/cell-logs.ts';
+import { shownLines } from '../logs/shown-lines.ts';
 import type { ProcessStream, Runtime } from '../runtime.ts';
 import type { CellSecrets } from '../secrets/cell-secrets.ts';
 import { type ServerRole, serveOrder } from '../server-role.ts';
 import { drain, sendControl, sendData, sendError } from './send.ts';
 import { serveImage } from './serve-image.ts';
 import { type StreamTarget, target } from './stream-target.ts';
+import { untilEnded } from './until-ended.ts';
 
 const dialDeadlineMs = 5_000;
 /** When the client of a process is gone, the process is asked to end, and killed after this time. */
 const hangUpGraceMs = 2_000;
-/** The engine closes the log of a container a moment before it reports its end. */
-const endDeadlineMs = 2_000;
-const endPollMs = 50;
 /** More streams at once are refused. */
 const maxStreams = 256;
 
@@ -46,6 +46,7 @@ export interface StreamsOptions {
   readonly stats: StreamService<StatsRequest>;
   readonly consoles: StreamService<ConsoleRequest>;
   readonly secrets: Pick<CellSecrets, 'logHider' | 'errorHider'>;
+  readonly logs?: CellLogs | undefined;
   readonly upgrades: StreamService<UpgradeRequest>;
   readonly images?: StreamService<Extract<StreamRequest, { kind: 'imageCopy' }>> | undefined;
   readonly logSearch?: StreamService<Extract<StreamRequest, { kind: 'logSearch' }>> | undefined;
@@ -235,8 +236,12 @@ async function serveLogs(
   const { follow, tail, since } = request;
   const encoder = new TextEncoder();
   void drain(socket);
-  for await (const line of options.runtime.logs(container.id, { follow, tail, since, signal })) {
-    const { stream, ...frame } = { ...line, text: hide(line.text) };
+  for await (const { stream, ...frame } of shownLines(options, container, hide, {
+    follow,
+    tail,
+    since,
+    signal,
+  })) {
     await socket.send(packFrame(stream, encoder.encode(JSON.stringify(frame))));
   }
   const ended = follow && !signal.aborted ? await untilEnded(options, container, signal) : container;
@@ -257,21 +262,6 @@ function endOf(options: StreamsOptions, container: Container): LogEnd {
     ...(oomKilled ? { reason: 'out of memory' } : {}),
     ...options.endOf(container),
   };
-}
-
-/** Without an answer of the engine in time, the container as it was known. One that was removed has just ended. */
-async function untilEnded(
-  { runtime, clock }: StreamsOptions,
-  before: Container,
-  signal: AbortSignal,
-): Promise<Container> {
-  const endedAt = clock.now();
-  for (const giveUpAt = clock.monotonic() + endDeadlineMs; ; ) {
-    const container = await runtime.inspect(before.id, { signal });
-    if (container === undefined) return { ...before, state: 'exited', finishedAt: endedAt };
-    if (container.state === 'exited' || clock.monotonic() >= giveUpAt) return container;
-    await clock.sleep(endPollMs, signal);
-  }
 }
 
 async function serveProcess(

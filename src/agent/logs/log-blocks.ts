@@ -2,20 +2,24 @@
  * The format of a log file: a row of blocks. Each is a skippable zstd frame (the head) and a normal one with entries
  * as text. So `zstdcat` reads the file, and the heads are its index.
  */
+import { setImmediate } from 'node:timers/promises';
 import { constants, crc32, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 
+/** A block is written when it has so much text. */
+export const blockBytes = 192 * 1_024;
 const magic = 0x184d2a50;
 /** Where the fields of a head begin. The checksum covers all that follows it in the head. */
 const field = {
   headRest: 4,
   checksum: 8,
   body: 12,
-  count: 16,
-  marks: 20,
-  first: 24,
-  from: 32,
-  to: 40,
-  cursor: 48,
+  bodySum: 16,
+  count: 20,
+  marks: 24,
+  first: 28,
+  from: 36,
+  to: 44,
+  cursor: 52,
 };
 const zstd = { params: { [constants.ZSTD_c_compressionLevel]: 3, [constants.ZSTD_c_checksumFlag]: 1 } };
 
@@ -34,6 +38,7 @@ export interface BlockHead {
 
 export interface Block extends BlockHead {
   readonly body: Buffer;
+  readonly bodySum: number;
   /** Where it ends in its file. */
   readonly end: number;
 }
@@ -44,6 +49,7 @@ export function packBlock(of: BlockHead, text: string | Buffer): Buffer {
   head.writeUInt32LE(magic, 0);
   head.writeUInt32LE(head.length - field.checksum, field.headRest);
   head.writeUInt32LE(body.length, field.body);
+  head.writeUInt32LE(crc32(body), field.bodySum);
   for (const name of ['count', 'marks'] as const) head.writeUInt32LE(of[name], field[name]);
   for (const name of ['first', 'from', 'to'] as const) head.writeDoubleLE(of[name], field[name]);
   head.write(of.cursor, field.cursor);
@@ -66,6 +72,7 @@ function blockAt(file: Buffer, at: number): Block | undefined {
     to: file.readDoubleLE(at + field.to),
     cursor: file.toString('utf8', at + field.cursor, bodyAt),
     body: file.subarray(bodyAt, end),
+    bodySum: file.readUInt32LE(at + field.bodySum),
     end,
   };
 }
@@ -90,4 +97,44 @@ export function blockText({ body, count }: Block): Buffer | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** The blocks up to the first one that is damaged or missing. It decompresses nothing. */
+export function wholeBlocks(file: Buffer, first: number): Block[] {
+  const blocks = blocksIn(file);
+  const firstOf = (at: number): number => (blocks[at - 1]?.first ?? first) + (blocks[at - 1]?.count ?? 0);
+  const torn = blocks.findIndex(
+    (block, at) => block.first !== firstOf(at) || crc32(block.body) !== block.bodySum,
+  );
+  return torn < 0 ? blocks : blocks.slice(0, torn);
+}
+
+/** Joins small blocks, which compress badly and are slow to search. Undefined: one is damaged. */
+export async function joinBlocks(blocks: readonly Block[]): Promise<Buffer | undefined> {
+  const packed: Buffer[] = [];
+  let [texts, bytes]: [Buffer[], number] = [[], 0];
+  let head: BlockHead | undefined;
+  for (const [at, block] of blocks.entries()) {
+    const text = blockText(block);
+    if (text === undefined) return undefined;
+    texts.push(text);
+    bytes += text.length;
+    head =
+      head === undefined
+        ? block
+        : {
+            first: head.first,
+            count: head.count + block.count,
+            marks: head.marks + block.marks,
+            from: Math.min(head.from, block.from),
+            to: Math.max(head.to, block.to),
+            cursor: block.cursor,
+          };
+    if (bytes >= blockBytes || at === blocks.length - 1) {
+      packed.push(packBlock(head, Buffer.concat(texts)));
+      [texts, bytes, head] = [[], 0, undefined];
+    }
+    if (head === undefined || at % 64 === 63) await setImmediate();
+  }
+  return Buffer.concat(packed);
 }

@@ -35,6 +35,8 @@ export interface LogWriter {
 export interface LogStore {
   /** For the functions of `log-files.ts`. */
   readonly directory: string;
+  /** For how long the cell keeps lines, in ms. */
+  readonly keptMs: number;
   /** All logs, from memory. */
   list(): Promise<readonly StoredLog[]>;
   /**

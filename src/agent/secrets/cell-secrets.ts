@@ -96,7 +96,7 @@ export class CellSecrets {
    * A host that restarts forgets the secrets of its containers, but keeps their logs. So this gets the values again,
    * and throws when it cannot.
    */
-  async logHider({ id, identity }: Container, signal: AbortSignal): Promise<Hide> {
+  async logHider({ id, identity }: Pick<Container, 'id' | 'identity'>, signal: AbortSignal): Promise<Hide> {
     const owner = identity.instanceGuid;
     const work = this.#workOf(identity);
     // The containers of older releases have no such label.
@@ -113,6 +113,13 @@ export class CellSecrets {
       throw refusal(messageOf(error));
     });
     return this.hider(owner);
+  }
+
+  /** What is stored stays. So without a label this waits for the assignments, which say whether there are secrets. */
+  async storedLogHider(container: Pick<Container, 'id' | 'identity'>, signal: AbortSignal): Promise<Hide> {
+    if (container.identity.hides === undefined && this.#options.assigned().revision < 0)
+      throw new SkepError('Unavailable', 'no server has said yet which secrets this log must hide');
+    return await this.logHider(container, signal);
   }
 
   /** The task of a container, or the definition of its LRP while an instance on this cell has that. */

@@ -124,7 +124,8 @@ export class ImageVolumes {
    * @param mayJoin false while the caller holds the turn of its volumes
    */
   async removeContainer(id: string, mayJoin = true): Promise<void> {
-    const { runtime, volumes, signal, clock } = this.#options.cell();
+    const { runtime, volumes, logs, signal, clock } = this.#options.cell();
+    if (logs !== undefined) await logs.beforeRemove(id);
     const container = this.#options.imageFiles && (await runtime.inspect(id, { signal }));
     if (container?.imageVolumes === undefined) return await runtime.remove(id, { signal });
     this.saw(container);

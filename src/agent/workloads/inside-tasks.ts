@@ -16,6 +16,7 @@ import { whyItEnded } from '../console/program.ts';
 import { exitCause, exitReason } from '../core/exit-reason.ts';
 import { ownCommandHider } from '../core/hide-options.ts';
 import { isDefinite } from '../links/links.ts';
+import type { LogWriter } from '../logs/log-store.ts';
 import type { Container, ExecOptions, ProcessStream } from '../runtime.ts';
 import { KeptOutput } from './kept-output.ts';
 
@@ -33,6 +34,7 @@ interface Attempt {
   /** Aborts when the task is no longer open. */
   readonly unwanted: AbortController;
   output?: KeptOutput;
+  writer?: LogWriter | undefined;
   isRefused?: boolean;
 }
 
@@ -93,16 +95,26 @@ export class InsideTasks {
       attempt.isRefused = true;
       return this.#look();
     }
+    const source = {
+      kind: 'task',
+      guid,
+      index: 0,
+      instanceGuid: attempt.name,
+      application: task.domain,
+    } as const;
+    const writer = this.#cell.logs?.writer(source, (text) => hideOwn(hide(text)));
+    attempt.writer = writer;
     const outcome = await this.#execute(task, attempt, output).catch((error: unknown) => ({
       failed: true,
       failureReason: hideOwn(secrets.errorHider(instanceGuid)(messageOf(error))),
     }));
     output.end(clock.now());
+    if (writer !== undefined) await writer.end();
     if (!signal.aborted)
       await this.#report(attempt, 'completeTask', { guid, ...outcome, result: output.text });
   }
 
-  async #execute(task: Task, { name, unwanted }: Attempt, output: KeptOutput): Promise<TaskOutcome> {
+  async #execute(task: Task, { name, unwanted, writer }: Attempt, output: KeptOutput): Promise<TaskOutcome> {
     const { clock, signal } = this.#cell;
     const container = this.#containerOf(task);
     if (container === undefined || unwanted.signal.aborted)
@@ -122,7 +134,10 @@ export class InsideTasks {
         signal: AbortSignal.any([signal, kill.signal]),
       });
       this.#stopAt(stop, process, kill);
-      for await (const { stream, data } of process.output) output.add(stream, data, clock.now());
+      for await (const { stream, data } of process.output) {
+        output.add(stream, data, clock.now());
+        writer?.write(stream, data);
+      }
       const exitCode = await process.exitCode;
       if (!late.signal.aborted && !unwanted.signal.aborted)
         return await this.#outcomeOf(task, container, exitCode, output);

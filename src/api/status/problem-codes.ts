@@ -264,6 +264,11 @@ const kinds = {
   'memory.low': { ...host, means: 'little memory is available' },
   'files.open': { ...host, means: 'the agent has nearly all the files open that it may' },
   'log.lost': { ...host, subject: 'host:file', means: 'the agent cannot write its log' },
+  'logs.unsaved': {
+    ...host,
+    subject: 'host:directory',
+    means: 'the cell cannot store the logs of containers',
+  },
   'network.off': { ...host, means: 'services have no names and addresses there' },
   'host.other': {
     ...host,

@@ -8,7 +8,7 @@ import { spanOf } from '../../base/core/words.ts';
 import {
   type HostTrouble,
   type HostTroubleCode,
-  isOfNetwork,
+  isOfCell,
   outgoingConnection,
 } from '../../model/host-trouble.ts';
 import { majorityOf } from '../../model/quorum.ts';
@@ -105,6 +105,10 @@ const says: Readonly<Record<HostTroubleCode, Say>> = {
     what: `the agent cannot write its log to ${path}: ${reason}`,
     remedy: 'see whether its disk is full and its reader runs',
   }),
+  'logs.unsaved': ({ path, reason }) => ({
+    what: `the cell cannot store the logs of containers in ${path}: ${reason}`,
+    remedy: `lines wait in the container engine until that deletes them. See whether the disk is full: df -h ${path}`,
+  }),
   'files.open': ({ figure }) => ({
     what: `the agent has nearly all of the ${figure} files open that it may`,
     remedy: 'set LimitNOFILE=1048576: systemctl edit skep, then: systemctl restart skep',
@@ -169,6 +173,6 @@ export function lackOf(
   host: string,
   hosts: readonly TroubledHost[] = [],
 ): { readonly what: string; readonly remedy: string } | undefined {
-  const first = hosts.find((one) => one.host === host)?.troubles.find((one) => !isOfNetwork(one));
+  const first = hosts.find((one) => one.host === host)?.troubles.find((one) => !isOfCell(one));
   return first && troubleText(first);
 }

@@ -4,6 +4,7 @@ import { shellWord } from '../../base/core/text.ts';
 import type { Check } from '../../model/check.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { Defined, Definition, RestartPolicy } from '../../model/definition.ts';
+import { logLimitText } from '../../model/log-limit.ts';
 import { meansTheSame } from '../../model/same-meaning.ts';
 import { secretFacts } from '../../model/secret-use.ts';
 import type { ExposedPort } from '../../model/service.ts';
@@ -142,6 +143,7 @@ function factsOf(defined: Defined): Facts {
     ['readiness checks', listText(defined.readinessChecks.map(checkText))],
     ['start timeout', defined.startTimeoutMs === 0 ? noLimit : timeText(defined.startTimeoutMs)],
     ['time to stop', timeText(defined.stopGraceMs)],
+    ['log limit', logLimitText(defined) ?? noLimit],
     ['when it ends', endText(defined)],
     ['restart policy', restartText(defined.restart)],
     ['operating system', placement.os ?? any],

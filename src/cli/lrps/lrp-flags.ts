@@ -1,9 +1,10 @@
 /** The flags that say what an LRP runs. `skep run` and `skep update` share them. */
 
 import type { Command } from 'commander';
+import { logBytesIn, logLimitMax } from '../../model/log-limit.ts';
 import type { Mount } from '../../model/mount.ts';
 import type { Cli } from '../cli.ts';
-import { parseDurationMs } from '../core/quantity.ts';
+import { parseDurationMs, parseWhole, wrongValue } from '../core/quantity.ts';
 import { parseCheck } from './check-flag.ts';
 import { containerFlagFields } from './container-flags.ts';
 import { type LrpPlacementFlags, lrpPlacementOf, withLrpPlacementFlags } from './placement-flags.ts';
@@ -15,6 +16,8 @@ export interface LrpFlags extends SpecFlags, LrpPlacementFlags, ServiceFlags {
   readonly ready?: readonly string[];
   readonly startTimeout?: number;
   readonly stopGrace?: number;
+  readonly logLines?: number;
+  readonly logBytes?: number;
   readonly volumeEach?: readonly Mount[];
 }
 
@@ -33,13 +36,26 @@ export function withLrpFlags(command: Command): Command {
     )
     .option('--stop-grace <duration>', 'time between the stop signal and SIGKILL (default: 10s)', (text) =>
       parseDurationMs('--stop-grace', text),
-    );
+    )
+    .option(
+      '--log-lines <n>',
+      'keep this many log lines of an instance a second, and drop the rest',
+      (text) => parseWhole('--log-lines', text, 0, logLimitMax),
+    )
+    .option('--log-bytes <size>', 'the same for the bytes of its log, such as 64K', parseLogBytes);
   withSpecFlags(command).option(
     '--volume-each <name:path>',
     'mount a volume of its own in each instance: NAME.0, NAME.1, …',
     collectMounts('--volume-each'),
   );
   return withLrpPlacementFlags(command);
+}
+
+function parseLogBytes(text: string): number {
+  const bytes = logBytesIn(text);
+  if (bytes === undefined)
+    throw wrongValue('--log-bytes', text, 'a size up to 1G, such as 64K, or 500 for 500 bytes');
+  return bytes;
 }
 
 /** The fields that these flags and arguments set. It leaves out what was not given. */
@@ -53,6 +69,8 @@ export function lrpFieldsOf(cli: Pick<Cli, 'io' | 'note'>, flags: LrpFlags, args
       : { readinessChecks: flags.ready.map((text) => parseCheck('--ready', text)) }),
     ...(flags.startTimeout === undefined ? {} : { startTimeoutMs: flags.startTimeout }),
     ...(flags.stopGrace === undefined ? {} : { stopGraceMs: flags.stopGrace }),
+    ...(flags.logLines === undefined ? {} : { logLinesPerSecond: flags.logLines }),
+    ...(flags.logBytes === undefined ? {} : { logBytesPerSecond: flags.logBytes }),
     ...specOf(cli, flags, args),
     ...(flags.volumeEach === undefined ? {} : { mounts: [...(flags.volume ?? []), ...flags.volumeEach] }),
     ...lrpPlacementOf(flags, reached.ports ?? []),
@@ -73,6 +91,8 @@ export const flagFields: Readonly<Record<Exclude<keyof LrpFlags, 'allowFrom'>, s
     ready: 'readinessChecks',
     startTimeout: 'startTimeoutMs',
     stopGrace: 'stopGraceMs',
+    logLines: 'logLinesPerSecond',
+    logBytes: 'logBytesPerSecond',
     env: 'env',
     envFile: 'env',
     secret: 'secrets',

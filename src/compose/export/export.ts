@@ -126,6 +126,8 @@ function fileOf(
       canary: service.update.canary,
       priority: priority || undefined,
       autoscale,
+      logLinesPerSecond: service.lrp.logLinesPerSecond,
+      logBytesPerSecond: service.lrp.logBytesPerSecond,
       schedules: schedulesOf(service),
       watchImage: watchImage && (Object.values(watchImage).some(Boolean) ? watchImage : true),
     };

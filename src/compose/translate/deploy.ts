@@ -25,6 +25,8 @@ export function deployFields(job: Job, member: Member, isSticky: boolean): Field
     autoscale: extension.autoscale,
     watchImage: extension.watchImage,
     priority: extension.priority,
+    logLinesPerSecond: extension.logLinesPerSecond,
+    logBytesPerSecond: extension.logBytesPerSecond,
     ...endOf(job, member),
     placement: { ...platformOf(member), ...placementOf(member), sticky: isSticky },
   };

@@ -7,6 +7,7 @@ import { serviceScheduleSchema } from '../../model/application-schedule.ts';
 import { autoscaleSchema } from '../../model/autoscale.ts';
 import { desiredLrpSpecSchema } from '../../model/desired-lrp.ts';
 import { watchImageSchema } from '../../model/image-watch.ts';
+import { logBytesIn, logRateSchema } from '../../model/log-limit.ts';
 import { prioritySchema } from '../../model/placement.ts';
 import { forwardAuthSchema, routeShape, routeTargetSchema } from '../../model/route.ts';
 import { backupSettingsSchema } from '../../model/volume-backup.ts';
@@ -85,6 +86,10 @@ export const serviceExtensionSchema = z.strictObject({
     .optional(),
   watchImage: z
     .preprocess((value) => (value === true ? {} : value || undefined), watchImageSchema.optional())
+    .optional(),
+  logLinesPerSecond: logRateSchema,
+  logBytesPerSecond: z
+    .preprocess((value) => (typeof value === 'string' ? (logBytesIn(value) ?? value) : value), logRateSchema)
     .optional(),
   update: updateSchema.optional(),
   /** Jobs by their names. */

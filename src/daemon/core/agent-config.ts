@@ -78,6 +78,15 @@ const cellSchema = z.strictObject({
     .min(0, 'must be 0 or more')
     .max(65_536)
     .default(0),
+  /** For how many days the cell keeps the logs of instances and tasks. */
+  logDays: z
+    .number()
+    .int('must be a whole number of days')
+    .min(1, 'must be 1 or more')
+    .max(3_650)
+    .default(14),
+  /** How much of the disk with the data directory those logs may take, in percent. */
+  logDiskPercent: z.number().min(0.01, 'must be 0.01 or more').max(90).default(5),
   hostPorts: z
     .strictObject({
       /** First port of the host that a published port of a container may get. */

@@ -1,7 +1,7 @@
 /** Which settings a running agent takes when it reads its file again. */
 import type { AgentConfig } from './agent-config.ts';
 
-/** What containers may do. A cell asks these only when it creates one. */
+/** What containers may do, and how long their logs stay. A cell reads these each time that it needs them. */
 const reloadable = [
   'allowPrivileged',
   'allowDockerRights',
@@ -14,6 +14,8 @@ const reloadable = [
   'allowDockerSocket',
   'allowAdopting',
   'devices',
+  'logDays',
+  'logDiskPercent',
 ] as const;
 export type Reloadable = Pick<AgentConfig['cell'], (typeof reloadable)[number]>;
 

@@ -9,6 +9,7 @@ import type { Application } from '../../model/application-record.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
+import { logLimitOf } from '../../model/log-limit.ts';
 import { hasLaterFields, imagePort, routeName } from '../../model/route.ts';
 import { secretText } from '../../model/secret-use.ts';
 import { applicationZone } from '../../model/service.ts';
@@ -26,6 +27,7 @@ export function refuseForm(state: ClusterState, name: string, spec: ApplicationS
   refuseOlderHosts(state, capabilities.volumes, 'applications');
   if (spec.routes.some(({ targets }) => targets.some(({ port }) => port === imagePort)))
     refuseOlderHosts(state, capabilities.imagePorts);
+  if (spec.services.some(({ lrp }) => logLimitOf(lrp))) refuseOlderHosts(state, capabilities.logLimits);
   if (spec.routes.some(hasLaterFields)) refuseOlderHosts(state, capabilities.routeOptions);
   const problem =
     spec.name === name ? specProblem(spec) : `the path names ${name}, and the body ${spec.name}`;

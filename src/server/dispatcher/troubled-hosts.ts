@@ -5,7 +5,7 @@
 
 import type { TroubledHost } from '../../api/status/status-text.ts';
 import type { CellPresence } from '../../model/cell.ts';
-import { type HostTrouble, isOfNetwork } from '../../model/host-trouble.ts';
+import { type HostTrouble, isOfCell } from '../../model/host-trouble.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Replica } from '../../store/replica.ts';
 
@@ -42,7 +42,7 @@ export class TroubledHosts {
       const troubles = isNewer ? heard.troubles : (value.troubles ?? []);
       if (value.cellId !== server) hosts.push({ host: value.cellId, troubles });
       // Only the cell of this host knows these.
-      else hosts[0] = { host: server, troubles: [...own(), ...troubles.filter(isOfNetwork)] };
+      else hosts[0] = { host: server, troubles: [...own(), ...troubles.filter(isOfCell)] };
     }
     return hosts.filter(({ troubles }) => troubles.length > 0);
   }

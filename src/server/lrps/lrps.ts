@@ -17,6 +17,7 @@ import {
 import { asksDockerDefaults } from '../../model/docker-defaults.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { laterOptionOf } from '../../model/later-options.ts';
+import { logLimitOf } from '../../model/log-limit.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { StoredRecord } from '../../store/bbs.ts';
 import { refuseAutoscale } from '../../store/core/autoscale.ts';
@@ -87,6 +88,7 @@ export async function createLrp(
   const later = laterOptionOf(body);
   if (later !== undefined) refuseOlderHosts(context.replica.state, capabilities.definitions, later);
   if (asksDockerDefaults(body)) refuseOlderHosts(context.replica.state, capabilities.dockerDefaults);
+  if (logLimitOf(body)) refuseOlderHosts(context.replica.state, capabilities.logLimits);
   if (body.entrypoint !== undefined)
     refuseOlderHosts(context.replica.state, capabilities.definitions, 'an entrypoint');
   if (body.autoscale) refuseOlderHosts(context.replica.state, capabilities.definitions, 'autoscaling');

@@ -10,6 +10,7 @@ import { randomName } from '../../base/core/rng.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { asksDockerDefaults } from '../../model/docker-defaults.ts';
+import { logLimitOf } from '../../model/log-limit.ts';
 import type { Rollout, RolloutChange } from '../../model/rollout.ts';
 import { lrpAt, newNumber } from '../../store/core/definitions.ts';
 import { definitionKey, desiredKey, rolloutKey, taskKey } from '../../store/core/keys.ts';
@@ -71,6 +72,7 @@ export async function beginUpdate(
   const { imageDigest } = body;
   if (asksDockerDefaults(body.change) && !asksDockerDefaults(shown))
     refuseOlderHosts(state, capabilities.dockerDefaults);
+  if (logLimitOf(body.change) && !logLimitOf(shown)) refuseOlderHosts(state, capabilities.logLimits);
   const withoutImage = await cellsWithout(context, state, shown, body, imageDigest, call.signal);
   const service = body.service ?? undefined;
   const notes = service && (await admitService(context, { ...shown, service }, shown, call.signal));

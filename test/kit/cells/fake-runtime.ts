@@ -235,6 +235,11 @@ class MemoryRuntime implements FakeRuntime {
     if (follow) yield* container.log.slice(next);
   }
 
+  async logPlace(id: string, how: { readonly signal: AbortSignal }): ReturnType<Runtime['logPlace']> {
+    const found = await this.inspect(id, how);
+    return found && { hasLog: true, isRunning: found.state === 'running', createdAt: found.startedAt ?? 0 };
+  }
+
   async exec(
     id: string,
     { args, tty, stdin, signal }: Parameters<Runtime['exec']>[1],

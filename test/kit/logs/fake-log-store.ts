@@ -43,6 +43,7 @@ interface FakeLog {
 
 export class FakeLogStore implements LogStore {
   readonly directory: string;
+  keptMs = 14 * 86_400_000;
   /** What `flush` answers. */
   late: LateLog[] = [];
   /** How many entries a batch has at most. */

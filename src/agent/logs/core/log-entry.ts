@@ -16,6 +16,7 @@ const gapTexts = {
   removed: 'the container was removed before Skep had read them',
   secrets: 'the cell could not get the secrets that it must hide in them',
   disk: 'the cell could not write them to its disk',
+  restart: 'the agent stopped before it had stored them',
   damaged: 'a log file is damaged',
   deleted: 'the cell deleted them, because they were too old or its logs took too much disk space',
 } as const;

@@ -30,6 +30,9 @@ function formsOf(line: string): string[] {
   return [...forms].filter((form) => form.length >= leastChars);
 }
 
+const startsMax = 256;
+const escaped = (char: string): string => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;
+
 /** Output comes line by line, so each line of a value is hidden by itself. */
 export function hiderOf(secrets: readonly Hidden[]): Hide {
   const parts = secrets.flatMap(({ kind = 'secret', name, text, isRef }) => {
@@ -52,11 +55,15 @@ export function hiderOf(secrets: readonly Hidden[]): Hide {
     parts.sort((a, b) => b.line.length - a.line.length),
     ({ line }) => line.slice(0, leastChars),
   );
+  // Every stored line comes through here, and one expression is much faster than the loop.
+  const starts = [...byStart.keys()].map((start) => start.replace(/[^\w]/g, escaped));
+  const anyStart = starts.length <= startsMax ? new RegExp(starts.join('|')) : undefined;
   return (text) => {
-    if (byStart.size === 0) return text;
+    const first = byStart.size === 0 ? -1 : anyStart === undefined ? 0 : text.search(anyStart);
+    if (first < 0) return text;
     let shown = '';
     let from = 0;
-    for (let at = 0; at < text.length; at = Math.max(at + 1, from)) {
+    for (let at = first; at < text.length; at = Math.max(at + 1, from)) {
       const part = byStart
         .get(text.slice(at, at + leastChars))
         ?.find(

@@ -37,6 +37,7 @@ const onSameHost: Readonly<Partial<Record<ProblemCode, readonly ProblemCode[]>>>
   'disk.filling': ['disk.full'],
   'disk.slow': diskBroken,
   'log.lost': diskBroken,
+  'logs.unsaved': diskBroken,
   'network.off': ['engine.down'],
   'network.names': [...diskBroken, 'engine.down'],
   'network.proxy': diskBroken,

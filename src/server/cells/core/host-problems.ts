@@ -14,6 +14,7 @@ const shortWords: Readonly<Record<HostTroubleCode | 'host.other', string>> = {
   'disk.failing': 'disk failing',
   'disk.slow': 'disk slow',
   'log.lost': 'cannot write its log',
+  'logs.unsaved': 'cannot store logs',
   'files.open': 'has too many open files',
   'memory.low': 'is low on memory',
   'network.off': 'has no service addresses',

@@ -10,6 +10,7 @@ import { formatMb, shellWord } from '../../../base/core/text.ts';
 import { roughSpan, spanOf } from '../../../base/core/words.ts';
 import type { Check } from '../../../model/check.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
+import { logLimitText } from '../../../model/log-limit.ts';
 import type { PlacementRules } from '../../../model/placement.ts';
 import { secretFacts } from '../../../model/secret-use.ts';
 import type { Task } from '../../../model/task.ts';
@@ -160,6 +161,7 @@ function lrpOnlyLines(desired: DesiredLrp): readonly (TextLine | undefined)[] {
     fact('readiness checks', readinessChecks.map(checkText).join('; ')),
     { key: 'start within', text: startTimeoutMs === 0 ? 'no limit' : spanOf(startTimeoutMs) },
     { key: 'stop', text: `SIGKILL ${spanOf(stopGraceMs)} after ${desired.stopSignal ?? 'SIGTERM'}` },
+    fact('log limit', logLimitText(desired)),
     fact('placement', placementText(desired.placement)),
     priority === 0 ? undefined : { key: 'priority', text: String(priority) },
   ];

@@ -1,0 +1,213 @@
+/** All archives of a cell. It writes what has waited long enough, and keeps them within their days and their disk space. */
+import { mkdir, readdir, statfs } from 'node:fs/promises';
+import type { Clock } from '../../base/clock.ts';
+import { errnoOf } from '../../base/core/errno.ts';
+import { messageOf } from '../../base/core/errors.ts';
+import type { Log } from '../../base/log.ts';
+import type { HostTrouble } from '../../model/host-trouble.ts';
+import {
+  type Budget,
+  budgetOf,
+  dayMs,
+  largestLog,
+  surplusLog,
+  type TrustedClock,
+  trustClock,
+} from './core/retention.ts';
+import { type LogSource, logKey } from './core/stored-log.ts';
+import { LogArchive } from './log-archive.ts';
+
+/** Each takes about a kilobyte of the agent's memory. */
+const logsMax = 5_000;
+const flushEveryMs = 60_000;
+const retryMs = 10_000;
+/** Also the time after the start, in which a host sets its clock. */
+const expireEveryMs = 600_000;
+/** What may wait in memory for a disk that takes nothing. */
+const waitingCharsMax = 8 * 2 ** 20;
+
+export interface LogSettings {
+  readonly logDays: number;
+  readonly logDiskPercent: number;
+}
+
+export interface ArchivesOptions {
+  readonly directory: string;
+  readonly clock: Clock;
+  readonly log: Log;
+  settings(): LogSettings;
+  /** Its container still exists. Without the archive, the cell would read that log again. */
+  isInUse(archive: LogArchive): boolean;
+  onTrouble(): void;
+}
+
+export class Archives {
+  readonly all = new Map<string, LogArchive>();
+  troubles: readonly HostTrouble[] = [];
+  readonly #options: ArchivesOptions;
+  /** Archives with entries in memory, and when they are written. */
+  readonly #due = new Map<LogArchive, number>();
+  #budget: Budget | undefined;
+  #trusted: TrustedClock;
+  #expiredAt: number;
+  #writtenChars = 0;
+  #trimming: Promise<void> | undefined;
+
+  constructor(options: ArchivesOptions) {
+    this.#options = options;
+    this.#expiredAt = options.clock.monotonic();
+    this.#trusted = trustClock(undefined, options.clock.now(), this.#expiredAt);
+  }
+
+  /** Throws when it cannot list the directory. New logs would then overwrite old ones. */
+  async load(): Promise<void> {
+    const { directory, clock, log } = this.#options;
+    try {
+      // A full disk has no logs to load, and each write reports it.
+      await mkdir(directory, { recursive: true, mode: 0o700 }).catch(() => undefined);
+      const found = await readdir(directory, { withFileTypes: true }).catch((error: unknown) => {
+        if (errnoOf(error) !== 'ENOENT') throw error;
+        return [];
+      });
+      for (const { name } of found.filter((one) => one.isDirectory() && one.name !== 'lost+found')) {
+        await LogArchive.load(directory, name, clock.now()).then(
+          (archive) => this.all.set(name, archive),
+          (error: unknown) => log.warn('logs.not_loaded', { log: name, reason: messageOf(error) }),
+        );
+      }
+      this.#report(undefined);
+    } catch (error) {
+      this.#report(error);
+      throw error;
+    }
+  }
+
+  of(source: LogSource): LogArchive {
+    const { directory, clock } = this.#options;
+    const key = logKey(source);
+    const archive = this.all.get(key) ?? new LogArchive(directory, key, source, clock.now());
+    archive.source = { ...source, application: source.application ?? archive.source.application };
+    this.all.set(key, archive);
+    return archive;
+  }
+
+  /** It is written within this time. */
+  flushSoon(archive: LogArchive, ms = flushEveryMs): void {
+    if (!archive.isUnsaved) return;
+    const at = this.#options.clock.monotonic() + ms;
+    if (at < (this.#due.get(archive) ?? Infinity)) this.#due.set(archive, at);
+  }
+
+  /** After an error it tries again by itself. */
+  async flush(archive: LogArchive): Promise<void> {
+    this.#due.delete(archive);
+    this.#writtenChars += archive.pendingChars;
+    try {
+      await archive.flush();
+    } catch (error) {
+      this.flushSoon(archive, retryMs);
+      this.#report(error);
+      void this.#trim();
+      throw error;
+    }
+    if (this.troubles.length > 0 && ![...this.all.values()].some(({ failure }) => failure !== undefined))
+      this.#report(undefined);
+    if (this.#writtenChars >= 2 ** 20) await this.#trim();
+  }
+
+  /** Call it on each beat. It never throws. */
+  async look(): Promise<void> {
+    const now = this.#options.clock.monotonic();
+    for (const [archive, at] of this.#due) if (at <= now) await this.flush(archive).catch(() => undefined);
+    if (this.troubles.length > 0) await this.#shed();
+    if (now - this.#expiredAt < expireEveryMs) return;
+    this.#expiredAt = now;
+    await this.#expire();
+    await this.#trim();
+  }
+
+  #report(error: unknown): void {
+    const reason = error === undefined ? undefined : (errnoOf(error) ?? messageOf(error).slice(0, 256));
+    if (reason === this.troubles[0]?.reason) return;
+    const { directory: path, log } = this.#options;
+    this.troubles = reason === undefined ? [] : [{ code: 'logs.unsaved', path, reason }];
+    if (reason === undefined) log.info('logs.stored_again');
+    else log.error('logs.not_stored', { path, reason });
+    this.#options.onTrouble();
+  }
+
+  async #shed(): Promise<void> {
+    let chars = 0;
+    for (const archive of [...this.#due.keys()].filter(({ isEnded }) => isEnded)) {
+      chars += archive.pendingChars;
+      if (chars > waitingCharsMax) await archive.shed();
+    }
+  }
+
+  async #expire(): Promise<void> {
+    const { clock } = this.#options;
+    this.#trusted = trustClock(this.#trusted, clock.now(), clock.monotonic());
+    const now = clock.monotonic() + this.#trusted.offset;
+    const keptFrom = now - this.#options.settings().logDays * dayMs;
+    for (const archive of this.all.values()) {
+      await this.#tried(archive, async () => {
+        const isOver = archive.lastAt < keptFrom || archive.summary.next === 0;
+        if (isOver && this.#mayGo(archive)) return await this.#remove(archive);
+        if ((archive.openSince ?? now) < now - dayMs) await archive.closeFile();
+        while ((archive.oldest?.to ?? now) < keptFrom) await archive.deleteOldest();
+      });
+    }
+  }
+
+  #trim(): Promise<void> {
+    this.#writtenChars = 0;
+    this.#trimming ??= this.#keepLimits()
+      .catch((error: unknown) => this.#options.log.warn('logs.not_deleted', { reason: messageOf(error) }))
+      .finally(() => {
+        this.#trimming = undefined;
+      });
+    return this.#trimming;
+  }
+
+  async #keepLimits(): Promise<void> {
+    const { blocks, bavail, bsize } = await statfs(this.#options.directory);
+    const disk = { totalBytes: blocks * bsize, freeBytes: bavail * bsize };
+    let used = [...this.all.values()].reduce((sum, { bytes }) => sum + bytes, 0);
+    this.#budget = budgetOf(disk, this.#options.settings().logDiskPercent, used, this.#budget);
+    const failed = new Set<LogArchive>();
+    const those = (fits: (archive: LogArchive) => boolean) =>
+      [...this.all.values()].filter((archive) => !failed.has(archive) && fits(archive));
+    while (used > this.#budget.bytes || this.all.size > logsMax) {
+      const isFull = used > this.#budget.bytes;
+      const archive = isFull
+        ? largestLog(those((one) => one.oldest !== undefined || this.#mayGo(one)))
+        : surplusLog(those((one) => this.#mayGo(one)));
+      if (archive === undefined) return;
+      const { bytes } = archive;
+      const isWhole = !isFull || archive.oldest === undefined;
+      const work = () => (isWhole ? this.#remove(archive) : archive.deleteOldest());
+      if (await this.#tried(archive, work)) used -= isWhole ? bytes : bytes - archive.bytes;
+      else failed.add(archive);
+    }
+  }
+
+  #mayGo(archive: LogArchive): boolean {
+    return archive.isEnded && !this.#options.isInUse(archive);
+  }
+
+  async #remove(archive: LogArchive): Promise<void> {
+    await archive.remove();
+    this.all.delete(archive.key);
+    this.#due.delete(archive);
+  }
+
+  async #tried({ key }: LogArchive, work: () => Promise<void>): Promise<boolean> {
+    try {
+      await work();
+      return true;
+    } catch (error) {
+      this.#options.log.warn('logs.not_deleted', { log: key, reason: messageOf(error) });
+      return false;
+    }
+  }
+}

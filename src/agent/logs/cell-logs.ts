@@ -1,0 +1,295 @@
+/** The logs of a cell: it has a collector for each container, and answers those who read. */
+import { type Clock, nap, pause, toNextBeat, within } from '../../base/clock.ts';
+import { messageOf } from '../../base/core/errors.ts';
+import type { Log } from '../../base/log.ts';
+import type { HostTrouble } from '../../model/host-trouble.ts';
+import type { Container, ContainerIdentity } from '../core/container.ts';
+import { limit } from '../limit.ts';
+import type { Runtime, RuntimeEvent } from '../runtime.ts';
+import type { CellSecrets } from '../secrets/cell-secrets.ts';
+import type { Hide } from '../secrets/core/hide-secrets.ts';
+import { Archives, type LogSettings } from './archives.ts';
+import { type Collected, Collector, type CollectorOptions } from './collector.ts';
+import { gapOf } from './core/log-entry.ts';
+import { dayMs } from './core/retention.ts';
+import { type LogSource, logKey, type StoredLog } from './core/stored-log.ts';
+import type { LogArchive } from './log-archive.ts';
+import type { LateLog, LogBatch, LogStore, LogWriter, ReadOptions } from './log-store.ts';
+import { archiveWriter } from './log-writer.ts';
+import { readArchive } from './read-archive.ts';
+
+const beatMs = 2_000;
+/** Docker fills its three files in a second or two when a container writes as fast as it can. */
+const fastMs = 100;
+/** How long a reader, or the removal of a container, waits for the collector and the disk. */
+const waitMs = 5_000;
+
+export interface CellLogsOptions {
+  readonly directory: string;
+  readonly runtime: Pick<Runtime, 'logs' | 'logPlace' | 'inspect'>;
+  readonly secrets: Pick<CellSecrets, 'storedLogHider' | 'hider'>;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly signal: AbortSignal;
+  settings(): LogSettings;
+  /** For containers whose labels do not say it. */
+  applicationOf(identity: ContainerIdentity): string | undefined;
+  /** `troubles` has changed. */
+  onTrouble(): void;
+}
+
+export class CellLogs implements LogStore {
+  readonly directory: string;
+  readonly done: Promise<void>;
+  readonly #options: CellLogsOptions;
+  readonly #archives: Archives;
+  readonly #collecting: CollectorOptions;
+  /** By the key of their log. */
+  readonly #collectors = new Map<string, Collector>();
+  /** Containers that the engine has, and whose log is stored to its end. */
+  readonly #stored = new Set<string>();
+  readonly #written = new Map<LogArchive, number>();
+  readonly #loaded: Promise<void>;
+  readonly #rest;
+  #hasListed = false;
+
+  constructor(options: CellLogsOptions) {
+    this.#options = options;
+    this.directory = options.directory;
+    this.#rest = nap(options.clock, options.signal);
+    const isInUse = ({ containerId = '', key }: LogArchive) =>
+      !this.#hasListed || this.#stored.has(containerId) || this.#collectors.has(key);
+    this.#archives = new Archives({ ...options, isInUse });
+    this.#collecting = {
+      ...options,
+      turns: limit(2),
+      hiderOf: (container, signal) => options.secrets.storedLogHider(container, signal),
+      flush: (archive) => this.#archives.flush(archive),
+    };
+    this.#loaded = this.#load();
+    this.done = this.#run();
+  }
+
+  get troubles(): readonly HostTrouble[] {
+    return this.#archives.troubles;
+  }
+
+  get keptMs(): number {
+    return this.#options.settings().logDays * dayMs;
+  }
+
+  /** Takes in the list of all containers. */
+  observe(containers: readonly Container[]): void {
+    this.#later(async () => {
+      const ids = new Set(containers.map(({ id }) => id));
+      for (const id of this.#stored) if (!ids.has(id)) this.#stored.delete(id);
+      for (const container of containers) {
+        if (container.state === 'running') this.#collect(container);
+        else if (container.state === 'exited' && !this.#stored.has(container.id))
+          void this.#collect(container)?.end();
+      }
+      if (!this.#hasListed) this.#endOrphans();
+      this.#hasListed = true;
+      const { runtime, signal } = this.#options;
+      // The list may be older than a container.
+      for (const collector of [...this.#collectors.values()].filter((one) => !ids.has(one.container.id)))
+        if ((await runtime.inspect(collector.container.id, { signal })) === undefined)
+          void collector.vanish();
+    });
+  }
+
+  onEvent(event: RuntimeEvent): void {
+    if (!this.#hasListed) return;
+    const collector = this.#collectorOf(event.id);
+    if (event.kind === 'started') this.#collect(event);
+    if (event.kind === 'died') void collector?.end();
+    if (event.kind === 'gone') void collector?.vanish();
+  }
+
+  /** Stores the rest of a log before its container is removed. It never throws, and waits a few seconds at most. */
+  async beforeRemove(containerId: string): Promise<void> {
+    const { runtime, signal } = this.#options;
+    const store = async (): Promise<void> => {
+      await this.#loaded;
+      if (this.#stored.has(containerId)) return;
+      const known = this.#collectorOf(containerId);
+      const container = known ? undefined : await runtime.inspect(containerId, { signal });
+      const hasRun = container !== undefined && container.state !== 'created';
+      const collector = known ?? (hasRun ? this.#collect(container) : undefined);
+      await collector?.lose();
+      await collector?.settled();
+    };
+    // The files stay open, so a collector that is late reads them after the removal.
+    await this.#briefly(store());
+  }
+
+  async list(): Promise<readonly StoredLog[]> {
+    await within(
+      this.#options.clock,
+      6 * waitMs,
+      () => new Error('the cell has not read its logs yet'),
+      this.#loaded,
+    );
+    const all = [...this.#archives.all.values()].map(({ summary }) => summary);
+    return all.filter(({ next, isEnded }) => next > 0 || !isEnded);
+  }
+
+  async *read(key: string, options: ReadOptions): AsyncGenerator<LogBatch> {
+    const archive = this.#archives.all.get(key);
+    if (archive === undefined) return;
+    const collector = this.#collectors.get(key);
+    // No engine has the lines of a writer. A reader gets no position that a killed agent would lose.
+    if (archive.containerId === undefined && archive.isUnsaved)
+      await this.#briefly(this.#archives.flush(archive));
+    else if (collector?.hasNews === true) await this.#briefly(collector.catchUp());
+    yield* readArchive(this.directory, archive, options);
+  }
+
+  /** How far the log of a container goes now. `obstacle`: why its newest lines cannot be read. */
+  async stateOf(key: string, containerId: string) {
+    const collector = this.#collectors.get(key);
+    if (collector?.hasNews === true) await this.#briefly(collector.catchUp());
+    const { next = 0, isEnded = false } = this.#archives.all.get(key)?.summary ?? {};
+    const isKnown = collector?.container.id === containerId || this.#stored.has(containerId);
+    return { next, isEnded: isEnded && isKnown, obstacle: collector?.obstacle?.reason };
+  }
+
+  async flush(keys: readonly string[]): Promise<readonly LateLog[]> {
+    const late = new Map<LogArchive, string>();
+    const archives = keys.flatMap((key) => this.#archives.all.get(key) ?? []);
+    const one = async (archive: LogArchive): Promise<void> => {
+      late.set(archive, 'the cell is still reading them');
+      const collector = this.#collectors.get(archive.key);
+      if (collector?.hasNews === true) await collector.catchUp();
+      if (archive.isUnsaved) await this.#archives.flush(archive).catch(() => undefined);
+      const { failure, isEnded, containerId } = archive;
+      if (failure !== undefined)
+        late.set(archive, `the cell cannot write to its disk: ${messageOf(failure)}`);
+      else if (collector?.obstacle) late.set(archive, collector.obstacle.reason);
+      else if (this.#hasListed || isEnded || containerId === undefined) late.delete(archive);
+    };
+    await this.#briefly(Promise.all(archives.map(one)));
+    return [...late].map(([archive, reason]) => ({ key: archive.key, since: archive.storedUntil, reason }));
+  }
+
+  /** @param hide default: it hides the secrets of the instance or task of the source */
+  writer(source: LogSource, hide: Hide = this.#options.secrets.hider(source.instanceGuid)): LogWriter {
+    const count = (archive: LogArchive, change: number): number => {
+      const writers = (this.#written.get(archive) ?? 0) + change;
+      if (writers > 0) this.#written.set(archive, writers);
+      else this.#written.delete(archive);
+      archive.isEnded = writers === 0;
+      return writers;
+    };
+    const opened = this.#loaded.then(() => {
+      const archive = this.#archives.of(source);
+      count(archive, 1);
+      return archive;
+    });
+    return archiveWriter({
+      opened,
+      hide,
+      clock: this.#options.clock,
+      onAdd: (archive) => {
+        if (!archive.hasBlock || archive.failure !== undefined) return this.#archives.flushSoon(archive, 0);
+        this.#archives.flush(archive).catch(() => undefined);
+      },
+      close: (rest) =>
+        this.#briefly(
+          rest.then((archive) => {
+            count(archive, -1);
+            return this.#archives.flush(archive);
+          }),
+        ),
+    });
+  }
+
+  async #load(): Promise<void> {
+    const { clock, signal } = this.#options;
+    do {
+      if (
+        await this.#archives.load().then(
+          () => true,
+          () => false,
+        )
+      )
+        return;
+    } while (await pause(clock, 2 * waitMs, signal));
+  }
+
+  async #run(): Promise<void> {
+    const { clock, signal } = this.#options;
+    await this.#loaded;
+    let writing: Promise<void> | undefined;
+    while (!signal.aborted) {
+      let isFast = false;
+      for (const collector of this.#collectors.values()) {
+        if (collector.isDone) this.#forget(collector);
+        else if (collector.look()) isFast = true;
+        this.#archives.flushSoon(collector.archive);
+      }
+      // A slow disk must not keep the collectors from opening the engine's files.
+      writing ??= this.#archives.look().finally(() => {
+        writing = undefined;
+      });
+      await this.#rest.take(toNextBeat(clock, isFast ? fastMs : beatMs));
+    }
+    const collectors = [...this.#collectors.values()];
+    await this.#briefly(Promise.all([writing, ...collectors.map((collector) => collector.close())]));
+    const unsaved = [...this.#archives.all.values()].filter(({ isUnsaved }) => isUnsaved);
+    await this.#briefly(Promise.allSettled(unsaved.map((archive) => archive.flush())));
+  }
+
+  #collectorOf(containerId: string): Collector | undefined {
+    return [...this.#collectors.values()].find(({ container }) => container.id === containerId);
+  }
+
+  #forget({ container, archive }: Collector): void {
+    this.#collectors.delete(archive.key);
+    this.#stored.add(container.id);
+  }
+
+  /** Undefined: the log still belongs to the container before, which had the same instance guid. */
+  #collect({ id, identity }: Collected): Collector | undefined {
+    const application = identity.application ?? this.#options.applicationOf(identity);
+    const source = { ...sourceOf(identity), application };
+    const before = this.#collectors.get(logKey(source));
+    if (before?.isDone === false) return before.container.id === id ? before : undefined;
+    this.#stored.delete(id);
+    const collector = new Collector(this.#collecting, { id, identity }, this.#archives.of(source));
+    this.#collectors.set(collector.archive.key, collector);
+    void collector.catchUp();
+    this.#rest.end();
+    return collector;
+  }
+
+  /** Their containers or writers have gone while no agent ran. */
+  #endOrphans(): void {
+    for (const archive of this.#archives.all.values()) {
+      if (archive.isEnded || this.#collectors.has(archive.key) || this.#written.has(archive)) continue;
+      const reason = archive.containerId === undefined ? 'restart' : 'removed';
+      archive.add(gapOf(reason, archive.lastAt, this.#options.clock.now()));
+      archive.isEnded = true;
+      this.#archives.flushSoon(archive, 0);
+    }
+  }
+
+  #later(work: () => Promise<void>): void {
+    const { log, signal } = this.#options;
+    this.#loaded
+      .then(() => (signal.aborted ? undefined : work()))
+      .catch((error: unknown) => log.debug('logs.not_compared', { reason: messageOf(error) }));
+  }
+
+  async #briefly(work: Promise<unknown>): Promise<void> {
+    const { clock, log } = this.#options;
+    await within(clock, waitMs, () => new Error('it takes long'), work).catch((error: unknown) =>
+      log.debug('logs.not_awaited', { reason: messageOf(error) }),
+    );
+  }
+}
+
+export function sourceOf(identity: ContainerIdentity): LogSource {
+  const { kind, guid, index, instanceGuid, application, definition, sidecar } = identity;
+  return { kind, guid, index, instanceGuid, application, definition, sidecar };
+}

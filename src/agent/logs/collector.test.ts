@@ -1,0 +1,235 @@
+import { appendFileSync, readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { LogWorld, numbers, textOf } from '../../../test/kit/logs/log-world.ts';
+
+const lines = (from: number, to: number): string[] => numbers(from, to, '\n');
+
+describe("Docker's files", () => {
+  test.each([{ compress: false }, { compress: true }])(
+    'each line is stored once through rotations and restarts of the agent: %o',
+    async (how) => {
+      const world = new LogWorld();
+      const web = world.run('a', { maxBytes: 4_000, ...how });
+      await world.observe();
+      for (let from = 0; from < 700; from += 70) {
+        if (from % 140 === 0) await world.restart(() => web.write(lines(from, from + 70)));
+        else web.write(lines(from, from + 70));
+        await world.observe();
+      }
+      web.write([...lines(700, 710), 'no newline']);
+      await world.remove(web);
+      expect(await world.texts('a')).toEqual([...numbers(0, 710), 'no newline']);
+      expect(await world.logs.list()).toMatchObject([
+        { guid: 'web', application: 'default', isEnded: true, next: 711 },
+      ]);
+    },
+  );
+
+  test('what the engine deletes while the agent is away is a gap, from the last line to the next', async () => {
+    const world = new LogWorld();
+    const web = world.run('a', { maxBytes: 1_000 });
+    web.write(lines(0, 5), 'stdout', 1_000);
+    await world.observe();
+    await world.restart(() => web.write(lines(5, 200), 'stdout', 9_000));
+    const { entries } = await world.read('a');
+    expect(entries[5]).toMatchObject({ kind: 'gap', reason: 'rotated', from: 1_000, at: 9_000 });
+    expect(entries.slice(6).map(textOf)).toEqual(numbers(206 - entries.length, 200));
+  });
+
+  test('a container that ended before any agent saw it is stored, with a gap if its first file is gone', async () => {
+    const world = new LogWorld();
+    const [short, long] = [world.run('a'), world.run('b', { maxBytes: 1_000 })];
+    short.write(lines(0, 3));
+    long.write(lines(0, 200));
+    await world.remove(short);
+    await world.remove(long);
+    expect(await world.texts('a')).toEqual(numbers(0, 3));
+    const [first, ...rest] = await world.texts('b');
+    expect([first, rest]).toEqual(['[gap rotated]', numbers(200 - rest.length, 200)]);
+  });
+
+  test('with max-file 1 each truncation is a gap, also when the file has grown as long again', async () => {
+    const world = new LogWorld();
+    const web = world.run('a', { maxBytes: 800, maxFiles: 1 });
+    web.write(lines(10, 13));
+    await world.observe();
+    web.write(lines(13, 26));
+    await world.observe();
+    await world.restart(() => web.write(lines(26, 28)));
+    const gap = '[gap rotated]';
+    expect(await world.texts('a')).toEqual([gap, ...numbers(10, 13), gap, ...numbers(21, 28)]);
+  });
+
+  test.each([true, false])(
+    'a container that somebody else removes ends with a gap. Agent away: %s',
+    async (isAway) => {
+      const world = new LogWorld();
+      const web = world.run('a');
+      web.write(lines(0, 2));
+      await world.observe();
+      web.write(lines(2, 3));
+      if (isAway) await world.restart(() => world.remove(web, false));
+      else {
+        await world.remove(web, false);
+        world.logs.onEvent({ kind: 'gone', ...web.view });
+      }
+      await expect.poll(() => world.texts('a')).toEqual([...numbers(0, isAway ? 2 : 3), '[gap removed]']);
+    },
+  );
+
+  test('a record that the engine is still writing waits, and a torn one is a gap', async () => {
+    const world = new LogWorld();
+    const web = world.run('a');
+    web.write(lines(0, 1));
+    appendFileSync(web.path, '{"log":"half');
+    await world.observe();
+    expect(await world.texts('a')).toEqual(['line 0']);
+    appendFileSync(web.path, Buffer.alloc(300_000));
+    web.write(lines(1, 3));
+    await world.observe();
+    await world.restart();
+    expect(await world.texts('a')).toEqual(['line 0', '[gap damaged]', 'line 1', 'line 2']);
+  });
+
+  test('a file of the engine that lost its end in a power cut repeats no line', async () => {
+    const world = new LogWorld();
+    const web = world.run('a');
+    web.write(lines(0, 9), 'stdout', 1_000);
+    await world.observe();
+    await world.restart(() => {
+      truncateSync(web.path, readFileSync(web.path).indexOf('{"log":"line 3'));
+      web.write(['later\n'], 'stdout', 2_000);
+    });
+    expect(await world.texts('a')).toEqual([...numbers(0, 9), '[gap damaged]', 'later']);
+  });
+
+  test('bytes that are no text, and text that looks like a mark, stay one line each', async () => {
+    const world = new LogWorld();
+    const web = world.run('a');
+    web.write(['\u0000\u001b[2J\ud800\r\n', '\n', '5 ! rotated 1\n']);
+    const time = '2026-01-01T00:00:00Z';
+    appendFileSync(
+      web.path,
+      Buffer.from(`{"log":"\xff\xfe\\n","stream":"stderr","time":"${time}"}\n`, 'latin1'),
+    );
+    await world.observe();
+    expect(await world.texts('a')).toEqual(['\u0000\u001b[2J\ufffd\r', '', '5 ! rotated 1', '\ufffd\ufffd']);
+  });
+});
+
+describe('secrets', () => {
+  test('a line of 3 MB is whole and hides a value wherever it is split, also across a restart', async () => {
+    const world = new LogWorld();
+    const secret = 'hunter2-'.repeat(40);
+    world.secrets = [{ name: 'db', text: secret }];
+    const web = world.run('a', { maxBytes: 1_500_000 });
+    const long = `é${secret}`.repeat(9_400);
+    web.write([long.slice(0, 2_000_000)]);
+    web.write(['between\n'], 'stderr');
+    await world.observe();
+    await world.restart(() => web.write([`${long.slice(2_000_000)}\n`, 'after\n']));
+    const { entries } = await world.read('a');
+    const ofStream = (name: string) => entries.filter((one) => one.kind !== 'line' || one.stream === name);
+    const shown = ofStream('stdout').map((one) => one.text + ('goesOn' in one ? '' : '\n'));
+    expect(shown.join('')).toBe(`${'é[secret db]'.repeat(9_400)}\nafter\n`);
+    expect(ofStream('stderr').map(textOf)).toEqual(['between']);
+  });
+
+  test('a long line is stored in pieces of at most 61,440 bytes that split no character', async () => {
+    const world = new LogWorld();
+    const long = `x${'🐝'.repeat(750_000)}`;
+    world.run('a').write([`${long}\n`]);
+    await world.observe();
+    const pieces = await world.texts('a');
+    expect(pieces.join('') === long).toBe(true);
+    expect(Math.max(...pieces.map((piece) => Buffer.byteLength(piece)))).toBe(61_440);
+  });
+
+  test('each line of a value of several lines is hidden', async () => {
+    const world = new LogWorld();
+    world.secrets = [{ name: 'key', text: 'first-half-of-it\nsecond-half-of-it\n' }];
+    world.run('a').write(['key: first-half-of-it\n', 'second-half-of-it.\n']);
+    await world.observe();
+    expect(await world.texts('a')).toEqual(['key: [secret key]', '[secret key].']);
+  });
+
+  test('without the values nothing is stored: the lines wait for them, or become a gap with their container', async () => {
+    const world = new LogWorld();
+    world.secrets = undefined;
+    const [stays, goes] = [world.run('a'), world.run('b')];
+    for (const one of [stays, goes]) one.write(['hunter2\n']);
+    const reason = expect.stringContaining('no server answers') as string;
+    expect(await world.observe()).toMatchObject([
+      { key: 'a', reason },
+      { key: 'b', reason },
+    ]);
+    await world.remove(goes);
+    world.secrets = [{ name: 'db', text: 'hunter2' }];
+    await world.clock.advance(12_000);
+    expect([await world.texts('a'), await world.texts('b')]).toEqual([['[secret db]'], ['[gap secrets]']]);
+  });
+});
+
+describe('the API of the engine', () => {
+  test('equal lines with one time come once each, however often the connection ends', async () => {
+    const world = new LogWorld();
+    const web = world.run('a', { isHidden: true });
+    web.write(['same\n', 'same\n'], 'stdout', 5_000);
+    await world.observe();
+    await expect.poll(() => world.texts('a')).toHaveLength(2);
+    await world.restart(() => web.write(['same\n', 'other\n'], 'stdout', 5_000));
+    web.write(['last\n'], 'stdout', 4_999);
+    await world.remove(web);
+    expect(await world.texts('a')).toEqual(['same', 'same', 'same', 'other', 'last']);
+  });
+
+  test('a gap is marked when the engine has the last stored line no more', async () => {
+    const world = new LogWorld();
+    const web = world.run('a', { isHidden: true });
+    web.write(['old\n'], 'stdout', 5_000);
+    await world.observe();
+    await expect.poll(() => world.texts('a')).toHaveLength(1);
+    await world.restart(() => web.lines.splice(0, 1, { at: 9_000, stream: 'stdout', text: 'new' }));
+    await world.remove(web);
+    expect(await world.texts('a')).toEqual(['old', '[gap rotated]', 'new']);
+  });
+});
+
+test('a rate limit drops the rest of each second and says so once, also across a restart', async () => {
+  const world = new LogWorld();
+  const web = world.run('a', {}, { logLimit: { lines: 3, bytes: 30 } });
+  web.write(lines(0, 2), 'stdout', 1_100);
+  await world.observe();
+  await world.restart(() => web.write(lines(2, 9), 'stdout', 1_900));
+  await world.restart(() => web.write(lines(9, 11), 'stderr', 1_999));
+  web.write(['short\n', `${'x'.repeat(26)}\n`, 'a\n'], 'stdout', 2_000);
+  web.write(['clock set back\n'], 'stdout', 0);
+  expect(await world.texts('a')).toEqual([
+    ...numbers(0, 3),
+    'app instance exceeded log rate limit (3 log-lines/sec)',
+    'short',
+    'app instance exceeded log rate limit (30 bytes/sec)',
+    'clock set back',
+  ]);
+});
+
+test.each([
+  ['cut off', (file: Buffer, at: number) => file.subarray(0, at)],
+  ['zeroed', (file: Buffer, at: number) => file.fill(0, at, Math.min(file.length, at + 90))],
+  ['flipped', (file: Buffer, at: number) => file.fill((file[at] ?? 0) ^ 4, at, at + 1)],
+])('a stored file that a power cut left %s gets its lines again, at the same positions', async (_, tear) => {
+  const world = new LogWorld();
+  const web = world.run('a');
+  for (let from = 0; from < 40; from += 10) {
+    web.write(lines(from, from + 10));
+    await world.observe();
+  }
+  const path = join(world.directory, 'a', readdirSync(join(world.directory, 'a'))[0] ?? '');
+  const whole = readFileSync(path);
+  for (let at = 0; at < whole.length; at += 67) {
+    await world.restart(() => writeFileSync(path, tear(Buffer.from(whole), at)));
+    expect(await world.texts('a')).toEqual(numbers(0, 40));
+    expect((await world.read('a', 33)).entries.map(textOf)).toEqual(numbers(33, 40));
+  }
+});

@@ -1,0 +1,269 @@
+/** Copies the log of one container from the engine into its archive. */
+import { access, constants } from 'node:fs/promises';
+import type { Clock } from '../../base/clock.ts';
+import { messageOf } from '../../base/core/errors.ts';
+import type { Log } from '../../base/log.ts';
+import type { Container } from '../core/container.ts';
+import type { Limit } from '../limit.ts';
+import type { Runtime } from '../runtime.ts';
+import type { Hide } from '../secrets/core/hide-secrets.ts';
+import type { GapReason } from './core/log-entry.ts';
+import { chunkBytes } from './engine-files.ts';
+import { FileReader } from './file-reader.ts';
+import { LineFeed } from './line-feed.ts';
+import type { LogArchive } from './log-archive.ts';
+
+/** Few lines wait so long in the engine's file, because each block costs some bytes. */
+const readEveryMs = 60_000;
+const retryMs = 10_000;
+
+export type Collected = Pick<Container, 'id' | 'identity'>;
+
+export interface CollectorOptions {
+  readonly runtime: Pick<Runtime, 'logs' | 'logPlace'>;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly signal: AbortSignal;
+  /** All collectors take turns, one chunk at a time. */
+  readonly turns: Limit;
+  /** Throws when the cell lacks the secrets of the container. */
+  hiderOf(container: Collected, signal: AbortSignal): Promise<Hide>;
+  flush(archive: LogArchive): Promise<void>;
+}
+
+export class Collector {
+  readonly container: Collected;
+  readonly archive: LogArchive;
+  /** It has stored all that it will get. */
+  isDone = false;
+  /** Why the newest lines are not stored. */
+  obstacle: { readonly gap: GapReason; readonly reason: string } | undefined;
+  readonly #options: CollectorOptions;
+  readonly #feed: LineFeed;
+  readonly #stop = new AbortController();
+  #reader: FileReader | 'api' | undefined;
+  #following: { readonly stop: AbortController; readonly done: Promise<void> } | undefined;
+  #hasEnded = false;
+  #isGone = false;
+  #createdAt: number;
+  #running: Promise<void> | undefined;
+  #next: Promise<void> | undefined;
+  #triedAt = -Infinity;
+  #isFast = true;
+
+  constructor(options: CollectorOptions, container: Collected, archive: LogArchive) {
+    this.#options = options;
+    this.container = container;
+    this.archive = archive;
+    this.#createdAt = options.clock.now();
+    const feed = new LineFeed({
+      containerId: container.id,
+      cursor: archive.cursor(),
+      limit: container.identity.logLimit,
+      add: (entry) => archive.add(entry),
+    });
+    this.#feed = feed;
+    archive.cursor = () => feed.cursor;
+  }
+
+  /** Call it on each beat. True: the log grows fast, so call it again soon. */
+  look(): boolean {
+    const waitedMs = this.#options.clock.monotonic() - this.#triedAt;
+    const reader = this.#reader;
+    if (this.obstacle !== undefined || reader === undefined || (reader === 'api' && !this.#following)) {
+      if (waitedMs >= retryMs && this.#running === undefined) void this.catchUp();
+      return false;
+    }
+    if (reader === 'api') return false;
+    const unread = this.#unread(reader);
+    if (this.#running !== undefined) reader.hold().catch(() => undefined);
+    else if (unread >= chunkBytes || (unread > 0 && waitedMs >= readEveryMs)) void this.catchUp();
+    // A burst has pauses, and a new container may begin with one.
+    if (unread >= chunkBytes / 4 && unread !== Infinity) this.#isFast = true;
+    else if (waitedMs > 2_000 && this.#running === undefined) this.#isFast = false;
+    return this.#isFast;
+  }
+
+  /** Takes all that the engine has now. It never throws: see `obstacle`. */
+  catchUp(): Promise<void> {
+    if (this.isDone) return Promise.resolve();
+    if (this.#running !== undefined) {
+      this.#next ??= this.#running.then(() => {
+        this.#next = undefined;
+        return this.catchUp();
+      });
+      return this.#next;
+    }
+    this.#running = this.#collect().finally(() => {
+      this.#running = undefined;
+    });
+    return this.#running;
+  }
+
+  /** The engine may have more. After a failure readers do not make it ask sooner than `look` does. */
+  get hasNews(): boolean {
+    const reader = this.#reader;
+    if (this.#running !== undefined) return !this.isDone;
+    if (this.isDone || this.obstacle !== undefined) return false;
+    if (reader === undefined) return true;
+    return reader === 'api' ? this.#following === undefined : this.#unread(reader) > 0;
+  }
+
+  /** Resolves when the work that has begun is over, with its sync. */
+  async settled(): Promise<void> {
+    await this.#running;
+  }
+
+  /** The container has ended. Reads to the end, and syncs. */
+  end(): Promise<void> {
+    this.#hasEnded = true;
+    return this.catchUp();
+  }
+
+  /** The engine has the container no more, or not much longer. What cannot be read now becomes a gap. */
+  async lose(): Promise<void> {
+    await this.end();
+    if (this.isDone || this.#options.signal.aborted) return;
+    this.#feed.gap(this.obstacle?.gap ?? 'removed', this.#options.clock.now(), this.#createdAt);
+    await this.#finish();
+  }
+
+  /** Somebody else has removed the container, so the end of its log may be missing. */
+  vanish(): Promise<void> {
+    this.#isGone ||= !this.#hasEnded;
+    return this.lose();
+  }
+
+  async close(): Promise<void> {
+    this.#stop.abort();
+    await this.#running;
+    await this.#release();
+  }
+
+  #unread(reader: FileReader): number {
+    try {
+      return reader.unread;
+    } catch {
+      // The read says what is wrong.
+      return Infinity;
+    }
+  }
+
+  async #collect(): Promise<void> {
+    const { clock, log } = this.#options;
+    const signal = AbortSignal.any([this.#options.signal, this.#stop.signal]);
+    this.#triedAt = clock.monotonic();
+    let gap: GapReason = 'removed';
+    try {
+      if (this.#reader === undefined && !(await this.#findLog(signal))) return;
+      const [reader, hasEnded] = [this.#reader, this.#hasEnded];
+      gap = 'secrets';
+      // An empty log needs no secrets, and gets no gap for their lack.
+      if (reader === 'api' || (await reader?.hasRecords()))
+        this.#feed.hide ??= await this.#options.hiderOf(this.container, signal);
+      gap = 'removed';
+      if (reader === 'api') await this.#follow(hasEnded, signal);
+      else if (reader !== undefined && this.#feed.hide !== undefined)
+        await this.#read(reader, hasEnded, signal);
+      this.obstacle = undefined;
+      if (hasEnded && !this.#isGone) await this.#finish();
+    } catch (error) {
+      await this.#release();
+      this.#failed(gap, error);
+      if (!signal.aborted)
+        log.debug('logs.not_read', { containerId: this.container.id, reason: messageOf(error) });
+    }
+  }
+
+  #failed(gap: GapReason, error: unknown): void {
+    const isOfDisk = error === this.archive.failure;
+    const what = isOfDisk ? 'the cell cannot write to its disk' : 'the cell cannot read the log now';
+    this.obstacle = { gap: isOfDisk ? 'disk' : gap, reason: `${what}: ${messageOf(error)}` };
+  }
+
+  /** False: there is nothing to read. */
+  async #findLog(signal: AbortSignal): Promise<boolean> {
+    const { archive, container } = this;
+    const place = await this.#options.runtime.logPlace(container.id, { signal });
+    const isStored = archive.isEnded && archive.containerId === container.id;
+    if (place?.hasLog === false || (isStored && place?.isRunning !== true)) {
+      await this.#finish();
+      return false;
+    }
+    [archive.isEnded, archive.containerId] = [false, container.id];
+    if (place === undefined) {
+      this.#feed.gap('removed', this.#options.clock.now(), this.#createdAt);
+      await this.#finish();
+      return false;
+    }
+    this.#hasEnded ||= !place.isRunning;
+    this.#createdAt = place.createdAt;
+    const { file } = place;
+    const mayRead =
+      file &&
+      (await access(file.path, constants.R_OK).then(
+        () => true,
+        () => false,
+      ));
+    // The agent that began this log may have had other rights.
+    const isOwnPlace = !this.#feed.place.includes(':');
+    this.#reader = mayRead && isOwnPlace ? new FileReader(file, place.createdAt, this.#feed) : 'api';
+    return true;
+  }
+
+  async #read(reader: FileReader, hasEnded: boolean, signal: AbortSignal): Promise<void> {
+    const { turns } = this.#options;
+    for (let hasMore = true; hasMore; ) {
+      if (this.archive.hasBlock) await this.#options.flush(this.archive);
+      hasMore = await turns.run(() => reader.step(hasEnded), signal);
+      this.#isFast ||= hasMore;
+    }
+  }
+
+  async #follow(hasEnded: boolean, outer: AbortSignal): Promise<void> {
+    if (this.#following !== undefined && !hasEnded) return;
+    const { readThroughApi } = await import('./api-reader.ts');
+    const { archive } = this;
+    await this.#release();
+    if (archive.hasBlock) await this.#options.flush(archive);
+    const stop = new AbortController();
+    const signal = AbortSignal.any([outer, stop.signal]);
+    const reading = readThroughApi({
+      runtime: this.#options.runtime,
+      containerId: this.container.id,
+      feed: this.#feed,
+      follow: !hasEnded,
+      signal,
+      onLine: () => (archive.hasBlock ? this.#options.flush(archive) : undefined),
+    });
+    if (hasEnded) {
+      await reading;
+      signal.throwIfAborted();
+      return this.#feed.endLines();
+    }
+    const done = reading
+      .catch((error: unknown) => this.#failed('removed', error))
+      .finally(() => {
+        this.#following = undefined;
+      });
+    this.#following = { stop, done };
+  }
+
+  /** Open files would keep a full disk full. */
+  async #release(): Promise<void> {
+    this.#following?.stop.abort();
+    await this.#following?.done;
+    if (this.#reader !== 'api') await this.#reader?.close();
+  }
+
+  async #finish(): Promise<void> {
+    const cursor = this.#feed.cursor;
+    this.isDone = true;
+    this.obstacle = undefined;
+    this.archive.cursor = () => cursor;
+    this.archive.isEnded = true;
+    await this.#release();
+    // The store tries again.
+    await this.#options.flush(this.archive).catch(() => undefined);
+  }
+}

@@ -1,0 +1,314 @@
+/**
+ * Writes one log: its directory, its open file, and the entries that wait for a block. The engine's log is the
+ * write-ahead log of the open file, so only closing a file needs a sync.
+ */
+import { constants, mkdir, open, readdir, readFile, rm, stat, truncate } from 'node:fs/promises';
+import { join } from 'node:path';
+import { renameDurably, syncFolder, writeDurably } from '../../base/durable.ts';
+import { entryText, gapOf, type LogEntry } from './core/log-entry.ts';
+import { type LogNote, type LogSource, type StoredLog, segmentName, segmentsOf } from './core/stored-log.ts';
+import { type BlockHead, blockBytes, blocksIn, joinBlocks, packBlock, wholeBlocks } from './log-blocks.ts';
+import { noteName, readNote } from './log-files.ts';
+
+const segmentBytes = 2 * 2 ** 20;
+/** What a file or a directory takes at least. */
+const pageBytes = 4_096;
+/** A file whose blocks are smaller on average is packed again when it is closed. */
+const smallBlockBytes = 2_048;
+
+interface Times {
+  readonly from: number;
+  readonly to: number;
+}
+
+interface LogFile {
+  readonly first: number;
+  readonly times: Times;
+  readonly bytes: number;
+}
+
+const spanOf = (a: Times | undefined, b: Times): Times =>
+  a === undefined ? b : { from: Math.min(a.from, b.from), to: Math.max(a.to, b.to) };
+
+export class LogArchive {
+  readonly key: string;
+  source: LogSource;
+  containerId: string | undefined;
+  isEnded = false;
+  /** Where the collector continues after all entries so far. */
+  cursor: () => string = () => this.#cursor;
+  /** Why the last write failed. Undefined: it worked. */
+  failure: unknown;
+  readonly #directory: string;
+  readonly #bornAt: number;
+  #closed: LogFile[] = [];
+  #open: (LogFile & { readonly blocks: number }) | undefined;
+  #times: Times | undefined;
+  #stored = 0;
+  #cursor = '';
+  /** Whether `log.json` says that it has ended. Undefined: there is none. */
+  #notedEnd: boolean | undefined;
+  #pending: LogEntry[] = [];
+  #pendingChars = 0;
+  #turn: Promise<unknown> = Promise.resolve();
+
+  constructor(directory: string, key: string, source: LogSource, now: number) {
+    this.#directory = directory;
+    this.key = key;
+    this.source = source;
+    this.#bornAt = now;
+  }
+
+  /** Opening is the recovery: what is not whole goes, and the last block says where the collector continues. */
+  static async load(directory: string, key: string, now: number): Promise<LogArchive> {
+    const note = await readNote(join(directory, key));
+    // Without its note a log has no owner, until its container turns up or it is too old.
+    const source = note?.source ?? { kind: 'task', guid: key, index: 0, instanceGuid: key };
+    const archive = new LogArchive(directory, key, source, now);
+    await archive.#recover(note);
+    return archive;
+  }
+
+  /** The position of the first entry that is not in a file. */
+  get stored(): number {
+    return this.#stored;
+  }
+
+  /** The position of the first entry that was not deleted. */
+  get kept(): number {
+    return (this.#closed[0] ?? this.#open)?.first ?? this.#stored;
+  }
+
+  get storedUntil(): number {
+    return this.#times?.to ?? Math.min(this.#bornAt, this.#pending[0]?.at ?? Infinity);
+  }
+
+  get pending(): readonly LogEntry[] {
+    return this.#pending;
+  }
+
+  get pendingChars(): number {
+    return this.#pendingChars;
+  }
+
+  get hasBlock(): boolean {
+    return this.#pendingChars >= blockBytes;
+  }
+
+  /** The disk does not have all of it yet. */
+  get isUnsaved(): boolean {
+    return this.#pending.length > 0 || (this.#stored > 0 && this.#notedEnd !== this.isEnded);
+  }
+
+  get bytes(): number {
+    const files = this.#open === undefined ? this.#closed : [...this.#closed, this.#open];
+    const pages = files.reduce((sum, { bytes }) => sum + Math.ceil(bytes / pageBytes), 0);
+    return this.#notedEnd === undefined && pages === 0 ? 0 : (pages + 2) * pageBytes;
+  }
+
+  get lastAt(): number {
+    return Math.max(this.#times?.to ?? 0, this.#pending.at(-1)?.at ?? 0) || this.#bornAt;
+  }
+
+  /** The times of its oldest file. Undefined: it has none. */
+  get oldest(): Times | undefined {
+    return (this.#closed[0] ?? this.#open)?.times;
+  }
+
+  get openSince(): number | undefined {
+    return this.#open?.times.from;
+  }
+
+  get summary(): StoredLog {
+    const { key, lastAt, isEnded } = this;
+    const firstAt = this.#times?.from ?? this.#pending[0]?.at ?? lastAt;
+    const deletedBefore = this.kept > 0 ? (this.oldest?.from ?? this.#times?.to) : undefined;
+    const next = this.#stored + this.#pending.length;
+    return { ...this.source, key, firstAt, lastAt, deletedBefore, next, isEnded };
+  }
+
+  add(entry: LogEntry): void {
+    this.#pending.push(entry);
+    this.#pendingChars += entry.text.length + 17;
+  }
+
+  /** Gives up what waits for the disk. Only for a log that has ended, because it takes positions back. */
+  shed(): Promise<void> {
+    return this.#inTurn(async () => {
+      const [first] = this.#pending;
+      const gap = gapOf('disk', first?.at ?? 0, this.lastAt);
+      [this.#pending, this.#pendingChars] = [[], 0];
+      if (first !== undefined) this.add(gap);
+    });
+  }
+
+  /** Writes what waits. The file of a log that has ended is on the disk afterwards. */
+  flush(): Promise<void> {
+    return this.#inTurn(async () => {
+      try {
+        await this.#append();
+        const isDue = this.isEnded ? this.isUnsaved || this.#open : (this.#open?.bytes ?? 0) >= segmentBytes;
+        if (isDue) await this.#close();
+        else if (this.#notedEnd === true && !this.isEnded) await this.#note(false);
+        this.failure = undefined;
+      } catch (error) {
+        this.failure = error;
+        throw error;
+      }
+    });
+  }
+
+  closeFile(): Promise<void> {
+    return this.#inTurn(() => this.#close());
+  }
+
+  /** It needs no room on the disk, unless that file is still open. */
+  deleteOldest(): Promise<void> {
+    return this.#inTurn(async () => {
+      if (this.#closed.length === 0) await this.#close();
+      const [oldest] = this.#closed;
+      if (oldest !== undefined) await rm(this.#pathOf(segmentName(oldest)), { force: true });
+      this.#closed.shift();
+    });
+  }
+
+  remove(): Promise<void> {
+    return this.#inTurn(() => rm(this.#pathOf(''), { recursive: true, force: true }));
+  }
+
+  #pathOf(name: string): string {
+    return join(this.#directory, this.key, name);
+  }
+
+  #inTurn(work: () => Promise<void>): Promise<void> {
+    const done = this.#turn.then(work);
+    this.#turn = done.catch(() => undefined);
+    return done;
+  }
+
+  async #append(): Promise<void> {
+    if (this.#pending.length === 0) return;
+    const chars = this.#pendingChars;
+    const head = headOf(this.#pending, this.#stored, this.cursor());
+    const block = packBlock(head, this.#pending.map(entryText).join(''));
+    const { first, bytes, blocks, times } = this.#open ?? { first: this.#stored, bytes: 0, blocks: 0 };
+    // Somebody may have deleted the directory to make room.
+    const isNew = (await mkdir(this.#pathOf(''), { recursive: true, mode: 0o700 })) !== undefined;
+    if (isNew) this.#notedEnd = undefined;
+    if (this.#notedEnd !== false) await this.#note(false);
+    if (isNew) await syncFolder(this.#directory);
+    const file = await open(
+      this.#pathOf(segmentName({ first })),
+      constants.O_WRONLY | constants.O_CREAT,
+      0o600,
+    );
+    try {
+      // On a full disk the first write is short, and the second one says why. The next try overwrites the torn block.
+      for (let done = 0; done < block.length; )
+        done += (await file.write(block, done, block.length - done, bytes + done)).bytesWritten;
+    } finally {
+      await file.close();
+    }
+    this.#open = {
+      first,
+      bytes: bytes + block.length,
+      blocks: blocks + 1,
+      times: spanOf(times, { from: head.from, to: head.to }),
+    };
+    this.#passed(head);
+    this.#pending = this.#pending.slice(head.count);
+    this.#pendingChars -= chars;
+  }
+
+  #passed({ first, count, cursor, from, to }: BlockHead): void {
+    [this.#stored, this.#cursor] = [first + count, cursor];
+    this.#times = spanOf(this.#times, { from, to });
+  }
+
+  async #close(): Promise<void> {
+    const isEnded = this.isEnded && this.#pending.length === 0;
+    if (this.#open === undefined) return this.#stored > 0 ? await this.#note(isEnded) : undefined;
+    const { first, times, blocks } = this.#open;
+    const [from, to] = [this.#pathOf(segmentName({ first })), this.#pathOf(segmentName({ first, times }))];
+    let { bytes } = this.#open;
+    const isSmall = blocks > 8 && bytes / blocks < smallBlockBytes;
+    const whole = isSmall ? wholeBlocks(await readFile(from), first) : [];
+    const joined = whole.length === blocks ? await joinBlocks(whole) : undefined;
+    if (joined === undefined) await syncFile(from, bytes);
+    else await writeDurably(from, joined);
+    bytes = joined?.length ?? bytes;
+    this.#open = { first, times, bytes, blocks: joined === undefined ? blocks : 1 };
+    await this.#note(isEnded);
+    await renameDurably(from, to);
+    this.#closed.push({ first, times, bytes });
+    this.#open = undefined;
+  }
+
+  async #note(isEnded: boolean): Promise<void> {
+    const { source, containerId } = this;
+    const { from: firstAt, to: lastAt } = this.#times ?? { from: 0, to: 0 };
+    const note: LogNote = {
+      source,
+      containerId,
+      next: this.#stored,
+      cursor: this.#cursor,
+      firstAt,
+      lastAt,
+      isEnded,
+    };
+    await writeDurably(this.#pathOf(noteName), JSON.stringify(note));
+    this.#notedEnd = isEnded;
+  }
+
+  async #recover(note: LogNote | undefined): Promise<void> {
+    if (note !== undefined) {
+      [this.#stored, this.#cursor, this.containerId] = [note.next, note.cursor, note.containerId];
+      [this.isEnded, this.#notedEnd] = [note.isEnded, note.isEnded];
+      if (note.next > 0) this.#times = { from: note.firstAt, to: note.lastAt };
+    }
+    const names = await readdir(this.#pathOf(''));
+    for (const name of names) if (name.endsWith('.new')) await rm(this.#pathOf(name), { force: true });
+    for (const { first, times } of segmentsOf(names)) {
+      const path = this.#pathOf(segmentName({ first, times }));
+      if (times === undefined) {
+        await this.#recoverOpen(path, first);
+        continue;
+      }
+      this.#closed.push({ first, times, bytes: (await stat(path)).size });
+      if (note === undefined) for (const block of blocksIn(await readFile(path))) this.#passed(block);
+    }
+  }
+
+  async #recoverOpen(path: string, first: number): Promise<void> {
+    const file = await readFile(path);
+    const blocks = wholeBlocks(file, first);
+    const bytes = blocks.at(-1)?.end;
+    if (bytes === undefined) return await rm(path);
+    if (bytes < file.length) await truncate(path, bytes);
+    let times: Times | undefined;
+    for (const { from, to } of blocks) times = spanOf(times, { from, to });
+    for (const block of blocks) this.#passed(block);
+    this.#open = times && { first, times, bytes, blocks: blocks.length };
+  }
+}
+
+function headOf(entries: readonly LogEntry[], first: number, cursor: string): BlockHead {
+  let [from, to, marks] = [Infinity, 0, 0];
+  for (const entry of entries) {
+    from = Math.min(from, entry.kind === 'gap' ? entry.from : entry.at);
+    to = Math.max(to, entry.at);
+    if (entry.kind !== 'line') marks += 1;
+  }
+  return { first, count: entries.length, marks, from: Math.floor(from), to: Math.ceil(to), cursor };
+}
+
+/** A file that somebody has deleted comes back empty, and readers then find a gap. */
+async function syncFile(path: string, bytes: number): Promise<void> {
+  const file = await open(path, constants.O_WRONLY | constants.O_CREAT, 0o600);
+  try {
+    await file.truncate(bytes);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+}

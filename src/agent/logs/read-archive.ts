@@ -1,0 +1,38 @@
+/** Reads an archive in the agent: its files, then the entries that wait in memory. */
+import { gapOf, type LogEntry, parseEntries } from './core/log-entry.ts';
+import type { LogArchive } from './log-archive.ts';
+import { readBlocks } from './log-files.ts';
+import type { LogBatch, ReadOptions } from './log-store.ts';
+
+export async function* readArchive(
+  directory: string,
+  archive: LogArchive,
+  { position: from = 0, since = 0, signal }: ReadOptions,
+): AsyncGenerator<LogBatch> {
+  let position = from;
+  const end = archive.stored + archive.pending.length;
+  const upTo = (next: number, entries: readonly LogEntry[]): LogBatch => {
+    position = next;
+    return { entries: since === 0 ? entries : entries.filter(({ at }) => at >= since), next };
+  };
+  // Files before `since` are left out too, and those are no gap.
+  const missing = (): LogEntry[] => {
+    const { firstAt, deletedBefore } = archive.summary;
+    if (position < archive.kept) return [gapOf('deleted', firstAt, deletedBefore ?? firstAt)];
+    return since === 0 ? [gapOf('damaged', firstAt, archive.lastAt)] : [];
+  };
+  while (position < Math.min(end, archive.stored)) {
+    const { stored } = archive;
+    for await (const block of readBlocks(directory, archive.key, { position, since })) {
+      if (signal.aborted || position >= end) return;
+      if (block.first > position) yield upTo(block.first, missing());
+      const entries = parseEntries(block.text().toString());
+      const isDamaged = entries.length !== block.count;
+      yield upTo(block.first + block.count, isDamaged ? entries : entries.slice(position - block.first));
+    }
+    if (position < stored) yield upTo(stored, missing());
+  }
+  const { stored, pending } = archive;
+  const hasMore = position >= stored && position < stored + pending.length;
+  if (hasMore && !signal.aborted) yield upTo(stored + pending.length, pending.slice(position - stored));
+}

@@ -1,0 +1,34 @@
+/** How much each instance of an LRP may write to its log, as in Diego. */
+import { z } from 'zod';
+
+export const logLimitMax = 2 ** 30;
+export const logRateSchema = z.number().int().min(0).max(logLimitMax).optional();
+
+export interface LogLimit {
+  readonly lines?: number | undefined;
+  readonly bytes?: number | undefined;
+}
+
+type Limited = { readonly [Name in 'logLinesPerSecond' | 'logBytesPerSecond']?: number | null | undefined };
+
+/** Undefined: it has none. */
+export function logLimitOf({ logLinesPerSecond, logBytesPerSecond }: Limited = {}): LogLimit | undefined {
+  const [lines, bytes] = [logLinesPerSecond ?? undefined, logBytesPerSecond ?? undefined];
+  return (lines ?? bytes) === undefined ? undefined : { lines, bytes };
+}
+
+/** `500`, `64K` or `1.5MiB`. Undefined: it is no size, or too large. */
+export function logBytesIn(text: string): number | undefined {
+  const [, amount, unit = 'b'] = /^(\d+(?:\.\d+)?) ?(?:([kmg])(?:i?b)?|b)?$/i.exec(text) ?? [];
+  const bytes = Math.ceil(Number(amount) * 1_024 ** 'bkmg'.indexOf(unit.toLowerCase()));
+  return bytes <= logLimitMax ? bytes : undefined;
+}
+
+export function logLimitText(work: Limited): string | undefined {
+  const { lines, bytes } = logLimitOf(work) ?? {};
+  const parts = [
+    ...(lines === undefined ? [] : [`${lines} lines`]),
+    ...(bytes === undefined ? [] : [`${bytes} bytes`]),
+  ];
+  return parts.length === 0 ? undefined : `${parts.join(' and ')} a second`;
+}

@@ -1,0 +1,243 @@
+/** The logs of one cell on real files, beside an engine that writes and rotates files as Docker's json-file driver does. */
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { onTestFinished } from 'vitest';
+import type { LogSettings } from '../../../src/agent/logs/archives.ts';
+import { CellLogs } from '../../../src/agent/logs/cell-logs.ts';
+import { type LogEntry, parseEntries } from '../../../src/agent/logs/core/log-entry.ts';
+import { readBlocks } from '../../../src/agent/logs/log-files.ts';
+import type { Container, ContainerIdentity, LogLine, Runtime } from '../../../src/agent/runtime.ts';
+import { type Hidden, hiderOf } from '../../../src/agent/secrets/core/hide-secrets.ts';
+import { recordingLog } from '../recording-log.ts';
+import { virtualClock } from '../virtual-clock.ts';
+
+interface Rotation {
+  readonly maxBytes?: number;
+  readonly maxFiles?: number;
+  readonly compress?: boolean;
+  /** Only the API has the log. */
+  readonly isHidden?: boolean;
+}
+
+export class LoggingContainer {
+  readonly id: string;
+  readonly identity: ContainerIdentity;
+  readonly path: string;
+  readonly rotation: Rotation;
+  /** What the API gives. */
+  readonly lines: LogLine[] = [];
+  isRunning = true;
+  readonly #now: () => number;
+  #bytes = 0;
+  #records = 0;
+
+  constructor(root: string, identity: ContainerIdentity, rotation: Rotation, now: () => number) {
+    this.id = `${identity.instanceGuid}-container`;
+    this.identity = identity;
+    this.rotation = rotation;
+    this.path = join(root, this.id, `${this.id}-json.log`);
+    this.#now = now;
+    mkdirSync(dirname(this.path), { recursive: true });
+    writeFileSync(this.path, '');
+  }
+
+  get view(): Container {
+    const state = this.isRunning ? 'running' : 'exited';
+    const unknown = { exitCode: undefined, startedAt: undefined, finishedAt: undefined };
+    return {
+      id: this.id,
+      identity: this.identity,
+      state,
+      ...unknown,
+      oomKilled: false,
+      pid: 0,
+      ipAddress: '',
+      ports: [],
+    };
+  }
+
+  /** Each text is one record, or several when it is longer than 16 KiB. */
+  write(texts: readonly string[], stream: LogLine['stream'] = 'stdout', at = this.#now()): void {
+    let records = '';
+    for (const text of texts) {
+      this.lines.push({ at, stream, text: text.replace(/\n$/, '') });
+      for (let from = 0; from < text.length; from += 16_384) {
+        if (this.#bytes >= (this.rotation.maxBytes ?? Infinity)) {
+          appendFileSync(this.path, records);
+          records = '';
+          this.#rotate();
+        }
+        const time = new Date(at)
+          .toISOString()
+          .replace('Z', `${String(this.#records++ % 1e6).padStart(6, '0')}Z`);
+        const record = `${JSON.stringify({ log: text.slice(from, from + 16_384), stream, time })}\n`;
+        records += record;
+        this.#bytes += record.length;
+      }
+    }
+    appendFileSync(this.path, records);
+  }
+
+  #rotate(): void {
+    const { maxFiles = 3, compress = false } = this.rotation;
+    const nameOf = (n: number): string => `${this.path}.${n}${compress ? '.gz' : ''}`;
+    for (let n = maxFiles - 1; n > 1; n--)
+      if (existsSync(nameOf(n - 1))) renameSync(nameOf(n - 1), nameOf(n));
+    if (maxFiles > 1) renameSync(this.path, `${this.path}.1`);
+    if (maxFiles > 1 && compress) {
+      writeFileSync(nameOf(1), gzipSync(readFileSync(`${this.path}.1`)));
+      rmSync(`${this.path}.1`);
+    }
+    writeFileSync(this.path, '');
+    this.#bytes = 0;
+  }
+}
+
+export class LogWorld {
+  readonly clock = virtualClock();
+  readonly root = mkdtempSync(join(tmpdir(), 'skep-logs-'));
+  readonly directory: string;
+  readonly containers = new Map<string, LoggingContainer>();
+  settings: LogSettings = { logDays: 14, logDiskPercent: 5 };
+  /** Undefined: no server gives them. */
+  secrets: Hidden[] | undefined = [];
+  /** How far somebody has set the clock ahead. */
+  jumpMs = 0;
+  logs: CellLogs;
+  #stop = new AbortController();
+
+  constructor(directory?: string) {
+    this.directory = directory ?? join(this.root, 'logs');
+    this.logs = this.#start();
+    onTestFinished(async () => {
+      await this.stop();
+      rmSync(this.root, { recursive: true, force: true });
+    });
+  }
+
+  readonly now = (): number => this.clock.now() + this.jumpMs;
+
+  /** The cell learns of it with the next `observe`. */
+  run(
+    instanceGuid: string,
+    rotation: Rotation = {},
+    more: Partial<ContainerIdentity> = {},
+  ): LoggingContainer {
+    const identity = {
+      clusterId: 'c',
+      cellId: 'a',
+      kind: 'lrp',
+      guid: 'web',
+      index: 0,
+      instanceGuid,
+      ...more,
+    } as const;
+    const container = new LoggingContainer(this.root, identity, rotation, this.now);
+    this.containers.set(container.id, container);
+    return container;
+  }
+
+  /** Lists the containers, and waits until their logs are in files. Returns the logs that are not. */
+  async observe() {
+    this.logs.observe([...this.containers.values()].map(({ view }) => view));
+    return await this.logs.flush((await this.logs.list()).map(({ key }) => key));
+  }
+
+  /** @param isByCell false: somebody types `docker rm` */
+  async remove(container: LoggingContainer, isByCell = true): Promise<void> {
+    container.isRunning = false;
+    if (isByCell) await this.logs.beforeRemove(container.id);
+    this.containers.delete(container.id);
+    rmSync(dirname(container.path), { recursive: true });
+  }
+
+  async stop(): Promise<void> {
+    this.#stop.abort();
+    await this.logs.done;
+  }
+
+  /** @param meanwhile runs while no agent does */
+  async restart(meanwhile?: () => unknown): Promise<void> {
+    await this.stop();
+    await meanwhile?.();
+    this.logs = this.#start();
+    await this.observe();
+  }
+
+  /** As a sink reads it. */
+  async read(key: string, position = 0): Promise<{ entries: LogEntry[]; next: number }> {
+    const batches = await allOf(this.logs.read(key, { position, signal: this.#stop.signal }));
+    return { entries: batches.flatMap(({ entries }) => entries), next: batches.at(-1)?.next ?? position };
+  }
+
+  /** As the search reads it: the text of each line, and a word for each mark. */
+  async texts(key: string): Promise<string[]> {
+    await this.logs.flush([key]);
+    const blocks = await allOf(readBlocks(this.directory, key));
+    return blocks.flatMap((block) => parseEntries(block.text().toString())).map(textOf);
+  }
+
+  #start(): CellLogs {
+    this.#stop = new AbortController();
+    const { clock, containers } = this;
+    const runtime: Pick<Runtime, 'logs' | 'logPlace' | 'inspect'> = {
+      inspect: (id) => Promise.resolve(containers.get(id)?.view),
+      logPlace(id) {
+        const found = containers.get(id);
+        if (found === undefined) return Promise.resolve(undefined);
+        const { path, isRunning, rotation } = found;
+        const file = rotation.isHidden !== true && { file: { path, maxFiles: rotation.maxFiles ?? 3 } };
+        return Promise.resolve({ hasLog: true, isRunning, createdAt: 1, ...file });
+      },
+      // It ends at once, as when the engine restarts.
+      async *logs(id, { since = 0 }) {
+        yield* await Promise.resolve(containers.get(id)?.lines.filter(({ at }) => at >= since) ?? []);
+      },
+    };
+    return new CellLogs({
+      directory: this.directory,
+      runtime,
+      secrets: {
+        hider: () => hiderOf(this.secrets ?? []),
+        storedLogHider: () =>
+          this.secrets
+            ? Promise.resolve(hiderOf(this.secrets))
+            : Promise.reject(new Error('no server answers')),
+      },
+      clock: {
+        now: this.now,
+        monotonic: () => clock.monotonic(),
+        sleep: (...all) => clock.sleep(...all),
+        after: (...all) => clock.after(...all),
+      },
+      log: recordingLog().log,
+      signal: this.#stop.signal,
+      settings: () => this.settings,
+      applicationOf: () => 'default',
+      onTrouble: () => undefined,
+    });
+  }
+}
+
+export const textOf = (entry: LogEntry): string =>
+  entry.kind === 'gap' ? `[gap ${entry.reason}]` : entry.text;
+
+export const numbers = (from: number, to: number, ending = ''): string[] =>
+  Array.from({ length: to - from }, (_, at) => `line ${from + at}${ending}`);
+
+export async function allOf<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const all: T[] = [];
+  for await (const item of items) all.push(item);
+  return all;
+}
