@@ -2,9 +2,11 @@
 
 import type { LogEnd } from '../api/cells/log-end.ts';
 import { type LogFrame, logFrameSchema } from '../api/cells/stream-frames.ts';
+import type { LastStored } from '../api/logs/log-search.ts';
 import { type Clock, pause } from '../base/clock.ts';
 import { SkepError } from '../base/core/errors.ts';
 import type { Client } from './client.ts';
+import { LogJoin } from './core/log-join.ts';
 import { parseJson, readStream } from './stream.ts';
 import type { StreamOptions } from './urls.ts';
 
@@ -29,6 +31,16 @@ export interface LogQuery {
   readonly tail: number | undefined;
   readonly since: number | undefined;
   readonly previous: boolean;
+  /** The stored lines are known already, so it begins after this one. `tail` and `since` do not count then. */
+  readonly after?: LastStored | undefined;
+}
+
+/** The range that continues the stored lines of a container. */
+export function rangeAfter(
+  last: LastStored | undefined,
+  since: number | undefined,
+): Pick<LogQuery, 'tail' | 'since' | 'after'> {
+  return { tail: undefined, since, after: last !== undefined && last.at >= (since ?? 0) ? last : undefined };
 }
 
 export interface LogListener {
@@ -49,9 +61,12 @@ export async function readLog(
   isCurrent: () => boolean,
 ): Promise<LogEnd> {
   const seen = new SeenLines();
+  const join = query.after && new LogJoin(query.after);
   for (;;) {
     try {
-      return await readOnce(reader, query, listener, seen);
+      const end = await readOnce(reader, query, listener, seen, join);
+      if (end !== 'again') return end;
+      continue;
     } catch (error) {
       const mayRetry = query.follow && error instanceof SkepError && error.retryable && isCurrent();
       if (reader.signal.aborted) return {};
@@ -67,9 +82,11 @@ async function readOnce(
   query: LogQuery,
   listener: LogListener,
   seen: SeenLines,
-): Promise<LogEnd> {
+  join: LogJoin | undefined,
+): Promise<LogEnd | 'again'> {
   const { client, signal } = reader;
-  const { tail, since, instanceGuid, ...rest } = query;
+  const { tail: _tail, since: _since, after: _after, instanceGuid, ...rest } = query;
+  const { tail, since } = join?.range ?? query;
   const resumeAt = seen.lastAt ?? since;
   const options: StreamOptions = {
     kind: 'logs',
@@ -84,7 +101,11 @@ async function readOnce(
   try {
     for await (const message of readStream(socket)) {
       if (message.kind === 'data') {
-        if (message.channel !== 'stdin') await deliver(message.payload, message.channel, listener, seen);
+        if (message.channel === 'stdin') continue;
+        const frame = frameOf(message.payload);
+        if (join?.isTooLate(frame) === true) return 'again';
+        const fresh = seen.add(frame) && (join === undefined ? frame : join.take(frame));
+        if (fresh) await listener.line(fresh, message.channel);
       } else if (message.control.kind === 'opened') {
         listener.opened(message.control.startedAt);
       } else if (message.control.kind === 'exit') {
@@ -108,15 +129,10 @@ async function readOnce(
   });
 }
 
-async function deliver(
-  payload: Uint8Array,
-  channel: 'stdout' | 'stderr',
-  listener: LogListener,
-  seen: SeenLines,
-): Promise<void> {
+function frameOf(payload: Uint8Array): LogFrame {
   const parsed = logFrameSchema.safeParse(parseJson(new TextDecoder().decode(payload)));
   if (!parsed.success) throw new SkepError('Unavailable', 'the cell sent a log line that cannot be read');
-  if (seen.add(parsed.data)) await listener.line(parsed.data, channel);
+  return parsed.data;
 }
 
 /** Remembers the newest lines, so that a log that is read again from that moment repeats none. */

@@ -23,10 +23,13 @@ export interface InstanceListener extends LogListener {
 }
 
 export interface LrpLogs {
-  readonly guid: string;
+  /** Undefined: all LRPs. */
+  readonly guid: string | undefined;
   readonly isAsked: (instance: ActualLrp) => boolean;
   /** For the instances that are there at the start. Later ones are read from their first line. */
   readonly range: Pick<LogQuery, 'tail' | 'since'>;
+  /** Takes the place of `range` for an instance whose stored lines are known. */
+  readonly rangeOf?: (instanceGuid: string) => LrpLogs['range'] | undefined;
   /** How many logs are read at once. The lowest indexes come first, and the others when there is room. */
   readonly streamsMax: number;
   /** Called once before the first log opens, also with the instances that have no container. */
@@ -99,7 +102,8 @@ class Follower {
   async #read(id: string, actual: ActualLrp, isNew: boolean): Promise<void> {
     const { guid, index, cellId = '', definition = 1 } = actual;
     const name = instanceName(guid, index);
-    const range = this.#atStart?.has(id) ? this.#logs.range : { tail: undefined, since: undefined };
+    const range =
+      this.#logs.rangeOf?.(id) ?? (this.#atStart?.has(id) ? this.#logs.range : { tail: undefined, since: undefined });
     const query = { target: name, instanceGuid: id, task: false, follow: true, previous: false, ...range };
     const listener = this.#logs.open({ name, id, cellId, definition }, isNew);
     this.#opened.add(id);

@@ -3,37 +3,40 @@
 import { Command } from 'commander';
 import { lastCrashText } from '../../api/lrps/crash-text.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import { type LogQuery, readLog } from '../../client/log-source.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
-import { lrpNameOf } from '../../model/application-names.ts';
 import { neverRan } from '../../model/crash-cause.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { lastCrash } from '../../model/old-reason.ts';
 import { type Cli, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodeOf, exitCodes } from '../core/exit-codes.ts';
-import { parseTarget, type Target } from '../core/target.ts';
+import { parseWhole } from '../core/quantity.ts';
+import type { Target } from '../core/target.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { findLrp, listInstances, listLrps, noSuchInstance } from '../lookup.ts';
 import { endNote } from './end-note.ts';
 import { printLrpLogs } from './follow-lrp-logs.ts';
-import { type LogFlags, logReader, printerOptionsOf, sinceOf, tailOf, withLogFlags } from './log-flags.ts';
+import { engineRange, type LogFlags, printerOptionsOf, rangeOf, withLogFlags } from './log-flags.ts';
 import { type LogOrigin, LogPrinter } from './log-printer.ts';
+import { cellOf, findTargets, type TargetFlags } from './log-targets.ts';
+import { type Reading, readRest } from './read-rest.ts';
+import { nothingStored, openStored } from './stored-logs.ts';
 
 /** How many ends are told. With more instances, nobody reads them. */
 const notesMax = 10;
 
-interface Flags extends LogFlags {
+interface Flags extends LogFlags, TargetFlags {
   readonly previous?: boolean;
-  readonly app?: string;
 }
 
 const manual = `
-Lines of several instances come in the order of their time. Each begins with its instance
-and cell, and during an update with its definition. With -f, it also shows the lines of new instances, and says when an instance
-ends. It continues after crashes, restarts and moves to other cells. Control characters are
-shown as text, such as ^[. On a terminal, colours work.
+Cells keep the lines of earlier containers, so this reaches back across crashes, updates and
+moves, and also reads an LRP that was removed. It says which periods are missing, and why.
+
+Lines come in the order of their time. Each begins with its instance and cell, and with its
+definition if there are several. With -f, it also shows the lines of new instances, and says
+when an instance ends. Control characters are shown as text, such as ^[. On a terminal,
+colours work.
 
 Examples:
   $ skep logs hello
@@ -41,16 +44,22 @@ Examples:
   $ skep logs -f --app shop
   $ skep logs --previous hello/2
   $ skep logs hello --since 15m --stream err --grep 'timeout|refused'
+  $ skep logs hello --since 03:00 --until 03:20
+  $ skep logs --cell host-b --since 10m
   $ skep logs -f hello -o jsonl`;
 
 export function logsCommand(host: Host): Command {
   const command = new Command('logs')
     .summary('print what instances write')
     .description('Prints what instances write to standard output and standard error.')
-    .argument('[name...]', 'NAME of an LRP, or NAME/INDEX')
+    .argument('[name...]', 'NAME of an LRP or a task, or NAME/INDEX')
     .usage('[OPTIONS] NAME...');
   withLogFlags(command)
     .option('--app <name>', 'all LRPs of this application; with NAME, only these of its services')
+    .option('--cell <name>', 'only what ran on this cell; without NAME, everything that did')
+    .option('--definition <number>', 'only instances of this definition, as skep history lists them', (text) =>
+      parseWhole('--definition', text, 1, 999_999_999),
+    )
     .option('--previous', 'print what the previous container wrote, the one that crashed')
     .addHelpText('after', manual)
     .action((names: string[], flags: Flags) =>
@@ -61,36 +70,28 @@ export function logsCommand(host: Host): Command {
 
 export async function logs(cli: Cli, names: readonly string[], flags: Flags): Promise<number> {
   const options = await printerOptionsOf(cli, flags);
-  const range = { tail: tailOf(flags), since: sinceOf(cli, flags) };
-  const printer = new LogPrinter(cli, { ...options, since: range.since });
-  const targets: Target[] = [];
-  for (const text of await namesOf(cli, names, flags)) {
-    const target = parseTarget(text);
-    targets.push({ ...target, name: (await findLrp(cli, target.name)).desired.guid });
-  }
-  if (flags.follow !== true) return await readAll(cli, printer, targets, flags, range);
-  if (flags.previous === true) {
+  const asked = rangeOf(cli, flags);
+  const range = { ...asked, isSearch: asked.isSearch || (flags.cell ?? flags.definition) !== undefined };
+  const printer = new LogPrinter(cli, { ...options, since: range.since, until: range.until });
+  const { about, lrps, instances, isAsked, isCurrent } = await findTargets(cli, names, flags);
+  const previous = flags.previous === true;
+  if (previous && flags.follow === true) {
     throw new SkepError('InvalidRequest', '--previous: this log has ended, so -f cannot follow it', {
       field: '--previous',
     });
   }
-  await Promise.all(targets.map((target) => printLrpLogs(cli, printer, target, range))).finally(() =>
-    printer.finish(),
-  );
-  return exitCodes.done;
-}
-
-async function namesOf(cli: Cli, names: readonly string[], { app }: Flags): Promise<readonly string[]> {
-  if (names.length > 0) return app === undefined ? names : names.map((name) => lrpNameOf(app, name));
-  if (app === undefined)
-    throw new SkepError('InvalidRequest', 'NAME is missing', {
-      hint: 'name an LRP, or an application with --app NAME',
-    });
-  const lrps = await listLrps(cli, app);
-  if (lrps.length > 0) return lrps.map(({ desired }) => desired.guid);
-  throw new SkepError('ResourceNotFound', `nothing of an application "${app}" runs`, {
-    hint: '`skep apps` lists them',
-  });
+  const isAll = range.isSearch || range.tail === undefined;
+  const stored = previous ? nothingStored : await openStored(cli, printer, range, about, isAll ? undefined : isCurrent);
+  try {
+    if (flags.follow !== true) return await readAll({ cli, printer, stored, range }, instances, lrps, previous);
+    const following = { range: engineRange(range), stored, isAsked };
+    // The others go on when the search breaks off.
+    const past = stored.print().catch((error: unknown) => cli.warn(`-- ${escapeText(messageOf(error))} --`));
+    await Promise.all([past, ...(lrps ?? [{}]).map((lrp) => printLrpLogs(cli, printer, lrp, following))]);
+    return exitCodes.done;
+  } finally {
+    printer.finish();
+  }
 }
 
 /**
@@ -98,54 +99,43 @@ async function namesOf(cli: Cli, names: readonly string[], { app }: Flags): Prom
  * failure.
  */
 async function readAll(
-  cli: Cli,
-  printer: LogPrinter,
-  targets: readonly Target[],
-  flags: Flags,
-  range: Pick<LogQuery, 'tail' | 'since'>,
+  reading: Reading,
+  all: readonly ActualLrp[],
+  lrps: readonly Target[] = [],
+  previous = false,
 ): Promise<number> {
-  const instances: ActualLrp[] = [];
-  for (const target of targets) instances.push(...(await instancesOf(cli, target)));
-  if (instances.length === 0) {
-    const why = [...new Set(targets.map(({ name }) => `skep why ${name}`))].join(', ');
+  const { cli, printer, stored, range } = reading;
+  const isNamed = (lrp: ActualLrp): boolean => lrps.some(({ name, index }) => name === lrp.guid && index === lrp.index);
+  // An instance that never had a container wrote nothing.
+  const instances = all.filter(
+    (lrp) => lrp.instanceGuid !== undefined || lrp.crashCount > 0 || lrp.state === 'COMPLETED' || isNamed(lrp),
+  );
+  const printed = stored.print();
+  const notes: string[] = [];
+  const read = async (lrp: ActualLrp, i: number): Promise<() => number> => {
+    const { guid, index, instanceGuid, definition = 1 } = lrp;
+    const name = instanceName(guid, index);
+    const origin = { name, cellId: cellOf(lrp) ?? '(last cell)', id: instanceGuid ?? `${i}`, definition };
+    const query = { target: name, task: false, follow: false, previous };
+    try {
+      const end = await readRest(reading, printed, { origin, query, instanceGuid, isRunning: lrp.state === 'RUNNING' });
+      if (end.at !== undefined) notes.push(endNote(cli, origin, end, lrp));
+      return () => exitCodes.done;
+    } catch (error) {
+      return () => tellFailure(cli, origin, whySilent(lrp, error));
+    }
+  };
+  const [{ code, counts }, outcomes] = await Promise.all([printed, Promise.all(instances.map(read))]);
+  printer.finish();
+  const codes = outcomes.map((tell) => tell());
+  for (const note of notes.slice(0, notesMax)) cli.note(note);
+  if (instances.length === 0 && counts.size === 0 && lrps.length > 0 && !range.isSearch) {
+    const why = [...new Set(lrps.map(({ name }) => `skep why ${name}`))].join(', ');
     cli.note(`No instance has a container, so there is no log: ${why}`);
   }
-  const origins = instances.map(
-    (lrp, i): LogOrigin => ({
-      name: instanceName(lrp.guid, lrp.index),
-      cellId: lrp.cellId ?? (lrp.crashes?.at(-1) ?? lrp.completed)?.cellId ?? '(last cell)',
-      id: `${i}`,
-      definition: lrp.definition ?? 1,
-    }),
-  );
-  const listeners = origins.map((origin) => printer.add(origin));
-  const notes: string[] = [];
-  const read = async (origin: LogOrigin, i: number): Promise<number> => {
-    const listener = listeners[i];
-    if (listener === undefined) return exitCodes.failed;
-    const query = {
-      target: origin.name,
-      task: false,
-      follow: false,
-      previous: flags.previous === true,
-      ...range,
-    };
-    return await readLog(logReader(cli), query, listener, () => false)
-      .then(
-        (end) => {
-          if (end.at !== undefined) notes.push(endNote(cli, origin, end, instances[i]));
-          return exitCodes.done;
-        },
-        (error: unknown) => tellFailure(cli, origin, whySilent(instances[i], error)),
-      )
-      .finally(() => printer.end(origin));
-  };
-  const codes: number[] = await Promise.all(origins.map(read));
-  printer.finish();
-  for (const note of notes.slice(0, notesMax)) cli.note(note);
-  const failed = codes.filter((code) => code !== exitCodes.done);
-  if (failed.length === 0) return exitCodes.done;
-  return failed.length < codes.length ? exitCodes.partial : (failed[0] ?? exitCodes.failed);
+  const failed = codes.filter((each) => each !== exitCodes.done);
+  if (failed.length === 0) return code;
+  return failed.length < codes.length || counts.size > 0 ? exitCodes.partial : (failed[0] ?? exitCodes.failed);
 }
 
 /** For an instance that could not start, the useful answer is why, and not that it has no log. */
@@ -164,16 +154,4 @@ function tellFailure(cli: Cli, origin: LogOrigin, error: unknown): number {
   if (!(error instanceof SkepError)) return exitCodes.failed;
   if (error.hint !== undefined) cli.warn(`  hint: ${escapeText(error.hint)}`);
   return exitCodeOf(error.code);
-}
-
-/** The instances of the target that run or ran. An instance that never had a container wrote nothing. */
-async function instancesOf(cli: Cli, { name, index }: Target): Promise<ActualLrp[]> {
-  const all = (await listInstances(cli, name)).filter((lrp) => lrp.presence === 'ORDINARY');
-  if (index === undefined)
-    return all.filter(
-      (lrp) => lrp.instanceGuid !== undefined || lrp.crashCount > 0 || lrp.state === 'COMPLETED',
-    );
-  const found = all.filter((lrp) => lrp.index === index);
-  if (found.length > 0) return found;
-  return noSuchInstance(name, index, all);
 }

@@ -1,6 +1,7 @@
 /** `logs -f`: prints the logs of an LRP's instances, and says when one begins or ends. */
 
 import { messageOf } from '../../base/core/errors.ts';
+import { rangeAfter } from '../../client/log-source.ts';
 import { followLrpLogs, type LrpLogs } from '../../client/lrp-logs.ts';
 import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
@@ -8,30 +9,39 @@ import type { Target } from '../core/target.ts';
 import { retryOf } from '../feeds.ts';
 import { endNote } from './end-note.ts';
 import type { LogPrinter } from './log-printer.ts';
+import type { StoredLogs } from './stored-logs.ts';
 
 /** Of one LRP. A cell serves 256 streams, and consoles need some too. */
 const streamsMax = 200;
 
-/** Runs until Ctrl-C. */
+interface Following extends Pick<LrpLogs, 'range' | 'isAsked'> {
+  readonly stored: StoredLogs;
+}
+
+/** Continues the stored lines, and runs until Ctrl-C. */
 export const printLrpLogs = (
   cli: Cli,
   printer: LogPrinter,
-  { name: guid, index }: Target,
-  range: LrpLogs['range'],
+  { name: guid, index }: Partial<Target>,
+  { range, stored, isAsked }: Following,
 ): Promise<void> =>
   followLrpLogs(retryOf(cli), {
     guid,
     range,
     streamsMax,
-    isAsked: (instance) => index === undefined || instance.index === index,
+    rangeOf(id) {
+      const present = stored.presentOf(id);
+      return present && rangeAfter(present.last, range.since);
+    },
+    isAsked: (instance) => (index === undefined || instance.index === index) && isAsked(instance),
     onCrowd: (shown, waiting) =>
       cli.warn(
-        `-- this shows ${shown} instances; to see one of the other ${waiting}: skep logs -f ${guid}/INDEX --`,
+        `-- this shows ${shown} instances; to see one of the other ${waiting}: skep logs -f ${guid ?? 'NAME'}/INDEX --`,
       ),
     open(origin, isNew) {
       if (isNew) cli.note(`-- new instance: ${origin.name} on ${origin.cellId} --`);
       return {
-        ...printer.add(origin),
+        ...printer.add(origin, stored.isSearched(origin.cellId)),
         ended(end, record) {
           printer.end(origin);
           cli.note(endNote(cli, origin, end, record));

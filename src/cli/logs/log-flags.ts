@@ -1,12 +1,13 @@
 /** The flags of `logs` and `task logs`. */
 import type { Command } from 'commander';
 import { loadLinear } from '../../api/logs/linear-expression.ts';
+import { type LogSearch, logTailMax } from '../../api/logs/log-search.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { expressionOf } from '../../base/core/expression.ts';
-import type { LogReader } from '../../client/log-source.ts';
+import type { LogQuery, LogReader } from '../../client/log-source.ts';
 import type { Cli } from '../cli.ts';
 import { formatTime } from '../core/format.ts';
-import { parseTime } from '../core/period.ts';
+import { type Period, parsePeriod, parseTime } from '../core/period.ts';
 import { parseOneOf, parseWhole } from '../core/quantity.ts';
 import type { PrinterOptions } from './log-printer.ts';
 
@@ -18,8 +19,10 @@ export const logReader = ({ client, signal, io }: Cli): LogReader => ({
 
 export interface LogFlags {
   readonly follow?: boolean;
-  readonly lines: number | 'all';
+  readonly lines?: number | 'all';
+  readonly tail?: number | 'all';
   readonly since?: string;
+  readonly until?: string;
   readonly prefix: boolean;
   readonly stream?: string;
   readonly grep?: string;
@@ -28,16 +31,32 @@ export interface LogFlags {
   readonly raw?: boolean;
 }
 
-const maxLines = 1_000_000;
+export const defaultLines = 100;
+
+/** Which lines of a log are wanted. */
+export interface LogRange extends Period, Pick<LogSearch, 'grep' | 'stream'> {
+  /** Undefined: all. */
+  readonly tail: number | undefined;
+  /** The flags ask for more than the end of what runs now. */
+  readonly isSearch: boolean;
+  /** It is a search, and nobody has asked for `tail`. */
+  readonly isTailImplied: boolean;
+}
 
 export function withLogFlags(command: Command): Command {
   return command
     .option('-f, --follow', 'keep printing what is written from now on')
-    .option('-n, --lines <n>', "how many of the last lines of each log, or 'all'", parseLines, 100)
+    .option(
+      '-n, --lines <n>',
+      `how many of the last lines of each instance, or 'all' (default: ${defaultLines}; with --since, all)`,
+      parseLines,
+    )
+    .option('--tail <n>', 'the same as -n', parseLines)
     .option(
       '--since <time>',
-      'only what is newer: 15m, 2026-11-21 or 2026-11-21T18:00 (local time), …T18:00Z',
+      'only what is newer: 15m, 03:12, 2026-11-21 or 2026-11-21T18:00 (local time), …T18:00Z',
     )
+    .option('--until <time>', 'only what is older')
     .option('--no-prefix', 'do not print where a line comes from')
     .option('--stream <out|err>', 'only standard output, or only standard error')
     .option('--grep <regexp>', 'only lines that match')
@@ -47,7 +66,7 @@ export function withLogFlags(command: Command): Command {
 }
 
 function parseLines(text: string): number | 'all' {
-  return text === 'all' ? 'all' : parseWhole('-n', text, 0, maxLines);
+  return text === 'all' ? 'all' : parseWhole('-n', text, 0, logTailMax);
 }
 
 /** Which lines to print, and how. Throws `InvalidRequest` for a wrong value. */
@@ -74,9 +93,32 @@ export function sinceOf({ io, note }: Cli, { since }: Pick<LogFlags, 'since'>): 
   return at;
 }
 
-export function tailOf(flags: LogFlags): number | undefined {
-  return flags.lines === 'all' ? undefined : flags.lines;
+/** Throws `InvalidRequest` for a wrong value. */
+export function rangeOf(cli: Cli, flags: LogFlags): LogRange {
+  const { grep, follow } = flags;
+  if (follow === true && flags.until !== undefined)
+    throw new SkepError('InvalidRequest', '--until: this period ends, so -f cannot follow it', { field: '--until' });
+  const since = sinceOf(cli, flags);
+  const { until } = parsePeriod(flags, { now: cli.io.clock.now(), offsetMinutes: cli.io.offsetMinutes });
+  const given = flags.tail ?? flags.lines;
+  const lines = given ?? (since === undefined ? defaultLines : 'all');
+  const isSearch = (since ?? until ?? grep) !== undefined;
+  return {
+    since,
+    until,
+    grep,
+    stream: flags.stream === undefined ? undefined : streamsOf(flags.stream)[0],
+    tail: lines === 'all' ? undefined : lines,
+    isSearch,
+    isTailImplied: isSearch && given === undefined && since === undefined && follow !== true,
+  };
 }
+
+/** The engine knows no `until`, so its last lines may all be too new. */
+export const engineRange = ({ tail, since, until }: LogRange): Pick<LogQuery, 'tail' | 'since'> => ({
+  tail: until === undefined ? tail : undefined,
+  since,
+});
 
 function streamsOf(text: string | undefined): readonly ('stdout' | 'stderr')[] {
   if (text === undefined) return ['stdout', 'stderr'];

@@ -1,6 +1,8 @@
 /** Prints the lines of many logs in the order of their time. */
 
 import { gapNote, type LogFrame, lineText } from '../../api/cells/stream-frames.ts';
+import { isMark, markText } from '../../api/logs/log-filter.ts';
+import type { FoundLine } from '../../api/logs/log-search.ts';
 import type { Timer } from '../../base/clock.ts';
 import { LogMerge, type MergedLine } from '../../client/core/log-merge.ts';
 import type { LogListener } from '../../client/log-source.ts';
@@ -18,8 +20,21 @@ export interface LogOrigin {
   /** Unique among these logs: the instance guid, or the attempt of a task. */
   readonly id: string;
   /** The number of the definition that an instance runs. */
-  readonly definition?: number;
+  readonly definition?: number | undefined;
+  readonly sidecar?: string | undefined;
+  readonly step?: string | undefined;
 }
+
+interface Line extends MergedLine {
+  readonly origin: LogOrigin;
+  /** Set for a mark of missing lines. */
+  readonly mark?: FoundLine | undefined;
+}
+
+/** In the merge, all stored lines are one log. No guid has this name. */
+const stored = ' stored';
+
+export const secondOf = ({ io }: Cli, at: number): string => formatTime(at, io.offsetMinutes(at)).slice(0, 19);
 
 /** With more instances, nobody reads the notes. */
 const lateNotesMax = 10;
@@ -27,6 +42,7 @@ const lateNotesMax = 10;
 export interface PrinterOptions extends LogLineOptions {
   /** The time of `--since`, if containers may have been replaced after it. */
   readonly since?: number | undefined;
+  readonly until?: number | undefined;
   readonly streams: readonly ('stdout' | 'stderr')[];
   readonly matches: (text: string) => boolean;
   /** JSON lines instead of text. */
@@ -36,11 +52,14 @@ export interface PrinterOptions extends LogLineOptions {
 export class LogPrinter {
   readonly #cli: Cli;
   readonly #options: PrinterOptions;
-  readonly #merge = new LogMerge();
+  readonly #merge = new LogMerge<Line>();
+  /** Their next line says in JSON that lines are missing before it. */
+  readonly #afterGap = new Set<LogOrigin>();
   readonly #late = new Set<string>();
   readonly #origins = new Map<string, LogOrigin>();
   /** The definitions of each LRP. During an update, an instance and its replacement have one name. */
   readonly #definitions = new Map<string, Set<number | undefined>>();
+  readonly #out: string[] = [];
   #width = 0;
   #timer: Timer | undefined;
   #waiting: (() => void)[] = [];
@@ -50,21 +69,50 @@ export class LogPrinter {
     this.#options = options;
   }
 
-  /** Adds a log. From now on lines of other logs wait for its lines, so that the order is right. */
-  add(origin: LogOrigin): LogListener {
-    const { clock } = this.#cli.io;
-    this.#origins.set(origin.id, origin);
+  /** Makes room for its name in the prefix. */
+  know(origin: LogOrigin): LogOrigin {
     const guid = guidOf(origin);
-    this.#definitions.set(guid, new Set(this.#definitions.get(guid)).add(origin.definition));
+    const definitions = this.#definitions.get(guid) ?? new Set();
+    this.#definitions.set(guid, origin.definition === undefined ? definitions : definitions.add(origin.definition));
     this.#width = Math.max(this.#width, displayWidth(this.#sourceOf(origin)));
+    return origin;
+  }
+
+  /** From now on all other lines wait for the stored ones. */
+  beginStored(): void {
+    this.#merge.add(stored, this.#cli.io.clock.monotonic(), true);
+  }
+
+  async pushStored(lines: readonly { readonly line: FoundLine; readonly origin: LogOrigin }[]): Promise<void> {
+    const now = this.#cli.io.clock.monotonic();
+    for (const { line, origin } of lines) {
+      const { at, text, goesOn, stream } = line;
+      const channel = stream === 'stdout' || stream === 'stderr' ? stream : 'note';
+      this.#merge.push({ stream: stored, channel, at, text, goesOn, origin, mark: isMark(line) ? line : undefined }, now);
+    }
+    await this.#flushFor(stored);
+  }
+
+  endStored(): void {
+    this.#merge.end(stored);
+    this.flush();
+  }
+
+  /**
+   * Adds a log of the engine. From now on lines of other logs wait for its lines, so that the order is right.
+   * @param hasStored its cell has searched the earlier containers
+   */
+  add(origin: LogOrigin, hasStored = false): LogListener {
+    const { clock } = this.#cli.io;
+    this.#origins.set(origin.id, this.know(origin));
     this.#merge.add(origin.id, clock.monotonic());
     return {
       opened: (startedAt) => {
-        this.#noteLateStart(origin, startedAt);
+        if (!hasStored) this.#noteLateStart(origin, startedAt);
         this.#merge.opened(origin.id, clock.monotonic());
         this.flush();
       },
-      line: (frame, channel) => this.#push(origin.id, frame, channel),
+      line: (frame, channel) => this.#push(origin, frame, channel),
     };
   }
 
@@ -78,7 +126,7 @@ export class LogPrinter {
     const { since = Infinity } = this.#options;
     if (startedAt <= since || this.#late.has(name) || this.#late.size >= lateNotesMax) return;
     this.#late.add(name);
-    const time = formatTime(startedAt, this.#cli.io.offsetMinutes(startedAt)).slice(0, 19);
+    const time = secondOf(this.#cli, startedAt);
     const note = `-- ${name}: its log begins at ${time}, when its container started. Earlier containers are not in it --`;
     this.#cli.note(escapeText(note));
   }
@@ -86,15 +134,23 @@ export class LogPrinter {
   /** `web/2 host-a`, and with logs of several definitions also which one this is. */
   #sourceOf(origin: LogOrigin): string {
     const isMixed = (this.#definitions.get(guidOf(origin))?.size ?? 0) > 1;
-    return `${origin.name} ${origin.cellId}${isMixed ? ` definition ${origin.definition}` : ''}`;
+    const { cellId, definition, step } = origin;
+    const more = `${isMixed && definition !== undefined ? ` definition ${definition}` : ''}${step === undefined ? '' : ` ${step}`}`;
+    return `${nameOf(origin)} ${cellId}${more}`;
   }
 
-  async #push(stream: string, frame: LogFrame, channel: 'stdout' | 'stderr'): Promise<void> {
-    if (!this.#options.streams.includes(channel) || !this.#options.matches(frame.text)) {
+  async #push(origin: LogOrigin, frame: LogFrame, channel: 'stdout' | 'stderr'): Promise<void> {
+    const { streams, matches, until = Infinity } = this.#options;
+    const stream = origin.id;
+    if (!streams.includes(channel) || frame.at > until || !matches(frame.text)) {
       this.#merge.opened(stream, this.#cli.io.clock.monotonic());
       return;
     }
-    this.#merge.push({ stream, channel, ...frame }, this.#cli.io.clock.monotonic());
+    this.#merge.push({ stream, channel, ...frame, origin }, this.#cli.io.clock.monotonic());
+    await this.#flushFor(stream);
+  }
+
+  async #flushFor(stream: string): Promise<void> {
     this.flush();
     while (this.#merge.isFull(stream)) await new Promise<void>((resolve) => this.#waiting.push(resolve));
   }
@@ -106,6 +162,7 @@ export class LogPrinter {
     this.#timer = undefined;
     const { lines, stalled, againAt } = this.#merge.take(clock.monotonic());
     for (const line of lines) this.#print(line);
+    this.#write();
     for (const id of stalled) {
       const origin = this.#origins.get(id);
       if (origin === undefined) continue;
@@ -121,32 +178,48 @@ export class LogPrinter {
   /** Prints all waiting lines in order, without waiting for more. */
   finish(): void {
     for (const origin of this.#origins.values()) this.#merge.end(origin.id);
-    this.flush();
+    this.endStored();
     this.#timer?.cancel();
   }
 
-  #print(line: MergedLine): void {
-    const origin = this.#origins.get(line.stream);
-    if (origin === undefined) return;
+  /** One write for many lines takes a fraction of the time. */
+  #write(): void {
+    if (this.#out.length > 0) this.#cli.print(this.#out.splice(0).join('\n'));
+  }
+
+  #warn(text: string): void {
+    this.#write();
+    this.#cli.warn(escapeText(`-- ${text} --`));
+  }
+
+  #print(line: Line): void {
+    const { origin, mark } = line;
+    if (mark !== undefined) {
+      if (mark.stream === 'gap') this.#afterGap.add(origin);
+      return this.#warn(markText(nameOf(origin), mark, (at) => secondOf(this.#cli, at)));
+    }
     if (this.#options.json) {
-      const { name, cellId: cell, id, definition } = origin;
+      const { name, cellId: cell, id, definition, sidecar, step } = origin;
       const record = {
         at: new Date(line.at).toISOString(),
         name,
         cell,
         id,
-        ...(definition === undefined ? {} : { definition }),
+        definition,
+        sidecar,
+        step,
         stream: line.channel,
         text: line.text,
         ...(line.goesOn === true ? { goesOn: true } : {}),
-        ...(line.isAfterGap === true ? { isAfterGap: true } : {}),
+        ...(this.#afterGap.delete(origin) || line.isAfterGap === true ? { isAfterGap: true } : {}),
       };
-      return this.#cli.print(escapeData(JSON.stringify(record)));
+      return void this.#out.push(escapeData(JSON.stringify(record)));
     }
-    if (line.isAfterGap === true) this.#cli.warn(`-- ${origin.name}: ${gapNote} --`);
+    if (line.isAfterGap === true) this.#warn(`${nameOf(origin)}: ${gapNote}`);
     const shown = { ...line, text: lineText(line) };
-    this.#cli.print(formatLogLine(shown, this.#sourceOf(origin), this.#width, this.#options));
+    this.#out.push(formatLogLine(shown, this.#sourceOf(origin), this.#width, this.#options));
   }
 }
 
 const guidOf = ({ name }: LogOrigin): string => name.split('/')[0] ?? name;
+const nameOf = ({ name, sidecar }: LogOrigin): string => (sidecar === undefined ? name : `${name}:${sidecar}`);

@@ -1,27 +1,24 @@
 /** `skep task logs`: prints what a task writes. */
 import { Command } from 'commander';
-import type { LogEnd } from '../../api/cells/log-end.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { readLog } from '../../client/log-source.ts';
 import { type Cli, runCli } from '../cli.ts';
-import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { endNote } from '../logs/end-note.ts';
 import {
   type LogFlags,
-  logReader,
   printerOptionsOf,
-  sinceOf,
-  tailOf,
+  rangeOf,
   withLogFlags,
 } from '../logs/log-flags.ts';
 import { LogPrinter } from '../logs/log-printer.ts';
+import { readRest } from '../logs/read-rest.ts';
+import { hasStored, nothingStored, openStored } from '../logs/stored-logs.ts';
 import { findTask } from '../lookup.ts';
 
 const manual = `
-With -f, the command ends when the task ends. Skep keeps the log of a task for two minutes
-after its end. If it failed, Skep keeps it for a week.
+With -f, the command ends when the task ends. The cell keeps the log after the task is gone:
+then type its whole name.
 
 Example:
   $ skep task logs -f night`;
@@ -40,28 +37,39 @@ export function taskLogsCommand(host: Host): Command {
 }
 
 export async function printTaskLog(cli: Cli, name: string, flags: LogFlags): Promise<number> {
-  const task = await findTask(cli, name);
-  if (task.cellId === undefined && flags.follow !== true) {
+  const task = await findTask(cli, name).catch((error: unknown) => {
+    if (error instanceof SkepError && (error.code === 'ResourceNotFound' || error.code === 'InvalidRequest')) return error;
+    throw error;
+  });
+  const isExact = !(task instanceof SkepError) && task.guid === name;
+  if (!isExact && (await hasStored(cli, { task: [name] }))) return await printStoredTasks(cli, [name], flags);
+  if (task instanceof SkepError) throw task;
+  const follow = flags.follow === true;
+  if (task.cellId === undefined && !follow) {
     throw new SkepError('NotRunning', `${task.guid} has not been started yet`, {
       hint: `skep why ${task.guid}`,
     });
   }
-  const printer = new LogPrinter(cli, await printerOptionsOf(cli, flags));
-  const origin = { name: task.guid, cellId: task.cellId ?? '(no cell yet)', id: task.guid };
-  const listener = printer.add(origin);
-  const query = { target: task.guid, task: true, follow: flags.follow === true, previous: false };
-  let end: LogEnd = {};
-  try {
-    const isOpen = task.state === 'PENDING' || task.state === 'RUNNING';
-    end = await readLog(
-      logReader(cli),
-      { ...query, tail: tailOf(flags), since: sinceOf(cli, flags) },
-      listener,
-      () => isOpen,
-    );
-  } finally {
-    printer.finish();
-  }
+  const { guid, attempt: instanceGuid } = task;
+  const range = rangeOf(cli, flags);
+  const printer = new LogPrinter(cli, { ...(await printerOptionsOf(cli, flags)), until: range.until });
+  const origin = { name: guid, cellId: task.cellId ?? '(no cell yet)', id: guid };
+  const query = { target: guid, task: true, follow, previous: false };
+  const isOpen = task.state === 'PENDING' || task.state === 'RUNNING';
+  // The output of a job inside an instance has no place at which the stored lines could be continued.
+  const isStored = instanceGuid !== undefined && !(isOpen && task.inside !== undefined);
+  const about = { task: [guid], instanceGuid, cell: task.cellId };
+  const stored = isStored ? await openStored(cli, printer, range, about) : nothingStored;
+  const printed = stored.print();
+  const rest = readRest({ cli, printer, stored, range }, printed, { origin, query, instanceGuid, isOpen });
+  const [{ code }, end] = await Promise.all([printed, rest]).finally(() => printer.finish());
   if (end.at !== undefined) cli.note(endNote(cli, origin, end));
-  return exitCodes.done;
+  return code;
+}
+
+/** Needs no records of the tasks. */
+export async function printStoredTasks(cli: Cli, task: string[], flags: LogFlags): Promise<number> {
+  const printer = new LogPrinter(cli, await printerOptionsOf(cli, flags));
+  const stored = await openStored(cli, printer, rangeOf(cli, flags), { task });
+  return (await stored.print()).code;
 }

@@ -22,8 +22,10 @@ export interface MergedLine {
   readonly channel: 'stdout' | 'stderr' | 'note';
 }
 
-interface Stream {
-  readonly queue: MergedLine[];
+interface Stream<Line> {
+  readonly queue: Line[];
+  /** Its silence says nothing, so the others wait until it ends. */
+  readonly isAwaited: boolean;
   readonly addedAt: number;
   openedAt: number | undefined;
   lastArrivalAt: number;
@@ -32,22 +34,24 @@ interface Stream {
   ended: boolean;
 }
 
-interface Release {
-  readonly lines: readonly MergedLine[];
+interface Release<Line> {
+  readonly lines: readonly Line[];
   /** Logs that are not waited for any longer. Each is named once. */
   readonly stalled: readonly string[];
   /** When to ask again, even if no line comes. Undefined: only after a new line. */
   readonly againAt: number | undefined;
 }
 
-export class LogMerge {
-  readonly #streams = new Map<string, Stream>();
+export class LogMerge<Line extends MergedLine = MergedLine> {
+  readonly #streams = new Map<string, Stream<Line>>();
 
-  add(stream: string, now: number): void {
+  /** @param isAwaited for a search, which may find nothing for long */
+  add(stream: string, now: number, isAwaited = false): void {
     this.#streams.set(stream, {
       queue: [],
+      isAwaited,
       addedAt: now,
-      openedAt: undefined,
+      openedAt: isAwaited ? now : undefined,
       lastArrivalAt: now,
       newestAt: Number.NEGATIVE_INFINITY,
       stalled: false,
@@ -60,7 +64,7 @@ export class LogMerge {
     if (entry !== undefined) entry.openedAt ??= now;
   }
 
-  push(line: MergedLine, now: number): void {
+  push(line: Line, now: number): void {
     const entry = this.#streams.get(line.stream);
     if (entry === undefined) return;
     entry.openedAt ??= now;
@@ -82,8 +86,8 @@ export class LogMerge {
     return (this.#streams.get(stream)?.queue.length ?? 0) >= maxQueuedLines;
   }
 
-  take(now: number): Release {
-    const lines: MergedLine[] = [];
+  take(now: number): Release<Line> {
+    const lines: Line[] = [];
     const stalled = this.#markStalled(now);
     for (;;) {
       const [name, oldest] = this.#oldest();
@@ -92,6 +96,7 @@ export class LogMerge {
         return { lines, stalled, againAt: this.#nextStallAt() };
       }
       const againAt = this.#blockedUntil(name, head.at, now);
+      if (againAt === Infinity) return { lines, stalled, againAt: this.#nextStallAt() };
       if (againAt !== undefined) return { lines, stalled, againAt };
       lines.push(head);
       oldest.queue.shift();
@@ -118,8 +123,8 @@ export class LogMerge {
     return at;
   }
 
-  #oldest(): [string, Stream] | [undefined, undefined] {
-    let found: [string, Stream] | [undefined, undefined] = [undefined, undefined];
+  #oldest(): [string, Stream<Line>] | [undefined, undefined] {
+    let found: [string, Stream<Line>] | [undefined, undefined] = [undefined, undefined];
     let at = Number.POSITIVE_INFINITY;
     for (const [name, stream] of this.#streams) {
       const head = stream.queue[0];
@@ -134,6 +139,7 @@ export class LogMerge {
   #blockedUntil(mine: string, at: number, now: number): number | undefined {
     let until: number | undefined;
     for (const [name, stream] of this.#streams) {
+      if (stream.isAwaited && !stream.ended && stream.queue.length === 0) return Infinity;
       const knows = stream.queue.length > 0 || stream.newestAt >= at;
       if (name === mine || stream.ended || stream.stalled || knows) continue;
       const quietAt =

@@ -1,0 +1,115 @@
+/** Prints what cells have stored, and says what is missing in it. */
+import { isMark, missingText, ownerName } from '../../api/logs/log-filter.ts';
+import type { FoundLog, LogMessage, LogSearch, MissingLogs, PresentLog } from '../../api/logs/log-search.ts';
+import { olderServerText, searchLogs } from '../../client/log-search.ts';
+import type { Cli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { exitCodes } from '../core/exit-codes.ts';
+import { defaultLines, type LogRange } from './log-flags.ts';
+import { type LogOrigin, type LogPrinter, secondOf } from './log-printer.ts';
+
+/** With more, nobody reads them. */
+const missingMax = 10;
+
+export interface StoredLogs {
+  /** False: the cell is older or does not answer, so only its engine has lines. */
+  isSearched(cellId: string | undefined): boolean;
+  /** Undefined: the store does not have this container. */
+  presentOf(instanceGuid: string | undefined): PresentLog | undefined;
+  /** Prints the lines. */
+  print(): Promise<Printed>;
+}
+
+export interface Printed {
+  /** 9 when a cell that may have lines was not searched. */
+  readonly code: number;
+  /** How many lines of each instance or task. */
+  readonly counts: ReadonlyMap<string, number>;
+}
+
+export const nothingStored: StoredLogs = {
+  isSearched: () => false,
+  presentOf: () => undefined,
+  print: () => Promise.resolve({ code: exitCodes.done, counts: new Map() }),
+};
+
+/** Resolves when the cells have begun. @param isShown leaves out logs that the query cannot */
+export async function openStored(
+  cli: Cli,
+  printer: LogPrinter,
+  range: LogRange,
+  about: LogSearch,
+  isShown: (log: FoundLog) => boolean = () => true,
+): Promise<StoredLogs> {
+  const { tail, since, until, grep, stream } = range;
+  const query = { ...about, tail, tailEach: true, since, until, grep, stream };
+  const messages = searchLogs(cli, query);
+  if (tail === 0) return nothingStored;
+  const first = await messages.next();
+  const begun = first.done !== true && first.value.type === 'begun' ? first.value : undefined;
+  if (begun === undefined && range.isSearch && !cli.signal.aborted) cli.warn(`-- ${olderServerText} --`);
+  if (begun === undefined) return nothingStored;
+  const present = new Map(
+    begun.present.filter(({ sidecar }) => sidecar === about.sidecar).map((log) => [log.instanceGuid, log]),
+  );
+  printer.beginStored();
+  return {
+    isSearched: (cellId) => cellId !== undefined && begun.cells?.includes(cellId) === true,
+    presentOf: (instanceGuid) => present.get(instanceGuid ?? ''),
+    async print() {
+      const { counts, missing } = await printAll(printer, messages, isShown).finally(() => printer.endStored());
+      if (range.isTailImplied && [...counts.values()].some((count) => count >= defaultLines))
+        cli.note(`-- these are the last ${defaultLines} lines of each instance; for more: -n all, or --since --`);
+      // Without a search, only the present containers were promised, and their failures are reported by name.
+      const isPartial = range.isSearch && missing.some(({ reason }) => reason === 'away' || reason === 'failed');
+      tellMissing(cli, range.isSearch ? missing : missing.filter(({ reason }) => reason !== 'older'));
+      return { code: isPartial ? exitCodes.partial : exitCodes.done, counts };
+    },
+  };
+}
+
+async function printAll(
+  printer: LogPrinter,
+  messages: AsyncIterable<LogMessage>,
+  isShown: (log: FoundLog) => boolean,
+): Promise<{ counts: Map<string, number>; missing: MissingLogs[] }> {
+  const origins = new Map<number, LogOrigin>();
+  const counts = new Map<string, number>();
+  const missing: MissingLogs[] = [];
+  for await (const message of messages) {
+    if (message.type === 'missing') missing.push(message.missing);
+    if (message.type === 'logs')
+      for (const log of message.logs.filter(isShown)) origins.set(log.id, printer.know(originOf(log)));
+    if (message.type !== 'lines') continue;
+    const lines = message.lines.flatMap((line) => {
+      const origin = origins.get(line.log);
+      if (origin !== undefined && !isMark(line)) counts.set(origin.name, (counts.get(origin.name) ?? 0) + 1);
+      return origin === undefined ? [] : { line, origin };
+    });
+    await printer.pushStored(lines);
+  }
+  return { counts, missing };
+}
+
+function originOf(log: FoundLog): LogOrigin {
+  const { kind, guid, instanceGuid, cellId, definition, sidecar, step } = log;
+  return { name: ownerName(log), cellId, id: kind === 'task' ? guid : instanceGuid, definition, sidecar, step };
+}
+
+function tellMissing(cli: Cli, missing: readonly MissingLogs[]): void {
+  for (const each of missing.slice(0, missingMax))
+    cli.warn(escapeText(`-- ${missingText(each, (at) => secondOf(cli, at))} --`));
+  if (missing.length > missingMax) cli.warn(`-- and ${missing.length - missingMax} more such periods --`);
+}
+
+/** Whether a cell has lines of something that no record names. If none has, it says which cells it could not ask. */
+export async function hasStored(cli: Cli, about: LogSearch, tellsMissing = true): Promise<boolean> {
+  const missing: MissingLogs[] = [];
+  if (![...(about.lrp ?? []), ...(about.task ?? [])].every((name) => /^[\w-]{1,256}(\/\d+)?$/.test(name))) return false;
+  for await (const message of searchLogs(cli, { ...about, tail: 1 })) {
+    if (message.type === 'logs') return true;
+    if (message.type === 'missing') missing.push(message.missing);
+  }
+  if (tellsMissing) tellMissing(cli, missing);
+  return false;
+}

@@ -1,0 +1,54 @@
+/**
+ * Continues the stored lines of a container with those of the engine. The engine's log is read from a little before the
+ * last stored line. Lines are counted and not compared, because a workload may write the same line twice.
+ */
+import type { LogFrame } from '../../api/cells/stream-frames.ts';
+import { disorderMs, type LastStored } from '../../api/logs/log-search.ts';
+
+/** The engine finds the end of a log at once, but reads all of it to find a time. So the end is tried first. */
+const overlapLines = 200;
+
+export class LogJoin {
+  readonly #last: LastStored;
+  #left: number;
+  #hasBegun = false;
+  #isByTime = false;
+
+  constructor(last: LastStored) {
+    this.#last = last;
+    this.#left = last.count;
+  }
+
+  /** What to ask the engine for. */
+  get range(): { readonly tail?: number; readonly since?: number } {
+    return this.#isByTime ? { since: this.#last.at } : { tail: overlapLines + this.#last.count };
+  }
+
+  /** True when the first line shows that the overlap was too short. Then ask again, with the new `range`. */
+  isTooLate(frame: LogFrame): boolean {
+    if (this.#hasBegun || this.#isByTime || this.#isEarlier(frame)) return false;
+    this.#isByTime = true;
+    return true;
+  }
+
+  /** Undefined for a line that is stored. */
+  take(frame: LogFrame): LogFrame | undefined {
+    const isFirst = !this.#hasBegun;
+    this.#hasBegun = true;
+    if (this.#left === 0) return frame;
+    if (this.#isEarlier(frame)) return undefined;
+    if (frame.at <= this.#last.at + disorderMs) {
+      if (frame.goesOn !== true) this.#left -= 1;
+      return undefined;
+    }
+    this.#left = 0;
+    // The engine has deleted the last stored line, and perhaps some after it.
+    return isFirst ? { ...frame, isAfterGap: true } : frame;
+  }
+
+  /** Also a line from before the clock was set back. */
+  #isEarlier({ at }: LogFrame): boolean {
+    const { at: lastAt, highest } = this.#last;
+    return at < lastAt || (at > lastAt + disorderMs && at <= highest);
+  }
+}

@@ -1,0 +1,42 @@
+/** Searches the logs that cells keep. */
+import { type LogMessage, type LogSearch, logMessageSchema } from '../api/logs/log-search.ts';
+import { SkepError } from '../base/core/errors.ts';
+import type { LogReader } from './log-source.ts';
+import { parseJson } from './stream.ts';
+
+/** What an older server means. It has no place among the reasons of cells. */
+export const olderServerText = 'this server runs an older release, which cannot search earlier containers';
+
+/**
+ * The messages of the answer. An older server gives none. Ends when the signal aborts, and throws `Unavailable` when
+ * the answer breaks off.
+ */
+export async function* searchLogs(
+  { client, signal }: Pick<LogReader, 'client' | 'signal'>,
+  query: LogSearch,
+): AsyncGenerator<LogMessage> {
+  const socket = await client.openLogs(query, { signal }).catch((error: unknown) => {
+    if (error instanceof SkepError && error.code === 'ResourceNotFound') return undefined;
+    throw error;
+  });
+  if (socket === undefined) return;
+  const close = (): void => socket.close();
+  if (signal.aborted) close();
+  signal.addEventListener('abort', close, { once: true });
+  try {
+    for await (const data of socket.messages) {
+      const message = logMessageSchema.safeParse(typeof data === 'string' ? parseJson(data) : undefined).data;
+      if (message === undefined) throw new SkepError('Unavailable', 'the server sent lines that cannot be read');
+      yield message;
+      if (message.type === 'end') return;
+    }
+  } finally {
+    signal.removeEventListener('abort', close);
+    close();
+  }
+  if (signal.aborted) return;
+  const { code, reason } = await socket.closed;
+  throw new SkepError('Unavailable', `the search broke off: ${reason || `the connection was lost (code ${code})`}`, {
+    hint: 'try again; `skep status` shows whether the servers and cells answer',
+  });
+}
