@@ -22,6 +22,7 @@ import type { LogLine } from './core/logs/log-buffer.ts';
 import type { Data, StatsTarget, Want } from './core/page.ts';
 import type { Subject } from './core/subject.ts';
 import { mergedLogs, type OpenLogs } from './merged-logs.ts';
+import { storedPage } from './stored-logs.ts';
 
 const retry = { firstMs: 200, maxMs: 3_000 };
 /** A feed that lived this long broke by itself, not because it never worked. */
@@ -151,6 +152,8 @@ async function runFeed(options: FeedsOptions, feed: Feed, client: Client): Promi
     case 'logs':
       await followLogs(options, want.request, signal, deliver);
       return;
+    case 'storedLogs':
+      return deliver({ kind: 'storedLogs', answer: await storedPage(client, want.ask, signal) });
     case 'events':
       return await follow(client, want, signal, deliver);
     case 'consoles':

@@ -20,7 +20,7 @@ import { type Column, renderTable } from '../core/table.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { type LogFlags, withLogFlags } from '../logs/log-flags.ts';
-import { printTaskLog } from '../tasks/logs.ts';
+import { printStoredTasks, printTaskLog } from '../tasks/logs.ts';
 
 export const getSchedule = ({ client, signal }: Cli, name: string): Promise<ScheduleView> =>
   client.call('getSchedule', { params: { name } }, { signal });
@@ -118,11 +118,11 @@ function scheduleLines(schedule: ScheduleView, now: number): string[] {
 }
 
 const logsManual = `
-Skep keeps the logs of the last 5 runs, and of the last 3 that failed. skep schedule show
-names them. Of a job inside an instance, it keeps the last 16,000 characters.
+With --since or --until, it prints all runs of that period that skep schedule show lists.
 
-Example:
-  $ skep schedule logs report`;
+Examples:
+  $ skep schedule logs report
+  $ skep schedule logs report --since 3d --grep error`;
 
 export function scheduleLogsCommand(host: Host): Command {
   const command = new Command('logs')
@@ -131,6 +131,9 @@ export function scheduleLogsCommand(host: Host): Command {
     .argument('<name>', 'NAME of a schedule');
   const logs = async (cli: Cli, name: string, flags: LogFlags): Promise<number> => {
     const schedule = await getSchedule(cli, name);
+    const runs = schedule.runs.flatMap(({ task }) => task ?? []);
+    const isSearch = (flags.since ?? flags.until) !== undefined && flags.follow !== true;
+    if (isSearch && runs.length > 0) return await printStoredTasks(cli, runs, flags);
     const task = newestLog(schedule);
     if (task === undefined)
       throw new SkepError('NotRunning', `no run of ${name} has a log`, {

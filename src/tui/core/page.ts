@@ -15,6 +15,7 @@ import type { Millis } from '../../model/ids.ts';
 import type { ActionId } from './actions.ts';
 import type { LogRequest } from './log-request.ts';
 import type { LogLine } from './logs/log-buffer.ts';
+import type { StoredAnswer, StoredAsk } from './logs/stored-part.ts';
 import type { Canvas } from './screen/frame.ts';
 import type { Key, Size } from './screen/key.ts';
 import type { Mouse } from './screen/mouse.ts';
@@ -39,6 +40,8 @@ export type Want =
     }
   | { readonly kind: 'stats'; readonly id: string; readonly target: StatsTarget }
   | { readonly kind: 'logs'; readonly id: string; readonly request: LogRequest }
+  /** Answers once. */
+  | { readonly kind: 'storedLogs'; readonly id: string; readonly ask: StoredAsk }
   /** Journal events as they happen, of one subject or of all. The last 50 come first. */
   | { readonly kind: 'events'; readonly id: string; readonly subject?: string | undefined }
   /** The console sessions on the cells that hold the subject, or on all cells. The cells are asked again and again. */
@@ -55,6 +58,7 @@ export type Data =
   | { readonly kind: 'stats'; readonly sample: StatsSample }
   /** `anew`: the feed has started again, and sends the earlier lines a second time. */
   | { readonly kind: 'logs'; readonly lines: readonly LogLine[]; readonly anew?: boolean }
+  | { readonly kind: 'storedLogs'; readonly answer: StoredAnswer }
   | { readonly kind: 'events'; readonly events: readonly (JournalEvent & { readonly id: string })[] }
   | {
       readonly kind: 'consoles';

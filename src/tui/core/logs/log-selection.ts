@@ -3,6 +3,7 @@
  * result is kept.
  */
 
+import type { LogSearch } from '../../../api/logs/log-search.ts';
 import { type CompileLinear, expressionOf } from '../../../base/core/expression.ts';
 import type { LogLine } from './log-buffer.ts';
 import { chunkIndex, firstLine, type LogBuffer, type LogChunk } from './log-buffer.ts';
@@ -15,6 +16,8 @@ export interface LogPattern {
   readonly text: string;
   /** The text is not a valid expression, or one that could hang. It is searched as plain text. */
   readonly isLiteral: boolean;
+  /** Makes the cells find the same lines. */
+  readonly search: Pick<LogSearch, 'grep' | 'ignoreCase' | 'invert'>;
   matches(text: string): boolean;
   /** Where the text matches, as [from, to). Empty for a pattern with `!`. */
   ranges(text: string): readonly (readonly [number, number])[];
@@ -29,6 +32,7 @@ export function patternOf(text: string, linear?: CompileLinear): LogPattern | un
   return {
     text,
     isLiteral: expression.isLiteral,
+    search: { grep: source, ignoreCase: source === source.toLowerCase(), invert: isInverse },
     matches: (line) => expression.test(line.slice(0, searchMaxLength)) !== isInverse,
     ranges: (line) => (isInverse ? [] : expression.ranges(line.slice(0, searchMaxLength))),
   };

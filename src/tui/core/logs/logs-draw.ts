@@ -108,3 +108,9 @@ export function timeText(at: number, { times }: Settings): string {
 
 /** The time to the second. */
 export const secondText = (at: number, settings: Settings): string => timeText(at, settings).slice(0, 8);
+
+/** `2026-11-21`, in UTC or by this host's clock. */
+export function dayText(at: number, { times }: Settings): string {
+  const offsetMs = times === 'utc' ? 0 : new Date(at).getTimezoneOffset() * 60_000;
+  return new Date(at - offsetMs).toJSON()?.slice(0, 10) ?? '?';
+}

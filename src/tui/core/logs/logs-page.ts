@@ -4,7 +4,7 @@ import type { CompileLinear } from '../../../base/core/expression.ts';
 import { type ActionId, scrolling } from '../actions.ts';
 import type { LogRequest } from '../log-request.ts';
 import { freshLines, requestAfter, resumeOf } from '../log-request.ts';
-import type { Data, Effect, Page, PageContext, PageEvent, Turn } from '../page.ts';
+import type { Data, Effect, Page, PageContext, PageEvent, Turn, Want } from '../page.ts';
 import type { Size } from '../screen/key.ts';
 import type { LogLine } from './log-buffer.ts';
 import { appendLines, emptyLogBuffer, lineAt, linesOf } from './log-buffer.ts';
@@ -12,6 +12,8 @@ import { plainText } from './log-colours.ts';
 import { patternOf } from './log-selection.ts';
 import { keptPlace, type LogPlace, movedDown, movedUp, placeOfEnd, placeOfStart } from './log-window.ts';
 import { drawLogs, timeText } from './logs-draw.ts';
+import { atPresent, refiltered, withDay, withEarlierAsked, withLaterAsked, withLive, withMatchAsked, withStored } from './logs-past.ts';
+import { storedPartFrom } from './stored-part.ts';
 import {
   chosen,
   hasPrefix,
@@ -55,7 +57,7 @@ function pageOf(state: LogsState): Page {
     filter: state.pattern?.text ?? '',
     place: () => standingText(state),
     typing: false,
-    wants: [{ kind: 'logs', id: 'logs', request: state.wanted }],
+    wants: wantsOf(state),
     actions: () => logActions,
     hintWords: state.top === undefined ? { follow: 'pause' } : undefined,
     on: (event, context) => turnOf(state, event, context),
@@ -63,6 +65,11 @@ function pageOf(state: LogsState): Page {
     command: () => commandOf(request),
     lines: (context) => savedLines(state, context),
   };
+}
+
+function wantsOf({ wanted, stored: { until, asked } }: LogsState): Want[] {
+  const present: Want[] = until === undefined ? [{ kind: 'logs', id: 'logs', request: wanted }] : [];
+  return asked === undefined ? present : [...present, { kind: 'storedLogs', id: 'stored', ask: asked }];
 }
 
 const logActions: readonly ActionId[] = [
@@ -89,53 +96,62 @@ const logActions: readonly ActionId[] = [
 ];
 
 function turnOf(state: LogsState, event: PageEvent, context: PageContext): Turn {
+  const to = (next: LogsState): Turn => ({ page: pageOf(withDay(next, context)) });
   switch (event.kind) {
     case 'data':
-      return { page: pageOf(withData(state, event.data)) };
+      return to(withData(state, event.data, context));
     case 'filter':
-      return { page: pageOf(chosen(state, { pattern: patternOf(event.text, state.linear?.()) })) };
+      return to(filtered(state, { pattern: patternOf(event.text, state.linear?.()) }, context.size));
     case 'action':
       return acted(state, event.action, context);
     case 'shown':
-      return { page: pageOf({ ...state, wanted: requestAfter(state.request, state.buffer) }) };
+      return to({ ...state, wanted: requestAfter(state.request, state.buffer) });
     case 'resized':
-      return { page: pageOf(clamped(state, context.size)) };
+      return to(clamped(state, context.size));
+    case 'tick':
+      return to(withEarlierAsked(state, context.size, 'tick'));
     default:
-      return { page: pageOf(state) };
+      return to(state);
   }
 }
 
-function withData(state: LogsState, data: Data): LogsState {
+const filtered = (state: LogsState, change: Parameters<typeof chosen>[1], size: Size): LogsState =>
+  refiltered(state, chosen(state, change), size);
+
+function withData(state: LogsState, data: Data, context: PageContext): LogsState {
+  if (data.kind === 'storedLogs') return withStored(state, data.answer, context);
   if (data.kind === 'broken') return { ...state, problem: data.error.message };
   if (data.kind !== 'logs') return state;
   const before = data.anew === true ? resumeOf(state.buffer) : state.resume;
   const { lines, resume } = freshLines(before, data.lines);
-  return withSources({ ...state, resume, buffer: appendLines(state.buffer, lines), problem: '' }, lines);
+  return withSources(withLive({ ...state, resume, problem: '' }, lines), lines);
 }
 
 /** Removes the lines but keeps counting them, so that a paused page continues from the right line. */
-function cleared(state: LogsState): LogsState {
+function cleared(state: LogsState, floor: number | undefined): LogsState {
   const { next } = state.buffer;
   return {
     ...state,
     resume: new Map(),
     buffer: { ...emptyLogBuffer, next },
+    stored: storedPartFrom(floor),
     top: undefined,
     pausedAt: next,
   };
 }
 
 function acted(state: LogsState, action: ActionId, context: PageContext): Turn {
-  const to = (next: LogsState, effects: readonly Effect[] = []): Turn => ({ page: pageOf(next), effects });
+  const to = (next: LogsState, effects: readonly Effect[] = []): Turn => ({ page: pageOf(withDay(next, context)), effects });
+  const { size, now } = context;
   switch (action) {
     case 'escape':
       return state.pattern === undefined
         ? to(state, [{ do: 'back' }])
-        : to(chosen(state, { pattern: undefined }));
+        : to(filtered(state, { pattern: undefined }, size));
     case 'follow':
       return to(state.top === undefined ? pausedAt(state, endPlace(state, context.size)) : following(state));
     case 'highlight':
-      return to(clamped(chosen(state, { hides: !state.hides }), context.size));
+      return to(clamped(filtered(state, { hides: !state.hides }, size), size));
     case 'nextMatch':
       return found(state, context, 1);
     case 'previousMatch':
@@ -147,13 +163,13 @@ function acted(state: LogsState, action: ActionId, context: PageContext): Turn {
     case 'logPrefix':
       return to(clamped({ ...state, prefix: !hasPrefix(state) }, context.size));
     case 'logInstances':
-      return to(clamped(chosen(state, { solo: nextSource(state) }), context.size));
+      return to(clamped(filtered(state, { solo: nextSource(state) }, size), size));
     case 'logStderr':
-      return to(clamped(chosen(state, { stderrOnly: !state.stderrOnly }), context.size));
+      return to(clamped(filtered(state, { stderrOnly: !state.stderrOnly }, size), size));
     case 'logMark':
       return to({ ...state, buffer: appendLines(state.buffer, [markLine(context)]) });
     case 'logClear':
-      return to(cleared(state));
+      return to({ ...cleared(state, now), stored: { ...storedPartFrom(now), reach: now, shownReach: now } });
     case 'copy':
       return to(state, [{ do: 'copy', text: visibleText(state, context), what: 'the lines on the screen' }]);
     default:
@@ -167,7 +183,7 @@ function asked(state: LogsState, action: ActionId, { now }: PageContext): Turn |
   const { previous, tail } = state.request;
   const { since: _, ...asked } = state.request;
   const other = (request: LogRequest): Turn => ({
-    page: pageOf({ ...cleared(state), request, wanted: request }),
+    page: pageOf({ ...cleared(state, request.since), request, wanted: request }),
   });
   switch (action) {
     case 'logTail':
@@ -189,11 +205,11 @@ function scrolled(state: LogsState, action: ActionId, size: Size): LogsState {
   const page = Math.max(1, size.rows - 1);
   switch (action) {
     case 'up':
-      return up(state, size, 1);
+      return withEarlierAsked(up(state, size, 1), size, 'key');
     case 'pageUp':
-      return up(state, size, page);
+      return withEarlierAsked(up(state, size, page), size, 'key');
     case 'top':
-      return pausedAt(state, placeOfStart(windowOf(state, size)));
+      return withEarlierAsked(pausedAt(state, placeOfStart(windowOf(state, size))), size, 'key');
     case 'down':
       return down(state, size, 1);
     case 'pageDown':
@@ -209,7 +225,8 @@ function scrolled(state: LogsState, action: ActionId, size: Size): LogsState {
   }
 }
 
-const following = (state: LogsState): LogsState => ({ ...state, top: undefined });
+const following = (state: LogsState): LogsState =>
+  state.stored.until === undefined ? { ...state, top: undefined } : atPresent(state);
 
 const endPlace = (state: LogsState, size: Size): LogPlace | undefined => placeOfEnd(windowOf(state, size));
 
@@ -231,7 +248,8 @@ function down(state: LogsState, size: Size, rows: number): LogsState {
   const window = windowOf(state, size);
   const from = keptPlace(window, state.top);
   const to = from === undefined ? undefined : movedDown(window, from, rows);
-  return to === undefined ? following(state) : { ...state, top: to };
+  if (to !== undefined) return { ...state, top: to };
+  return state.stored.until === undefined ? following(state) : withLaterAsked({ ...state, top: placeOfEnd(window) });
 }
 
 /** Keeps the line at the top when lines change their height or are hidden. */
@@ -241,8 +259,10 @@ function clamped(state: LogsState, size: Size): LogsState {
 }
 
 /** Scrolls to the next line that matches. */
-function found(state: LogsState, { size }: PageContext, step: 1 | -1): Turn {
+function found(state: LogsState, context: PageContext, step: 1 | -1): Turn {
+  const { size } = context;
   const { buffer, pattern, selection } = state;
+  const { shownReach: reach, until } = state.stored;
   const say = (text: string): Turn => ({
     page: pageOf(state),
     effects: [{ do: 'flash', level: 'info', text }],
@@ -253,13 +273,18 @@ function found(state: LogsState, { size }: PageContext, step: 1 | -1): Turn {
   let line = from === undefined ? undefined : selection.from(buffer, from.line + step, step);
   while (line !== undefined) {
     const entry = lineAt(buffer, line);
+    // Stored lines that have not come yet may have a nearer match.
+    if (step === -1 && (entry?.at ?? 0) < reach && reach < Infinity) break;
     if (entry !== undefined && entry.stream !== 'note' && pattern.matches(plainText(entry.text))) {
       const end = placeOfEnd(window);
-      if (step === 1 && end !== undefined && line >= end.line) return { page: pageOf(following(state)) };
-      return { page: pageOf(pausedAt(state, { line, row: 0 })) };
+      if (step === 1 && until === undefined && end !== undefined && line >= end.line) return { page: pageOf(following(state)) };
+      return { page: pageOf(withDay(pausedAt(state, { line, row: 0 }), context)) };
     }
     line = selection.from(buffer, line + step, step);
   }
+  const asking = step === -1 ? withMatchAsked(state, size) : undefined;
+  if (asking !== undefined) return { page: pageOf(asking) };
+  if (step === 1 && until !== undefined) return say('no match in the next lines: G goes to the present, and N searches back');
   return say(step === 1 ? 'no match further down' : 'no match further up');
 }
 

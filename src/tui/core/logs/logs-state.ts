@@ -9,6 +9,7 @@ import type { LogLine } from './log-buffer.ts';
 import { emptyLogBuffer, type LogBuffer } from './log-buffer.ts';
 import { type LogPattern, type LogSelection, selectionOf } from './log-selection.ts';
 import type { LogPlace, LogWindow } from './log-window.ts';
+import { type StoredPart, storedPartFrom } from './stored-part.ts';
 
 export interface LogsState {
   /** The request for which the page was opened. */
@@ -18,6 +19,9 @@ export interface LogsState {
   /** Tells which lines a feed sends a second time after it has started again. */
   readonly resume: LogResume;
   readonly buffer: LogBuffer;
+  readonly stored: StoredPart;
+  /** The day of the first visible line; '' for today. */
+  readonly day: string;
   /** The cell of each source that has written something. */
   readonly sources: ReadonlyMap<string, string>;
   /** Width of the longest `source cell`. */
@@ -57,6 +61,8 @@ export function startLogs(
     wanted: request,
     resume: new Map(),
     buffer: emptyLogBuffer,
+    stored: storedPartFrom(request.since),
+    day: '',
     sources: new Map(),
     sourceWidth: 0,
     pattern: undefined,
@@ -127,8 +133,13 @@ export function windowOf(state: LogsState, { columns, rows }: Size): LogWindow {
 /** Shown beside the tabs: that the page is paused, and which lines are missing. */
 export function standingText(state: LogsState): string {
   const { top, buffer, selection, pattern, pausedAt, problem, solo, stderrOnly, hides, wraps, left } = state;
+  const { stored, day } = state;
+  const paused = stored.until === undefined ? `PAUSED, ${grouped(selection.count(buffer, pausedAt))} new` : 'PAST';
+  const isSearching = stored.asked !== undefined && (top ?? pattern) !== undefined;
   const parts = [
-    top === undefined ? '' : `PAUSED, ${grouped(selection.count(buffer, pausedAt))} new`,
+    top === undefined ? '' : paused,
+    day,
+    isSearching ? 'searching' : '',
     problem,
     solo === undefined ? '' : `only ${solo}`,
     stderrOnly ? 'only standard error' : '',
