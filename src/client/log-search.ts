@@ -26,7 +26,8 @@ export async function* searchLogs(
   try {
     for await (const data of socket.messages) {
       const message = logMessageSchema.safeParse(typeof data === 'string' ? parseJson(data) : undefined).data;
-      if (message === undefined) throw new SkepError('Unavailable', 'the server sent lines that cannot be read');
+      if (message === undefined)
+        throw new SkepError('Unavailable', 'the server sent lines that cannot be read');
       yield message;
       if (message.type === 'end') return;
     }
@@ -36,7 +37,11 @@ export async function* searchLogs(
   }
   if (signal.aborted) return;
   const { code, reason } = await socket.closed;
-  throw new SkepError('Unavailable', `the search broke off: ${reason || `the connection was lost (code ${code})`}`, {
-    hint: 'try again; `skep status` shows whether the servers and cells answer',
-  });
+  throw new SkepError(
+    'Unavailable',
+    `the search broke off: ${reason || `the connection was lost (code ${code})`}`,
+    {
+      hint: 'try again; `skep status` shows whether the servers and cells answer',
+    },
+  );
 }

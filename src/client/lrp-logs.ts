@@ -103,7 +103,8 @@ class Follower {
     const { guid, index, cellId = '', definition = 1 } = actual;
     const name = instanceName(guid, index);
     const range =
-      this.#logs.rangeOf?.(id) ?? (this.#atStart?.has(id) ? this.#logs.range : { tail: undefined, since: undefined });
+      this.#logs.rangeOf?.(id) ??
+      (this.#atStart?.has(id) ? this.#logs.range : { tail: undefined, since: undefined });
     const query = { target: name, instanceGuid: id, task: false, follow: true, previous: false, ...range };
     const listener = this.#logs.open({ name, id, cellId, definition }, isNew);
     this.#opened.add(id);

@@ -12,7 +12,11 @@ import type { StoredAnswer, StoredAsk } from './core/logs/stored-part.ts';
 const charsMax = 8 * 1024 * 1024;
 
 /** Never throws. */
-export async function storedPage(client: Client, { query, count }: StoredAsk, signal: AbortSignal): Promise<StoredAnswer> {
+export async function storedPage(
+  client: Client,
+  { query, count }: StoredAsk,
+  signal: AbortSignal,
+): Promise<StoredAnswer> {
   const logs = new Map<number, FoundLog>();
   const [lines, missing]: [LogLine[], MissingLogs[]] = [[], []];
   let [hasBegun, isCut, found, chars] = [false, false, 0, 0];
@@ -27,7 +31,8 @@ export async function storedPage(client: Client, { query, count }: StoredAsk, si
         found += Number(!isMark(line));
         chars += line.text.length;
       }
-      if (query.tail === undefined && (found >= count || chars > charsMax)) return { lines, missing, isWhole: false };
+      if (query.tail === undefined && (found >= count || chars > charsMax))
+        return { lines, missing, isWhole: false };
       for (; chars > charsMax; isCut = true) chars -= lines.shift()?.text.length ?? chars;
     }
   } catch (error) {
@@ -41,5 +46,7 @@ function lineOf(line: FoundLine, log: FoundLog | undefined): LogLine {
   const { at, stream } = line;
   const from = { at, source: log === undefined ? '' : logName(log), cell: log?.cellId ?? '' };
   const isOutput = stream === 'stdout' || stream === 'stderr';
-  return isOutput ? { ...from, stream, text: lineText(line) } : { ...from, stream: 'note', text: `-- ${line.text} --` };
+  return isOutput
+    ? { ...from, stream, text: lineText(line) }
+    : { ...from, stream: 'note', text: `-- ${line.text} --` };
 }

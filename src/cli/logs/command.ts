@@ -57,8 +57,10 @@ export function logsCommand(host: Host): Command {
   withLogFlags(command)
     .option('--app <name>', 'all LRPs of this application; with NAME, only these of its services')
     .option('--cell <name>', 'only what ran on this cell; without NAME, everything that did')
-    .option('--definition <number>', 'only instances of this definition, as skep history lists them', (text) =>
-      parseWhole('--definition', text, 1, 999_999_999),
+    .option(
+      '--definition <number>',
+      'only instances of this definition, as skep history lists them',
+      (text) => parseWhole('--definition', text, 1, 999_999_999),
     )
     .option('--previous', 'print what the previous container wrote, the one that crashed')
     .addHelpText('after', manual)
@@ -81,9 +83,12 @@ export async function logs(cli: Cli, names: readonly string[], flags: Flags): Pr
     });
   }
   const isAll = range.isSearch || range.tail === undefined;
-  const stored = previous ? nothingStored : await openStored(cli, printer, range, about, isAll ? undefined : isCurrent);
+  const stored = previous
+    ? nothingStored
+    : await openStored(cli, printer, range, about, isAll ? undefined : isCurrent);
   try {
-    if (flags.follow !== true) return await readAll({ cli, printer, stored, range }, instances, lrps, previous);
+    if (flags.follow !== true)
+      return await readAll({ cli, printer, stored, range }, instances, lrps, previous);
     const following = { range: engineRange(range), stored, isAsked };
     // The others go on when the search breaks off.
     const past = stored.print().catch((error: unknown) => cli.warn(`-- ${escapeText(messageOf(error))} --`));
@@ -105,10 +110,12 @@ async function readAll(
   previous = false,
 ): Promise<number> {
   const { cli, printer, stored, range } = reading;
-  const isNamed = (lrp: ActualLrp): boolean => lrps.some(({ name, index }) => name === lrp.guid && index === lrp.index);
+  const isNamed = (lrp: ActualLrp): boolean =>
+    lrps.some(({ name, index }) => name === lrp.guid && index === lrp.index);
   // An instance that never had a container wrote nothing.
   const instances = all.filter(
-    (lrp) => lrp.instanceGuid !== undefined || lrp.crashCount > 0 || lrp.state === 'COMPLETED' || isNamed(lrp),
+    (lrp) =>
+      lrp.instanceGuid !== undefined || lrp.crashCount > 0 || lrp.state === 'COMPLETED' || isNamed(lrp),
   );
   const printed = stored.print();
   const notes: string[] = [];
@@ -118,7 +125,12 @@ async function readAll(
     const origin = { name, cellId: cellOf(lrp) ?? '(last cell)', id: instanceGuid ?? `${i}`, definition };
     const query = { target: name, task: false, follow: false, previous };
     try {
-      const end = await readRest(reading, printed, { origin, query, instanceGuid, isRunning: lrp.state === 'RUNNING' });
+      const end = await readRest(reading, printed, {
+        origin,
+        query,
+        instanceGuid,
+        isRunning: lrp.state === 'RUNNING',
+      });
       if (end.at !== undefined) notes.push(endNote(cli, origin, end, lrp));
       return () => exitCodes.done;
     } catch (error) {
@@ -135,7 +147,9 @@ async function readAll(
   }
   const failed = codes.filter((each) => each !== exitCodes.done);
   if (failed.length === 0) return code;
-  return failed.length < codes.length || counts.size > 0 ? exitCodes.partial : (failed[0] ?? exitCodes.failed);
+  return failed.length < codes.length || counts.size > 0
+    ? exitCodes.partial
+    : (failed[0] ?? exitCodes.failed);
 }
 
 /** For an instance that could not start, the useful answer is why, and not that it has no log. */

@@ -41,7 +41,7 @@ export const printLrpLogs = (
     open(origin, isNew) {
       if (isNew) cli.note(`-- new instance: ${origin.name} on ${origin.cellId} --`);
       return {
-        ...printer.add(origin, stored.isSearched(origin.cellId)),
+        ...printer.add(origin, stored.isSearched(origin.cellId), true),
         ended(end, record) {
           printer.end(origin);
           cli.note(endNote(cli, origin, end, record));

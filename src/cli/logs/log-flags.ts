@@ -97,7 +97,9 @@ export function sinceOf({ io, note }: Cli, { since }: Pick<LogFlags, 'since'>): 
 export function rangeOf(cli: Cli, flags: LogFlags): LogRange {
   const { grep, follow } = flags;
   if (follow === true && flags.until !== undefined)
-    throw new SkepError('InvalidRequest', '--until: this period ends, so -f cannot follow it', { field: '--until' });
+    throw new SkepError('InvalidRequest', '--until: this period ends, so -f cannot follow it', {
+      field: '--until',
+    });
   const since = sinceOf(cli, flags);
   const { until } = parsePeriod(flags, { now: cli.io.clock.now(), offsetMinutes: cli.io.offsetMinutes });
   const given = flags.tail ?? flags.lines;

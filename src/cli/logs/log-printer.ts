@@ -34,7 +34,8 @@ interface Line extends MergedLine {
 /** In the merge, all stored lines are one log. No guid has this name. */
 const stored = ' stored';
 
-export const secondOf = ({ io }: Cli, at: number): string => formatTime(at, io.offsetMinutes(at)).slice(0, 19);
+export const secondOf = ({ io }: Cli, at: number): string =>
+  formatTime(at, io.offsetMinutes(at)).slice(0, 19);
 
 /** With more instances, nobody reads the notes. */
 const lateNotesMax = 10;
@@ -60,6 +61,7 @@ export class LogPrinter {
   /** The definitions of each LRP. During an update, an instance and its replacement have one name. */
   readonly #definitions = new Map<string, Set<number | undefined>>();
   readonly #out: string[] = [];
+  #stored: PromiseWithResolvers<void> | undefined;
   #width = 0;
   #timer: Timer | undefined;
   #waiting: (() => void)[] = [];
@@ -73,22 +75,31 @@ export class LogPrinter {
   know(origin: LogOrigin): LogOrigin {
     const guid = guidOf(origin);
     const definitions = this.#definitions.get(guid) ?? new Set();
-    this.#definitions.set(guid, origin.definition === undefined ? definitions : definitions.add(origin.definition));
+    this.#definitions.set(
+      guid,
+      origin.definition === undefined ? definitions : definitions.add(origin.definition),
+    );
     this.#width = Math.max(this.#width, displayWidth(this.#sourceOf(origin)));
     return origin;
   }
 
   /** From now on all other lines wait for the stored ones. */
   beginStored(): void {
+    this.#stored = Promise.withResolvers();
     this.#merge.add(stored, this.#cli.io.clock.monotonic(), true);
   }
 
-  async pushStored(lines: readonly { readonly line: FoundLine; readonly origin: LogOrigin }[]): Promise<void> {
+  async pushStored(
+    lines: readonly { readonly line: FoundLine; readonly origin: LogOrigin }[],
+  ): Promise<void> {
     const now = this.#cli.io.clock.monotonic();
     for (const { line, origin } of lines) {
       const { at, text, goesOn, stream } = line;
       const channel = stream === 'stdout' || stream === 'stderr' ? stream : 'note';
-      this.#merge.push({ stream: stored, channel, at, text, goesOn, origin, mark: isMark(line) ? line : undefined }, now);
+      this.#merge.push(
+        { stream: stored, channel, at, text, goesOn, origin, mark: isMark(line) ? line : undefined },
+        now,
+      );
     }
     await this.#flushFor(stored);
   }
@@ -96,13 +107,15 @@ export class LogPrinter {
   endStored(): void {
     this.#merge.end(stored);
     this.flush();
+    this.#stored?.resolve();
   }
 
   /**
    * Adds a log of the engine. From now on lines of other logs wait for its lines, so that the order is right.
    * @param hasStored its cell has searched the earlier containers
+   * @param isFollowed its lines then come after all stored ones, whatever their times say
    */
-  add(origin: LogOrigin, hasStored = false): LogListener {
+  add(origin: LogOrigin, hasStored = false, isFollowed = false): LogListener {
     const { clock } = this.#cli.io;
     this.#origins.set(origin.id, this.know(origin));
     this.#merge.add(origin.id, clock.monotonic());
@@ -112,7 +125,10 @@ export class LogPrinter {
         this.#merge.opened(origin.id, clock.monotonic());
         this.flush();
       },
-      line: (frame, channel) => this.#push(origin, frame, channel),
+      line: async (frame, channel) => {
+        if (hasStored && isFollowed) await this.#stored?.promise;
+        await this.#push(origin, frame, channel);
+      },
     };
   }
 
@@ -222,4 +238,5 @@ export class LogPrinter {
 }
 
 const guidOf = ({ name }: LogOrigin): string => name.split('/')[0] ?? name;
-const nameOf = ({ name, sidecar }: LogOrigin): string => (sidecar === undefined ? name : `${name}:${sidecar}`);
+const nameOf = ({ name, sidecar }: LogOrigin): string =>
+  sidecar === undefined ? name : `${name}:${sidecar}`;

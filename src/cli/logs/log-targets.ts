@@ -33,10 +33,15 @@ export const cellOf = (lrp: ActualLrp): string | undefined =>
   lrp.cellId ?? (lrp.crashes?.at(-1) ?? lrp.completed)?.cellId;
 
 const textOf = ({ name, index }: Target): string => (index === undefined ? name : instanceName(name, index));
-const isNotFound = (error: unknown): boolean => error instanceof SkepError && error.code === 'ResourceNotFound';
+const isNotFound = (error: unknown): boolean =>
+  error instanceof SkepError && error.code === 'ResourceNotFound';
 
 /** Throws `ResourceNotFound` for a name that neither a record nor a stored log has. */
-export async function findTargets(cli: Cli, names: readonly string[], flags: TargetFlags): Promise<LogTargets> {
+export async function findTargets(
+  cli: Cli,
+  names: readonly string[],
+  flags: TargetFlags,
+): Promise<LogTargets> {
   const { app, definition } = flags;
   const cell = flags.cell === undefined ? undefined : await findCell(cli, flags.cell);
   const { about, lrps } = await namesOf(cli, names, app, cell);
@@ -69,7 +74,10 @@ async function namesOf(
   if (names.length > 0) {
     const [lrps, task]: [Target[], string[]] = [[], []];
     for (const text of names) {
-      const found = await findName(cli, parseTarget(application === undefined ? text : lrpNameOf(application, text)));
+      const found = await findName(
+        cli,
+        parseTarget(application === undefined ? text : lrpNameOf(application, text)),
+      );
       if (typeof found === 'string') task.push(found);
       else lrps.push(found);
     }
@@ -83,7 +91,8 @@ async function namesOf(
   }
   const about = { application, kind: 'lrp' } as const;
   const lrps = (await listLrps(cli, application)).map(({ desired }) => ({ name: desired.guid }));
-  if (lrps.length > 0 || (/^[\w-]{1,63}$/.test(application) && (await hasStored(cli, about)))) return { about, lrps };
+  if (lrps.length > 0 || (/^[\w-]{1,63}$/.test(application) && (await hasStored(cli, about))))
+    return { about, lrps };
   throw new SkepError('ResourceNotFound', `nothing of an application "${application}" runs`, {
     hint: '`skep apps` lists them',
   });

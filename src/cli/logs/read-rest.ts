@@ -31,9 +31,12 @@ export async function readRest(
 ): Promise<LogEnd> {
   const isSearched = stored.isSearched(origin.cellId);
   const read = (part: Pick<LogQuery, 'tail' | 'since'>): Promise<LogEnd> =>
-    readLog(logReader(cli), { ...query, ...part }, printer.add(origin, isSearched), () => isOpen).finally(() =>
-      printer.end(origin),
-    );
+    readLog(
+      logReader(cli),
+      { ...query, ...part },
+      printer.add(origin, isSearched, query.follow),
+      () => isOpen,
+    ).finally(() => printer.end(origin));
   const present = stored.presentOf(instanceGuid);
   if (!isSearched) return await read(engineRange(range));
   if (present !== undefined && (present.isLate === true || (query.follow && isOpen)))

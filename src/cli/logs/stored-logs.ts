@@ -57,11 +57,16 @@ export async function openStored(
     isSearched: (cellId) => cellId !== undefined && begun.cells?.includes(cellId) === true,
     presentOf: (instanceGuid) => present.get(instanceGuid ?? ''),
     async print() {
-      const { counts, missing } = await printAll(printer, messages, isShown).finally(() => printer.endStored());
+      const { counts, missing } = await printAll(printer, messages, isShown).finally(() =>
+        printer.endStored(),
+      );
       if (range.isTailImplied && [...counts.values()].some((count) => count >= defaultLines))
-        cli.note(`-- these are the last ${defaultLines} lines of each instance; for more: -n all, or --since --`);
+        cli.note(
+          `-- these are the last ${defaultLines} lines of each instance; for more: -n all, or --since --`,
+        );
       // Without a search, only the present containers were promised, and their failures are reported by name.
-      const isPartial = range.isSearch && missing.some(({ reason }) => reason === 'away' || reason === 'failed');
+      const isPartial =
+        range.isSearch && missing.some(({ reason }) => reason === 'away' || reason === 'failed');
       tellMissing(cli, range.isSearch ? missing : missing.filter(({ reason }) => reason !== 'older'));
       return { code: isPartial ? exitCodes.partial : exitCodes.done, counts };
     },
@@ -93,7 +98,14 @@ async function printAll(
 
 function originOf(log: FoundLog): LogOrigin {
   const { kind, guid, instanceGuid, cellId, definition, sidecar, step } = log;
-  return { name: ownerName(log), cellId, id: kind === 'task' ? guid : instanceGuid, definition, sidecar, step };
+  return {
+    name: ownerName(log),
+    cellId,
+    id: kind === 'task' ? guid : instanceGuid,
+    definition,
+    sidecar,
+    step,
+  };
 }
 
 function tellMissing(cli: Cli, missing: readonly MissingLogs[]): void {
@@ -105,7 +117,8 @@ function tellMissing(cli: Cli, missing: readonly MissingLogs[]): void {
 /** Whether a cell has lines of something that no record names. If none has, it says which cells it could not ask. */
 export async function hasStored(cli: Cli, about: LogSearch, tellsMissing = true): Promise<boolean> {
   const missing: MissingLogs[] = [];
-  if (![...(about.lrp ?? []), ...(about.task ?? [])].every((name) => /^[\w-]{1,256}(\/\d+)?$/.test(name))) return false;
+  if (![...(about.lrp ?? []), ...(about.task ?? [])].every((name) => /^[\w-]{1,256}(\/\d+)?$/.test(name)))
+    return false;
   for await (const message of searchLogs(cli, { ...about, tail: 1 })) {
     if (message.type === 'logs') return true;
     if (message.type === 'missing') missing.push(message.missing);

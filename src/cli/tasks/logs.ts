@@ -5,12 +5,7 @@ import { type Cli, runCli } from '../cli.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { endNote } from '../logs/end-note.ts';
-import {
-  type LogFlags,
-  printerOptionsOf,
-  rangeOf,
-  withLogFlags,
-} from '../logs/log-flags.ts';
+import { type LogFlags, printerOptionsOf, rangeOf, withLogFlags } from '../logs/log-flags.ts';
 import { LogPrinter } from '../logs/log-printer.ts';
 import { readRest } from '../logs/read-rest.ts';
 import { hasStored, nothingStored, openStored } from '../logs/stored-logs.ts';
@@ -38,7 +33,8 @@ export function taskLogsCommand(host: Host): Command {
 
 export async function printTaskLog(cli: Cli, name: string, flags: LogFlags): Promise<number> {
   const task = await findTask(cli, name).catch((error: unknown) => {
-    if (error instanceof SkepError && (error.code === 'ResourceNotFound' || error.code === 'InvalidRequest')) return error;
+    if (error instanceof SkepError && (error.code === 'ResourceNotFound' || error.code === 'InvalidRequest'))
+      return error;
     throw error;
   });
   const isExact = !(task instanceof SkepError) && task.guid === name;

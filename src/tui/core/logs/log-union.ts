@@ -5,24 +5,28 @@ const keyOf = ({ at, source, stream, text }: LogLine): string => `${at} ${source
 
 /**
  * Both keep their own order, and a line that both have is there once, as the object of `own`.
- * @param ties where the other lines go when times are equal
+ * @param ties where the other lines go when times are equal, and no common line shows it
  */
-export function unionOf(own: readonly LogLine[], other: readonly LogLine[], ties: 'before' | 'after'): LogLine[] {
+export function unionOf(
+  own: readonly LogLine[],
+  other: readonly LogLine[],
+  ties: 'before' | 'after',
+): LogLine[] {
   const times = new Set(other.map(({ at }) => at));
-  const known = new Map<string, number>();
-  for (const line of own) if (times.has(line.at)) known.set(keyOf(line), (known.get(keyOf(line)) ?? 0) + 1);
-  const fresh = other.filter((line) => {
-    const left = known.get(keyOf(line)) ?? 0;
-    known.set(keyOf(line), left - 1);
-    return left <= 0;
-  });
+  const places = new Map<string, number[]>();
+  for (const [place, line] of own.entries()) {
+    if (!times.has(line.at)) continue;
+    const key = keyOf(line);
+    if (places.get(key)?.push(place) === undefined) places.set(key, [place]);
+  }
   const ranks = ranksOf(own);
   const all: LogLine[] = [];
   let next = 0;
-  for (const line of fresh) {
+  for (const line of other) {
+    const place = places.get(keyOf(line))?.shift();
     const isPassed = (rank = Infinity): boolean => (ties === 'before' ? rank < line.at : rank <= line.at);
-    while (isPassed(ranks[next])) all.push(own[next++] as LogLine);
-    all.push(line);
+    while (place === undefined ? isPassed(ranks[next]) : next <= place) all.push(own[next++] as LogLine);
+    if (place === undefined) all.push(line);
   }
   return all.concat(own.slice(next));
 }

@@ -12,8 +12,16 @@ import { plainText } from './log-colours.ts';
 import { patternOf } from './log-selection.ts';
 import { keptPlace, type LogPlace, movedDown, movedUp, placeOfEnd, placeOfStart } from './log-window.ts';
 import { drawLogs, timeText } from './logs-draw.ts';
-import { atPresent, refiltered, withDay, withEarlierAsked, withLaterAsked, withLive, withMatchAsked, withStored } from './logs-past.ts';
-import { storedPartFrom } from './stored-part.ts';
+import {
+  atPresent,
+  refiltered,
+  withDay,
+  withEarlierAsked,
+  withLaterAsked,
+  withLive,
+  withMatchAsked,
+  withStored,
+} from './logs-past.ts';
 import {
   chosen,
   hasPrefix,
@@ -24,6 +32,7 @@ import {
   windowOf,
   withSources,
 } from './logs-state.ts';
+import { storedPartFrom } from './stored-part.ts';
 
 /** How many lines of each instance the key for the tail asks for. */
 const tailLines = 500;
@@ -141,7 +150,10 @@ function cleared(state: LogsState, floor: number | undefined): LogsState {
 }
 
 function acted(state: LogsState, action: ActionId, context: PageContext): Turn {
-  const to = (next: LogsState, effects: readonly Effect[] = []): Turn => ({ page: pageOf(withDay(next, context)), effects });
+  const to = (next: LogsState, effects: readonly Effect[] = []): Turn => ({
+    page: pageOf(withDay(next, context)),
+    effects,
+  });
   const { size, now } = context;
   switch (action) {
     case 'escape':
@@ -249,7 +261,9 @@ function down(state: LogsState, size: Size, rows: number): LogsState {
   const from = keptPlace(window, state.top);
   const to = from === undefined ? undefined : movedDown(window, from, rows);
   if (to !== undefined) return { ...state, top: to };
-  return state.stored.until === undefined ? following(state) : withLaterAsked({ ...state, top: placeOfEnd(window) });
+  return state.stored.until === undefined
+    ? following(state)
+    : withLaterAsked({ ...state, top: placeOfEnd(window) });
 }
 
 /** Keeps the line at the top when lines change their height or are hidden. */
@@ -277,14 +291,16 @@ function found(state: LogsState, context: PageContext, step: 1 | -1): Turn {
     if (step === -1 && (entry?.at ?? 0) < reach && reach < Infinity) break;
     if (entry !== undefined && entry.stream !== 'note' && pattern.matches(plainText(entry.text))) {
       const end = placeOfEnd(window);
-      if (step === 1 && until === undefined && end !== undefined && line >= end.line) return { page: pageOf(following(state)) };
+      if (step === 1 && until === undefined && end !== undefined && line >= end.line)
+        return { page: pageOf(following(state)) };
       return { page: pageOf(withDay(pausedAt(state, { line, row: 0 }), context)) };
     }
     line = selection.from(buffer, line + step, step);
   }
   const asking = step === -1 ? withMatchAsked(state, size) : undefined;
   if (asking !== undefined) return { page: pageOf(asking) };
-  if (step === 1 && until !== undefined) return say('no match in the next lines: G goes to the present, and N searches back');
+  if (step === 1 && until !== undefined)
+    return say('no match in the next lines: G goes to the present, and N searches back');
   return say(step === 1 ? 'no match further down' : 'no match further up');
 }
 

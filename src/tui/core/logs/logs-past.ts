@@ -1,10 +1,18 @@
 /** Lets a logs page scroll and search into the lines that cells have stored. */
 import { missingText } from '../../../api/logs/log-filter.ts';
 import type { LogSearch } from '../../../api/logs/log-search.ts';
+import { requestAfter } from '../log-request.ts';
 import type { PageContext } from '../page.ts';
 import type { Size } from '../screen/key.ts';
-import { requestAfter } from '../log-request.ts';
-import { appendLines, emptyLogBuffer, firstLine, type LogLine, lineAt, linesOf, logBounds } from './log-buffer.ts';
+import {
+  appendLines,
+  emptyLogBuffer,
+  firstLine,
+  type LogLine,
+  lineAt,
+  linesOf,
+  logBounds,
+} from './log-buffer.ts';
 import { unionOf } from './log-union.ts';
 import { keptPlace, placeOfEnd, placeOfStart } from './log-window.ts';
 import { dayText, secondText } from './logs-draw.ts';
@@ -23,7 +31,9 @@ const withPart = (state: LogsState, change: Partial<StoredPart>): LogsState => (
 function about({ request }: LogsState): LogSearch {
   const all = [request.target, ...(request.beside ?? [])];
   return {
-    lrp: all.flatMap((target) => ('lrp' in target ? target.lrp : 'instance' in target ? target.instance : [])),
+    lrp: all.flatMap((target) =>
+      'lrp' in target ? target.lrp : 'instance' in target ? target.instance : [],
+    ),
     task: all.flatMap((target) => ('task' in target ? target.task : [])),
     definition: request.definition,
   };
@@ -36,12 +46,17 @@ function filtersOf(state: LogsState, withPattern = state.hides): LogSearch {
   return {
     ...(withPattern && pattern?.search),
     ...(stderrOnly && { stream: 'stderr' }),
-    ...(solo !== undefined && (name.includes('/') ? { lrp: [name], task: [], sidecar } : { lrp: [], task: [name] })),
+    ...(solo !== undefined &&
+      (name.includes('/') ? { lrp: [name], task: [], sidecar } : { lrp: [], task: [name] })),
   };
 }
 
 function ask(state: LogsState, kind: StoredAsk['kind'], query: LogSearch, count: number): LogsState {
-  return withPart(state, { asked: { kind, query: { ...about(state), ...query }, count }, isDue: false });
+  return withPart(state, {
+    asked: { kind, query: { ...about(state), ...query }, count },
+    isDue: false,
+    problem: '',
+  });
 }
 
 /** A period includes its ends, so the lines of that moment come again. */
@@ -66,11 +81,13 @@ function topLine(state: LogsState, size: Size): { number: number | undefined; li
 
 /** Asks for earlier lines if the screen shows the oldest ones that are known. */
 export function withEarlierAsked(given: LogsState, size: Size, by: 'tick' | 'key'): LogsState {
-  if (given.request.previous || given.stored.asked !== undefined || (by === 'tick' && !given.stored.isDue)) return given;
+  if (given.request.previous || given.stored.asked !== undefined || (by === 'tick' && !given.stored.isDue))
+    return given;
   const state = withPart(withoutDropped(given), { isDue: false });
   const { shownReach, floor: before } = state.stored;
   const { number, line } = topLine(state, size);
-  const isAtReach = (line?.at ?? -Infinity) <= shownReach || number === placeOfStart(windowOf(state, size))?.line;
+  const isAtReach =
+    (line?.at ?? -Infinity) <= shownReach || number === placeOfStart(windowOf(state, size))?.line;
   if (!isAtReach || shownReach === -Infinity) return state;
   const isAtFloor = before !== undefined && shownReach <= before;
   if (isAtFloor && by === 'tick') return state;
@@ -82,7 +99,9 @@ export function withEarlierAsked(given: LogsState, size: Size, by: 'tick' | 'key
 
 export function withLaterAsked(state: LogsState): LogsState {
   const { until, asked } = state.stored;
-  return until === undefined || asked !== undefined ? state : ask(state, 'later', { since: until }, pageAt(state, until));
+  return until === undefined || asked !== undefined
+    ? state
+    : ask(state, 'later', { since: until }, pageAt(state, until));
 }
 
 /** Undefined: the page has all lines that the pattern could find. */
@@ -93,7 +112,12 @@ export function withMatchAsked(given: LogsState, size: Size): LogsState | undefi
   const start = placeOfStart(windowOf(state, size));
   if (state.hides) return withEarlierAsked({ ...state, top: state.top && start }, size, 'key');
   const until = Math.min(shownReach, (topLine(state, size).line?.at ?? Infinity) - 1);
-  return ask(state, 'match', { ...filtersOf(state, true), until: until === Infinity ? undefined : until, tail: 1 }, 1);
+  return ask(
+    state,
+    'match',
+    { ...filtersOf(state, true), until: until === Infinity ? undefined : until, tail: 1 },
+    1,
+  );
 }
 
 /** After a change of the filters. Whoever removes them at a line of the past sees the lines around it. */
@@ -101,15 +125,27 @@ export function refiltered(before: LogsState, after: LogsState, size: Size): Log
   const { reach } = after.stored;
   const { line } = topLine(before, size);
   const isPlain = Object.keys(filtersOf(after)).length === 0;
-  if (isPlain && before.top !== undefined && line !== undefined && line.at < reach && before.stored.shownReach < reach)
+  if (
+    isPlain &&
+    before.top !== undefined &&
+    line !== undefined &&
+    line.at < reach &&
+    before.stored.shownReach < reach
+  )
     return around(after, line, size);
-  return withPart(after, { shownReach: reach, asked: undefined, isDue: true });
+  return withPart(after, { shownReach: reach, asked: undefined, isDue: true, problem: '' });
 }
 
 /** Leaves the present, and begins anew at one line. */
 function around(state: LogsState, line: LogLine, size: Size): LogsState {
   const { at } = line;
-  const stored = { ...storedPartFrom(undefined), reach: at, shownReach: at, until: at, noted: state.stored.noted };
+  const stored = {
+    ...storedPartFrom(undefined),
+    reach: at,
+    shownReach: at,
+    until: at,
+    noted: state.stored.noted,
+  };
   const buffer = appendLines(emptyLogBuffer, [line]);
   return withEarlierAsked({ ...state, buffer, stored, top: { line: 0, row: 0 }, pausedAt: 1 }, size, 'key');
 }
@@ -137,23 +173,27 @@ function withLines(given: LogsState, lines: readonly LogLine[]): LogsState {
   const buffer = appendLines(emptyLogBuffer, lines);
   const line = lines.indexOf(lineAt(state.buffer, state.top?.line ?? -1) as LogLine);
   const top = state.top && (line < 0 ? { line: 0, row: 0 } : { line, row: state.top.row });
-  return withSources({ ...state, buffer, top, pausedAt: buffer.next - (state.buffer.next - state.pausedAt) }, lines);
+  return withSources(
+    { ...state, buffer, top, pausedAt: buffer.next - (state.buffer.next - state.pausedAt) },
+    lines,
+  );
 }
 
 export function withStored(given: LogsState, answer: StoredAnswer, context: PageContext): LogsState {
   const { asked } = given.stored;
   const state = withPart(given, { asked: undefined });
-  if (answer.problem !== undefined) return { ...state, problem: answer.problem };
+  if (answer.problem !== undefined) return withPart(state, { problem: answer.problem });
   const noted = new Set(state.stored.noted);
   const notes = answer.missing.flatMap((missing): LogLine[] => {
     const key = `${missing.reason} ${missing.cellId} ${missing.name}`;
     if (noted.has(key)) return [];
     noted.add(key);
-    const timeOf = (at: number): string => `${dayText(at, context.settings)} ${secondText(at, context.settings)}`;
+    const timeOf = (at: number): string =>
+      `${dayText(at, context.settings)} ${secondText(at, context.settings)}`;
     const at = missing.reason === 'limit' ? (missing.to ?? 0) : (answer.lines.at(-1)?.at ?? context.now) + 1;
     return [{ at, source: '', cell: '', stream: 'note', text: `-- ${missingText(missing, timeOf)} --` }];
   });
-  const next = withPart({ ...state, problem: '' }, { noted });
+  const next = withPart(state, { noted });
   const lines = unionOf(answer.lines, notes, 'before');
   switch (asked?.kind) {
     case 'earlier':
@@ -164,16 +204,23 @@ export function withStored(given: LogsState, answer: StoredAnswer, context: Page
       const line = answer.lines.find(({ stream }) => stream !== 'note');
       if (line !== undefined) return around(state, line, context.size);
       const all = withLines(next, unionOf([...linesOf(next.buffer)], notes, 'before'));
-      return { ...all, problem: 'no match further up' };
+      return withPart(all, { problem: 'no match further up' });
     }
     case undefined:
       return given;
   }
 }
 
-function withEarlier(state: LogsState, answer: StoredAnswer, lines: readonly LogLine[], size: Size): LogsState {
+function withEarlier(
+  state: LogsState,
+  answer: StoredAnswer,
+  lines: readonly LogLine[],
+  size: Size,
+): LogsState {
   const { stored } = state;
-  const shownReach = answer.isWhole ? (stored.floor ?? -Infinity) : (answer.lines[0]?.at ?? stored.shownReach);
+  const shownReach = answer.isWhole
+    ? (stored.floor ?? -Infinity)
+    : (answer.lines[0]?.at ?? stored.shownReach);
   const all = unionOf([...linesOf(state.buffer)], lines, 'before');
   let chars = 0;
   const end = all.findIndex(({ text }, at) => (chars += text.length) > kept.chars || at >= kept.lines);
@@ -186,7 +233,9 @@ function withEarlier(state: LogsState, answer: StoredAnswer, lines: readonly Log
   });
   // Older lines of a quiet instance are there, but those of the others between them are not yet.
   const isTooFar = next.top !== undefined && (topLine(next, size).line?.at ?? Infinity) < shownReach;
-  const placed = isTooFar ? { ...next, top: { line: all.findIndex(({ at }) => at >= shownReach), row: 0 } } : next;
+  const placed = isTooFar
+    ? { ...next, top: { line: all.findIndex(({ at }) => at >= shownReach), row: 0 } }
+    : next;
   const isShort = placed.top !== undefined && placed.buffer.next - placed.top.line < size.rows;
   return isShort ? withLaterAsked(placed) : placed;
 }

@@ -134,12 +134,13 @@ export function windowOf(state: LogsState, { columns, rows }: Size): LogWindow {
 export function standingText(state: LogsState): string {
   const { top, buffer, selection, pattern, pausedAt, problem, solo, stderrOnly, hides, wraps, left } = state;
   const { stored, day } = state;
-  const paused = stored.until === undefined ? `PAUSED, ${grouped(selection.count(buffer, pausedAt))} new` : 'PAST';
-  const isSearching = stored.asked !== undefined && (top ?? pattern) !== undefined;
+  const paused =
+    stored.until === undefined ? `PAUSED, ${grouped(selection.count(buffer, pausedAt))} new` : 'PAST';
+  const search = stored.asked === undefined ? stored.problem : 'searching';
   const parts = [
     top === undefined ? '' : paused,
     day,
-    isSearching ? 'searching' : '',
+    (top ?? pattern) === undefined ? '' : search,
     problem,
     solo === undefined ? '' : `only ${solo}`,
     stderrOnly ? 'only standard error' : '',

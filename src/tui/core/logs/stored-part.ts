@@ -35,6 +35,8 @@ export interface StoredPart {
   readonly asked: StoredAsk | undefined;
   /** The next tick asks, if the screen has room. So typing a filter starts no search for each key. */
   readonly isDue: boolean;
+  /** Why the last search brought nothing; '' when all is well. */
+  readonly problem: string;
   /** The missing periods that have their note. */
   readonly noted: ReadonlySet<string>;
 }
@@ -47,5 +49,6 @@ export const storedPartFrom = (floor: number | undefined): StoredPart => ({
   newestAt: -Infinity,
   asked: undefined,
   isDue: true,
+  problem: '',
   noted: new Set(),
 });

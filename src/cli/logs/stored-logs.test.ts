@@ -1,0 +1,171 @@
+/** `skep logs` with cells that have stored lines. */
+import { describe, expect, test, vi } from 'vitest';
+import { buildActual, buildCell, buildDesired, buildTask } from '../../../test/kit/builders.ts';
+import { logLine, logSource } from '../../../test/kit/logs/fake-log-store.ts';
+import { logScene } from '../../../test/kit/logs/log-scene.ts';
+import { gapOf } from '../../agent/logs/core/log-entry.ts';
+
+const { scene, engine, seed } = logScene();
+const { skep, start } = scene;
+const base = Date.UTC(2020, 0, 2, 3);
+const range = (from: number, to: number): number[] =>
+  Array.from({ length: to - from + 1 }, (_, at) => from + at);
+const lines = (...seconds: number[]) =>
+  seconds.map((second) => logLine(base + second * 1_000, `line ${second}`));
+const time = (second: number): string => new Date(base + second * 1_000).toISOString();
+const running = (cellId: string, instanceGuid: string, index = 0) =>
+  buildActual({ state: 'RUNNING', cellId, instanceGuid, index, definition: 2 });
+const numbersIn = (out: string): number[] =>
+  [...out.matchAll(/line (\d+)/g)].map(([, number]) => Number(number));
+const numbers = async (...args: string[]): Promise<number[]> => {
+  const { code, out, err } = await skep(['logs', ...args]);
+  expect(code, err).toBe(0);
+  return numbersIn(out);
+};
+
+/** An update has moved web/0 from a to b, and web/1 was scaled away. */
+async function updated() {
+  const stores = await seed({ desired: [buildDesired({ instances: 1 })], actual: [running('b', 'new')] });
+  stores.a.add(logSource({ instanceGuid: 'old' }), lines(1, 2, 4));
+  stores.b.add(logSource({ instanceGuid: 'new', definition: '2' }), lines(3, 5));
+  stores.a.add(logSource({ instanceGuid: 'spare', index: 1 }), lines(0));
+  return stores;
+}
+
+test('it spans an update and two cells', async () => {
+  await updated();
+  expect(await skep(['logs', 'web', '-n', '3'])).toEqual({
+    code: 0,
+    out: 'web/0 b definition 2 | line 3\nweb/0 a definition 1 | line 4\nweb/0 b definition 2 | line 5\n',
+    err: '',
+  });
+  expect(await numbers('web')).toEqual([1, 2, 3, 4, 5]);
+  expect(await numbers('web/1')).toEqual([0]);
+  expect(await numbers('web', '--until', time(2))).toEqual([0, 1, 2]);
+  expect(await numbers('we', '--since', time(2), '--until', time(4))).toEqual([2, 3, 4]);
+  expect(await numbers('web/0', '--tail', '1', '--grep', '[12]')).toEqual([2]);
+  expect(await numbers('web', '--definition', '2')).toEqual([3, 5]);
+  expect(await numbers('--cell', 'a')).toEqual([0, 1, 2, 4]);
+  const { out } = await skep(['logs', 'web', '-n', '1', '-o', 'jsonl']);
+  const fields = { name: 'web/0', cell: 'b', id: 'new', definition: 2, stream: 'stdout', text: 'line 5' };
+  expect(JSON.parse(out)).toEqual({ at: time(5), ...fields });
+});
+
+test('--since prints its whole period, and a search says when it prints only the last lines', async () => {
+  const { b } = await updated();
+  b.add(logSource({ instanceGuid: 'new', definition: '2' }), lines(...range(6, 150)));
+  expect(await numbers('web/0', '--since', time(1))).toEqual(range(1, 150));
+  const { out, err } = await skep(['logs', 'web/0', '--grep', 'line']);
+  expect([numbersIn(out), err]).toEqual([range(51, 150), expect.stringContaining('-n all')]);
+});
+
+test('what was removed is read by its whole name, before a name that begins with it', async () => {
+  const { a } = await seed({ desired: [buildDesired({ guid: 'web-admin', instances: 0 })] });
+  a.add(logSource({ application: 'shop' }), lines(1));
+  a.add(logSource({ kind: 'task', guid: 'night', instanceGuid: 'try' }), lines(2));
+  expect(await numbers('web')).toEqual([1]);
+  expect(await numbers('--app', 'shop')).toEqual([1]);
+  expect(await numbers('night')).toEqual([2]);
+  expect((await skep(['task', 'logs', 'night'])).out).toBe('night a | line 2\n');
+  for (const args of [['nothing'], ['--app', 'blog'], ['web/7'], ['--cell', 'c'], ['no such']])
+    expect((await skep(['logs', ...args])).code).toBe(3);
+});
+
+test('a task is read after its container has gone, and not mixed with an earlier one of its name', async () => {
+  const task = buildTask({ guid: 'night', state: 'COMPLETED', cellId: 'a', attempt: 'second' as never });
+  const { a } = await seed({ tasks: [task] });
+  a.add(logSource({ kind: 'task', guid: 'night', instanceGuid: 'first' }), lines(1));
+  a.add(logSource({ kind: 'task', guid: 'night', instanceGuid: 'second' }), lines(2));
+  expect(await skep(['task', 'logs', 'night'])).toEqual({ code: 0, out: 'night a | line 2\n', err: '' });
+});
+
+test('escapes of a workload and of a mark do not reach the terminal', async () => {
+  const { a } = await seed();
+  const evil = '\u001b]0;owned\u0007\u009b2J';
+  a.add(logSource(), [logLine(base, evil), { kind: 'dropped', at: base, text: evil }]);
+  for (const flags of [[], ['-o', 'jsonl']]) {
+    const { out, err } = await skep(['logs', 'web', ...flags], { terminal: true });
+    for (const text of [out, err])
+      expect([text.includes('owned'), text.includes('\u001b]'), text.includes('\u009b')]).toEqual([
+        true,
+        false,
+        false,
+      ]);
+  }
+});
+
+describe('what is missing', () => {
+  test('a gap is a note with its period, and a field of the next line', async () => {
+    const { a } = await seed();
+    a.add(logSource(), [gapOf('rotated', base, base + 9_000), ...lines(9)]);
+    const { code, out, err } = await skep(['logs', 'web', '-o', 'jsonl']);
+    expect([code, JSON.parse(out)]).toMatchObject([0, { text: 'line 9', isAfterGap: true }]);
+    expect(err).toMatch(
+      /^-- web\/0 from 2020-01-0\S+:00 to 2020-01-0\S+:09: lines may be missing here: the container engine/,
+    );
+  });
+
+  test('a host that is away makes the status 9', async () => {
+    const roster = { v: 1, cells: { lost: { zone: '', lostAt: base } } } as const;
+    const { a } = await seed({
+      roster,
+      desired: [buildDesired()],
+      actual: [{ ...running('lost', 'cut'), presence: 'SUSPECT' }],
+    });
+    a.add(logSource(), lines(1));
+    const { code, out, err } = await skep(['logs', 'web', '--since', time(0)]);
+    expect([code, numbersIn(out)]).toEqual([9, [1]]);
+    expect(err).toMatch(/lines on lost since 2020\S+ may be missing: the host is away/);
+  });
+
+  test('an older cell gives what its engine has, in the order of time', async () => {
+    const actual = [running('a', 'instance-1'), running('old', 'there', 1)];
+    const { a } = await seed({
+      cells: [buildCell('old')],
+      desired: [buildDesired({ instances: 2 })],
+      actual,
+    });
+    a.add(logSource(), lines(1, 3));
+    engine.set('there', lines(2, 4));
+    const { code, out, err } = await skep(['logs', 'web', '--since', time(0), '--until', time(3)]);
+    expect([code, numbersIn(out)]).toEqual([0, [1, 2, 3]]);
+    expect(err).toMatch(/lines on old from .* may be missing: it runs an older release/);
+  });
+
+  test('what a full disk kept out of the store comes from the engine', async () => {
+    const { b } = await updated();
+    b.late = [{ key: 'new', since: base + 5_000, reason: 'the disk is full' }];
+    engine.set('new', lines(3, 5, 6));
+    expect(await numbers('web/0')).toEqual([1, 2, 3, 4, 5, 6]);
+  });
+});
+
+describe('-f continues the stored lines without a hole or a double', () => {
+  const atOnce = (at: number, ...all: number[]) => all.map((number) => logLine(base + at, `line ${number}`));
+  test.each([
+    ['a few new lines', lines(...range(6, 9)), lines(10, 11)],
+    ['more new lines than the overlap', lines(6), lines(...range(7, 400))],
+    ['lines of one millisecond', atOnce(6_000, ...range(6, 300)), atOnce(6_000, ...range(301, 320))],
+    ['a clock that was set back', [...atOnce(900_000, 6), ...atOnce(7_000, 7)], atOnce(7_500, 8, 9)],
+  ])('%s', async (_name, stored, fresh) => {
+    const { b } = await updated();
+    b.add(logSource({ instanceGuid: 'new', definition: '2' }), stored);
+    engine.set('new', [...lines(3, 5), ...stored, ...fresh]);
+    const run = start(['logs', '-f', 'web/0', '-n', 'all']);
+    const all = range(1, 5 + stored.length + fresh.length);
+    await vi.waitFor(() => expect(run.out.text).toContain(`line ${all.length}\n`), { timeout: 20_000 });
+    run.signal('SIGINT');
+    await run.code;
+    expect([numbersIn(run.out.text), run.err.text]).toEqual([all, '']);
+  });
+
+  test('or says that the engine has deleted lines in between', async () => {
+    await updated();
+    engine.set('new', lines(50));
+    const run = start(['logs', '-f', 'web/0']);
+    await vi.waitFor(() => expect(run.out.text).toContain('line 50'), { timeout: 20_000 });
+    run.signal('SIGINT');
+    await run.code;
+    expect(run.err.text).toContain('web/0: lines are missing here');
+  });
+});
