@@ -62,6 +62,7 @@ export function logsCommand(host: Host): Command {
       'only instances of this definition, as skep history lists them',
       (text) => parseWhole('--definition', text, 1, 999_999_999),
     )
+    .option('--sidecar <name>', 'only this sidecar of the instances')
     .option('--previous', 'print what the previous container wrote, the one that crashed')
     .addHelpText('after', manual)
     .action((names: string[], flags: Flags) =>

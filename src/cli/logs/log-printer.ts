@@ -118,21 +118,27 @@ export class LogPrinter {
   add(origin: LogOrigin, hasStored = false, isFollowed = false): LogListener {
     const { clock } = this.#cli.io;
     this.#origins.set(origin.id, this.know(origin));
-    this.#merge.add(origin.id, clock.monotonic());
+    const after = hasStored && isFollowed ? this.#stored?.promise : undefined;
+    const inTurn = (act: () => void): void => (after === undefined ? act() : void after.then(act));
+    inTurn(() => {
+      if (this.#origins.has(origin.id)) this.#merge.add(origin.id, clock.monotonic());
+    });
     return {
-      opened: (startedAt) => {
-        if (!hasStored) this.#noteLateStart(origin, startedAt);
-        this.#merge.opened(origin.id, clock.monotonic());
-        this.flush();
-      },
+      opened: (startedAt) =>
+        inTurn(() => {
+          if (!hasStored) this.#noteLateStart(origin, startedAt);
+          this.#merge.opened(origin.id, clock.monotonic());
+          this.flush();
+        }),
       line: async (frame, channel) => {
-        if (hasStored && isFollowed) await this.#stored?.promise;
+        await after;
         await this.#push(origin, frame, channel);
       },
     };
   }
 
   end(origin: LogOrigin): void {
+    this.#origins.delete(origin.id);
     this.#merge.end(origin.id);
     this.flush();
   }

@@ -15,6 +15,7 @@ export interface TargetFlags {
   readonly app?: string;
   readonly cell?: string;
   readonly definition?: number;
+  readonly sidecar?: string;
   readonly follow?: boolean;
 }
 
@@ -52,7 +53,7 @@ export async function findTargets(
     (definition === undefined || (instance.definition ?? 1) === definition);
   const current = new Set(all.flatMap(({ guid, index }) => [guid, instanceName(guid, index)]));
   return {
-    about: { ...about, cell, definition },
+    about: { ...about, cell, definition, sidecar: flags.sidecar },
     lrps,
     instances: all.filter(isAsked),
     isAsked,
