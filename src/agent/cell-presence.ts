@@ -1,6 +1,6 @@
 /** What a cell says about itself. */
 
-import { cellWords, wordsOf } from '../model/capabilities.ts';
+import { capabilities, cellWords, wordsOf } from '../model/capabilities.ts';
 import { type CellPresence, serviceAddresses } from '../model/cell.ts';
 import { volumeRecords } from '../model/volume.ts';
 import type { CellContext } from './cell-context.ts';
@@ -37,7 +37,9 @@ export function presenceOf(
     ...cellWords(
       wordsOf('cells').filter(
         (word) =>
-          (word !== serviceAddresses || router?.isOn) && (word !== volumeRecords || options.volumeFolders),
+          (word !== serviceAddresses || router?.isOn) &&
+          (word !== volumeRecords || options.volumeFolders) &&
+          (word !== capabilities.logSearch.cells || 'logFiles' in options),
       ),
     ),
     ...ofMounts,
