@@ -1,7 +1,6 @@
 /** What runs in a container and what the agent does with it: reference/diego.md 2.8 to 2.12. */
 import type { Section } from './behaviour.ts';
 
-const composed = 'later: composed actions';
 const noProxy = 'there is no TLS proxy beside a container';
 const claims = 'the brain commits claims that fit; a cell reserves and refuses nothing';
 const exec = '`skep exec` enters any container through the cell; no daemon, key or password inside';
@@ -9,31 +8,30 @@ const exec = '`skep exec` enters any container through the cell; no daemon, key 
 export const actions: Section = {
   title: '2.8 Actions',
   behaviours: {
-    166: {
-      does: 'A timeout action ends what takes longer, and the task fails with "timeout"',
-      notYet: composed,
+    166: { does: 'A timeout action ends what takes longer, and the task fails with "timeout"' },
+    167: { does: 'Its reason is "exceeded 500ms timeout"' },
+    168: { does: 'Its error tells the child’s error if that may be shown' },
+    169: { does: 'A limit of open files is what the process sees' },
+    170: { does: 'Serial stops at the first failure; a cancel reaches the one that runs' },
+    171: { does: 'Parallel waits for all and joins their messages' },
+    172: { does: 'Codependent: the first that ends cancels the rest' },
+    173: { does: 'Try succeeds although its child fails' },
+    174: { does: 'Progress messages go to the log before, after and on failure' },
+    175: { does: 'Downloads: logged when named, bounded, cancellable, no secrets in the log' },
+    176: {
+      does: 'Cached dependencies: logged, one failure stops all, mounted read-only',
+      differs:
+        'a download of the set-up is cached on the cell, and each container gets a copy of its own instead of a read-only mount',
     },
-    167: { does: 'Its reason is "exceeded 500ms timeout"', notYet: composed },
-    168: { does: 'Its error tells the child’s error if that may be shown', notYet: composed },
-    169: {
-      does: 'A limit of open files is what the process sees',
-      notYet: `${composed}: limits of one action`,
-    },
-    170: { does: 'Serial stops at the first failure; a cancel reaches the one that runs', notYet: composed },
-    171: { does: 'Parallel waits for all and joins their messages', notYet: composed },
-    172: { does: 'Codependent: the first that ends cancels the rest', notYet: composed },
-    173: { does: 'Try succeeds although its child fails', notYet: composed },
-    174: { does: 'Progress messages go to the log before, after and on failure', notYet: composed },
-    175: {
-      does: 'Downloads: logged when named, bounded, cancellable, no secrets in the log',
-      notYet: composed,
-    },
-    176: { does: 'Cached dependencies: logged, one failure stops all, mounted read-only', notYet: composed },
     177: {
       does: 'Without a main action no container is built',
       differs: 'an empty action runs the command that the image brings',
     },
-    178: { does: 'Set-up and hook run before the action; not ready until healthy', notYet: composed },
+    178: {
+      does: 'Set-up and hook run before the action; not ready until healthy',
+      differs:
+        'the set-up runs before the command, and the instance is not ready until then; a cell has no hook of its own after it',
+    },
   },
 };
 
@@ -88,10 +86,7 @@ export const limits: Section = {
       does: 'A task that uses more memory than its limit fails with "out of memory", and nothing after it runs',
     },
     193: { does: 'Running out of memory is named whatever the exit status, once' },
-    194: {
-      does: 'Over its limit of open files a task fails with "too many open files"',
-      notYet: `${composed}: limits of one action`,
-    },
+    194: { does: 'Over its limit of open files a task fails with "too many open files"' },
     195: { does: 'Limits that are not given are not set' },
     196: { does: 'Memory, disk, process and CPU limits reach the engine; 0 is unlimited' },
     197: { does: 'A surcharge for the TLS proxy is hidden from what is reported', differs: noProxy },
@@ -126,7 +121,7 @@ export const agentContract: Section = {
     205: {
       does: 'Capacity is what is configured; containers those of the engine less one; disk less the cache',
       differs:
-        'unless configured it is the host’s own less a reserve of a tenth, and 250 containers; there is no cache',
+        'unless configured it is the host’s own less a reserve of a tenth, and 250 containers; the cache of downloads is not subtracted',
     },
     206: { does: 'An allocation is RESERVED, takes capacity, and is refused without room', differs: claims },
     207: { does: 'A container is made with its owner’s mark and runs' },

@@ -1,7 +1,6 @@
 /** Crashes and health: reference/diego.md 2.6 and 2.7. */
 import type { Section } from './behaviour.ts';
 
-const composed = 'later: composed actions';
 const mainProcess = 'a Docker container ends with its main process, so exit 0 is a crash with a check too';
 const noMonitor = 'there is no monitor action beside the checks; a command check takes its place';
 const ownLog =
@@ -21,8 +20,8 @@ export const crashes: Section = {
     124: { does: 'A CRASHED instance goes when it is retired' },
     125: { does: 'Without a check an instance is RUNNING as soon as its process starts' },
     126: { does: 'Without a check exit 0 is a crash, restarted at once, as exit 1 is' },
-    127: { does: 'Codependent processes: one exits with 0, both are restarted', notYet: composed },
-    128: { does: 'Parallel processes: one exits with 2, the instance runs on', notYet: composed },
+    127: { does: 'Codependent processes: one exits with 0, both are restarted' },
+    128: { does: 'Parallel processes: one exits with 2, the instance runs on' },
     129: { does: 'With a check an instance whose process exits 0 stays RUNNING', differs: mainProcess },
     130: { does: 'With a check exit 0 is no crash until the check fails', differs: mainProcess },
     131: { does: 'With a check exit 1 is a crash at once' },
@@ -35,8 +34,8 @@ export const crashes: Section = {
     135: { does: 'An instance that never gets healthy ends up CRASHED' },
     136: { does: 'A sidecar that exits crashes the instance', notYet: 'later: sidecars' },
     137: { does: 'A container that is destroyed behind the agent’s back is a crash, and runs again' },
-    138: { does: 'A set-up download with a wrong checksum crashes, up to CRASHED', notYet: composed },
-    139: { does: 'A dependency or download with a wrong checksum crashes, up to CRASHED', notYet: composed },
+    138: { does: 'A set-up download with a wrong checksum crashes, up to CRASHED' },
+    139: { does: 'A dependency or download with a wrong checksum crashes, up to CRASHED' },
     140: { does: 'A crash after more than five minutes of running counts as the first' },
     141: { does: 'A CLAIMED instance crashes by the same rules; an UNCLAIMED or CRASHED one cannot crash' },
     142: { does: 'A crash reason above 1 KiB is cut' },

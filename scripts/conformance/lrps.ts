@@ -1,7 +1,6 @@
 /** LRPs and how many of each run: reference/diego.md 2.4 and 2.5. */
 import type { Section } from './behaviour.ts';
 
-const composed = 'later: composed actions';
 const traffic = 'later: traffic, a router that follows routes and instances';
 
 export const lrpOperations: Section = {
@@ -13,12 +12,10 @@ export const lrpOperations: Section = {
     },
     71: {
       does: 'An LRP made of a cached dependency runs and serves',
-      notYet: `${composed}: cached dependencies`,
+      differs:
+        'a download of the set-up is cached on the cell, and each container gets a copy of its own instead of a read-only mount',
     },
-    72: {
-      does: 'Cached dependencies and set-up downloads with a right checksum run and serve',
-      notYet: composed,
-    },
+    72: { does: 'Cached dependencies and set-up downloads with a right checksum run and serve' },
     73: {
       does: 'Two sidecars beside the main process, each with its port and route, all answer',
       notYet: 'later: sidecars',
@@ -32,11 +29,8 @@ export const lrpOperations: Section = {
     76: { does: 'An annotation of 10,241 bytes is an InvalidRequest' },
     77: { does: 'Desiring a guid that exists is ResourceExists' },
     78: { does: 'A negative process limit is refused' },
-    79: { does: 'An unsupported checksum algorithm is refused', notYet: composed },
-    80: {
-      does: 'Variables of the container and of its action are both there; those of the action win',
-      notYet: `${composed}: an action has no variables of its own yet`,
-    },
+    79: { does: 'An unsupported checksum algorithm is refused' },
+    80: { does: 'Variables of the container and of its action are both there; those of the action win' },
     81: { does: 'Reading an unknown guid is ResourceNotFound' },
     82: { does: 'LRPs are listed by domain; an unknown domain is an empty list; without one all are listed' },
     83: {

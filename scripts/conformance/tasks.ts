@@ -1,7 +1,6 @@
 /** Tasks: reference/diego.md 2.1 to 2.3. */
 import type { Section } from './behaviour.ts';
 
-const composed = 'later: composed actions';
 const noCallbacks = 'completed tasks have no callbacks: whoever waits watches the task (`skep task wait`)';
 
 export const taskRuns: Section = {
@@ -22,10 +21,7 @@ export const taskRuns: Section = {
       does: 'A task that writes its result file and then exits 1 has failed, with an empty result',
       differs: 'the result is kept, as Diego does since 2026 (number 17)',
     },
-    7: {
-      does: 'Variables of the container and of its action are both there; those of the action win',
-      notYet: `${composed}: an action has no variables of its own yet`,
-    },
+    7: { does: 'Variables of the container and of its action are both there; those of the action win' },
     8: { does: 'Of a variable that is given twice the last value wins' },
     9: { does: 'A process runs in the directory that its action names' },
     10: { does: 'A process runs as the user that its action names' },
@@ -73,20 +69,19 @@ export const taskRuns: Section = {
     32: {
       does: 'A task that fits nowhere is accepted, and fails with "insufficient resources" after its retries',
     },
-    33: { does: 'Download an archive and run a file of it, with and without checksum', notYet: composed },
-    34: {
-      does: 'A download with an unknown checksum algorithm is refused, a wrong sum fails the task',
-      notYet: composed,
-    },
+    33: { does: 'Download an archive and run a file of it, with and without checksum' },
+    34: { does: 'A download with an unknown checksum algorithm is refused, a wrong sum fails the task' },
     35: {
       does: 'A cached dependency is mounted; its checksum is checked',
-      notYet: `${composed}: cached dependencies`,
+      differs:
+        'a download of the set-up is cached on the cell, and each container gets a copy of its own instead of a read-only mount',
     },
-    36: {
-      does: 'Run, upload, run: the upload arrives with its exact body, then the next step runs',
-      notYet: composed,
+    36: { does: 'Run, upload, run: the upload arrives with its exact body, then the next step runs' },
+    37: {
+      does: 'Downloads and uploads over mutual TLS',
+      differs:
+        "the cell trusts the CAs of its host and shows no certificate, because a workload would get the cell's rights with it; a URL carries its own login",
     },
-    37: { does: 'Downloads and uploads over mutual TLS', notYet: composed },
     38: {
       does: 'Network properties become properties of the container',
       notYet: 'later: networks of one’s own, with traffic',
@@ -114,10 +109,7 @@ export const taskCancellation: Section = {
     46: { does: 'Cancelling a COMPLETED or RESOLVING task is an InvalidStateTransition' },
     47: { does: 'The callback of a cancelled task is called', differs: noCallbacks },
     48: { does: 'Cancelling succeeds although the cell is not there or does not answer' },
-    49: {
-      does: 'Removing an LRP that is downloading cancels the download within 5 s',
-      partly: `${composed}; the pull of an image is cancelled`,
-    },
+    49: { does: 'Removing an LRP that is downloading cancels the download within 5 s' },
   },
 };
 

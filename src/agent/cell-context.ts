@@ -1,11 +1,14 @@
 /** All parts of a cell: those of cell-parts.ts, and those that are built on them. */
+
 import type { CellParts } from './cell-parts.ts';
+import type { CellSteps } from './steps/cell-steps.ts';
 import type { AdoptedVolumes } from './volumes/adopted.ts';
 import type { CellMounts } from './volumes/cell-mounts.ts';
 import type { ImageVolumes } from './volumes/image-volumes.ts';
 
 export interface CellContext extends CellParts {
   readonly mounts: CellMounts;
+  readonly steps: CellSteps;
   readonly adopted: AdoptedVolumes;
   readonly imageVolumes: ImageVolumes;
 }

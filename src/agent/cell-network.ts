@@ -154,10 +154,15 @@ export class CellNetwork {
       };
       return await create({ ...spec, identity, place, exposed });
     } catch (error) {
-      this.#coming.delete(instanceGuid);
-      this.look();
+      this.forget(instanceGuid);
       throw error;
     }
+  }
+
+  /** For a container that was removed before any list had it. */
+  forget(instanceGuid: string): void {
+    this.#coming.delete(instanceGuid);
+    this.look();
   }
 
   /** Tells the router about the containers if anything has changed. It is cheap: call it after each step. */

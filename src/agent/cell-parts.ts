@@ -30,6 +30,7 @@ import type { Runtime } from './runtime.ts';
 import type { CellSecrets } from './secrets/cell-secrets.ts';
 import type { SecretFolder } from './secrets/folder.ts';
 import type { ServerRole } from './server-role.ts';
+import type { StepHost } from './steps/ports.ts';
 import type { BackupTools } from './volumes/backups/ports.ts';
 import type { CellVolumes } from './volumes/cell-volumes.ts';
 import type { Copier } from './volumes/copier.ts';
@@ -96,6 +97,8 @@ export interface CellOptions {
   readonly backupTools?: BackupTools | undefined;
   /** Absent: this cell adopts no Docker volumes. */
   readonly foreign?: Foreign | undefined;
+  /** Absent: this cell gets no work with steps. */
+  readonly stepHost?: StepHost | undefined;
   readonly meter: Meter;
   /** Absent: this cell keeps no history of metrics. */
   readonly metricFiles?: MetricFiles | undefined;

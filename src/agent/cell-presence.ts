@@ -37,6 +37,7 @@ export function presenceOf(
     ...cellWords(
       wordsOf('cells').filter(
         (word) =>
+          (word !== capabilities.stepTools.cells || cell.steps.isUsable) &&
           (word !== serviceAddresses || router?.isOn) &&
           (word !== volumeRecords || options.volumeFolders) &&
           (word !== capabilities.logSearch.cells || 'logFiles' in options),
@@ -50,6 +51,7 @@ export function presenceOf(
     ...(troubles.length === 0 ? {} : { troubles }),
     ...(addresses?.reports.length ? { addresses: addresses.reports } : {}),
     ...cell.images.forPresence(),
+    ...cell.steps.forPresence(),
     registeredAt: boot.at,
   };
 }

@@ -34,6 +34,7 @@ import { logStreams, startLogs } from './logs/start-logs.ts';
 import { keepPresence, type Presence } from './presence.ts';
 import type { Container, RuntimeEvent } from './runtime.ts';
 import { CellSecrets } from './secrets/cell-secrets.ts';
+import { CellSteps } from './steps/cell-steps.ts';
 import { Upgrades } from './upgrades.ts';
 import { Usage } from './usage.ts';
 import { AdoptedVolumes } from './volumes/adopted.ts';
@@ -236,6 +237,7 @@ class RunningCell implements Cell {
       volumes,
       adopted: new AdoptedVolumes(this.#options.foreign, () => this.#cell),
       mounts: new CellMounts(parts),
+      steps: new CellSteps(this.#options.stepHost, parts.cell),
       imageVolumes,
       creations: limit(config.maxCreations ?? defaultMaxCreations),
       checks: healthChecks({ clock, prober, runtime, engine, witness, pauses: volumes.pauses }),
@@ -361,8 +363,7 @@ class RunningCell implements Cell {
   #onEvent(event: RuntimeEvent): void {
     this.#cell.logs?.onEvent(event);
     if (event.kind === 'started') return;
-    const part = event.identity.kind === 'lrp' ? this.#instances : this.#tasks;
-    part.touch(event.identity.instanceGuid);
+    (event.identity.kind === 'lrp' ? this.#instances : this.#tasks).touch(event.identity.instanceGuid);
   }
 
   /** Lists all containers and compares them with the assignments. Without an engine or a cluster nothing is known. */

@@ -22,9 +22,11 @@ import { releaseInstaller } from '../agent/host/release-installer.ts';
 import { resticRepositories } from '../agent/host/restic.ts';
 import { rsyncCopier } from '../agent/host/rsync-copier.ts';
 import { secretFolder } from '../agent/host/secret-folder.ts';
+import { stepHost } from '../agent/host/step-host.ts';
 import { volumeFiles } from '../agent/host/volume-files.ts';
 import { volumeFolders } from '../agent/host/volume-folders.ts';
 import type { Installer } from '../agent/host.ts';
+import type { Runtime } from '../agent/runtime.ts';
 import { networkProber } from '../agent/workloads/prober.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { wsDial } from '../base/node/ws-socket.ts';
@@ -88,6 +90,7 @@ export async function runCell(
     secretFolder: secretFolder(config),
     ...mountParts(context, live),
     backupTools: backupTools(context),
+    stepHost: stepsOf(config.dataDir, engine, engineOptions),
     meter: procMeter({ clock }),
     metricFiles: metricFiles(config.dataDir),
     witness: procWitness(),
@@ -169,6 +172,11 @@ function imageParts(dataDir: string, options: Parameters<typeof imageEngine>[0])
   const folder = join(dataDir, 'layers');
   const imageCopies = { engine: imageEngine(options, folder), spool: layerSpool(folder, options.clock) };
   return { imageMemory: imageMemory(dataDir, options.log), imageCopies };
+}
+
+function stepsOf(dataDir: string, runtime: Runtime, options: Parameters<typeof dockerRuntime>[0]) {
+  const commands = async () => (await import('../agent/docker/commands.ts')).dockerCommands(options);
+  return stepHost({ directory: join(dataDir, 'steps'), runtime, clock: options.clock }, commands);
 }
 
 /** Whose the networks of containers are. */

@@ -44,6 +44,8 @@ export interface AuctionCell {
   readonly hasServiceAddresses?: boolean;
   /** Absent: its release does not know them. */
   readonly runsSidecars?: boolean;
+  /** Its release knows steps, and its host has what they need. */
+  readonly runsSteps?: boolean;
   readonly devices?: CellPresence['devices'];
   /** What all claims on the cell take of them. */
   readonly usedDevices?: DeviceCounts | undefined;

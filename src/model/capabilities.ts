@@ -170,6 +170,21 @@ export const capabilities = {
     format: 1,
     fields: { actual: ['crashCause.sidecar'], task: ['crashCause.sidecar'] },
   },
+  // An older cell would run the command without its steps.
+  steps: {
+    servers: 'steps',
+    cells: 'steps',
+    what: 'set-ups, downloads, uploads and other steps',
+    format: newestFormat,
+    fields: {
+      desired: ['setup', 'main'],
+      definition: ['setup', 'main'],
+      revision: ['services.lrp.setup', 'services.lrp.main'],
+      task: ['setup', 'main'],
+    },
+  },
+  // Only a cell with a static busybox says the word.
+  stepTools: { cells: 'step-tools', what: 'running steps', format: 1, fields: { presence: ['steps'] } },
   // An older cell would start a container for it.
   tasksInside: {
     cells: 'tasks-inside',

@@ -23,6 +23,8 @@ export const serviceAddresses = 'services';
 
 const names = z.array(z.string()).readonly().optional();
 
+export const stepsMax = 64;
+
 export const cellPresenceSchema = z.object({
   v: z.literal(1),
   cellId: cellIdSchema,
@@ -89,6 +91,11 @@ export const cellPresenceSchema = z.object({
     .array(z.object({ image: z.string(), progress: z.string().max(200) }))
     .max(32)
     .optional(),
+  /** The steps that run in its tasks and in its starting instances, for people. A task has its attempt here. */
+  steps: z
+    .array(z.object({ instanceGuid: z.string(), step: z.string().max(200) }))
+    .max(stepsMax)
+    .optional(),
   /** What its release knows and the first one did not. Absent: its release is older. */
   knows: z.array(z.string()).optional(),
   /** What its release knows and 0.1.0 did not. */
@@ -108,6 +115,15 @@ export function pullOn(
   image: string,
 ): string | undefined {
   return cellId && cells.get(cellId)?.value.pulls?.find((pull) => pull.image === image)?.progress;
+}
+
+/** The step that runs in an instance or in the attempt of a task, such as `set-up step 2 (run pip)`. */
+export function stepOn(
+  cells: ReadonlyMap<CellId, { readonly value: CellPresence }>,
+  cellId: CellId | undefined,
+  instanceGuid: string | undefined,
+): string | undefined {
+  return cellId && cells.get(cellId)?.value.steps?.find((one) => one.instanceGuid === instanceGuid)?.step;
 }
 
 /**

@@ -17,6 +17,8 @@ export const crashCodes = [
   'start-timeout',
   /** A check passed before and fails now. `said`: its output. */
   'check-failed',
+  /** A step of `setup` or `main` failed. `said`: which one, and why. `status`: that of its process. */
+  'step-failed',
   /** This and all that follow: the process never started. `said`: what the engine answered. */
   'image-not-found',
   /** The registry wants a login. Some registries say the same when there is no such image. */

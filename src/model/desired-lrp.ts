@@ -58,6 +58,9 @@ export const updatedFieldsSchema = z.strictObject({
   image: imageReferenceSchema.optional(),
   pull: shape.pull.nullable(),
   action: shape.action.unwrap().optional(),
+  // Null: none.
+  setup: shape.setup.nullable(),
+  main: shape.main.nullable(),
   // Null: the image's own.
   entrypoint: shape.entrypoint.nullable(),
   env: shape.env.unwrap().optional(),

@@ -1,13 +1,16 @@
 /** What work asks of a cell besides room and placement rules. */
+
 import { type ContainerRight, rightsOf, rightText } from './container-rights.ts';
 import type { DesiredLrp } from './desired-lrp.ts';
 import { type DeviceCounts, devicesOf, deviceText } from './devices.ts';
+import { hasSteps } from './step-tree.ts';
 import type { Task } from './task.ts';
 
 export interface Needs {
   readonly rights: readonly ContainerRight[];
   readonly limitsEgress: boolean;
   readonly hasSidecars?: boolean;
+  readonly runsSteps?: boolean;
   readonly devices: DeviceCounts;
   /** All of it in words. Equal words mean equal needs. */
   readonly text: string;
@@ -18,15 +21,18 @@ const known = new WeakMap<DesiredLrp | Task, Needs>();
 /** Undefined for most work. All instances of an LRP share the answer. */
 export function needsOf(work: DesiredLrp | Task): Needs | undefined {
   const limitsEgress = 'service' in work && work.service?.egress !== undefined;
+  const runsSteps = hasSteps(work);
   const hasSidecars = 'sidecars' in work && work.sidecars !== undefined;
   const asked = work.capAdd ?? work.sysctls ?? work.ulimits ?? work.gpus ?? work.devices;
   const option = work.securityOpt ?? work.networkMode ?? work.pidMode ?? work.logging;
-  if ((asked ?? option) === undefined && !work.privileged && !limitsEgress && !hasSidecars) return undefined;
+  if ((asked ?? option) === undefined && !work.privileged && !limitsEgress && !hasSidecars && !runsSteps)
+    return undefined;
   if (known.has(work)) return known.get(work);
   const [rights, devices] = [rightsOf(work), devicesOf(work)];
   const words = [
     ...rights.map((right) => `${rightText(right)}${right.isDockers ? ' as in Docker' : ''}`),
     ...(limitsEgress ? ['egress rules'] : []),
+    ...(runsSteps ? ['a static busybox'] : []),
     ...(hasSidecars ? ['sidecars'] : []),
     ...[...devices].map(deviceText),
   ];
@@ -35,6 +41,7 @@ export function needsOf(work: DesiredLrp | Task): Needs | undefined {
       rights,
       limitsEgress,
       ...(hasSidecars && { hasSidecars }),
+      ...(runsSteps && { runsSteps }),
       devices,
       text: words.join(', '),
     });

@@ -67,6 +67,8 @@ export const refusalCodes = [
   'service-addresses',
   /** All cells that it may use run a release without sidecars. */
   'sidecars',
+  /** It has steps, and no cell that it may use has a static busybox and a release that runs them. */
+  'steps',
   'none',
 ] as const;
 export type RefusalCode = (typeof refusalCodes)[number];
@@ -143,6 +145,8 @@ export function refusalText(cause: RefusalCause): string {
       return `${noCell} with service addresses, which its egress rules need`;
     case 'sidecars':
       return `${noCell} with a release that knows sidecars`;
+    case 'steps':
+      return `${noCell} with a static busybox, which its steps need`;
     case 'none':
       return noCell;
   }

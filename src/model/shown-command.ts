@@ -13,6 +13,8 @@ const flagWithValue = /^(--[a-z][a-z.-]{0,63}=|-[a-zA-Z](?=.))/s;
 /** So a second pass changes nothing. */
 const mask = /^\(hidden(, from definition \d+)?\)$/;
 
+export const isMask = (text: string): boolean => mask.test(text);
+
 /** @param maskOf what stands for the hidden part of a word */
 export function shownCommand(
   words: readonly string[],

@@ -30,7 +30,7 @@ export const likeChangeSchema = updatedFieldsSchema
     logBytesPerSecond: true,
     priority: true,
   })
-  .extend(taskSpecSchema.pick({ resultFile: true, interactive: true }).shape);
+  .extend(taskSpecSchema.pick({ resultFile: true, interactive: true, timeLimitMs: true }).shape);
 export type LikeChange = z.infer<typeof likeChangeSchema>;
 
 export type UnnamedTask = Omit<TaskSpec, 'guid'>;
@@ -45,7 +45,16 @@ export interface LikePlace extends Place {
 export function taskOfService(lrp: DesiredLrp, place: LikePlace): UnnamedTask {
   const { domain, pull, action, entrypoint, env, labels, privileged, gpus, devices } = lrp;
   const { memoryMb, diskMb, cpuWeight, cpuMilli, maxPids } = lrp;
-  const program = { image: imageToRun(lrp), pull, action, entrypoint, env, labels };
+  const program = {
+    image: imageToRun(lrp),
+    pull,
+    action,
+    entrypoint,
+    env,
+    labels,
+    setup: lrp.setup,
+    main: lrp.main,
+  };
   const limits = { memoryMb, diskMb, cpuWeight, cpuMilli, maxPids, privileged };
   const { tty: _tty, ...options } = optionsOf(lrp);
   const { mayReach, egress } = lrp.service ?? {};
@@ -124,8 +133,10 @@ export function changedTask(task: UnnamedTask, change: LikeChange): UnnamedTask 
   ]);
   const uses = (kind: SecretId['kind'], own: SecretUse[] = [], given?: SecretUse[] | null) =>
     given === null ? [] : [...own.filter((use) => !taken.has(placeOf({ ...use, kind }))), ...(given ?? [])];
+  const env = task.env.filter(({ name }) => !taken.has(`$${name}`));
+  const main = args.length > 0 || entrypoint !== undefined ? undefined : task.main;
   return {
-    ...overlay({ ...task, env: task.env.filter(({ name }) => !taken.has(`$${name}`)) }, rest),
+    ...overlay({ ...task, env, main }, rest),
     action: {
       ...overlay(task.action, process),
       args: args.length > 0 || entrypoint !== undefined ? args : task.action.args,

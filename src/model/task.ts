@@ -29,6 +29,8 @@ const specShape = {
   placement: placementSchema,
   /** File in the container whose content is the result of the task, at most 51,200 bytes. */
   resultFile: z.string().startsWith('/', 'must be an absolute path').optional(),
+  /** It fails when it has run for so long, in ms. */
+  timeLimitMs: z.number().int().min(1).optional(),
   /** Where it may connect to, as in the `service` of an LRP. */
   service: serviceSettingsSchema.pick({ mayReach: true, egress: true }).optional(),
   /**
@@ -49,8 +51,6 @@ export const taskSchema = z.object({
   state: z.enum(taskStates),
   /** The schedule that started it. That schedule reports its failure, and decides how long its log stays. */
   schedule: z.string().optional(),
-  /** It fails when it has run for so long. */
-  timeLimitMs: z.number().int().optional(),
   /** It has no container: its command runs in this instance, and `result` gets the end of its output. */
   inside: z.object({ instance: z.string(), instanceGuid: instanceGuidSchema }).optional(),
   /** When it was made, in ms since 1970. */

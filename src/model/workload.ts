@@ -1,9 +1,11 @@
 /** What LRPs and tasks have in common: the image, what runs in it, and its limits. */
+
 import { z } from 'zod';
 import { containerOptionsShape, devicesShape } from './container-options.ts';
 import { defaults } from './defaults.ts';
 import { mountsSchema } from './mount.ts';
 import { secretUsesSchema } from './secret.ts';
+import { stepSchema } from './step.ts';
 
 const mebibytes = z
   .number()
@@ -22,7 +24,7 @@ export const envVarSchema = z.object({
 });
 export type EnvVar = Readonly<z.infer<typeof envVarSchema>>;
 
-/** One process. Other kinds of action can join this union later. */
+/** The container's own command. Trees of steps are in `setup` and `main`. */
 export const runActionSchema = z.object({
   kind: z.literal('run'),
   /** Replaces the image's CMD. Empty: the image's own. */
@@ -47,6 +49,10 @@ export const workloadShape = {
   pull: pullPolicySchema.optional(),
   /** What runs: `args` replaces the image's command, `dir` its working directory and `user` its user. */
   action: actionSchema.default({ kind: 'run', args: [] }),
+  /** Steps that run to their end before the command, such as a download. docs/actions.md has the kinds of steps. */
+  setup: stepSchema.optional(),
+  /** Steps that run instead of the command. The step `{"kind": "run"}` among them is that command. */
+  main: stepSchema.optional(),
   /** Replaces the image's ENTRYPOINT. Then the image's CMD does not count either. Empty: it has none. */
   entrypoint: z.array(z.string().max(131_072)).max(1_024).optional(),
   env: z.array(envVarSchema).max(1_024).default([]),

@@ -56,12 +56,15 @@ export function lrpView(
   };
   let crashing = 0;
   let pull: LrpView['pull'];
+  let step: string | undefined;
   for (const slots of state.actual.get(desired.guid)?.values() ?? []) {
     for (const actual of recordsOf(slots)) countInstance(counts, see(actual));
     const first = slots.ordinary?.value;
     if (now !== undefined && first !== undefined && keepsCrashing(first, now)) crashing += 1;
-    if (first?.state === 'CLAIMED')
-      pull ??= pullOf(instanceName(first.guid, first.index), instanceWithPull(state, first));
+    if (first?.state !== 'CLAIMED') continue;
+    const starting = instanceWithPull(state, first);
+    pull ??= pullOf(instanceName(first.guid, first.index), starting);
+    step ??= starting.step;
   }
   const rollout = state.rollouts.get(desired.guid)?.value;
   const task = rollout?.change?.before && state.tasks.get(rollout.change.before.task)?.value;
@@ -70,6 +73,7 @@ export function lrpView(
     desired,
     counts: now === undefined ? counts : { ...counts, crashing },
     ...(pull && { pull }),
+    ...(step && { step }),
     ...(rollout === undefined ? {} : { rollout: rolloutView(state, rollout) }),
   };
 }

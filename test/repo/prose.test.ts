@@ -13,6 +13,7 @@ const readers: Readonly<Record<string, string>> = {
   'src/agent/docker/': 'what engines say',
   'src/agent/host/': 'files of the kernel, other programs',
   'src/agent/core/cgroup-files.ts': 'files of the kernel',
+  'src/agent/steps/container-http.ts': 'what nc says',
   'src/agent/volumes/core/restic-text.ts': 'what restic and ssh say',
   'src/agent/volumes/core/tar-text.ts': 'what tar says',
   'src/router/kernel/': 'what iptables and conntrack say',

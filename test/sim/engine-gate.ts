@@ -92,7 +92,7 @@ export function gatedProber(options: EngineGateOptions): Prober {
   };
 }
 
-function asker({ process, world, rng }: EngineGateOptions) {
+export function asker({ process, world, rng }: EngineGateOptions) {
   return <T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> =>
     awaited<T>(process, signal, (done, failed) => {
       world.after(intBetween(rng, 1, 5), () => void work().then(done, failed));

@@ -2,6 +2,7 @@
  * A simulated host: a container engine that lives on its own, and an agent, the real cell, that can be killed,
  * paused and started again.
  */
+
 import { type Cell, startCell } from '../../src/agent/cell.ts';
 import type { ContainerSpec } from '../../src/agent/runtime.ts';
 import { intBetween, seededRng } from '../../src/base/core/rng.ts';
@@ -15,6 +16,7 @@ import type { SimDisk } from './disk.ts';
 import { type EngineWatch, gatedProber, gatedRuntime } from './engine-gate.ts';
 import { SimProcess } from './process.ts';
 import { SimSecretFolder } from './secret-folder.ts';
+import { SimSteps } from './steps.ts';
 import type { World } from './world.ts';
 
 /** How long an agent that is told to stop may take. */
@@ -49,6 +51,7 @@ export class SimHost {
   readonly capacity: Resources;
   readonly overheadMemoryMb: number;
   readonly engine: FakeRuntime;
+  readonly steps: SimSteps;
   readonly disk: SimDisk | undefined;
   readonly #options: HostOptions;
   #agent: Agent | undefined;
@@ -67,6 +70,7 @@ export class SimHost {
     this.overheadMemoryMb = options.overheadMemoryMb;
     const { clock, images } = options.world;
     this.engine = fakeRuntime({ clock, images, onlyKnownImages: true });
+    this.steps = new SimSteps(this.engine, clock);
   }
 
   get agent(): Agent | undefined {
@@ -112,6 +116,7 @@ export class SimHost {
       dial: (url, { signal }) => world.network.dial(process, this.name, url, signal),
       prober: gatedProber(gate),
       secretFolder: this.#secrets,
+      stepHost: this.steps.hostFor(gate),
       meter: fakeMeter(process.clock),
       createEmulator: fakeEmulator,
       ...this.disk?.portsFor(process),

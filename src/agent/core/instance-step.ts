@@ -39,6 +39,8 @@ export interface InstanceView extends Parts {
   readonly desired: DesiredLrp | undefined;
   /** The engine has listed its containers since the cell first heard of this instance. */
   readonly looked: boolean;
+  /** This agent follows the steps of that container. Health checks begin when they are ready. */
+  readonly steps?: { readonly containerId: string; readonly isReady: boolean } | undefined;
   readonly crash: Crash | undefined;
   /** Restarts by this cell alone, while no server answered. */
   readonly localRestart: Pick<Crash, 'count' | 'reason' | 'cause'> | undefined;
@@ -144,6 +146,7 @@ function nextWanted(seen: InstanceView, actual: ActualLrp): InstanceStep {
     case 'exited':
       return { kind: 'crash', container, reason: health?.verdict ?? exitReason(container) };
     case 'running':
+      if (seen.steps?.containerId === container.id && !seen.steps.isReady) return none;
       if (health === undefined) return { kind: 'watch', container };
       return health.verdict === undefined ? none : stop(seen, container, health.verdict);
   }

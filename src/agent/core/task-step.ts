@@ -3,11 +3,13 @@
  * created only after the servers have granted `startTask` to this attempt, and only by the process that began the
  * attempt.
  */
+
 import type { CellRequestParams } from '../../api/cells/cell-protocol.ts';
 import type { CrashCause } from '../../model/crash-cause.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { Millis } from '../../model/ids.ts';
 import { startFailure } from '../../model/start-failure.ts';
+import { hasSteps } from '../../model/step-tree.ts';
 import type { Task, TaskOutcome } from '../../model/task.ts';
 import type { Container } from './container.ts';
 
@@ -41,6 +43,8 @@ export interface TaskView {
   readonly foreign: boolean;
   /** It has ended, and the servers keep its record. So its container stays too, for its log. */
   readonly isKept: boolean;
+  /** This agent carries out the steps of its container. */
+  readonly isFollowed?: boolean | undefined;
   /** It is interactive, and its client has disconnected. */
   readonly isLeft?: boolean | undefined;
 }
@@ -51,6 +55,8 @@ export type TaskStep =
   | { readonly kind: 'fail'; readonly reason: string }
   /** The process did not start here and never will. Another cell may try it. */
   | { readonly kind: 'reject'; readonly reason: string }
+  /** Begin or continue the tree of steps. */
+  | { readonly kind: 'follow'; readonly container: Container; readonly task: Task }
   /** The process has ended, so its result can be read. */
   | { readonly kind: 'finish'; readonly container: Container }
   | {
@@ -89,7 +95,10 @@ export function nextTaskStep(seen: TaskView, now: Millis): TaskStep {
       if (!seen.own) return { kind: 'fail', reason: 'agent restarted before the task started' };
       return seen.started ? { kind: 'fail', reason: 'failed to run container' } : unstarted;
     case 'running':
-      if (!hasLostClient(seen)) return none;
+      if (!hasLostClient(seen))
+        return hasSteps(seen.assigned) && !seen.isFollowed
+          ? { kind: 'follow', container, task: seen.assigned }
+          : none;
       return { kind: 'stop', containerId: container.id, graceMs: leftGraceMs, because: leftReason };
     case 'exited':
       return { kind: 'finish', container };

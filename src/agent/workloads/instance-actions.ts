@@ -32,6 +32,7 @@ import { isNoAnswer } from '../engine.ts';
 import { SecretAway } from '../secrets/cell-secrets.ts';
 import { monitorHealth } from './health-monitor.ts';
 import {
+  awaitsSteps,
   crashCountAt,
   type Instance,
   partOf,
@@ -139,6 +140,7 @@ export class InstanceActions {
   async watch(instance: Instance, container: Container): Promise<void> {
     const { desired, assigned } = instance;
     if (desired === undefined || assigned === undefined) return;
+    if (awaitsSteps(this.#cell, instance, container, this.#onHealth)) return;
     const { clock, checks, hostPorts, runtime, secrets, signal } = this.#cell;
     const { sidecar } = container.identity;
     const [part, work] = [partOf(instance, sidecar), lrpOfPart(desired, sidecar)];
@@ -179,17 +181,19 @@ export class InstanceActions {
     const image = instance.desired && imageToRun(lrpOfPart(instance.desired, sidecar));
     const cause =
       partOf(instance, sidecar).health?.crashCause ?? (await endCause(this.#cell, image, container, lines));
+    const ofSteps = sidecar
+      ? undefined
+      : await this.#cell.steps.failureOf(container, instance.desired, cause);
+    const end = (instance.health?.verdict === undefined && ofSteps) || { reason, cause };
     const isUnseen =
       instance.desired?.completes !== undefined &&
       container.state === 'exited' &&
       (container.finishedAt ?? 0) < this.#cell.engine.answersSince;
+    const texts = lines.map(({ text }) => text);
     this.#crashed(
       instance,
-      withLastLines(
-        reason,
-        lines.map(({ text }) => text),
-      ),
-      isUnseen ? { ...cause, isUnseen } : cause,
+      withLastLines(end.reason, texts),
+      isUnseen ? { ...end.cause, isUnseen } : end.cause,
       sidecar,
     );
   }
@@ -206,6 +210,7 @@ export class InstanceActions {
       instance.hasFinished = true;
     }
     this.#at(instance, 'stopping', sidecar);
+    this.#cell.steps.leave(containerId);
     const askedAt = clock.monotonic();
     try {
       await runtime.stop(containerId, { graceMs, signal });
@@ -263,9 +268,9 @@ export class InstanceActions {
       return freshContainer(await runtime.create(spec, { signal: unwanted }), spec);
     };
     try {
-      return await (asked.networkOf
-        ? create(asked)
-        : network.create(asked, definitionFor(instance), unwanted, create));
+      const lrp = definitionFor(instance);
+      const whole = asked.identity.sidecar ? asked : await this.#cell.steps.addTo(asked, lrp, unwanted);
+      return await (whole.networkOf ? create(whole) : network.create(whole, lrp, unwanted, create));
     } catch (error) {
       if (error instanceof SkepError && error.code === 'ResourceExists') return undefined;
       throw error;

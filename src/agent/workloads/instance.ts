@@ -2,9 +2,11 @@
  * What a cell remembers about one instance. core/instance-step.ts decides from this data. Only the worker of the
  * instance changes its container.
  */
+
 import { instanceName } from '../../model/ids.ts';
 import { nextCrashCount } from '../../model/restart-policy.ts';
-import { type CellContext } from '../cell-context.ts';
+import { hasSteps } from '../../model/step-tree.ts';
+import type { CellContext } from '../cell-context.ts';
 import type { Container } from '../core/container.ts';
 import type { Deed } from '../core/instance-doing.ts';
 import type { InstanceView } from '../core/instance-step.ts';
@@ -118,6 +120,26 @@ export async function reread(
   for (const part of parts)
     if (part.container !== undefined)
       sawContainer(part, await runtime.inspect(part.container.id, { signal }));
+}
+
+/** Begins the steps of a running container, or continues them. True: its health checks must wait for `onReady`. */
+export function awaitsSteps(
+  cell: Pick<CellContext, 'steps'>,
+  instance: Instance,
+  container: Container,
+  onReady: (instance: Instance) => void,
+): boolean {
+  const { desired, assigned } = instance;
+  if (container.identity.sidecar !== undefined) return false;
+  if (desired === undefined || !hasSteps(desired) || instance.steps?.containerId === container.id)
+    return false;
+  const steps = { containerId: container.id, isReady: assigned?.actual.containerId === container.id };
+  instance.steps = steps;
+  cell.steps.follow(container, desired, () => {
+    steps.isReady = true;
+    onReady(instance);
+  });
+  return !steps.isReady;
 }
 
 /** Stops everything that could still act for this instance. */

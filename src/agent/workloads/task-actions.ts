@@ -102,6 +102,14 @@ export class TaskActions {
     }
   }
 
+  async follow(
+    attempt: TaskAttempt,
+    { container, task }: Extract<TaskStep, { kind: 'follow' }>,
+  ): Promise<void> {
+    attempt.isFollowed = true;
+    this.#cell.steps.follow(container, task);
+  }
+
   async fail(attempt: TaskAttempt, reason: string): Promise<void> {
     attempt.outcome = { failed: true, failureReason: reason };
   }
@@ -124,12 +132,18 @@ export class TaskActions {
     const failed = failureReason !== undefined;
     const lines = hasFailed ? await readLastLines(this.#cell, container, attempt.definition) : undefined;
     const crashCause = lines && (await endCause(this.#cell, attempt.definition?.image, container, lines));
-    attempt.outcome = { failed, failureReason, exitCode: container.exitCode, result, crashCause };
+    const ofSteps =
+      crashCause && (await this.#cell.steps.failureOf(container, attempt.definition, crashCause));
+    const why = ofSteps
+      ? { failureReason: ofSteps.reason, crashCause: ofSteps.cause }
+      : { failureReason, crashCause };
+    attempt.outcome = { failed, ...why, exitCode: container.exitCode, result };
   }
 
   async stop(attempt: TaskAttempt, step: Extract<TaskStep, { kind: 'stop' }>): Promise<void> {
     const { runtime, signal, log } = this.#cell;
     log.info('task.stopping', { task: attempt.label, because: step.because });
+    this.#cell.steps.leave(step.containerId);
     await runtime.stop(step.containerId, { graceMs: step.graceMs, signal });
     if (attempt.isLeft) attempt.client?.close();
     sawTaskContainer(attempt, await runtime.inspect(step.containerId, { signal }));
@@ -182,11 +196,16 @@ export class TaskActions {
     const { network, runtime, secrets, devices, mounts } = this.#cell;
     const plain = taskSpec(this.#cell.owner(), task, attempt.attempt);
     const spec = secrets.addTo(devices.addTo(mounts.addTo(plain)), task);
-    return await network.create(spec, task, unwanted, (placed) => {
-      attempt.launched = true;
-      attempt.looked = false;
-      return runtime.create(withDockerRights(placed, allowedOn(this.#cell)), { signal: unwanted });
-    });
+    return await network.create(
+      await this.#cell.steps.addTo(spec, task, unwanted),
+      task,
+      unwanted,
+      (placed) => {
+        attempt.launched = true;
+        attempt.looked = false;
+        return runtime.create(withDockerRights(placed, allowedOn(this.#cell)), { signal: unwanted });
+      },
+    );
   }
 
   /** Undefined when there is no result, or it is too large. */

@@ -196,6 +196,8 @@ export class Tasks {
         return this.#actions.fail(attempt, step.reason);
       case 'reject':
         return this.#actions.reject(attempt, step.reason);
+      case 'follow':
+        return this.#actions.follow(attempt, step);
       case 'finish':
         return this.#actions.finish(attempt, step.container);
       case 'stop':

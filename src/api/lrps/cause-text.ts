@@ -92,6 +92,8 @@ export function refusalShort(refusal: Refusal, need: Need | undefined, lostWith:
       return 'its egress rules need a cell with service addresses';
     case 'sidecars':
       return 'its sidecars need a cell with a newer release';
+    case 'steps':
+      return 'its steps need a cell with busybox-static';
     case 'none':
       return 'no cell can take it';
     default:

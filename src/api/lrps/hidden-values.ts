@@ -5,6 +5,7 @@ import type { ContainerOptions } from '../../model/container-options.ts';
 import type { Definition } from '../../model/definition.ts';
 import type { ForwardAuth } from '../../model/route.ts';
 import { hidden, shownCommand, shownLine, shownPath } from '../../model/shown-command.ts';
+import { type Step, shownSteps, type WithSteps } from '../../model/step-tree.ts';
 import type { EnvVar } from '../../model/workload.ts';
 import { loginShells } from '../cells/console-shapes.ts';
 import type { Difference } from '../status/plan-shapes.ts';
@@ -29,7 +30,7 @@ const withoutOptions = (driver: { readonly options?: object | undefined }, kept?
 });
 
 /** Also a change of an LRP, in which each field may be missing or `null`. */
-interface Commands {
+interface Commands extends WithSteps {
   readonly action?: { readonly args?: readonly string[] | undefined } | null | undefined;
   readonly entrypoint?: readonly string[] | null | undefined;
   readonly checks?: readonly Check[] | null | undefined;
@@ -39,7 +40,7 @@ interface Commands {
 
 /** The fields with commands and checks, as a viewer gets them. */
 function shownCommands(work: Commands, maskOf?: (text: string) => string): Commands {
-  const { action, entrypoint, checks, readinessChecks, healthcheck } = work;
+  const { action, entrypoint, checks, readinessChecks, healthcheck, setup, main } = work;
   const shownCheck = (check: Check): Check => {
     if (check.kind === 'command') return { ...check, args: shownCommand(check.args, maskOf) };
     return check.kind === 'http' ? { ...check, path: shownPath(check.path, maskOf) } : check;
@@ -50,6 +51,8 @@ function shownCommands(work: Commands, maskOf?: (text: string) => string): Comma
   return {
     ...(action?.args && { action: { ...action, args: line.slice(entrypoint?.length ?? 0) } }),
     ...(entrypoint && { entrypoint: line.slice(0, entrypoint.length) }),
+    ...(setup && { setup: shownSteps(setup, maskOf) }),
+    ...(main && { main: shownSteps(main, maskOf) }),
     ...(checks && { checks: checks.map(shownCheck) }),
     ...(readinessChecks && { readinessChecks: readinessChecks.map(shownCheck) }),
     ...(kind && { healthcheck: { ...healthcheck, test: [kind, ...shownCommand(test, maskOf)] } }),
@@ -102,6 +105,9 @@ export function withoutExecArguments(type: unknown, message: string): string {
   return `${message.slice(0, start)}${JSON.stringify(shownCommand(words))} in it`;
 }
 
+const isLeafStep = ({ kind, path, from }: Parts): boolean =>
+  kind === 'run' ? path !== undefined : (kind === 'download' || kind === 'upload') && from !== undefined;
+
 /**
  * Hides what can hold a password wherever it is in an answer, so that no route can forget it. It copies only what it
  * changes.
@@ -109,6 +115,8 @@ export function withoutExecArguments(type: unknown, message: string): string {
 export function withoutValues(answer: unknown): unknown {
   if (typeof answer !== 'object' || answer === null) return answer;
   const parts = answer as Parts;
+  // A change of a task may have steps, and no variables.
+  if (isLeafStep(parts)) return shownSteps(answer as Step);
   const { env } = parts;
   if (Array.isArray(env)) return workWithoutValues(parts, env);
   // Such as the command that runs before an update.
@@ -186,7 +194,7 @@ export function hiddenDifference(difference: Difference): Difference {
   // The options follow the name of the driver. A long text may begin among them.
   const driverOf = (text: string | undefined) => text?.replace(/(^…| ).*/s, ` ${hidden}`).trim();
   if (field === 'log driver') return { field, before: driverOf(before), after: driverOf(after) };
-  return /^(env .*|entrypoint|command|.*checks?)$/s.test(field)
+  return /^(env .*|entrypoint|command|set-up|steps|.*checks?)$/s.test(field)
     ? { field, before: before && hidden, after: after && hidden }
     : difference;
 }

@@ -18,6 +18,7 @@ const late = builtAt + defaults.startLateMs;
 const facts: RowFacts = {
   now,
   lostWith: ([tag]) => (tag === 'ssd' ? ['host-e' as CellId] : []),
+  stepOn: () => undefined,
   pullOn: (cellId, image) =>
     cellId === 'host-c' && image.startsWith('busybox') ? '1 of 2 layers' : undefined,
   memoryOf: () => null,

@@ -53,6 +53,8 @@ export interface RowFacts {
   readonly lostWith: LostWith;
   /** How far the cell is with this image. Undefined: it does not pull it. */
   pullOn(cellId: CellId | undefined, image: string): string | undefined;
+  /** The steps that run in an instance or in the attempt of a task. */
+  stepOn(cellId: CellId | undefined, instanceGuid: string | undefined): string | undefined;
   /** Memory in use, in percent of the limit. Null: there is no limit, or nobody knows. */
   memoryOf(lrp: ActualLrp): number | null;
 }
@@ -127,7 +129,13 @@ function retryOf(lrp: ActualLrp): Millis | null {
   return lrp.state === 'CRASHED' ? (nextStartOf(lrp) ?? null) : null;
 }
 
-function pullingText({ cellId }: ActualLrp, desired: DesiredLrp | undefined, facts: RowFacts): string {
+function pullingText(
+  { cellId, instanceGuid }: ActualLrp,
+  desired: DesiredLrp | undefined,
+  facts: RowFacts,
+): string {
+  const step = facts.stepOn(cellId, instanceGuid);
+  if (step !== undefined) return `: ${step}`;
   const progress = desired && imagesToRun(desired).flatMap((image) => facts.pullOn(cellId, image) ?? [])[0];
   return progress === undefined ? '' : `: ${pullingWords(progress)}`;
 }
@@ -230,7 +238,11 @@ function restText({ desired, records }: LrpSituation): string {
 
 export function taskHealth(task: Task, facts: RowFacts): RowHealth {
   const { state, failed, cellId, placementError, rejectionCount, createdAt } = task;
-  if (state === 'RUNNING') return { ...fine, why: pullingWords(facts.pullOn(cellId, task.image)) };
+  if (state === 'RUNNING')
+    return {
+      ...fine,
+      why: facts.stepOn(cellId, task.attempt) ?? pullingWords(facts.pullOn(cellId, task.image)),
+    };
   if (state !== 'PENDING') {
     if (!failed) return { health: 'idle', why: 'done', retryAt: null };
     return {

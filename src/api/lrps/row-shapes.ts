@@ -12,6 +12,9 @@ import { rolloutViewSchema } from '../updates/rollout-routes.ts';
 /** How far its cell is with its image, for people. Absent: the cell does not pull it. */
 const pulling = z.string().optional();
 
+/** The steps that run, for people. An instance has it until it is ready. */
+const step = z.string().optional();
+
 /** An LRP with the counts that `skep ps` shows. */
 export const lrpViewSchema = z.object({
   desired: desiredLrpSchema,
@@ -34,6 +37,8 @@ export const lrpViewSchema = z.object({
   rollout: rolloutViewSchema.optional(),
   /** An instance, or the task before an update, that waits for its image. Absent: none waits. */
   pull: z.object({ name: z.string(), cellId: z.string(), progress: z.string() }).optional(),
+  /** The steps that run in one of its starting instances. */
+  step,
   /** What its instances use now, all together. Absent: nobody knows. */
   usage: containerFiguresSchema.optional(),
 });
@@ -58,10 +63,11 @@ export type CellView = z.infer<typeof cellViewSchema>;
 
 export const instanceViewSchema = actualLrpSchema.extend({
   pulling,
+  step,
   /** What its container uses now. Absent: nobody knows. */
   usage: containerFiguresSchema.optional(),
 });
 export type InstanceView = z.infer<typeof instanceViewSchema>;
 
-export const taskViewSchema = taskSchema.extend({ pulling });
+export const taskViewSchema = taskSchema.extend({ pulling, step });
 export type TaskView = z.infer<typeof taskViewSchema>;

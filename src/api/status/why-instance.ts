@@ -2,6 +2,7 @@
 
 import { spanOf, times } from '../../base/core/words.ts';
 import type { ActualLrp, Refusal } from '../../model/actual-lrp.ts';
+import { type CellPresence, stepOn } from '../../model/cell.ts';
 import type { Check } from '../../model/check.ts';
 import { endedByItself, neverRan } from '../../model/crash-cause.ts';
 import type { Defined } from '../../model/definition.ts';
@@ -27,7 +28,7 @@ export type Definitions = ReadonlyMap<ProcessGuid, ReadonlyMap<number, { readonl
 interface Surroundings {
   /** What cells said about their instances just now, by instance guid. */
   readonly told?: ReadonlyMap<string, Told> | undefined;
-  readonly cells: ReadonlyMap<CellId, unknown>;
+  readonly cells: ReadonlyMap<CellId, { readonly value: CellPresence }>;
   readonly leader: unknown;
   /** The LRPs and their definitions, with the checks that a new instance must pass. */
   readonly desired?: ReadonlyMap<ProcessGuid, { readonly value: DesiredLrp }>;
@@ -133,6 +134,9 @@ function explainRunning(state: Surroundings, lrp: ActualLrp, now: Millis): Expla
 function explainClaimed(state: Surroundings, lrp: ActualLrp, now: Millis): Explanation {
   const where = `has been starting on ${lrp.cellId} ${sinceText(lrp.since)}`;
   if (isLost(state, lrp)) return { summary: `${where}, but the cell does not answer now` };
+  const step = stepOn(state.cells, lrp.cellId, lrp.instanceGuid);
+  if (step !== undefined)
+    return { summary: `${where}, and is at ${step}${crashesOf(lrp)}`, hint: logsHint(lrp) };
   const { doing, silence } = toldOf(state, lrp) ?? {};
   if (doing !== undefined) {
     return { summary: `${where}: ${doingText(doing, now)}${crashesOf(lrp)}`, hint: startingHint(lrp, doing) };

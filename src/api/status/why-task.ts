@@ -1,6 +1,6 @@
 /** Explains a task in a sentence, and says what to do. */
 
-import { type CellPresence, pullOn } from '../../model/cell.ts';
+import { type CellPresence, pullOn, stepOn } from '../../model/cell.ts';
 import { neverRan } from '../../model/crash-cause.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -25,6 +25,8 @@ export function explainTask(state: Surroundings, task: Task): Explanation {
         return { summary: `is on ${task.cellId}, which pulls image ${task.image} (${progress})` };
       const lost = task.cellId !== undefined && !state.cells.has(task.cellId);
       const where = `has run on ${task.cellId} ${sinceText(task.startedAt ?? task.updatedAt)}`;
+      const step = stepOn(state.cells, task.cellId, task.attempt);
+      if (step !== undefined) return { summary: `${where}, and is at ${step}` };
       return { summary: lost ? `${where}, but the cell does not answer now` : where };
     }
     case 'COMPLETED':

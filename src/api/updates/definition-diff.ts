@@ -14,6 +14,7 @@ import { withoutSidecars } from '../../model/sidecar-use.ts';
 import { mountFacts } from '../../model/volume-use.ts';
 import { shownEnv } from '../lrps/hidden-values.ts';
 import { healthcheckText, optionFacts } from '../lrps/option-facts.ts';
+import { stepsText } from '../lrps/steps-text.ts';
 import type { Difference } from '../status/plan-shapes.ts';
 
 /**
@@ -90,7 +91,9 @@ export function differenceText({ field: key, before, after }: Difference): strin
 const order = [
   'image',
   'entrypoint',
+  'set-up',
   'command',
+  'steps',
   'user',
   'directory',
   'env',
@@ -115,6 +118,8 @@ function factsOf(defined: Defined): Facts {
     ['pull policy', defined.pull ?? 'missing'],
     ['entrypoint', defined.entrypoint?.length === 0 ? none : commandText(defined.entrypoint ?? [])],
     ['command', commandText(action.args)],
+    ['set-up', defined.setup ? stepsText(defined.setup) : none],
+    ['steps', defined.main ? stepsText(defined.main) : none],
     ['user', action.user ?? ofImage],
     ['directory', action.dir ?? ofImage],
     ...shownEnv(defined).map(({ name, value }) => [`env ${name}`, value === '' ? '""' : value] as const),

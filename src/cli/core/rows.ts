@@ -63,7 +63,7 @@ export function lrpColumns(now: number): Column<LrpView>[] {
   ];
 }
 
-function lrpState({ desired, counts, rollout, pull }: LrpView): string {
+function lrpState({ desired, counts, rollout, pull, step }: LrpView): string {
   if (desired.removedAt !== undefined) return 'removing';
   const parts = isAsleep(desired) ? [asleepWords] : [];
   if (rollout?.to !== undefined && rollout.endedAt === undefined) parts.push(updateWord(rollout.phase));
@@ -72,6 +72,7 @@ function lrpState({ desired, counts, rollout, pull }: LrpView): string {
   if (crashing > 0) parts.push(`${crashing} ${crashing === 1 ? 'keeps' : 'keep'} crashing`);
   if (counts.unclaimed > 0) parts.push(`${counts.unclaimed} waiting`);
   if (counts.claimed > 0) parts.push(`${counts.claimed} starting`);
+  if (step !== undefined) parts.push(step);
   if (pull !== undefined) parts.push(pullingWords(pull.progress));
   if (counts.running > counts.ready) parts.push(`${counts.running - counts.ready} not ready`);
   if (counts.stopping > 0) parts.push(`${counts.stopping} stopping`);
@@ -140,6 +141,7 @@ function instanceAddress(lrp: ActualLrp): string {
 /** Why it is not as desired, or what happened last. */
 export function instanceReason(lrp: InstanceView, now: number): string {
   if (lrp.retire !== undefined) return lrp.retire.reason;
+  if (lrp.step !== undefined) return lrp.step;
   if (lrp.pulling !== undefined) return pullingWords(lrp.pulling);
   if (lrp.presence === 'SUSPECT' && isBound(lrp)) return 'its cell is away';
   if (lrp.presence === 'SUSPECT') return 'its cell is lost; it stops when its replacement runs';
@@ -275,6 +277,6 @@ function tookOf(task: Task, now: number): string {
 /** Why it failed, or why it does not run yet. */
 export function taskReason(task: TaskView): string {
   if (task.failed) return taskFailureText(task);
-  if (task.state !== 'PENDING') return pullingWords(task.pulling);
+  if (task.state !== 'PENDING') return task.step ?? pullingWords(task.pulling);
   return task.placementError?.message ?? task.rejectionReason ?? '';
 }

@@ -95,7 +95,7 @@ async function outcomeOf(cli: Cli, wait: Wait, picture: Picture, progress: Progr
     for await (const rows of watchRows<ActualLrp>(retry, { kind: 'instances', guid: wait.guid })) {
       seen = { wanted: seen.wanted, instances: [...rows.values()].sort((a, b) => a.index - b.index) };
       progress.show(seen);
-      deadline.see(seen.instances.some(({ pulling }) => pulling !== undefined));
+      deadline.see(seen.instances.some(({ pulling, step }) => (pulling ?? step) !== undefined));
       decide();
     }
     resolve({ kind: 'interrupted' });

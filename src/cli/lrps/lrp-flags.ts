@@ -99,6 +99,8 @@ export const flagFields: Readonly<Record<Exclude<keyof LrpFlags, 'allowFrom'>, s
     file: 'files',
     volume: 'mounts',
     volumeEach: 'mounts',
+    download: 'setup.download',
+    setup: 'setup.run',
     pull: 'pull',
     memory: 'memoryMb',
     disk: 'diskMb',

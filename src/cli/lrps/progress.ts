@@ -80,6 +80,7 @@ export function describe(lrp: InstanceView): string {
     case 'UNCLAIMED':
       return describeUnclaimed(lrp, name);
     case 'CLAIMED':
+      if (lrp.step !== undefined) return `${name} is starting on ${cell}: ${escapeText(lrp.step)}`;
       if (lrp.pulling !== undefined) return pullLine(name, cell, lrp.pulling);
       return `${name} is starting on ${cell}${afterCrash(lrp)}`;
     case 'RUNNING':

@@ -25,8 +25,9 @@ import {
 } from './container-flags.ts';
 import { odditiesOf, parseEnvFile, parseEnvVar } from './env-file.ts';
 import { type MountFlag, parseMount } from './mount-flag.ts';
+import { type StepFlags, setupOf, withStepFlags } from './step-flags.ts';
 
-export interface SpecFlags extends ContainerFlags, SecretFlags {
+export interface SpecFlags extends ContainerFlags, SecretFlags, StepFlags {
   readonly env?: readonly string[];
   readonly envFile?: readonly string[];
   readonly pull?: PullPolicy;
@@ -94,7 +95,7 @@ export function withSpecFlags(command: Command): Command {
     )
     .option('--privileged', 'give the container all rights on its host')
     .option('--label <name=value>', 'label the container', collect);
-  return withContainerFlags(withSecretFlags(command));
+  return withContainerFlags(withSecretFlags(withStepFlags(command)));
 }
 
 /** The flag for each field of the API. */
@@ -127,6 +128,9 @@ const fieldFlags: Readonly<Record<string, string>> = {
   'action.dir': '--dir',
   'action.user': '--user',
   entrypoint: '--entrypoint',
+  'setup.from': '--download URL',
+  'setup.checksum': '--download checksum',
+  'main.to': '--upload URL',
   'checks.timeoutMs': '--check timeout in ms',
   'checks.intervalMs': '--check every in ms',
   'checks.path': '--check path',
@@ -165,7 +169,7 @@ const fieldFlags: Readonly<Record<string, string>> = {
 
 /** An update has the fields of the LRP in `change`, and a schedule in `job`. */
 function flagOf(field: string): string {
-  const name = field.replace(/\.\d+\b/g, '');
+  const name = field.replace(/(\.actions)?\.\d+\b/g, '');
   const own = name.replace(/^(job\.)?change\.|^job\.task\./, '');
   return fieldFlags[name] ?? fieldFlags[own] ?? containerFlagOf(own) ?? secretFlagOf(own) ?? field;
 }
@@ -199,6 +203,7 @@ export function specOf({ io, note }: Pick<Cli, 'io' | 'note'>, flags: SpecFlags,
     ...(Object.keys(action).length === 0 ? {} : { action: { kind: 'run' as const, ...action } }),
     ...(entrypoint === undefined ? {} : { entrypoint: [entrypoint] }),
     ...(isEnvGiven ? { env: environmentOf({ io, note }, flags) } : {}),
+    ...setupOf(flags),
     ...secretFieldsOf(note, flags),
     ...(flags.volume === undefined ? {} : { mounts: [...flags.volume] }),
     ...(flags.label === undefined ? {} : { labels: Object.fromEntries(flags.label.map(parseLabel)) }),

@@ -6,6 +6,7 @@ import type { Task } from '../../model/task.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
+import { parseDurationMs } from '../core/quantity.ts';
 import { taskReason } from '../core/rows.ts';
 import { parseTarget } from '../core/target.ts';
 import { type WaitFlags, withGlobals, withTimeoutFlag, withWaitFlags } from '../flags.ts';
@@ -14,6 +15,7 @@ import type { Host } from '../io.ts';
 import { findTask } from '../lookup.ts';
 import { type PlacementFlags, placementOf, withPlacementFlags } from '../lrps/placement-flags.ts';
 import { inFlags, type SpecFlags, specOf, withSpecFlags } from '../lrps/spec-flags.ts';
+import { uploadsOf, withUploadFlag } from '../lrps/step-flags.ts';
 import { confirm } from '../prompt.ts';
 import { checkInteractive, joinTask } from './interactive.ts';
 import { passOn, TaskOutput } from './output.ts';
@@ -22,6 +24,8 @@ import { type WatchOptions, watchTask } from './watch.ts';
 interface RunFlags extends SpecFlags, PlacementFlags, WaitFlags {
   readonly app?: string;
   readonly resultFile?: string;
+  readonly timeLimit?: number;
+  readonly upload?: readonly string[];
   readonly like?: string;
   readonly interactive?: boolean;
 }
@@ -48,6 +52,8 @@ Examples:
   $ skep task run hello busybox -- echo hello
   $ skep task run report registry.local/report:1 --result-file /out.json -m 1G
   $ skep task run night registry.local/backup:3 -d -- backup --full
+  $ skep task run sum python:3 --download https://files.example/sum.tgz:/app --time-limit 5m \\
+      --upload /tmp/sum.csv=https://files.example/sums -- python3 /app/sum.py
   $ skep task run --like shop_web -- rake db:migrate
   $ skep task run -it --like shop_db -- psql -h db -U postgres`;
 
@@ -68,8 +74,11 @@ export function taskRunCommand(host: Host): Command {
     .option('--like <service>', 'run it like this LRP, or like its instance NAME/INDEX')
     .option('-i, --interactive', 'pass standard input to the command')
     .option('--result-file <path>', 'a file in the container whose content is the result')
+    .option('--time-limit <duration>', 'end the task when it has run for so long; 0: never', (text) =>
+      parseDurationMs('--time-limit', text),
+    )
     .option('--app <app>', 'the application whose volumes and services it uses (default: default)');
-  withSpecFlags(command);
+  withSpecFlags(withUploadFlag(command));
   withPlacementFlags(command);
   withWaitFlags(command);
   command.addHelpText('after', runManual).action(() => {
@@ -130,6 +139,8 @@ async function create(cli: Cli, { name, source, args, flags }: Input): Promise<T
   const fields = {
     ...(flags.resultFile !== undefined && { resultFile: flags.resultFile }),
     ...(flags.interactive === true && { interactive: true }),
+    ...(flags.timeLimit && { timeLimitMs: flags.timeLimit }),
+    ...uploadsOf(flags.upload),
     ...specOf(cli, flags, args),
     ...placementOf(flags),
   };

@@ -1,5 +1,7 @@
 /** `skep task ls`, `show`, `cancel` and `rm`. */
+
 import { Command } from 'commander';
+import { stepsText } from '../../api/lrps/steps-text.ts';
 import { formatMb } from '../../base/core/text.ts';
 import type { Task } from '../../model/task.ts';
 import { isData, printData, printListing, runCli } from '../cli.ts';
@@ -127,6 +129,9 @@ function taskLines(task: Task, now: number): string[] {
     ['Inside', task.inside?.instance],
     ['Image', task.image],
     ['Command', task.action.args.length === 0 ? undefined : JSON.stringify(task.action.args)],
+    ['Set-up', task.setup && stepsText(task.setup)],
+    ['Steps', task.main && stepsText(task.main)],
+    ['Time limit', task.timeLimitMs === undefined ? undefined : formatDuration(task.timeLimitMs)],
     ['Memory', formatMb(task.memoryMb)],
     ['Age', formatAge(task.createdAt, now)],
     ['Took', started === undefined ? undefined : formatDuration((task.firstCompletedAt ?? now) - started)],

@@ -41,7 +41,8 @@ export async function watchTask(
   const isHeld = ({ cellId, placementError }: Task): boolean =>
     waitsForHolds && cellId === undefined && placementError?.cause?.code === 'volume-held';
   const show = (task: TaskView): void => {
-    const state = `${guid} is ${taskState(task)}${task.cellId === undefined ? '' : ` on ${task.cellId}`}`;
+    const step = task.step === undefined ? '' : `: ${task.step}`;
+    const state = `${guid} is ${taskState(task)}${task.cellId === undefined ? '' : ` on ${task.cellId}`}${step}`;
     const retried =
       task.rejectionReason && `${guid} could not start, and is tried again: ${task.rejectionReason}`;
     const waiting = isHeld(task)

@@ -5,9 +5,11 @@ import { type DesiredLrp, desiredLrpSpecSchema, type UpdatedFields } from '../..
 import type { Mount } from '../../model/mount.ts';
 import type { SecretUse } from '../../model/secret.ts';
 import type { ServiceSettings } from '../../model/service.ts';
+import type { Step } from '../../model/step-tree.ts';
 import type { EnvVar } from '../../model/workload.ts';
 import { mergeMounts, namesOfMount } from '../lrps/mount-flag.ts';
 import { mergeUses } from '../lrps/secret-flag.ts';
+import { changedSetup } from '../lrps/step-flags.ts';
 
 export interface NamedFields {
   /** As `skep run` sends them, but only those that were given. */
@@ -33,7 +35,8 @@ export function changeOf(desired: DesiredLrp, named: NamedFields): Change {
   const usual: Fields = desiredLrpSpecSchema.parse({ guid, image });
   const next: Record<string, unknown> = {};
   const now = (field: string): unknown => (field in next ? next : (desired as Fields))[field];
-  for (const path of reset) {
+  const kinds = reset.flatMap((path) => /^setup\.(.*)/.exec(path)?.[1] ?? []);
+  for (const path of reset.filter((one) => !one.startsWith('setup.'))) {
     const [field = '', part] = path.split('.');
     // Null: the image's own.
     next[field] = part === undefined ? (usual[field] ?? null) : withoutPart(now(field), usual[field], part);
@@ -51,6 +54,8 @@ export function changeOf(desired: DesiredLrp, named: NamedFields): Change {
     next['labels'] = Object.fromEntries(labels);
   }
   for (const [field, value] of Object.entries(given)) next[field] = merged(field, now(field), value);
+  if (kinds.length > 0 || 'setup' in given)
+    next['setup'] = changedSetup(desired.setup, given['setup'] as Step | undefined, kinds);
   return next as Change;
 }
 

@@ -53,6 +53,7 @@ one; any other option that may be repeated replaces the whole list. --no-… ret
 to its default: --no-memory, --no-check, --no-env, --no-entrypoint. --no-command runs the
 image's own command again.
 --secret and --file add or replace one too, in its newest version. NAME alone keeps its options.
+--download replaces all downloads, and --setup all commands of the set-up.
 --volume adds a mount, or replaces the one at its path. An instance that writes to one stops first.
 Names, -p 8080:80, --may-reach, --egress and --autoscale change at once, and replace no instance.
 So do --watch-image and --auto-update. 'skep image watched' shows what the registries said.

@@ -1,4 +1,5 @@
 /** What runs in the container of a service, and with which options and limits. */
+
 import { spellsPassword } from '../../model/passwords.ts';
 import { type TextPart, withReferences } from '../../model/references.ts';
 import { withoutTemplates } from '../../model/templates.ts';
@@ -7,13 +8,12 @@ import type { DeviceRequest, Service } from '../read/project.ts';
 import type { Fields, Job, Member } from './job.ts';
 import type { Passwords } from './passwords.ts';
 import { cut, distinct, type Spot, some } from './spot.ts';
+import { stepTexts } from './steps.ts';
 
 /** The texts that may hold secrets, and the secrets that they name. */
-export function textFields(
-  { project, extension }: Job,
-  passwords: Passwords,
-  { service, spot }: Member,
-): Fields {
+export function textFields({ project, extension }: Job, passwords: Passwords, member: Member): Fields {
+  const { service, spot } = member;
+  const steps = stepTexts(member, passwords);
   const words = (list: readonly string[] | undefined, ...path: Path): TextPart[][] | undefined =>
     list?.map((_word, at) => passwords.ofWord(spot.at(...path, at)));
   const { healthcheck: check = {}, environment = {} } = service;
@@ -24,7 +24,7 @@ export function textFields(
   const args = words(service.command, 'command');
   const entrypoint = words(service.entrypoint, 'entrypoint');
   const test = isChecked ? words(some(check.test), 'healthcheck', 'test') : undefined;
-  const all = [env.map(({ parts }) => parts), args, entrypoint, test].flat(2);
+  const all = [env.map(({ parts }) => parts), args, entrypoint, test, steps.parts].flat(2);
   const refs = new Set(all.flat().flatMap((part) => (typeof part === 'object' ? part.ref : [])));
   const text = (parts: readonly TextPart[]): string => withReferences(parts, refs);
   if (args?.length === 0 && entrypoint === undefined)
@@ -49,6 +49,7 @@ export function textFields(
       user: service.user || undefined,
     },
     entrypoint: entrypoint?.map(text),
+    ...steps.fields(refs),
     healthcheck: isChecked
       ? {
           test: test?.map(text),

@@ -10,6 +10,7 @@ import { watchImageSchema } from '../../model/image-watch.ts';
 import { logBytesIn, logRateSchema } from '../../model/log-limit.ts';
 import { prioritySchema } from '../../model/placement.ts';
 import { forwardAuthSchema, routeShape, routeTargetSchema } from '../../model/route.ts';
+import { stepSchema } from '../../model/step.ts';
 import { backupSettingsSchema } from '../../model/volume-backup.ts';
 import type { Path } from '../read/finding.ts';
 import { isObject, type Spot } from './spot.ts';
@@ -72,6 +73,18 @@ const scheduleSchema = serviceScheduleSchema.omit({ name: true }).extend({
     .optional(),
 });
 
+/** YAML makes a number of `5` in `args: [5]`. */
+const stepsSchema = z.preprocess(
+  (tree): unknown =>
+    JSON.parse(JSON.stringify(tree), (key, part: unknown) => {
+      const asText = (word: unknown) =>
+        typeof word === 'number' || typeof word === 'boolean' ? `${word}` : word;
+      if (key === 'args' && Array.isArray(part)) return part.map(asText);
+      return key === 'value' ? asText(part) : part;
+    }),
+  stepSchema,
+);
+
 export const serviceExtensionSchema = z.strictObject({
   routes: z.array(routeSchema).default([]),
   canary: updateSchema.shape.canary,
@@ -92,6 +105,8 @@ export const serviceExtensionSchema = z.strictObject({
     .preprocess((value) => (typeof value === 'string' ? (logBytesIn(value) ?? value) : value), logRateSchema)
     .optional(),
   update: updateSchema.optional(),
+  setup: stepsSchema.optional(),
+  main: stepsSchema.optional(),
   /** Jobs by their names. */
   schedules: z.record(z.string(), scheduleSchema).default({}),
   /** Fields of the LRP. They win over all other keys, and are checked with the whole LRP. */

@@ -13,6 +13,8 @@ function mayHoldSecrets(path: Path): boolean {
   if (path.some((step, at) => at !== 1 && /^x-(?!skep$)/.test(`${step}`))) return true;
   if (section !== 'services') return key === 'content';
   if (path.at(-1) === 'hash' || path.some((step) => /^traefik\..*\.users$/i.test(`${step}`))) return true;
+  if (key === 'x-skep' && (inner === 'setup' || inner === 'main'))
+    return path.at(-2) === 'args' || ['from', 'to', 'value'].includes(`${path.at(-1)}`);
   const keys = ['environment', 'command', 'entrypoint', 'develop', 'pre_start', 'post_start', 'pre_stop'];
   return keys.includes(key ?? '') || ['healthcheck.test', 'build.args'].includes(`${key}.${inner}`);
 }
@@ -95,8 +97,9 @@ export class Passwords {
 
   /** A word of a command or a check. */
   ofWord(spot: Spot): TextPart[] {
-    const [, service, key] = spot.path;
-    return this.#partsOf(spot, (text) => this.#withoutPasswords(text, `${service}_${key}`));
+    const [, service, key, inner] = spot.path;
+    const isStep = key === 'x-skep' && (inner === 'setup' || inner === 'main');
+    return this.#partsOf(spot, (text) => this.#withoutPasswords(text, `${service}_${isStep ? inner : key}`));
   }
 
   #withoutPasswords(text: string, wish: string): TextPart[] {

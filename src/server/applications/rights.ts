@@ -7,7 +7,8 @@ import type { CellPresence } from '../../model/cell.ts';
 import { rawPackets } from '../../model/container-rights.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { asksDockerDefaults, heldBackText, withoutDockerDefaults } from '../../model/docker-defaults.ts';
-import { olderHost } from '../../store/core/older-hosts.ts';
+import { hasSteps } from '../../model/step-tree.ts';
+import { olderHost, refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ServiceChange } from './compare-services.ts';
 
@@ -17,6 +18,8 @@ export function asHostsKnowIt(
   asked: ApplicationSpec,
   running: ReadonlyMap<string, DesiredLrp>,
 ): { readonly spec: ApplicationSpec; readonly warnings: string[] } {
+  if (asked.services.some(({ lrp }) => hasSteps(lrp) && !hasSteps(running.get(lrp.guid))))
+    refuseOlderHosts(state, capabilities.steps);
   const older = olderHost(state, capabilities.dockerDefaults);
   if (older === undefined) return { spec: asked, warnings: [] };
   const spec = withoutDockerDefaults(asked, (guid) => asksDockerDefaults(running.get(guid)));

@@ -5,7 +5,7 @@ import { spanOf } from '../../base/core/words.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { ApplicationService } from '../../model/application.ts';
 import type { Step } from '../../model/application-record.ts';
-import { pullOn } from '../../model/cell.ts';
+import { pullOn, stepOn } from '../../model/cell.ts';
 import { neverRan } from '../../model/crash-cause.ts';
 import { defaults } from '../../model/defaults.ts';
 import { type DesiredLrp, wantedIndexes, wantedInstances } from '../../model/desired-lrp.ts';
@@ -45,6 +45,7 @@ export function serviceHealth(state: ClusterState, desired: DesiredLrp, now: num
       now,
       lostWith: () => [],
       memoryOf: () => null,
+      stepOn: (cellId, guid) => stepOn(state.cells, cellId, guid),
       pullOn: (cellId, image) => pullOn(state.cells, cellId, image),
     },
   );

@@ -1,8 +1,8 @@
-/** Which instances and tasks wait for an image, and how far their cells are. */
+/** Which instances and tasks wait for an image or run a step, and how far their cells are. */
 
 import type { InstanceView, TaskView } from '../../api/lrps/row-shapes.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
-import { pullOn } from '../../model/cell.ts';
+import { pullOn, stepOn } from '../../model/cell.ts';
 import type { ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import { imagesToRun } from '../../model/image-name.ts';
 import type { Task } from '../../model/task.ts';
@@ -11,12 +11,16 @@ import type { ActualRef, ClusterState, Touched } from '../../store/core/state.ts
 
 export function instanceWithPull(state: ClusterState, lrp: ActualLrp): InstanceView {
   const wanted = lrp.state === 'CLAIMED' ? lrpOf(state, lrp) : undefined;
+  const step = wanted && stepOn(state.cells, lrp.cellId, lrp.instanceGuid);
+  if (step !== undefined) return { ...lrp, step };
   const pulling =
     wanted && imagesToRun(wanted).flatMap((image) => pullOn(state.cells, lrp.cellId, image) ?? [])[0];
   return pulling === undefined ? lrp : { ...lrp, pulling };
 }
 
 export function taskWithPull(state: ClusterState, task: Task): TaskView {
+  const step = task.state === 'RUNNING' ? stepOn(state.cells, task.cellId, task.attempt) : undefined;
+  if (step !== undefined) return { ...task, step };
   const pulling = task.state === 'RUNNING' ? pullOn(state.cells, task.cellId, task.image) : undefined;
   return pulling === undefined ? task : { ...task, pulling };
 }

@@ -18,6 +18,7 @@ import { asksDockerDefaults } from '../../model/docker-defaults.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { laterOptionOf } from '../../model/later-options.ts';
 import { logLimitOf } from '../../model/log-limit.ts';
+import { hasSteps } from '../../model/step-tree.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { StoredRecord } from '../../store/bbs.ts';
 import { refuseAutoscale } from '../../store/core/autoscale.ts';
@@ -91,6 +92,7 @@ export async function createLrp(
   if (logLimitOf(body)) refuseOlderHosts(context.replica.state, capabilities.logLimits);
   if (body.entrypoint !== undefined)
     refuseOlderHosts(context.replica.state, capabilities.definitions, 'an entrypoint');
+  if (hasSteps(body)) refuseOlderHosts(context.replica.state, capabilities.steps);
   if (body.autoscale) refuseOlderHosts(context.replica.state, capabilities.definitions, 'autoscaling');
   refuseWatch(context.replica.state, body);
   if (body.everyCell === true) await allowEveryCell(context, body, call);

@@ -9,6 +9,7 @@ import { asksDockerDefaults } from '../../model/docker-defaults.ts';
 import type { TaskGuid } from '../../model/ids.ts';
 import { imageToRun } from '../../model/image-name.ts';
 import { laterOptionOf } from '../../model/later-options.ts';
+import { hasSteps } from '../../model/step-tree.ts';
 import {
   cancelReason,
   failTask,
@@ -51,6 +52,18 @@ const getTask: Handler<'getTask'> = async (context, { params }, call) => {
   return task;
 };
 
+function refuseInputToSteps({ interactive, main }: TaskSpec): void {
+  if (interactive !== true || main === undefined) return;
+  throw new SkepError(
+    'InvalidRequest',
+    'an interactive task has no main steps or uploads, because steps get no input',
+    {
+      field: 'main',
+      hint: 'run it without -i, or give it only a command',
+    },
+  );
+}
+
 /** Throws what speaks against a task. Returns it with the exact image, if that was pushed. */
 export async function admitTask(context: ApiContext, body: TaskSpec, signal: AbortSignal): Promise<TaskSpec> {
   if ((body.service ?? body.interactive) !== undefined)
@@ -60,6 +73,10 @@ export async function admitTask(context: ApiContext, body: TaskSpec, signal: Abo
   if (asksDockerDefaults(body)) refuseOlderHosts(context.replica.state, capabilities.dockerDefaults);
   if (body.entrypoint !== undefined)
     refuseOlderHosts(context.replica.state, capabilities.definitions, 'an entrypoint');
+  if (hasSteps(body)) refuseOlderHosts(context.replica.state, capabilities.steps);
+  if (body.timeLimitMs !== undefined)
+    refuseOlderHosts(context.replica.state, capabilities.schedules, 'time limits');
+  refuseInputToSteps(body);
   refuseSignals(body);
   refuseLostResult(body);
   if (body.pull !== undefined)

@@ -41,6 +41,7 @@ export function taskBefore(next: DesiredLrp, guid: TaskGuid, args: readonly stri
   const run = {
     entrypoint: [program],
     action: { ...action, args: rest },
+    setup: next.setup,
     env,
     secrets: next.secrets,
     files: next.files,

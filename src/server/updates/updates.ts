@@ -12,6 +12,7 @@ import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { asksDockerDefaults } from '../../model/docker-defaults.ts';
 import { logLimitOf } from '../../model/log-limit.ts';
 import type { Rollout, RolloutChange } from '../../model/rollout.ts';
+import { hasSteps } from '../../model/step-tree.ts';
 import { lrpAt, newNumber } from '../../store/core/definitions.ts';
 import { definitionKey, desiredKey, rolloutKey, taskKey } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
@@ -73,6 +74,7 @@ export async function beginUpdate(
   if (asksDockerDefaults(body.change) && !asksDockerDefaults(shown))
     refuseOlderHosts(state, capabilities.dockerDefaults);
   if (logLimitOf(body.change) && !logLimitOf(shown)) refuseOlderHosts(state, capabilities.logLimits);
+  if (hasSteps(body.change)) refuseOlderHosts(state, capabilities.steps);
   const withoutImage = await cellsWithout(context, state, shown, body, imageDigest, call.signal);
   const service = body.service ?? undefined;
   const notes = service && (await admitService(context, { ...shown, service }, shown, call.signal));

@@ -2,7 +2,7 @@
 
 import type { RowFacts, RowHealth } from '../../api/lrps/row-health.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
-import { pullOn } from '../../model/cell.ts';
+import { pullOn, stepOn } from '../../model/cell.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { Figures } from '../figures.ts';
@@ -25,6 +25,7 @@ export const rowFacts = (state: ClusterState, { figures, now }: SourceContext): 
       const isLost = lostAt !== undefined && !state.cells.has(name as CellId);
       return isLost && wanted.every((tag) => tags.includes(tag)) ? [name as CellId] : [];
     }),
+  stepOn: (cellId, guid) => stepOn(state.cells, cellId, guid),
   pullOn: (cellId, image) => pullOn(state.cells, cellId, image),
   memoryOf: ({ cellId, instanceGuid }: ActualLrp) =>
     figures.of(cellId, instanceGuid)?.memoryLimitPercent ?? null,

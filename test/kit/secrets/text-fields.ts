@@ -14,7 +14,7 @@ const words = (groups: Readonly<Record<string, string>>): string[] =>
 
 /** They can hold a password. `plant-passwords.ts` must put a marker into each. */
 export const hiddenFields = words({
-  work: `env.value logging.options.* action.args entrypoint checks.path checks.args healthcheck.test
+  work: `env.value logging.options.* setup main action.args entrypoint checks.path checks.args healthcheck.test
     readinessChecks.path readinessChecks.args`,
   update: 'before',
   volume: 'driver.options.*',

@@ -1,7 +1,9 @@
 /** Takes the values of secrets out of what a container wrote. Skep stores such text, and viewers may read it. */
+
 import type { Check, Healthcheck } from '../../../model/check.ts';
 import { innerPassword, isPassword, passwordsOfCommand, spelledPasswords } from '../../../model/passwords.ts';
 import { containersOf } from '../../../model/sidecar-use.ts';
+import { allLeaves, type WithSteps } from '../../../model/step-tree.ts';
 
 export type Hide = (text: string) => string;
 
@@ -103,7 +105,7 @@ export function valuesIn(text: string, names: readonly string[]): string[] {
   return [...new Set([...values, ...(text.match(innerPassword) ?? [])])];
 }
 
-export interface Work {
+export interface Work extends WithSteps {
   readonly env?: readonly { readonly name: string; readonly value: string }[];
   readonly entrypoint?: readonly string[] | undefined;
   readonly action?: { readonly args: readonly string[] };
@@ -130,9 +132,11 @@ function spelledInOne(work: Work): Hidden[] {
   const ofChecks = [...checks, ...readinessChecks].map((check) =>
     check.kind === 'command' ? check.args : check.kind === 'http' ? [check.path] : [],
   );
-  const lines = [[...entrypoint, ...(action?.args ?? [])], healthcheck?.test ?? [], ...ofChecks];
+  const runs = allLeaves(work).filter((step) => step.kind === 'run');
+  const ofSteps = runs.map(({ path = '', args = [] }) => [path, ...args]);
+  const lines = [[...entrypoint, ...(action?.args ?? [])], healthcheck?.test ?? [], ...ofChecks, ...ofSteps];
   return [
-    ...env.flatMap(({ name, value }) =>
+    ...[...env, ...runs.flatMap((step) => step.env ?? [])].flatMap(({ name, value }) =>
       [...(isNamed(name, value) ? [value] : []), ...inside(value)].map((text) => ({
         kind: 'variable',
         name,

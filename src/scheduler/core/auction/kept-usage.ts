@@ -246,6 +246,7 @@ function nature(cell: AuctionCell): string {
     cell.allowed,
     cell.hasServiceAddresses,
     cell.runsSidecars,
+    cell.runsSteps,
     cell.devices,
     cell.storage,
   ]);

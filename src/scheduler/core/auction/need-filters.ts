@@ -44,6 +44,17 @@ const sidecars: Filter = {
   }),
 };
 
+const steps: Filter = {
+  name: 'steps',
+  applies: ({ needs }) => needs?.runsSteps === true,
+  passes: ({ cell }) => cell.runsSteps === true,
+  cause: () => ({ code: 'steps' }),
+  lack: ({ cell }) => ({
+    lacks: 'a static busybox, or a release that runs steps',
+    change: `apt-get install busybox-static on ${cell.cellId}, or upgrade it`,
+  }),
+};
+
 const countOn = ({ devices }: AuctionCell, name: string): number =>
   devices?.find((one) => one.name === name)?.count ?? 0;
 
@@ -101,4 +112,4 @@ export const freeDevices: Filter = {
 };
 
 /** They count when an instance gets its place. One that runs stays when its cell changes. */
-export const needFilters: readonly Filter[] = [devices, rights, serviceAddresses, sidecars];
+export const needFilters: readonly Filter[] = [devices, rights, serviceAddresses, sidecars, steps];

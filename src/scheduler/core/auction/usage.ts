@@ -106,6 +106,7 @@ export function plainCell(
     allowed: presence.allowed && { ...presence.allowed, bindsAddresses: presence.bindsAddresses },
     hasServiceAddresses: presence.knows?.includes(serviceAddresses) === true,
     runsSidecars: cellKnows(presence, capabilities.sidecars),
+    runsSteps: cellKnows(presence, capabilities.stepTools),
     devices: presence.devices,
     usedDevices: tally.devices,
     storage: storageOn(presence),

@@ -5,6 +5,7 @@ import { watchText } from '../../../api/images/watch-text.ts';
 import { asleepWords, autoscaleText, isAsleep } from '../../../api/lrps/autoscale-text.ts';
 import { shownEnv } from '../../../api/lrps/hidden-values.ts';
 import { healthcheckText, optionFacts } from '../../../api/lrps/option-facts.ts';
+import { stepsText } from '../../../api/lrps/steps-text.ts';
 import { serviceDifferences } from '../../../api/services/service-diff.ts';
 import { formatMb, shellWord } from '../../../base/core/text.ts';
 import { roughSpan, spanOf } from '../../../base/core/words.ts';
@@ -130,6 +131,8 @@ function workloadLines(work: DesiredLrp | Task): readonly (TextLine | undefined)
       key: 'command',
       text: action.args.map(shellWord).join(' ') || (work.entrypoint?.length ? 'none' : "the image's own"),
     },
+    fact('set-up', work.setup && stepsText(work.setup)),
+    fact('steps', work.main && stepsText(work.main)),
     fact('directory', action.dir),
     fact('user', action.user),
     { key: 'memory', text: amount(memoryMb) },

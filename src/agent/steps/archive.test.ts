@@ -1,0 +1,100 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { gzipSync } from 'node:zlib';
+import { extract } from 'tar-stream';
+import { afterAll, describe, expect, test } from 'vitest';
+import { type Entry, tarOf, tgzOf, zipOf } from '../../../test/kit/steps/archives.ts';
+import { checkArchive, plainTar } from './archive.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'skep-archive-'));
+afterAll(() => rmSync(directory, { recursive: true }));
+
+async function unpacked(archive: Buffer | Promise<Buffer>, maxBytes = 2 ** 20): Promise<string[]> {
+  const unpacking = {
+    file: join(directory, 'a'),
+    to: '/app',
+    maxBytes,
+    signal: new AbortController().signal,
+  };
+  writeFileSync(unpacking.file, await archive);
+  await checkArchive(unpacking);
+  const found: string[] = [];
+  for await (const entry of Readable.from(plainTar(unpacking)).pipe(extract())) {
+    const { name, mode, linkname, uid } = entry.header;
+    found.push(`${name} ${mode?.toString(8)} ${uid} ${linkname ?? (await text(entry))}`.trim());
+    entry.resume();
+  }
+  return found;
+}
+
+const link = (name: string, linkname: string): Entry => ({ name, type: 'symlink', linkname, mode: 0o777 });
+
+describe.each([
+  ['tar', tarOf],
+  ['tgz', tgzOf],
+  ['zip', zipOf],
+])('%s', (_format, archiveOf) => {
+  test('keeps names, modes and links that stay inside, and drops owners and the setuid bit', async () => {
+    const entries: Entry[] = [
+      { name: '.', type: 'directory' },
+      { name: './bin', type: 'directory', mode: 0o555 },
+      { name: 'bin/grüß dich', mode: 0o4755, uid: 7, content: 'x' },
+      { name: 'empty', mode: 0o600 },
+      link('lib/up', '../bin'),
+      link('whole', '/app/bin'),
+    ];
+    expect(await unpacked(archiveOf(entries))).toEqual([
+      'bin 755 0',
+      'bin/grüß dich 755 0 x',
+      'empty 600 0',
+      'lib/up 777 0 ../bin',
+      'whole 777 0 /app/bin',
+    ]);
+  });
+
+  test.each<[string, Entry[], string]>([
+    ['a path that climbs', [{ name: 'a/../../x' }], 'leads outside'],
+    ['an absolute path', [{ name: '/etc/x' }], 'leads outside'],
+    ['an absolute link', [link('a', '/application')], 'link that leads outside'],
+    ['a link that climbs', [link('a/b', '../..')], 'link that leads outside'],
+    ['a link that climbs behind another', [link('a', '.'), link('b', 'a/..')], 'link that leads outside'],
+    ['a file below a link', [link('a', 'b'), { name: 'a/x' }], 'below a link'],
+    ['a link in the place of a directory', [{ name: 'a/x' }, link('a', 'b')], 'there twice'],
+    [
+      'more than the limit',
+      ['a', 'b'].map((name) => ({ name, content: Buffer.alloc(600_000) })),
+      'limit of 1 MiB',
+    ],
+  ])('refuses %s', (_what, entries, words) => expect(unpacked(archiveOf(entries))).rejects.toThrow(words));
+
+  test('refuses one that is cut short', async () => {
+    const whole = await archiveOf([{ name: 'a', content: Buffer.alloc(5_000, 'skep') }]);
+    await expect(unpacked(whole.subarray(0, whole.length / 2))).rejects.toThrow('the archive is damaged');
+  });
+});
+
+test('a hard link must name a file of the archive, and a device is refused', async () => {
+  const hard = (linkname: string): Entry[] => [{ name: 'a' }, { name: 'b', type: 'link', linkname }];
+  expect(await unpacked(tarOf(hard('./a')))).toEqual(['a 644 0', 'b 644 0 a']);
+  await expect(unpacked(tarOf(hard('../a')))).rejects.toThrow('leads outside');
+  await expect(unpacked(tarOf(hard('c')))).rejects.toThrow('hard link to no file');
+  await expect(unpacked(tarOf([{ name: 'a', type: 'block-device' }]))).rejects.toThrow(
+    'is no file, directory',
+  );
+});
+
+test('what hides its size is refused too', async () => {
+  const content = Buffer.alloc(5 * 2 ** 20);
+  await expect(unpacked(zipOf([{ name: 'a', content, size: 10 }]))).rejects.toThrow('too many bytes');
+  await expect(unpacked(gzipSync(Buffer.concat([await tarOf([{ name: 'a' }]), content])))).rejects.toThrow(
+    'between its files',
+  );
+});
+
+test('a page of HTML and a compressed text are no archives', async () => {
+  await expect(unpacked(Buffer.from('<html>'))).rejects.toThrow('no tar, tgz or zip');
+  await expect(unpacked(gzipSync('text'.repeat(200)))).rejects.toThrow('the archive is damaged');
+});

@@ -1,0 +1,185 @@
+/** Reads tar, tgz and zip, and writes the entries that may be unpacked as a plain tar. */
+import { createReadStream } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { pipeline, Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { promisify } from 'node:util';
+import { crc32, createGunzip } from 'node:zlib';
+import { extract, type Headers, pack } from 'tar-stream';
+import yauzl, { type Entry, type Options, type ZipFile } from 'yauzl';
+import { messageOf } from '../../base/core/errors.ts';
+import { ArchiveCheck, type ArchiveEntry } from './core/archive-entries.ts';
+import { StepError } from './core/step-error.ts';
+
+interface Found extends ArchiveEntry {
+  readonly mtime: Date | undefined;
+  /** It must be read to its end before the next entry comes. */
+  readonly content: AsyncIterable<Buffer>;
+}
+
+export interface Unpacking {
+  readonly file: string;
+  /** The directory in the container. */
+  readonly to: string;
+  readonly maxBytes: number;
+  readonly signal: AbortSignal;
+}
+
+/** tar-stream holds a whole header in memory, however long it claims to be. */
+const headerMaxBytes = 4 * 2 ** 20;
+const linkMaxBytes = 4_096;
+
+async function* tarEntries(file: string, isCompressed: boolean): AsyncGenerator<Found> {
+  let allowed = headerMaxBytes;
+  let read = 0;
+  async function* bounded(source: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    for await (const chunk of source) {
+      read += chunk.length;
+      if (read > allowed) throw new Error('it has too much between its files');
+      yield chunk;
+    }
+  }
+  const tar = extract();
+  const source = createReadStream(file);
+  const plain = isCompressed ? pipeline(source, createGunzip(), () => undefined) : source;
+  const checked = Readable.from(bounded(plain), { objectMode: false });
+  checked.on('error', (error) => tar.destroy(error)).pipe(tar);
+  try {
+    for await (const entry of tar) {
+      const { name, type, size = 0, mode = 0o644, linkname, mtime, pax } = entry.header as TarHeader;
+      allowed = read + size + headerMaxBytes;
+      const isSparse = Object.keys(pax ?? {}).some((key) => key.startsWith('GNU.sparse.'));
+      const kind = isSparse ? 'sparse' : type === 'contiguous-file' ? 'file' : `${type}`;
+      // tar-stream never ends a directory that claims a size.
+      if (kind !== 'file' && size > 0 && type === 'directory') throw new Error('a directory has content');
+      yield { name, type: kind, size, mode, target: linkname ?? undefined, mtime, content: entry };
+    }
+  } finally {
+    for (const stream of [checked, source, plain]) stream.destroy();
+  }
+}
+
+type TarHeader = Headers & { readonly pax?: object | null };
+
+const unixTypes: Readonly<Record<number, string>> = { 0: 'file', 4: 'directory', 8: 'file', 10: 'symlink' };
+
+/** yauzl checks the size of an entry, but not its sum. */
+async function* zipContent(zip: ZipFile, entry: Entry): AsyncGenerator<Buffer> {
+  let sum = 0;
+  const stream = await promisify<Entry, Readable>(zip.openReadStream.bind(zip))(entry);
+  for await (const chunk of stream as AsyncIterable<Buffer>) {
+    sum = crc32(chunk, sum);
+    yield chunk;
+  }
+  if (sum !== entry.crc32) throw new Error('a file in it has the wrong CRC');
+}
+
+function nextOf(zip: ZipFile): Promise<Entry | undefined> {
+  return new Promise((resolve, reject) => {
+    zip.removeAllListeners().on('error', reject).on('entry', resolve).on('end', resolve).readEntry();
+  });
+}
+
+async function* zipEntries(file: string): AsyncGenerator<Found> {
+  const options = { lazyEntries: true, autoClose: false, decodeStrings: false };
+  const zip = await promisify<string, Options, ZipFile>(yauzl.open)(file, options);
+  try {
+    for (let entry = await nextOf(zip); entry !== undefined; entry = await nextOf(zip)) {
+      const isUnix = [3, 19].includes(entry.versionMadeBy >> 8);
+      const mode = isUnix ? entry.externalFileAttributes >>> 16 : 0;
+      // Programs on Unix write UTF-8 without saying so.
+      const flags = entry.generalPurposeBitFlag | (isUnix ? 0x800 : 0);
+      const name = yauzl.getFileNameLowLevel(flags, entry.fileNameRaw, entry.extraFields, isUnix);
+      const type = name.endsWith('/') ? 'directory' : (unixTypes[mode >> 12] ?? 'other');
+      const size = entry.uncompressedSize;
+      if (type !== 'file' && size > linkMaxBytes) throw new Error('a link or a directory in it is too long');
+      const target = type === 'symlink' ? await text(zipContent(zip, entry)) : undefined;
+      const rights = mode & 0o777 || (type === 'file' ? 0o644 : 0o755);
+      yield {
+        name,
+        type,
+        size,
+        mode: rights,
+        target,
+        mtime: entry.getLastModDate(),
+        content: zipContent(zip, entry),
+      };
+    }
+  } finally {
+    zip.close();
+  }
+}
+
+/** The first bytes decide, because a URL need not end with a name. */
+async function entriesOf(file: string): Promise<AsyncGenerator<Found>> {
+  await using handle = await open(file);
+  const head = (await handle.read(Buffer.alloc(512))).buffer.toString('latin1');
+  if (head.startsWith('\x1f\x8b')) return tarEntries(file, true);
+  if (head.startsWith('ustar', 257)) return tarEntries(file, false);
+  if (head.startsWith('PK')) return zipEntries(file);
+  throw new StepError('it is no tar, tgz or zip archive');
+}
+
+async function eachEntry(
+  { file, to, maxBytes, signal }: Unpacking,
+  take: (entry: ArchiveEntry | undefined, found: Found) => Promise<void>,
+): Promise<void> {
+  const check = new ArchiveCheck(to, maxBytes);
+  for await (const found of await entriesOf(file)) {
+    signal.throwIfAborted();
+    await take(check.admit(found), found);
+  }
+}
+
+async function skip({ content }: Found, signal: AbortSignal): Promise<void> {
+  for await (const _chunk of content) signal.throwIfAborted();
+}
+
+/** Reads all of it. Throws `StepError` with the reason when it may not be unpacked. */
+export async function checkArchive(unpacking: Unpacking): Promise<void> {
+  let entries = 0;
+  try {
+    await eachEntry(unpacking, (_entry, found) => {
+      entries += 1;
+      return skip(found, unpacking.signal);
+    });
+  } catch (error) {
+    if (error instanceof StepError || unpacking.signal.aborted) throw error;
+    throw new StepError(`the archive is damaged: ${messageOf(error)}`);
+  }
+  if (entries === 0) throw new StepError('the archive is empty');
+}
+
+/** The largest time that a header of tar has room for. */
+const latestMs = (2 ** 31 - 1) * 1_000;
+
+/** The entries of an archive that `checkArchive` has accepted, without owners. */
+export async function* plainTar(unpacking: Unpacking): AsyncGenerator<Uint8Array> {
+  const tar = pack();
+  const left = new AbortController();
+  const signal = AbortSignal.any([unpacking.signal, left.signal]);
+  const writing = eachEntry({ ...unpacking, signal }, async (entry, found) => {
+    if (entry?.type !== 'file') await skip(found, signal);
+    if (entry === undefined) return;
+    const { name, size, mode, target: linkname } = entry;
+    const mtime = new Date(Math.min(Math.max(0, found.mtime?.getTime() || 0), latestMs));
+    await new Promise<void>((resolve, reject) => {
+      const done = (error?: Error | null): void => (error ? reject(error) : resolve());
+      const header = { name, type: entry.type as Headers['type'], size, mode, mtime, linkname };
+      if (entry.type !== 'file') return void tar.entry(header, Buffer.alloc(0), done);
+      const sink = tar.entry(header, done).on('error', reject);
+      const source = Readable.from(found.content, { objectMode: false });
+      source.on('error', reject).pipe(sink.on('close', () => source.destroy()));
+    });
+  }).then(
+    () => tar.finalize(),
+    (error: unknown) => void tar.destroy(error as Error),
+  );
+  try {
+    yield* tar as AsyncIterable<Uint8Array>;
+  } finally {
+    left.abort();
+    tar.destroy();
+    await writing;
+  }
+}

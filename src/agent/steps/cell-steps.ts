@@ -1,0 +1,149 @@
+/** The containers of this cell that have steps. Most cells have none, so the code that runs them is loaded late. */
+import { pause } from '../../base/clock.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { type CellPresence, stepsMax } from '../../model/cell.ts';
+import type { KnownCause } from '../../model/crash-cause.ts';
+import { hasSteps } from '../../model/step-tree.ts';
+import type { Task } from '../../model/task.ts';
+import type { CellParts } from '../cell-parts.ts';
+import type { Container, ContainerSpec } from '../core/container.ts';
+import type { Next } from './core/tree.ts';
+import type { SendHttp, StepHost, StepTools } from './ports.ts';
+import type { StepsFailure, Work } from './tree-run.ts';
+
+const retryMs = 5_000;
+const pruneEveryMs = 600_000;
+
+interface Followed {
+  readonly container: Container;
+  readonly stop: AbortController;
+  /** The steps that run, for people. */
+  now?: string | undefined;
+}
+
+let code: Promise<typeof import('./tree-run.ts')> | undefined;
+
+/** The simulation calls it before its clock runs, because an import takes real time. */
+export const treeCode = () => (code ??= import('./tree-run.ts'));
+
+export class CellSteps {
+  readonly #host: StepHost | undefined;
+  readonly #cell: () => CellParts;
+  /** By the id of the container. */
+  readonly #followed = new Map<string, Followed>();
+  #prunedAt = -Infinity;
+
+  constructor(host: StepHost | undefined, cell: () => CellParts) {
+    this.#host = host;
+    this.#cell = cell;
+  }
+
+  get isUsable(): boolean {
+    return this.#host?.isUsable() === true;
+  }
+
+  /** The container with what its steps need. */
+  async addTo(spec: ContainerSpec, work: Work, signal: AbortSignal): Promise<ContainerSpec> {
+    return hasSteps(work) ? await (await this.#tools()).withRunner(spec, signal) : spec;
+  }
+
+  /**
+   * Begins or continues the steps of a running container.
+   * @param onReady called once, when its health checks may begin
+   */
+  follow(container: Container, work: Work, onReady: () => void = () => undefined): void {
+    if (this.#followed.has(container.id)) return;
+    const followed: Followed = { container, stop: new AbortController() };
+    this.#followed.set(container.id, followed);
+    let wasReady = false;
+    const onNext = ({ open, isReady }: Next): void => {
+      // The steps of a ready instance may run for months, and are no news.
+      const isNews = open.length > 0 && !(isReady && container.identity.kind === 'lrp');
+      followed.now = isNews ? open.map(({ name }) => name).join(', ') : undefined;
+      if (isReady && !wasReady) onReady();
+      wasReady ||= isReady;
+    };
+    void this.#run(followed, work, onNext).finally(() => this.#followed.delete(container.id));
+  }
+
+  /** No further step begins. The stop signal of the container reaches those that run. */
+  leave(containerId: string): void {
+    this.#followed.get(containerId)?.stop.abort();
+  }
+
+  forPresence(): Pick<CellPresence, 'steps'> {
+    const steps = [...this.#followed.values()].flatMap(({ container: { identity }, now }) =>
+      now === undefined ? [] : { instanceGuid: identity.instanceGuid, step: now.slice(0, 200) },
+    );
+    return steps.length === 0 ? {} : { steps: steps.slice(0, stepsMax) };
+  }
+
+  /**
+   * Why the steps of an ended container failed. Undefined: they did not.
+   * @param cause what the container itself says
+   */
+  async failureOf(
+    container: Container,
+    work: Work | undefined,
+    cause: KnownCause,
+  ): Promise<StepsFailure | undefined> {
+    this.leave(container.id);
+    if (work === undefined || !hasSteps(work)) return undefined;
+    try {
+      return await (await treeCode()).failureOf(await this.#tools(), container, work, cause);
+    } catch (error) {
+      this.#cell().log.warn('steps.journal_unread', { reason: messageOf(error) });
+      return undefined;
+    }
+  }
+
+  /**
+   * Sends requests as the container of a task would, also when that has ended. The image of the task must be on this
+   * host, and `use` has two minutes.
+   */
+  async httpAs<T>(task: Task, signal: AbortSignal, use: (send: SendHttp) => Promise<T>): Promise<T> {
+    const { withStandIn } = await import('./stand-in.ts');
+    return await withStandIn({ cell: this.#cell(), tools: await this.#tools(), task, signal }, use);
+  }
+
+  async #tools(): Promise<StepTools> {
+    if (this.#host === undefined) throw new SkepError('InvalidConfig', 'this cell cannot run steps');
+    return await this.#host.tools();
+  }
+
+  async #run(followed: Followed, work: Work, onNext: (next: Next) => void): Promise<void> {
+    const cell = this.#cell();
+    const { container } = followed;
+    const signal = AbortSignal.any([cell.signal, followed.stop.signal]);
+    do {
+      try {
+        const [{ TreeRun }, tools] = await Promise.all([treeCode(), this.#tools()]);
+        void this.#prune(tools);
+        return await new TreeRun({ cell, tools, container, work, signal, onNext }).run();
+      } catch (error) {
+        const reason = cell.secrets.errorHider(container.identity.instanceGuid, work)(messageOf(error));
+        followed.now = `no step, because ${reason}`;
+        cell.log.warn('steps.stalled', { guid: work.guid, reason });
+      }
+      const now = await cell.runtime.inspect(container.id, { signal }).catch(() => container);
+      if (now?.state !== 'running') return;
+    } while (await pause(cell.clock, retryMs, signal));
+  }
+
+  /** Removes the journals of containers that are gone. */
+  async #prune({ journal }: StepTools): Promise<void> {
+    const cell = this.#cell();
+    if (cell.clock.monotonic() - this.#prunedAt < pruneEveryMs) return;
+    this.#prunedAt = cell.clock.monotonic();
+    try {
+      // A journal that is there before the list was made belongs to a container in it, or to none.
+      const known = await journal.containers();
+      const ids = new Set(
+        (await cell.runtime.list({ ...cell.owner(), signal: cell.signal })).map(({ id }) => id),
+      );
+      for (const id of known) if (!ids.has(id)) await journal.remove(id);
+    } catch (error) {
+      cell.log.debug('steps.not_pruned', { reason: messageOf(error) });
+    }
+  }
+}

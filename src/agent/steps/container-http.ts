@@ -1,0 +1,169 @@
+/**
+ * HTTP as a container. A process in the container only connects and passes bytes on. The agent speaks TLS and HTTP over
+ * that, so the container never sees more of a URL than its host and port.
+ */
+import { request as httpRequest, type IncomingMessage } from 'node:http';
+import { isIP, type Socket } from 'node:net';
+import { Duplex, Readable } from 'node:stream';
+import { connect, createSecureContext, getCACertificates, type SecureContext } from 'node:tls';
+import { goDuration } from '../../api/lrps/steps-text.ts';
+import type { Clock } from '../../base/clock.ts';
+import { errnoOf } from '../../base/core/errno.ts';
+import type { ProcessStream } from '../runtime.ts';
+import { HttpError, StepError } from './core/step-error.ts';
+import type { HttpRequest, SendHttp } from './ports.ts';
+import type { Runner } from './runner.ts';
+
+let trust: SecureContext | undefined;
+
+/** The CAs of the host count too, so an admin adds a private one in the usual way. */
+const trusted = (): SecureContext =>
+  (trust ??= createSecureContext({ ca: [...getCACertificates('default'), ...getCACertificates('system')] }));
+
+function parsed(text: string): URL {
+  const url = URL.parse(text);
+  // nc would take a leading dash for an option.
+  if (url !== null && /^https?:$/.test(url.protocol) && !url.hostname.startsWith('-')) return url;
+  throw new StepError('its URL is no valid URL for HTTP or HTTPS');
+}
+
+const bareHost = ({ hostname }: URL): string => hostname.replace(/^\[|\]$/g, '');
+
+type Frames = AsyncIterator<{ readonly stream: 'stdout' | 'stderr'; readonly data: Uint8Array }>;
+
+/** Returns the bytes that came with the sign of the connection. */
+async function connected(frames: Frames, { host }: URL): Promise<Uint8Array> {
+  let said = '';
+  for (let next = await frames.next(); next.done !== true; next = await frames.next()) {
+    const { stream, data } = next.value;
+    if (stream === 'stdout' && data[0] === 0x2b) return data.subarray(1);
+    said = (said + Buffer.from(data).toString()).slice(0, 200);
+  }
+  const why = /bad address/.test(said) ? 'no such host' : said.split(': ').at(-1)?.trim().toLowerCase();
+  throw new HttpError('unsent', `the container cannot connect to ${host}: ${why || 'no reason is known'}`);
+}
+
+function socketOf(process: ProcessStream, frames: Frames, onBytes: () => void): Duplex {
+  const pull = async (socket: Duplex): Promise<void> => {
+    for (let next = await frames.next(); next.done !== true; next = await frames.next()) {
+      onBytes();
+      if (next.value.stream === 'stdout' && next.value.data.length > 0)
+        return void socket.push(next.value.data);
+    }
+    socket.push(null);
+  };
+  return new Duplex({
+    read() {
+      pull(this).catch((error: unknown) => this.destroy(error as Error));
+    },
+    write(chunk: Buffer, _encoding, done) {
+      onBytes();
+      // A server may answer and close before it has read all. The reading side then says what happened.
+      process.write(chunk).then(
+        () => done(),
+        () => undefined,
+      );
+    },
+  });
+}
+
+function secured(plain: Duplex, url: URL): Promise<Duplex> {
+  const host = bareHost(url);
+  return new Promise((resolve, reject) => {
+    const name = isIP(host) === 0 && { servername: host };
+    const socket = connect({ socket: plain, host, ...name, secureContext: trusted() }, () => resolve(socket));
+    socket.on('error', (error: Error) => {
+      const why = errnoOf(error) ?? 'no reason is known';
+      reject(new HttpError('unsent', `TLS with ${url.host} failed: ${why}`));
+    });
+  });
+}
+
+function answerOf(
+  socket: Duplex,
+  url: URL,
+  { method, headers, body }: HttpRequest,
+): Promise<IncomingMessage> {
+  const decoded = (text: string): string =>
+    new URLSearchParams(`x=${text.replace(/[+&]/g, encodeURIComponent)}`).get('x') ?? '';
+  const login = `${url.username}${url.password}` !== '' && {
+    auth: `${decoded(url.username)}:${decoded(url.password)}`,
+  };
+  return new Promise((resolve, reject) => {
+    const request = httpRequest({
+      method,
+      path: url.pathname + url.search,
+      headers: { host: url.host, 'user-agent': 'skep', ...headers },
+      ...login,
+      createConnection: () => socket as Socket,
+    });
+    request.on('response', resolve).on('error', reject);
+    if (body === undefined || body instanceof Uint8Array) return void request.end(body);
+    const source = Readable.from(body, { objectMode: false }).on('error', reject);
+    source.pipe(request.on('close', () => source.destroy()));
+  });
+}
+
+/** The message of a library might quote the request, so only its code is used. */
+const broken = (error: unknown, { host }: URL): Error =>
+  error instanceof StepError
+    ? error
+    : new HttpError(
+        'broken',
+        `the connection to ${host} ended early${errnoOf(error) ? ` (${errnoOf(error)})` : ''}`,
+      );
+
+async function* bodyOf(answer: IncomingMessage, url: URL): AsyncGenerator<Uint8Array> {
+  try {
+    yield* answer as AsyncIterable<Uint8Array>;
+  } catch (error) {
+    throw broken(error, url);
+  }
+}
+
+export function containerHttp(runner: Pick<Runner, 'start'>, clock: Clock, containerId: string): SendHttp {
+  return async (request, read) => {
+    const url = parsed(request.url);
+    const over = new AbortController();
+    const signal = AbortSignal.any([request.signal, over.signal]);
+    const isSecure = url.protocol === 'https:';
+    const port = url.port || (isSecure ? '443' : '80');
+    const process = await runner.start({ containerId, signal }, ['connect', bareHost(url), port], true);
+    const frames = process.output[Symbol.asyncIterator]();
+    let [heardAt, isSent] = [clock.monotonic(), false];
+    const look = (): void => {
+      const leftMs = heardAt + request.silenceMs - clock.monotonic();
+      const text = `${url.host} sent nothing for ${goDuration(request.silenceMs)}`;
+      if (leftMs > 0) timer = clock.after(leftMs, look);
+      else over.abort(new HttpError(isSent ? 'silent' : 'unsent', text));
+    };
+    let timer = clock.after(request.silenceMs, look);
+    const plain = socketOf(process, frames, () => void (heardAt = clock.monotonic()));
+    plain.on('error', () => undefined);
+    try {
+      const early = await connected(frames, url);
+      if (early.length > 0) plain.push(early);
+      const socket = isSecure ? await secured(plain, url) : plain;
+      isSent = true;
+      const answer = await answerOf(socket, url, request).catch((error: unknown) => {
+        throw broken(error, url);
+      });
+      answer.on('error', () => undefined);
+      const result = await read({
+        status: answer.statusCode ?? 0,
+        headers: answer.headers,
+        body: bodyOf(answer, url),
+      });
+      // An answer without a length seems whole when this side has cut it off.
+      signal.throwIfAborted();
+      return result;
+    } catch (error) {
+      throw signal.aborted ? (signal.reason as Error) : error;
+    } finally {
+      timer.cancel();
+      process.endInput();
+      over.abort();
+      plain.destroy();
+    }
+  };
+}

@@ -1,0 +1,96 @@
+/** Decides which entries of a downloaded archive may be unpacked. */
+import { StepError, tooLarge } from './step-error.ts';
+
+export interface ArchiveEntry {
+  readonly name: string;
+  /** `file`, `directory`, `symlink`, `link`, or what else tar calls it. */
+  readonly type: string;
+  readonly size: number;
+  readonly mode: number;
+  /** Where a link leads. */
+  readonly target?: string | undefined;
+}
+
+/** Diego's limit of inodes. */
+const entriesMax = 200_000;
+const pathMaxChars = 4_096;
+/** The agent holds all names in its memory. */
+const namesMaxChars = 32 * 2 ** 20;
+const blockBytes = 512;
+
+const wrong = (name: string, why: string): StepError =>
+  new StepError(`${JSON.stringify(name.slice(0, 200))} in the archive ${why}`);
+
+const partsOf = (path: string): string[] => path.split('/').filter((part) => part !== '' && part !== '.');
+
+export class ArchiveCheck {
+  readonly #top: readonly string[];
+  readonly #maxBytes: number;
+  readonly #types = new Map<string, string>();
+  #bytes = 0;
+  #entries = 0;
+  #chars = 0;
+
+  /** @param directory where the archive is unpacked */
+  constructor(directory: string, maxBytes: number) {
+    this.#top = partsOf(directory);
+    this.#maxBytes = maxBytes;
+  }
+
+  /** The entry as it is unpacked. Undefined: it is the directory itself. Throws `StepError`. */
+  admit({ name, type, size, mode, target = '' }: ArchiveEntry): ArchiveEntry | undefined {
+    const path = this.#pathOf(name);
+    this.#count(type === 'file' ? size : 0);
+    if (!['file', 'directory', 'symlink', 'link'].includes(type))
+      throw wrong(name, 'is no file, directory or link');
+    if (path === '' && type === 'directory') return undefined;
+    if (path === '') throw wrong(name, 'leads outside the directory');
+    const linked = type === 'link' ? this.#pathOf(target, name) : target;
+    if (type === 'link' && (this.#types.get(linked) !== 'file' || linked === path))
+      throw wrong(name, 'is a hard link to no file of the archive');
+    if (type === 'symlink' && !this.#staysInside(path, target))
+      throw wrong(name, 'is a link that leads outside the directory');
+    this.#note(name, path, type === 'link' ? 'file' : type);
+    // The user must be able to fill a directory, and no file gets the setuid bit.
+    const rights = (mode & 0o777) | (type === 'directory' ? 0o700 : 0);
+    return { name: path, type, size: type === 'file' ? size : 0, mode: rights, target: linked };
+  }
+
+  #pathOf(text: string, name = text): string {
+    if (text.length > pathMaxChars || /[\0\n]/.test(text)) throw wrong(name, 'has no usable name');
+    const parts = partsOf(text);
+    if (text.startsWith('/') || parts.includes('..')) throw wrong(name, 'leads outside the directory');
+    return parts.join('/');
+  }
+
+  #count(size: number): void {
+    if (!Number.isSafeInteger(size) || size < 0) throw new StepError('the archive is damaged');
+    this.#bytes += Math.max(1, Math.ceil(size / blockBytes)) * blockBytes;
+    if (this.#bytes > this.#maxBytes) throw tooLarge('the archive unpacks to', this.#maxBytes);
+    if (++this.#entries > entriesMax) throw new StepError(`the archive has more than ${entriesMax} files`);
+  }
+
+  /** `..` counts only at the beginning: behind another link it could lead anywhere. */
+  #staysInside(path: string, target: string): boolean {
+    if (target === '' || target.length > pathMaxChars || /[\0\n]/.test(target)) return false;
+    const parts = partsOf(target);
+    const ups = parts.lastIndexOf('..') + 1;
+    if (parts.slice(0, ups).some((part) => part !== '..')) return false;
+    if (target.startsWith('/')) return ups === 0 && this.#top.every((part, at) => parts[at] === part);
+    return ups < path.split('/').length;
+  }
+
+  /** A path keeps its type, so nothing is ever written through a link of the archive. */
+  #note(name: string, path: string, type: string): void {
+    const above = [...path.matchAll(/\//g)].map(({ index }) => [path.slice(0, index), 'directory'] as const);
+    for (const [one, wanted] of [...above, [path, type] as const]) {
+      const known = this.#types.get(one);
+      if (known !== undefined && (known !== wanted || known === 'symlink'))
+        throw wrong(name, one === path ? 'is there twice' : 'lies below a link or a file');
+      if (known === undefined) this.#chars += one.length;
+      this.#types.set(one, wanted);
+    }
+    if (this.#types.size > entriesMax || this.#chars > namesMaxChars)
+      throw new StepError('the archive has too many files, or too long names');
+  }
+}

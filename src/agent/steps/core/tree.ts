@@ -1,0 +1,243 @@
+/**
+ * Decides what a tree of steps does next, by Diego's rules. All that it remembers is in `Progress`, so an agent that
+ * restarts continues from there.
+ */
+import { z } from 'zod';
+import { goDuration } from '../../../api/lrps/steps-text.ts';
+import {
+  childrenOf,
+  isLeaf,
+  type Leaf,
+  leafName,
+  leavesOf,
+  type ProgressStep,
+  type Step,
+  type WithSteps,
+} from '../../../model/step-tree.ts';
+
+const outcomeSchema = z.object({
+  isFailed: z.boolean(),
+  /** Why it failed. Absent for a step that was cancelled. */
+  error: z.string().optional(),
+  /** The exit status of the process that failed. */
+  status: z.number().optional(),
+});
+export type Outcome = z.infer<typeof outcomeSchema>;
+
+/** By the number of each step that has begun. A parent has a lower number than its children. */
+export const progressSchema = z.record(
+  z.string(),
+  z.object({ startedAt: z.number(), cancelledAt: z.number().optional(), outcome: outcomeSchema.optional() }),
+);
+export type Progress = z.infer<typeof progressSchema>;
+
+/** A step that has begun and not ended. */
+export interface OpenStep {
+  readonly number: number;
+  readonly step: Leaf;
+  /** `set-up step 2 (run pip)`. */
+  readonly name: string;
+  /** The signal that it must have got by now. */
+  readonly signal?: 'TERM' | 'KILL';
+}
+
+export interface Line {
+  readonly stream: 'stdout' | 'stderr';
+  readonly text: string;
+}
+
+export interface Next {
+  /** Store it before you act on the rest. */
+  readonly progress: Progress;
+  readonly open: readonly OpenStep[];
+  /** New lines for the log. */
+  readonly lines: readonly Line[];
+  /** The set-up has ended, and the last steps of `main` have begun. So the health checks may begin. */
+  readonly isReady: boolean;
+  /** Present when nothing is left to do. Without `main`, the container's own command follows a success. */
+  readonly outcome: Outcome | undefined;
+  /** When to ask again, although no step has ended. */
+  readonly dueAt: number | undefined;
+}
+
+const succeeded: Outcome = { isFailed: false };
+const cancelled: Outcome = { isFailed: true };
+
+interface Node {
+  readonly number: number;
+  readonly step: Step;
+  readonly name: string;
+  readonly children: readonly Node[];
+}
+
+function nodesOf({ setup, main }: WithSteps): (Node | undefined)[] {
+  let numbers = 0;
+  const rootOf = (tree: Step, part: string): Node => {
+    const isAlone = leavesOf(tree).length === 1;
+    let leaves = 0;
+    const nodeOf = (step: Step): Node => ({
+      number: numbers++,
+      step,
+      name: isLeaf(step) ? `${part}step${isAlone ? '' : ` ${++leaves}`} (${leafName(step)})` : '',
+      children: childrenOf(step).map(nodeOf),
+    });
+    return nodeOf(tree);
+  };
+  return [setup ? rootOf(setup, 'set-up ') : undefined, main ? rootOf(main, '') : undefined];
+}
+
+/** @param graceMs the time between SIGTERM and SIGKILL for a step that is cancelled */
+export function nextSteps(work: WithSteps, progress: Progress, now: number, graceMs: number): Next {
+  const walk = new Walk({ ...progress }, now, graceMs);
+  const [setup, main] = nodesOf(work);
+  const before = setup ? walk.visit(setup, false) : succeeded;
+  const isSetUp = before?.isFailed === false;
+  const outcome = isSetUp && main ? walk.visit(main, false) : before;
+  const isReady = isSetUp && outcome?.isFailed !== true && (main === undefined || walk.isReady(main));
+  const dueAt = walk.moments.length === 0 ? undefined : Math.min(...walk.moments);
+  return { progress: walk.progress, open: walk.open, lines: walk.lines, isReady, outcome, dueAt };
+}
+
+/** Notes the end of a step. A step that fails after it was cancelled has no error of its own. */
+export function stepEnded(progress: Progress, { number, name }: OpenStep, outcome: Outcome): Progress {
+  const record = progress[number];
+  if (record === undefined || record.outcome !== undefined) return progress;
+  const named = outcome.error === undefined ? outcome : { ...outcome, error: `${name}: ${outcome.error}` };
+  return {
+    ...progress,
+    [number]: { ...record, outcome: record.cancelledAt === undefined ? named : cancelled },
+  };
+}
+
+function joined(outcomes: readonly Outcome[]): Outcome {
+  if (!outcomes.some(({ isFailed }) => isFailed)) return succeeded;
+  const error = outcomes.flatMap((one) => one.error ?? []).join('; ');
+  const status = outcomes.find((one) => one.status !== undefined)?.status;
+  return { isFailed: true, ...(error !== '' && { error }), ...(status !== undefined && { status }) };
+}
+
+class Walk {
+  readonly progress: Progress;
+  readonly open: OpenStep[] = [];
+  readonly lines: Line[] = [];
+  readonly moments: number[] = [];
+  readonly #now: number;
+  readonly #graceMs: number;
+
+  constructor(progress: Progress, now: number, graceMs: number) {
+    this.progress = progress;
+    this.#now = now;
+    this.#graceMs = graceMs;
+  }
+
+  /** Begins the step if it is due. Undefined: it has not ended. */
+  visit(node: Node, isCancelled: boolean): Outcome | undefined {
+    const { number, step } = node;
+    const known = this.progress[number];
+    if (known?.outcome !== undefined) return known.outcome;
+    if (known === undefined && isCancelled) return cancelled;
+    if (known === undefined && step.kind === 'emitProgress') this.#say('stdout', step.startMessage);
+    const record = { startedAt: this.#now, ...known };
+    this.progress[number] = record;
+    const outcome = this.#outcomeOf(node, record, isCancelled);
+    if (outcome !== undefined) record.outcome = outcome;
+    return outcome;
+  }
+
+  isReady({ number, step, children }: Node): boolean {
+    const record = this.progress[number];
+    if (record === undefined || record.outcome !== undefined) return record !== undefined;
+    return (step.kind === 'serial' ? children.slice(-1) : children).every((one) => this.isReady(one));
+  }
+
+  #outcomeOf(node: Node, record: Progress[string], isCancelled: boolean): Outcome | undefined {
+    const { number, step, name, children } = node;
+    switch (step.kind) {
+      case 'run':
+      case 'download':
+      case 'upload':
+        if (isCancelled) record.cancelledAt ??= this.#now;
+        this.open.push({ number, step, name, ...this.#signalFor(record.cancelledAt) });
+        return undefined;
+      case 'serial':
+        return this.#serial(children, isCancelled);
+      case 'parallel':
+        return this.#parallel(children, isCancelled);
+      case 'codependent':
+        return this.#codependent(children, isCancelled);
+      case 'try':
+        return this.#serial(children, isCancelled) && succeeded;
+      case 'emitProgress':
+        return this.#progress(step, this.#serial(children, isCancelled));
+      case 'timeout':
+        return this.#timeout(children, record, step.timeoutMs, isCancelled);
+    }
+  }
+
+  #signalFor(cancelledAt: number | undefined): Pick<OpenStep, 'signal'> {
+    if (cancelledAt === undefined) return {};
+    return { signal: this.#isOver(cancelledAt + this.#graceMs) ? 'KILL' : 'TERM' };
+  }
+
+  #isOver(moment: number): boolean {
+    if (moment > this.#now) this.moments.push(moment);
+    return moment <= this.#now;
+  }
+
+  #serial(children: readonly Node[], isCancelled: boolean): Outcome | undefined {
+    for (const child of children) {
+      const outcome = this.visit(child, isCancelled);
+      if (outcome?.isFailed !== false) return outcome;
+    }
+    return succeeded;
+  }
+
+  #parallel(children: readonly Node[], isCancelled: boolean): Outcome | undefined {
+    const outcomes = children.map((child) => this.visit(child, isCancelled));
+    return outcomes.every((one) => one !== undefined) ? joined(outcomes) : undefined;
+  }
+
+  #codependent(children: readonly Node[], isCancelled: boolean): Outcome | undefined {
+    const hasEnded = (): boolean => children.some(({ number }) => this.progress[number]?.outcome);
+    const wasOver = isCancelled || hasEnded();
+    const opened = this.open.length;
+    let outcome = this.#parallel(children, wasOver);
+    if (!wasOver && hasEnded()) {
+      // A child has ended during this visit, so the others must be visited again to be cancelled.
+      this.open.length = opened;
+      outcome = this.#parallel(children, true);
+    }
+    if (outcome === undefined || isCancelled || outcome.error !== undefined) return outcome;
+    return { isFailed: true, error: 'Codependent step exited' };
+  }
+
+  #timeout(
+    children: readonly Node[],
+    record: Progress[string],
+    timeoutMs: number,
+    isCancelled: boolean,
+  ): Outcome | undefined {
+    const isLate = !isCancelled && this.#isOver(record.startedAt + timeoutMs);
+    // An end that is already noted counts, also when the agent looks at it late.
+    const isDone = isLate && record.cancelledAt === undefined && this.#wouldEnd(children);
+    if (isLate && !isDone) record.cancelledAt ??= this.#now;
+    const outcome = this.#serial(children, isCancelled || record.cancelledAt !== undefined);
+    if (outcome === undefined || record.cancelledAt === undefined) return outcome;
+    return joined([{ isFailed: true, error: `exceeded ${goDuration(timeoutMs)} timeout` }, outcome]);
+  }
+
+  #wouldEnd(children: readonly Node[]): boolean {
+    return new Walk({ ...this.progress }, this.#now, this.#graceMs).#serial(children, false) !== undefined;
+  }
+
+  #progress(step: ProgressStep, outcome: Outcome | undefined): Outcome | undefined {
+    if (outcome?.isFailed === false) this.#say('stdout', step.successMessage);
+    else if (outcome !== undefined && step.failureMessagePrefix)
+      this.#say('stderr', [step.failureMessagePrefix, outcome.error ?? []].flat().join(': '));
+    return outcome;
+  }
+
+  #say(stream: Line['stream'], text: string | undefined): void {
+    if (text) this.lines.push({ stream, text });
+  }
+}

@@ -1,0 +1,87 @@
+/** Calls the verbs of core/runner-script.ts in a container. */
+import { SkepError } from '../../base/core/errors.ts';
+import type { EnvVar } from '../../model/workload.ts';
+import type { ProcessStream, Runtime } from '../runtime.ts';
+import { runnerCommand } from './core/runner-script.ts';
+import { StepError } from './core/step-error.ts';
+import type { InContainer } from './ports.ts';
+
+export interface Call extends InContainer {
+  readonly user?: string | undefined;
+  readonly env?: readonly EnvVar[] | undefined;
+  readonly input?: AsyncIterable<Uint8Array>;
+}
+
+const saidMaxChars = 400;
+
+export class Runner {
+  readonly #runtime: Pick<Runtime, 'exec'>;
+
+  constructor(runtime: Pick<Runtime, 'exec'>) {
+    this.#runtime = runtime;
+  }
+
+  start(
+    { containerId, signal, user, env }: Call,
+    words: readonly string[],
+    stdin: boolean,
+  ): Promise<ProcessStream> {
+    return this.#runtime.exec(containerId, {
+      args: runnerCommand(...words),
+      tty: false,
+      stdin,
+      user,
+      env,
+      signal,
+    });
+  }
+
+  /**
+   * The output of a verb. Throws `StepError` with what the verb or the engine said when it fails, and another error when
+   * it was cut off without a word.
+   */
+  async *output(call: Call, ...words: readonly string[]): AsyncGenerator<Uint8Array> {
+    const process = await this.start(call, words, call.input !== undefined);
+    const feeding = call.input && feed(process, call.input);
+    feeding?.catch(() => undefined);
+    let [said, printed] = ['', ''];
+    for await (const { stream, data } of process.output) {
+      const text = Buffer.from(data.subarray(0, saidMaxChars)).toString();
+      if (stream === 'stderr') said = (said + text).slice(0, saidMaxChars);
+      else {
+        printed ||= text;
+        yield data;
+      }
+    }
+    const status = await process.exitCode;
+    call.signal.throwIfAborted();
+    if (status === 0) return await feeding;
+    // Docker prints it as output when it does not find the user.
+    const reason = (said || (status === 126 ? printed : '')).trim().replace(/\s+/g, ' ');
+    if (reason !== '') throw new StepError(reason);
+    throw new SkepError('Unavailable', `Skep's own process in the container exited with status ${status}`);
+  }
+
+  /** The same for a verb that prints one short line at most. */
+  async call(call: Call, ...words: readonly string[]): Promise<string> {
+    let text = '';
+    for await (const data of this.output(call, ...words))
+      text = (text + Buffer.from(data).toString()).slice(0, saidMaxChars);
+    return text.trim();
+  }
+}
+
+/** tar stops reading at the end of an archive, so a write that fails is no error. Its status says whether all came. */
+async function feed(process: ProcessStream, input: AsyncIterable<Uint8Array>): Promise<void> {
+  try {
+    for await (const data of input) {
+      const isTaken = await process.write(data).then(
+        () => true,
+        () => false,
+      );
+      if (!isTaken) return;
+    }
+  } finally {
+    process.endInput();
+  }
+}

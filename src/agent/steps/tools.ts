@@ -1,0 +1,115 @@
+/** Runs steps in real containers, with the host's static busybox. The agent loads this at its first use. */
+import { hash } from 'node:crypto';
+import { chmod, mkdir, readdir, readFile, rm, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Clock } from '../../base/clock.ts';
+import { errnoOf } from '../../base/core/errno.ts';
+import { writeDurably } from '../../base/durable.ts';
+import type { ContainerSpec, Runtime } from '../runtime.ts';
+import { containerHttp } from './container-http.ts';
+import { runnerCommand, runnerScript, statePath, toolsPath } from './core/runner-script.ts';
+import { StepError } from './core/step-error.ts';
+import type { Commands, StepTools } from './ports.ts';
+import { Runner } from './runner.ts';
+import { Transfers, transferLimits } from './transfers.ts';
+
+export interface ToolsOptions {
+  /** Where the agent keeps all that steps need. */
+  readonly directory: string;
+  readonly busybox: string;
+  readonly runtime: Pick<Runtime, 'exec'>;
+  readonly commands: Commands;
+  readonly clock: Clock;
+  readonly limits?: Partial<typeof transferLimits>;
+}
+
+export async function stepTools(options: ToolsOptions): Promise<StepTools> {
+  const { directory, commands, clock } = options;
+  const [work, cache, journal] = [
+    join(directory, 'work'),
+    join(directory, 'cache'),
+    join(directory, 'journal'),
+  ];
+  await rm(work, { recursive: true, force: true });
+  for (const path of [work, cache, journal]) await mkdir(path, { recursive: true, mode: 0o700 });
+  const mount = { source: await installed(options), target: toolsPath };
+  const runner = new Runner(options.runtime);
+  const http = (containerId: string) => containerHttp(runner, clock, containerId);
+  const transfers = new Transfers({
+    runner,
+    http,
+    clock,
+    work,
+    cache,
+    limits: { ...transferLimits, ...options.limits },
+  });
+  return {
+    journal: journalIn(journal),
+    http,
+    async withRunner(spec, signal) {
+      const image = await commands.ofImage(spec.image, signal);
+      const ownArgs = spec.args.length > 0 || spec.entrypoint !== undefined ? spec.args : image.args;
+      const stopSignal = (spec.options?.stopSignal ?? image.stopSignal ?? '')
+        .toUpperCase()
+        .replace(/^SIG/, '');
+      const tmpfs = [...(spec.options?.tmpfs ?? []), { path: statePath, options: 'mode=1777,size=4m' }];
+      return {
+        ...spec,
+        entrypoint: runnerCommand('init', /^[A-Z\d+-]+$/.test(stopSignal) ? stopSignal : 'TERM'),
+        args: [...(spec.entrypoint ?? image.entrypoint), ...ownArgs],
+        files: [...(spec.files ?? []), mount],
+        options: { ...spec.options, tmpfs },
+      };
+    },
+    asSleeper: (spec, seconds): ContainerSpec => ({
+      ...spec,
+      entrypoint: [`${toolsPath}/busybox`, 'sleep'],
+      args: [`${seconds}`],
+      files: [mount],
+    }),
+    async run(place, { path, args = [], dir = '', user, env, resourceLimits, suppressLogOutput }) {
+      const words =
+        path === undefined ? await commands.ofContainer(place.containerId, place.signal) : [path, ...args];
+      const how = [
+        `${place.number}`,
+        dir,
+        `${resourceLimits?.nofile ?? ''}`,
+        suppressLogOutput ? 'quiet' : '',
+      ];
+      const status = await runner.call({ ...place, user, env }, 'run', ...how, ...words);
+      if (/^\d{1,3}$/.test(status)) return Number(status);
+      throw new StepError('something killed the process that waited for it, so its exit status is lost');
+    },
+    signal: async (place, name) => void (await runner.call(place, 'signal', `${place.number}`, name)),
+    download: (place, step) => transfers.download(place, step),
+    upload: (place, step) => transfers.upload(place, step),
+    say: async (place, { stream, text }) => void (await runner.call(place, 'say', stream.slice(3), text)),
+    end: async (place, how) => void (await runner.call(place, 'end', `${how}`)),
+  };
+}
+
+/** Each version has a directory of its own, so an upgrade changes nothing in a running container. */
+async function installed({ directory, busybox }: ToolsOptions): Promise<string> {
+  const program = await readFile(busybox);
+  const path = join(directory, `bin-${hash('sha256', hash('sha256', program) + runnerScript).slice(0, 12)}`);
+  await mkdir(path, { recursive: true });
+  await chmod(path, 0o755);
+  for (const [name, content] of Object.entries({ busybox: program, 'steps.sh': runnerScript })) {
+    const isThere = await stat(join(path, name)).then(Boolean, () => false);
+    if (!isThere) await writeDurably(join(path, name), content, { mode: 0o555 });
+  }
+  return path;
+}
+
+function journalIn(directory: string): StepTools['journal'] {
+  return {
+    read: (id) =>
+      readFile(join(directory, id), 'utf8').catch((error: unknown) => {
+        if (errnoOf(error) === 'ENOENT') return undefined;
+        throw error;
+      }),
+    write: (id, text) => writeDurably(join(directory, id), text),
+    containers: async () => (await readdir(directory)).filter((name) => !name.includes('.')),
+    remove: (id) => rm(join(directory, id), { force: true }),
+  };
+}

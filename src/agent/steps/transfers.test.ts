@@ -1,0 +1,196 @@
+/** Real HTTP on loopback. A socket of this process stands for the process that connects in a container. */
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { connect } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { tarOf } from '../../../test/kit/steps/archives.ts';
+import { type FileServer, fileServer, sumOf } from '../../../test/kit/steps/file-server.ts';
+import { systemClock as clock } from '../../base/node/system-clock.ts';
+import type { DownloadStep } from '../../model/step-tree.ts';
+import type { ProcessStream } from '../runtime.ts';
+import { containerHttp } from './container-http.ts';
+import type { StepPlace } from './ports.ts';
+import type { Call } from './runner.ts';
+import { Transfers, transferLimits } from './transfers.ts';
+
+let files: FileServer;
+let directory: string;
+beforeEach(async () => {
+  files = await fileServer();
+  directory = mkdtempSync(join(tmpdir(), 'skep-transfers-'));
+});
+afterEach(() => {
+  files.close();
+  rmSync(directory, { recursive: true });
+});
+
+/** The container `walled` reaches nothing. */
+async function start(
+  { containerId, signal }: Call,
+  [, host = '', port]: readonly string[],
+): Promise<ProcessStream> {
+  const socket = connect({ host, port: Number(port), signal }).on('error', () => undefined);
+  async function* output() {
+    if (containerId === 'walled') return yield { stream: 'stderr', data: Buffer.from('nc: timed out') };
+    await once(socket, 'connect');
+    yield { stream: 'stdout', data: Buffer.from('+') };
+    for await (const data of socket) yield { stream: 'stdout', data };
+  }
+  const write = async (data: Uint8Array) => void socket.write(data);
+  return { output: output(), write, endInput: () => socket.destroy() } as unknown as ProcessStream;
+}
+
+function cell(limits: Partial<typeof transferLimits> = {}) {
+  const [work, cache] = [join(directory, 'work'), join(directory, 'cache')];
+  for (const path of [work, cache]) mkdirSync(path);
+  const unpacked: string[] = [];
+  const claimed = new Set<string | undefined>();
+  const runner = {
+    async call({ input }: Call, verb: string, number?: string) {
+      if (input) unpacked.push(/content \w+/.exec((await buffer(input)).toString())?.[0] ?? '');
+      return verb === 'claim' && !claimed.has(number) && claimed.add(number) ? 'first' : '';
+    },
+    async *output() {
+      yield Buffer.from('report');
+    },
+  };
+  const http = (id: string) => containerHttp({ start }, clock, id);
+  const transfers = new Transfers({
+    runner,
+    http,
+    clock,
+    work,
+    cache,
+    limits: { ...transferLimits, retryMs: 1, ...limits },
+  });
+  const place = {
+    containerId: 'c',
+    number: 0,
+    application: 'shop',
+    diskMb: 1,
+    signal: new AbortController().signal,
+  };
+  return {
+    unpacked,
+    left: () => [...readdirSync(work), ...readdirSync(cache).filter((name) => !name.includes('.'))],
+    download: (from: string, { checksum, ...given }: Partial<StepPlace & DownloadStep> = {}) =>
+      transfers.download({ ...place, ...given }, { kind: 'download', from, to: '/app', checksum }),
+    upload: (to: string) => transfers.upload(place, { kind: 'upload', from: '/out', to, method: 'PUT' }),
+  };
+}
+
+const archive = (name: string) => tarOf([{ name: 'file', content: `content ${name}` }]);
+const statuses = (path: string) => files.requestsOf(path).map(({ response }) => response.statusCode);
+
+test('[diego 35] the cache is by application, URL and sum, and follows what the server has', async () => {
+  const { download, unpacked } = cell();
+  const url = files.serve('/a', await archive('one'));
+  await Promise.all([download(url), download(url)]);
+  await download(url, { application: 'blog' });
+  await download(url, { checksum: sumOf(await archive('one')) });
+  await download(files.serve('/a', await archive('two')));
+  expect(statuses('/a')).toEqual([200, 304, 200, 200, 200]);
+  expect(unpacked.map((one) => one.slice(-3))).toEqual(['one', 'one', 'one', 'one', 'two']);
+});
+
+test('a hit needs the same permission as a download', async () => {
+  const { download, unpacked } = cell();
+  const [url, checksum] = [files.serve('/a', await archive('one')), sumOf(await archive('one'))];
+  await download(url, { checksum });
+  await expect(download(url, { checksum, containerId: 'walled' })).rejects.toThrow('cannot connect');
+  files.serve('/a', (response) => response.writeHead(403).end());
+  await expect(download(url, { checksum })).rejects.toThrow('answered with status 403');
+  expect(unpacked).toHaveLength(1);
+  files.serve('/a', (response) => response.writeHead(200).write('the cell does not wait for this'));
+  await download(url, { checksum });
+  expect(unpacked).toEqual(['content one', 'content one']);
+});
+
+test('the cache keeps its bound', async () => {
+  const { download, left } = cell({ cacheMb: 5_000 / 2 ** 20 });
+  for (const name of ['a', 'b', 'c', 'd']) await download(files.serve(`/${name}`, await archive(name)));
+  expect(left()).toHaveLength(2);
+});
+
+test('[diego 34] a wrong sum fails, and nothing is unpacked or kept', async () => {
+  const { download, unpacked, left } = cell();
+  const checksum = sumOf(Buffer.from('other'), 'md5');
+  await expect(download(files.serve('/a', await archive('one')), { checksum })).rejects.toThrow(
+    'checksum mismatch',
+  );
+  expect([unpacked, left()]).toEqual([[], []]);
+});
+
+test('[diego 175] a server that misbehaves fails the download, and no error shows the URL', async () => {
+  const { download, left } = cell();
+  const flood = (response: NodeJS.WritableStream): void => {
+    response.write(Buffer.alloc(65_536), (error) => error ?? flood(response));
+  };
+  const errorOf = (path: string, answer: Parameters<FileServer['serve']>[1]) =>
+    download(`${files.serve(path, answer).replace('//', '//ann:s3cret@')}?token=s3cret`).catch(
+      ({ message }: Error) => message.replace(files.host, 'HOST'),
+    );
+  expect([
+    await errorOf('/endless', flood),
+    await errorOf('/huge', (response) => response.writeHead(200, { 'content-length': 2 ** 40 }).write('x')),
+    await errorOf('/short', (response) =>
+      response.writeHead(200, { 'content-length': 9 }).write('x', () => response.destroy()),
+    ),
+    await errorOf('/circle', (response) => response.writeHead(302, { location: '/circle?s3cret' }).end()),
+    await errorOf('/file', (response) => response.writeHead(302, { location: 'file:///s3cret' }).end()),
+    await errorOf('/busy', (response) => response.writeHead(503).end('s3cret')),
+  ]).toEqual([
+    'it has more than the limit of 1 MiB',
+    'it has more than the limit of 1 MiB',
+    expect.stringMatching(/^the connection to HOST ended early/),
+    'it was redirected more than 5 times',
+    'its URL is no valid URL for HTTP or HTTPS',
+    'HOST answered with status 503',
+  ]);
+  expect([statuses('/busy'), left()]).toEqual([[503, 503, 503], []]);
+  expect(files.requestsOf('/busy')[0]?.headers.authorization).toBe(`Basic ${btoa('ann:s3cret')}`);
+});
+
+test('a server that never answers fails the download', async () => {
+  const url = files.serve('/never', () => undefined);
+  await expect(cell({ silenceMs: 30 }).download(url)).rejects.toThrow('sent nothing for 30ms');
+});
+
+test('a server that sends slowly without end fails the download', async () => {
+  const url = files.serve('/slow', (response) => {
+    const timer = setInterval(() => response.write('x'), 5);
+    response.on('close', () => clearInterval(timer));
+  });
+  await expect(cell({ totalMs: 100 }).download(url)).rejects.toThrow('took longer than 100ms');
+});
+
+test('[diego 175] only some downloads run at once, and one that waits or fetches can be cancelled', async () => {
+  const { download } = cell({ atOnce: 1 });
+  const [first, second] = [new AbortController(), new AbortController()];
+  const fetching = download(
+    files.serve('/a', (response) => response.write('x')),
+    { signal: first.signal },
+  );
+  await vi.waitUntil(() => files.requestsOf('/a').length > 0, 30_000);
+  const waiting = download(files.serve('/b', await archive('b')), { signal: second.signal });
+  await clock.sleep(20, first.signal);
+  second.abort(new Error('second'));
+  await expect(waiting).rejects.toThrow('second');
+  first.abort(new Error('first'));
+  await expect(fetching).rejects.toThrow('first');
+  expect(files.requestsOf('/b')).toEqual([]);
+});
+
+test('an upload is repeated after a status of 500, and not when nobody knows whether it arrived', async () => {
+  const { upload } = cell();
+  const url = files.serve('/up', (response) =>
+    files.requestsOf('/up').length === 1 ? response.writeHead(500).end() : response.destroy(),
+  );
+  await expect(upload(url)).rejects.toThrow('ended early');
+  await expect(upload(url)).rejects.toThrow('nobody knows whether the file arrived');
+  const sent = { method: 'PUT', body: 'report', headers: { 'content-length': '6' } };
+  expect(files.requestsOf('/up')).toMatchObject([sent, sent]);
+});

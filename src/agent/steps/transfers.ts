@@ -1,0 +1,253 @@
+/** Downloads and uploads. The data waits in a file of the host, so it is checked before the container or a server gets any. */
+import { createHash, type Hash } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { rm, stat, statfs } from 'node:fs/promises';
+import { join, posix } from 'node:path';
+import { goDuration } from '../../api/lrps/steps-text.ts';
+import type { Clock } from '../../base/clock.ts';
+import { writeDurably } from '../../base/durable.ts';
+import type { DownloadStep, UploadStep } from '../../model/step-tree.ts';
+import { type Limit, limit } from '../limit.ts';
+import { checkArchive, plainTar } from './archive.ts';
+import { HttpError, StepError, tooLarge } from './core/step-error.ts';
+import { DownloadCache, type Validators } from './download-cache.ts';
+import type { HttpAnswer, SendHttp, StepPlace } from './ports.ts';
+import type { Runner } from './runner.ts';
+
+export const transferLimits = {
+  /** Downloads at the same time, and as many uploads. */
+  atOnce: 5,
+  tries: 3,
+  retryMs: 1_000,
+  redirects: 5,
+  silenceMs: 60_000,
+  totalMs: 3_600_000,
+  /** For a container without a disk limit. */
+  maxMb: 10_240,
+  cacheMb: 2_048,
+};
+
+interface Options {
+  readonly runner: Pick<Runner, 'call' | 'output'>;
+  readonly http: (containerId: string) => SendHttp;
+  readonly clock: Clock;
+  /** Two directories on one file system. */
+  readonly work: string;
+  readonly cache: string;
+  readonly limits: typeof transferLimits;
+}
+
+interface Transfer extends StepPlace {
+  readonly file: string;
+  readonly maxBytes: number;
+}
+
+/** The server has answered with a status that may pass. */
+class BusyError extends StepError {}
+
+const refusal = (url: string, status: number): StepError =>
+  new (status >= 500 ? BusyError : StepError)(`${new URL(url).host} answered with status ${status}`);
+
+function validatorsOf({ headers: { etag, 'last-modified': modified } }: HttpAnswer): Validators {
+  if (typeof etag === 'string') return { 'if-none-match': etag };
+  return typeof modified === 'string' ? { 'if-modified-since': modified } : {};
+}
+
+/** Without a sum, only TLS says that the archive is the right one. */
+function redirected(url: string, location: string, { checksum }: DownloadStep): string {
+  const next = URL.parse(location, url);
+  if (next === null) throw new StepError(`${new URL(url).host} redirects to no valid URL`);
+  if (checksum === undefined && new URL(url).protocol === 'https:' && next.protocol !== 'https:')
+    throw new StepError(`${new URL(url).host} redirects from HTTPS to HTTP, which needs a checksum`);
+  return next.href;
+}
+
+export class Transfers {
+  readonly #options: Options;
+  readonly #cache: DownloadCache;
+  readonly #downloads: Limit;
+  readonly #uploads: Limit;
+  /** Instances that want the same archive take turns, so only the first one fetches it. */
+  readonly #turns = new Map<string, { readonly turn: Limit; users: number }>();
+  #files = 0;
+
+  constructor(options: Options) {
+    const { cache, limits, clock } = options;
+    this.#options = options;
+    this.#cache = new DownloadCache(cache, limits.cacheMb * 2 ** 20, clock);
+    this.#downloads = limit(limits.atOnce);
+    this.#uploads = limit(limits.atOnce);
+  }
+
+  download(place: StepPlace, step: DownloadStep): Promise<number> {
+    const key = DownloadCache.keyOf(place.application, step.from, step.checksum);
+    return this.#withFile(place, async (waiting) => {
+      const fetch = () =>
+        this.#limited(this.#downloads, waiting, (one) =>
+          this.#tries(one, () => this.#fetch(one, step, key), true),
+        );
+      await this.#inTurn(key, waiting.signal, fetch);
+      await this.#limited(this.#downloads, waiting, (transfer) => this.#unpack(transfer, step));
+    });
+  }
+
+  upload(place: StepPlace, step: UploadStep): Promise<number> {
+    const { runner } = this.#options;
+    return this.#withFile(place, (waiting) =>
+      this.#limited(this.#uploads, waiting, async (transfer) => {
+        const sum = createHash('md5');
+        await this.#save(transfer, runner.output({ ...transfer, user: step.user }, 'read', step.from), sum);
+        if ((await runner.call(transfer, 'claim', `${place.number}`)) !== 'first')
+          throw new StepError(
+            'the agent or the engine restarted meanwhile, so nobody knows whether the file arrived',
+          );
+        const md5 = sum.digest('base64');
+        await this.#tries(transfer, () => this.#send(transfer, step, md5), false);
+      }),
+    );
+  }
+
+  /** Returns the size of the file. */
+  async #withFile(place: StepPlace, work: (transfer: Transfer) => Promise<void>): Promise<number> {
+    const file = join(this.#options.work, `${++this.#files}`);
+    try {
+      await work({ ...place, file, maxBytes: (place.diskMb || this.#options.limits.maxMb) * 2 ** 20 });
+      return (await stat(file)).size;
+    } finally {
+      await rm(file, { force: true });
+    }
+  }
+
+  /** The time counts from the moment at which it has its turn. */
+  #limited(slots: Limit, transfer: Transfer, work: (transfer: Transfer) => Promise<void>): Promise<void> {
+    const { clock, limits } = this.#options;
+    return slots.run(async () => {
+      const late = new AbortController();
+      const error = new StepError(`it took longer than ${goDuration(limits.totalMs)}`);
+      const timer = clock.after(limits.totalMs, () => late.abort(error));
+      await work({ ...transfer, signal: AbortSignal.any([transfer.signal, late.signal]) }).finally(() =>
+        timer.cancel(),
+      );
+    }, transfer.signal);
+  }
+
+  async #inTurn(key: string, signal: AbortSignal, work: () => Promise<void>): Promise<void> {
+    const queue = this.#turns.get(key) ?? { turn: limit(1), users: 0 };
+    this.#turns.set(key, queue);
+    queue.users += 1;
+    try {
+      await queue.turn.run(work, signal);
+    } finally {
+      if (--queue.users === 0) this.#turns.delete(key);
+    }
+  }
+
+  /** @param isHarmless the request may be sent again when nobody knows whether it arrived */
+  async #tries({ signal }: Transfer, work: () => Promise<void>, isHarmless: boolean): Promise<void> {
+    const { clock, limits } = this.#options;
+    for (let tries = 1; ; tries++) {
+      try {
+        return await work();
+      } catch (error) {
+        const mayPass =
+          error instanceof HttpError ? isHarmless || error.kind === 'unsent' : error instanceof BusyError;
+        if (!mayPass || tries === limits.tries) throw error;
+      }
+      await clock.sleep(tries * limits.retryMs, signal);
+    }
+  }
+
+  /** The container asks the server also for an archive of the cache. So a hit needs the same permission as a download. */
+  async #fetch(transfer: Transfer, step: DownloadStep, key: string): Promise<void> {
+    const { containerId, file, signal } = transfer;
+    const { http, limits } = this.#options;
+    await rm(file, { force: true });
+    const known = await this.#cache.take(key, file);
+    const read = async (url: string, answer: HttpAnswer): Promise<string | Validators | undefined> => {
+      const { status, headers } = answer;
+      if ([301, 302, 303, 307, 308].includes(status))
+        return redirected(url, `${headers['location'] ?? 'http:'}`, step);
+      if (known !== undefined && (status === 304 || (status === 200 && step.checksum !== undefined)))
+        return undefined;
+      if (status !== 200) throw refusal(url, status);
+      if (Number(headers['content-length']) > transfer.maxBytes) throw tooLarge('it has', transfer.maxBytes);
+      await this.#receive(transfer, answer, step.checksum?.toLowerCase());
+      return validatorsOf(answer);
+    };
+    for (let [url, redirects] = [step.from, 0]; redirects <= limits.redirects; redirects++) {
+      const request = {
+        url,
+        method: 'GET',
+        headers: known ?? {},
+        silenceMs: limits.silenceMs,
+        signal,
+      } as const;
+      const result = await http(containerId)(request, (answer) => read(request.url, answer));
+      if (typeof result === 'string') url = result;
+      else if (result === undefined) return;
+      else if (step.checksum === undefined && Object.keys(result).length === 0)
+        return await this.#cache.remove(key);
+      else return await this.#cache.put(key, file, result);
+    }
+    throw new StepError(`it was redirected more than ${limits.redirects} times`);
+  }
+
+  async #receive(transfer: Transfer, { body }: HttpAnswer, checksum: string | undefined): Promise<void> {
+    const [algorithm = 'sha256', wanted] = checksum?.split(':') ?? [];
+    const sum = createHash(algorithm);
+    await this.#save(transfer, body, sum);
+    const got = sum.digest('hex');
+    if (wanted !== undefined && got !== wanted)
+      throw new StepError(`checksum mismatch: its ${algorithm} is ${got}, not ${wanted}`);
+  }
+
+  /** All transfers together leave the host a part of its free space. */
+  async #save({ file, maxBytes }: Transfer, source: AsyncIterable<Uint8Array>, sum: Hash): Promise<void> {
+    const { work, limits } = this.#options;
+    const { bavail, bsize } = await statfs(work);
+    const roomBytes = (bavail * bsize) / (limits.atOnce + 1);
+    const cache = this.#cache;
+    async function* bounded(): AsyncGenerator<Uint8Array> {
+      let bytes = 0;
+      for await (const data of source) {
+        bytes += data.length;
+        if (bytes > maxBytes) throw tooLarge('it has', maxBytes);
+        if (bytes > roomBytes) {
+          await cache.trim(0);
+          throw new StepError("the disk of the cell's data directory has too little room for it");
+        }
+        sum.update(data);
+        yield data;
+      }
+    }
+    await writeDurably(file, bounded());
+  }
+
+  async #unpack(transfer: Transfer, { to: given, user }: DownloadStep): Promise<void> {
+    const { runner } = this.#options;
+    const to = posix.resolve(given);
+    await checkArchive({ ...transfer, to });
+    const owner = await runner.call({ ...transfer, user }, 'directory', to);
+    if (/^\d+:\d+$/.test(owner))
+      await runner.call({ ...transfer, user: owner.replace(/^\d+/, '0') }, 'give', to, owner);
+    await runner.call({ ...transfer, user, input: plainTar({ ...transfer, to }) }, 'unpack', to);
+  }
+
+  async #send(
+    { containerId, file, signal }: Transfer,
+    { to: url, method = 'POST' }: UploadStep,
+    md5: string,
+  ) {
+    const { http, limits } = this.#options;
+    const size = `${(await stat(file)).size}`;
+    const headers = {
+      'content-type': 'application/octet-stream',
+      'content-length': size,
+      'content-md5': md5,
+    };
+    await using body = createReadStream(file);
+    const request = { url, method, headers, body, silenceMs: limits.silenceMs, signal };
+    const status = await http(containerId)(request, async (answer) => answer.status);
+    if (status < 200 || status > 299) throw refusal(url, status);
+  }
+}

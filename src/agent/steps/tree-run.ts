@@ -1,0 +1,260 @@
+/** Carries out the tree of one container. It stores the progress before it acts, so the next agent continues from there. */
+
+import { z } from 'zod';
+import { nap, pause } from '../../base/clock.ts';
+import { messageOf } from '../../base/core/errors.ts';
+import type { KnownCause } from '../../model/crash-cause.ts';
+import { defaults } from '../../model/defaults.ts';
+import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import { exitText } from '../../model/exit-status.ts';
+import type { DownloadStep, Leaf, UploadStep } from '../../model/step-tree.ts';
+import type { Task } from '../../model/task.ts';
+import { clipReason } from '../../model/workload.ts';
+import type { CellParts } from '../cell-parts.ts';
+import type { Container } from '../core/container.ts';
+import { exitReason } from '../core/exit-reason.ts';
+import { StepError } from './core/step-error.ts';
+import {
+  type Line,
+  type Next,
+  nextSteps,
+  type OpenStep,
+  type Outcome,
+  progressSchema,
+  stepEnded,
+} from './core/tree.ts';
+import type { StepPlace, StepTools } from './ports.ts';
+
+const journalSchema = z.object({
+  progress: progressSchema,
+  /** The first process has got its last order. */
+  isOver: z.boolean().optional(),
+});
+type Journal = z.infer<typeof journalSchema>;
+
+export type Work = DesiredLrp | Task;
+type Cell = Pick<CellParts, 'runtime' | 'clock' | 'log' | 'secrets' | 'engine'>;
+
+const retryMs = 1_000;
+/** How often a call may fail while the engine answers and the container runs. */
+const triesMax = 3;
+const catchUpMs = 5_000;
+const idleMs = 3_600_000;
+
+async function readJournal({ journal }: StepTools, containerId: string): Promise<Journal> {
+  const text = await journal.read(containerId);
+  return text === undefined ? { progress: {} } : journalSchema.parse(JSON.parse(text));
+}
+
+export interface StepsFailure {
+  readonly reason: string;
+  readonly cause: KnownCause;
+}
+
+/** Undefined: the steps of this ended container have not failed. */
+export async function failureOf(
+  tools: StepTools,
+  container: Container,
+  work: Work,
+  cause: KnownCause,
+): Promise<StepsFailure | undefined> {
+  const { outcome, open } = nextSteps(work, (await readJournal(tools, container.id)).progress, 0, 0);
+  if (outcome?.isFailed === false) return undefined;
+  // Without an outcome, something ended the container during a step.
+  const during = `${open.map(({ name }) => name).join(', ')}: ${exitReason({ ...container, oomKilled: false })}`;
+  const reason = outcome?.error ?? during;
+  if (container.oomKilled) return { reason: `${reason} (out of memory)`, cause };
+  // The last line of output helps only when a process has failed.
+  const line = [reason, outcome?.status !== undefined && cause.line ? cause.line : []].flat().join(': ');
+  return { reason, cause: { ...cause, code: 'step-failed', said: reason, line: line.slice(0, 400) } };
+}
+
+const sizeText = (bytes: number): string =>
+  bytes < 2 ** 20 ? `${Math.ceil(bytes / 1_024)}K` : `${(bytes / 2 ** 20).toFixed(1)}M`;
+
+function filled(step: Leaf, fill: (text: string) => string): Leaf {
+  if (step.kind === 'download') return { ...step, from: fill(step.from) };
+  if (step.kind === 'upload') return { ...step, to: fill(step.to) };
+  const env = step.env?.map(({ name, value }) => ({ name, value: fill(value) }));
+  return { ...step, args: step.args?.map(fill), env };
+}
+
+/** Diego's words. */
+function failureText(step: Leaf, why: string): string {
+  if (step.kind === 'run') return why;
+  if (step.kind === 'download')
+    return `Downloading${step.artifact ? ` ${step.artifact}` : ''} failed: ${why}`;
+  return `Failed to upload payload${step.artifact ? ` for ${step.artifact}` : ''}: ${why}`;
+}
+
+interface Worker {
+  readonly cancel: AbortController;
+  signal?: OpenStep['signal'];
+}
+
+interface Options {
+  readonly cell: Cell;
+  readonly tools: StepTools;
+  readonly container: Container;
+  readonly work: Work;
+  /** Ends this run. The processes of the steps run on. */
+  readonly signal: AbortSignal;
+  readonly onNext: (next: Next) => void;
+}
+
+export class TreeRun {
+  readonly #options: Options;
+  readonly #over = new AbortController();
+  readonly #signal: AbortSignal;
+  readonly #workers = new Map<number, Worker>();
+  readonly #ended: (readonly [OpenStep, Outcome])[] = [];
+  readonly #rest;
+  #fill = (text: string): string => text;
+
+  constructor(options: Options) {
+    this.#options = options;
+    this.#signal = AbortSignal.any([options.signal, this.#over.signal]);
+    this.#rest = nap(options.cell.clock, this.#signal);
+  }
+
+  /** Resolves when the tree or the container has ended. After an error, a new run continues. */
+  async run(): Promise<void> {
+    try {
+      await this.#loop();
+    } catch (error) {
+      if (!this.#signal.aborted) throw error;
+    } finally {
+      this.#over.abort();
+    }
+  }
+
+  async #loop(): Promise<void> {
+    const { cell, tools, container, work, onNext } = this.#options;
+    const graceMs = 'stopGraceMs' in work ? work.stopGraceMs : defaults.stopGraceMs;
+    const journal = await readJournal(tools, container.id);
+    let { progress } = journal;
+    if (journal.isOver) return onNext(nextSteps(work, progress, cell.clock.now(), graceMs));
+    this.#fill = await cell.secrets.filler(container.identity.instanceGuid, work, this.#signal);
+    await this.#catchUp(progress, graceMs);
+    for (let stored = JSON.stringify({ progress }); !this.#signal.aborted; ) {
+      for (const [open, outcome] of this.#ended.splice(0)) progress = stepEnded(progress, open, outcome);
+      const next = nextSteps(work, progress, cell.clock.now(), graceMs);
+      progress = next.progress;
+      const text = JSON.stringify({ progress });
+      if (text !== stored) await tools.journal.write(container.id, text);
+      stored = text;
+      for (const line of next.lines) await this.#say(line);
+      if (next.outcome !== undefined) {
+        await this.#end(next.outcome);
+        onNext(next);
+        return await tools.journal.write(container.id, JSON.stringify({ progress, isOver: true }));
+      }
+      for (const open of next.open) this.#drive(open);
+      onNext(next);
+      const waitMs = Math.min(idleMs, (next.dueAt ?? Infinity) - cell.clock.now());
+      if (this.#ended.length === 0) await this.#rest.take(Math.max(0, waitMs));
+    }
+  }
+
+  /** A step may have ended in time while no agent ran. So it gets a moment to say so before its timeout counts. */
+  async #catchUp(progress: Journal['progress'], graceMs: number): Promise<void> {
+    const { cell, work } = this.#options;
+    const { open, dueAt = Infinity } = nextSteps(work, progress, 0, graceMs);
+    if (Object.keys(progress).length === 0 || dueAt > cell.clock.now()) return;
+    const runs = open.filter(({ step }) => step.kind === 'run');
+    for (const one of runs) this.#drive(one);
+    const until = cell.clock.monotonic() + catchUpMs;
+    while (this.#ended.length < runs.length && cell.clock.monotonic() < until && !this.#signal.aborted)
+      await this.#rest.take(until - cell.clock.monotonic());
+  }
+
+  async #end({ isFailed, error, status }: Outcome): Promise<void> {
+    const { tools, container, work } = this.#options;
+    // The output of a process says why it failed, and that of a task may be piped.
+    if (error !== undefined && status === undefined) await this.#say({ stream: 'stderr', text: error });
+    const how = isFailed ? (status ?? 1) : work.main ? 0 : 'command';
+    await this.#insist(() => tools.end({ containerId: container.id, signal: this.#signal }, how));
+  }
+
+  /** A line that cannot be written is no reason to fail. */
+  async #say(line: Line): Promise<void> {
+    const { tools, container } = this.#options;
+    await this.#insist(() => tools.say({ containerId: container.id, signal: this.#signal }, line)).catch(() =>
+      this.#signal.throwIfAborted(),
+    );
+  }
+
+  #drive(open: OpenStep): void {
+    const { tools, cell } = this.#options;
+    const known = this.#workers.get(open.number);
+    const worker = known ?? { cancel: new AbortController() };
+    this.#workers.set(open.number, worker);
+    let signalled: Promise<unknown> = Promise.resolve();
+    const { signal: name } = open;
+    if (name !== undefined && name !== worker.signal) {
+      worker.signal = name;
+      if (open.step.kind !== 'run') worker.cancel.abort();
+      else
+        signalled = this.#insist(() => tools.signal(this.#placeOf(open, this.#signal), name)).catch(
+          (error: unknown) =>
+            this.#signal.aborted || cell.log.warn('steps.unsignalled', { reason: messageOf(error) }),
+        );
+    }
+    // The signal comes first, so a step that was cancelled before it began never starts.
+    if (known === undefined) void signalled.then(() => this.#work(open, worker));
+  }
+
+  async #work(open: OpenStep, { cancel }: Worker): Promise<void> {
+    const { cell, container, work } = this.#options;
+    const step = filled(open.step, this.#fill);
+    const place = this.#placeOf(open, AbortSignal.any([this.#signal, cancel.signal]));
+    const outcome = await this.#outcomeOf(step, place).catch((error: unknown): Outcome => {
+      const why = cell.secrets.errorHider(container.identity.instanceGuid, work)(messageOf(error));
+      return { isFailed: true, error: clipReason(failureText(step, why)) };
+    });
+    this.#ended.push([open, outcome]);
+    this.#rest.end();
+  }
+
+  async #outcomeOf(step: Leaf, place: StepPlace): Promise<Outcome> {
+    if (step.kind !== 'run') return await this.#transfer(step, place);
+    const status = await this.#insist(() => this.#options.tools.run(place, step));
+    return status === 0 ? { isFailed: false } : { isFailed: true, error: exitText(status), status };
+  }
+
+  async #transfer(step: DownloadStep | UploadStep, place: StepPlace): Promise<Outcome> {
+    const { tools } = this.#options;
+    const verb = step.kind === 'download' ? 'Download' : 'Upload';
+    place.signal.throwIfAborted();
+    if (step.artifact) await this.#say({ stream: 'stdout', text: `${verb}ing ${step.artifact}...` });
+    const bytes = await this.#insist(
+      () => (step.kind === 'download' ? tools.download(place, step) : tools.upload(place, step)),
+      place.signal,
+    );
+    if (step.artifact)
+      await this.#say({ stream: 'stdout', text: `${verb}ed ${step.artifact} (${sizeText(bytes)})` });
+    return { isFailed: false };
+  }
+
+  #placeOf({ number }: OpenStep, signal: AbortSignal): StepPlace {
+    const { container, work } = this.#options;
+    return { containerId: container.id, number, application: work.domain, diskMb: work.diskMb, signal };
+  }
+
+  /** Repeats a call while the engine is away or the container is paused. Ends the run when the container has ended. */
+  async #insist<T>(call: () => Promise<T>, signal = this.#signal): Promise<T> {
+    const { cell, container } = this.#options;
+    for (let failures = 0; ; await pause(cell.clock, retryMs, signal)) {
+      signal.throwIfAborted();
+      try {
+        return await call();
+      } catch (error) {
+        signal.throwIfAborted();
+        const now = await cell.runtime.inspect(container.id, { signal }).catch(() => 'away' as const);
+        if (now === 'away' || now?.isPaused === true) continue;
+        if (now?.state !== 'running') this.#over.abort();
+        else if (error instanceof StepError || ++failures === triesMax) throw error;
+      }
+    }
+  }
+}

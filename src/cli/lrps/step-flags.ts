@@ -1,0 +1,96 @@
+/** `--download`, `--setup` and `--upload`: the usual trees of steps. */
+import type { Command } from 'commander';
+import { SkepError } from '../../base/core/errors.ts';
+import type { DownloadStep, RunStep, Step, UploadStep } from '../../model/step-tree.ts';
+
+export interface StepFlags {
+  readonly download?: readonly string[];
+  readonly setup?: readonly string[];
+}
+
+/** Commander would quote a value that it refuses, and a URL may hold a secret. So values are parsed later. */
+const collect = (text: string, before: readonly string[] = []) => [...before, text];
+
+export const withStepFlags = (command: Command): Command =>
+  command
+    .option(
+      '--download <url:path>',
+      'first unpack a tar, tgz or zip there; to check it, add ,sha256=SUM',
+      collect,
+    )
+    .option('--setup <command>', 'run this after the downloads, before the command', collect);
+
+export const withUploadFlag = (command: Command): Command =>
+  command.option(
+    '--upload <file=url>',
+    'POST this file when the command has succeeded; or FILE=PUT:URL',
+    collect,
+  );
+
+const wrong = (flag: string, wanted: string): SkepError =>
+  new SkepError('InvalidRequest', `${flag} needs ${wanted}`, { field: flag });
+
+function parseDownload(text: string): DownloadStep {
+  const [, rest = text, algorithm, sum] = /^(.*),(\w+)=([^/]*)$/s.exec(text) ?? [];
+  const [, from, to] = /^(.+):(\/(?!\/).*)$/s.exec(rest) ?? [];
+  if (from === undefined || to === undefined)
+    throw wrong('--download', 'a URL and a directory, such as https://files.example/app.tgz:/app');
+  return { kind: 'download', from, to, ...(algorithm && { checksum: `${algorithm}:${sum}` }) };
+}
+
+/** Plain words need no shell, so they also run in an image that has none. */
+function parseSetup(text: string): RunStep {
+  const [path = '', ...args] = text.trim().split(/ +/);
+  if (path === '') throw wrong('--setup', "a command such as 'pip install -r requirements.txt'");
+  const isPlain = /^[\w./-]+( [\w ./:,=@%+-]*)?$/.test(text.trim());
+  return isPlain ? { kind: 'run', path, args } : { kind: 'run', path: 'sh', args: ['-c', text] };
+}
+
+function parseUpload(text: string): UploadStep {
+  const [, from, put, to] = /^(\/.*?)=(PUT:)?(https?:\/\/.+|\$\{.+)$/s.exec(text) ?? [];
+  if (from === undefined || to === undefined)
+    throw wrong('--upload', 'a file and a URL, such as /out/report.pdf=https://files.example/reports');
+  return { kind: 'upload', from, to, ...(put && { method: 'PUT' }) };
+}
+
+const inOrder = (actions: readonly Step[]): Step | undefined =>
+  actions.length > 1 ? { kind: 'serial', actions } : actions[0];
+
+export function setupOf({ download = [], setup = [] }: StepFlags): { readonly setup?: Step } {
+  const tree = inOrder([...download.map(parseDownload), ...setup.map(parseSetup)]);
+  return tree === undefined ? {} : { setup: tree };
+}
+
+export const uploadsOf = (uploads: readonly string[] | undefined): { readonly main?: Step } =>
+  uploads === undefined
+    ? {}
+    : { main: { kind: 'serial', actions: [{ kind: 'run' }, ...uploads.map(parseUpload)] } };
+
+const stepsOf = (tree: Step | undefined): readonly Step[] =>
+  tree?.kind === 'serial' ? tree.actions : tree === undefined ? [] : [tree];
+
+/**
+ * The set-up after `skep update`. Downloads and commands are replaced each by themselves. Null: none.
+ * @param removed the kinds of steps that `--no-…` names
+ */
+export function changedSetup(
+  before: Step | undefined,
+  given: Step | undefined,
+  removed: readonly string[],
+): Step | null {
+  const replaced = new Set([...removed, ...stepsOf(given).map(({ kind }) => kind)]);
+  const isFromFlags = /^(download )*(run )*$/.test(
+    stepsOf(before).reduce((text, { kind }) => `${text}${kind} `, ''),
+  );
+  if (!isFromFlags && replaced.size < 2)
+    throw new SkepError(
+      'InvalidRequest',
+      'its set-up is a tree of steps, of which flags cannot change a part',
+      {
+        hint: 'change it where it was written, or replace all of it: add --no-download --no-setup',
+      },
+    );
+  const all = [...stepsOf(before).filter(({ kind }) => !replaced.has(kind)), ...stepsOf(given)];
+  const kept = isFromFlags ? all : stepsOf(given);
+  return inOrder(['download', 'run'].flatMap((one) => kept.filter(({ kind }) => kind === one))) ?? null;
+}

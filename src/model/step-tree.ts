@@ -1,0 +1,112 @@
+/** The tree of steps that a container runs: Diego's actions. Apart from the schema, which the CLI does not load. */
+import { hidden, isMask, shownCommand } from './shown-command.ts';
+
+export interface RunStep {
+  readonly kind: 'run';
+  /** The program. Absent: the container's own command, with its entrypoint. */
+  readonly path?: string | undefined;
+  readonly args?: readonly string[] | undefined;
+  readonly dir?: string | undefined;
+  readonly user?: string | undefined;
+  readonly env?: readonly { readonly name: string; readonly value: string }[] | undefined;
+  readonly resourceLimits?: { readonly nofile: number } | undefined;
+  readonly suppressLogOutput?: boolean | undefined;
+}
+
+interface Transfer {
+  readonly from: string;
+  readonly to: string;
+  readonly user?: string | undefined;
+  /** With this name the log says when it begins and ends. */
+  readonly artifact?: string | undefined;
+}
+
+export interface DownloadStep extends Transfer {
+  readonly kind: 'download';
+  /** Such as `sha256:…`. */
+  readonly checksum?: string | undefined;
+}
+
+export interface UploadStep extends Transfer {
+  readonly kind: 'upload';
+  readonly method?: 'POST' | 'PUT' | undefined;
+}
+
+export interface ProgressStep {
+  readonly kind: 'emitProgress';
+  readonly action: Step;
+  readonly startMessage?: string | undefined;
+  readonly successMessage?: string | undefined;
+  readonly failureMessagePrefix?: string | undefined;
+}
+
+export type Leaf = RunStep | DownloadStep | UploadStep;
+
+export type Step =
+  | Leaf
+  | ProgressStep
+  | { readonly kind: 'serial' | 'parallel' | 'codependent'; readonly actions: readonly Step[] }
+  | { readonly kind: 'timeout'; readonly action: Step; readonly timeoutMs: number }
+  | { readonly kind: 'try'; readonly action: Step };
+
+/** An LRP, a definition, a task, or a change of one. */
+export interface WithSteps {
+  readonly setup?: Step | null | undefined;
+  readonly main?: Step | null | undefined;
+}
+
+export const stepLimits = { depth: 12, steps: 100, bytes: 131_072 } as const;
+
+export const hasSteps = (work: WithSteps | undefined): boolean => Boolean(work?.setup ?? work?.main);
+
+export const isLeaf = (step: Step): step is Leaf => !('actions' in step || 'action' in step);
+
+export const childrenOf = (step: Step): readonly Step[] =>
+  'actions' in step ? step.actions : 'action' in step ? [step.action] : [];
+
+export const leavesOf = (step: Step | null | undefined): Leaf[] =>
+  step ? (isLeaf(step) ? [step] : childrenOf(step).flatMap(leavesOf)) : [];
+
+export const allLeaves = ({ setup, main }: WithSteps): Leaf[] => [...leavesOf(setup), ...leavesOf(main)];
+
+export function mapLeaves(step: Step, change: (leaf: Leaf) => Leaf): Step {
+  if (isLeaf(step)) return change(step);
+  if ('action' in step) return { ...step, action: mapLeaves(step.action, change) };
+  return { ...step, actions: step.actions.map((one) => mapLeaves(one, change)) };
+}
+
+/** `files.example:8443`. All else of a URL may be a secret, and so may a host that is hard to tell from a login. */
+function hostOfUrl(url: string): string | undefined {
+  const [, host, rest = ''] =
+    /^https?:\/\/(?:[^/?#@]*@)?((?:[\w.-]+|\[[\da-f:]+\])(?::\d+)?)([/?#].*)?$/is.exec(url) ?? [];
+  return rest.includes('@') ? undefined : host;
+}
+
+function shownUrl(url: string, maskOf: (text: string) => string): string {
+  const host = hostOfUrl(url);
+  const rest = url.replace(/^https?:\/\//, '').slice(host === undefined ? 0 : host.length + 1);
+  if (isMask(rest)) return url;
+  return `${/^https?:\/\//.exec(url)?.[0] ?? 'https://'}${host === undefined ? '' : `${host}/`}${maskOf(url)}`;
+}
+
+/** The tree as a viewer gets it. */
+export function shownSteps(tree: Step, maskOf: (text: string) => string = () => hidden): Step {
+  return mapLeaves(tree, (step) => {
+    if (step.kind === 'download') return { ...step, from: shownUrl(step.from, maskOf) };
+    if (step.kind === 'upload') return { ...step, to: shownUrl(step.to, maskOf) };
+    const env = step.env && { env: step.env.map(({ name }) => ({ name, value: hidden })) };
+    if (step.path === undefined) return { ...step, ...env };
+    const [path, ...args] = shownCommand([step.path, ...(step.args ?? [])], maskOf);
+    return { ...step, ...env, path, ...(step.args && { args }) };
+  });
+}
+
+/** `download to /app`, `run pip`. Every role may read it. */
+export function leafName(step: Leaf): string {
+  if (step.kind === 'download') return `download to ${step.to}`;
+  if (step.kind === 'upload') return `upload of ${step.from}`;
+  if (step.path === undefined) return 'the command';
+  const [program = '', flag, line = ''] = shownCommand([step.path, ...(step.args ?? [])]);
+  const inner = flag === '-c' && /^[a-z./]/.test(line) ? line.split(' ')[0] : undefined;
+  return `run ${inner ?? program}`.slice(0, 100);
+}

@@ -1,0 +1,128 @@
+/** Checks a tree of steps. */
+import { z } from 'zod';
+import { type Step, stepLimits } from './step-tree.ts';
+
+const withoutNul = (max: number) =>
+  z
+    .string()
+    .max(max)
+    .regex(/^[^\0]*$/, 'may not hold NUL');
+
+const path = withoutNul(1_024).startsWith('/', 'must be an absolute path');
+const user = withoutNul(128).min(1).optional();
+const message = withoutNul(1_024).optional();
+const url = withoutNul(8_192).regex(
+  /^(https?:\/\/[^\s/]|\$\{[\w.-]+\})/,
+  'must begin with http:// or https://, or with a reference to a secret',
+);
+const transfer = { user, artifact: withoutNul(128).min(1).optional() };
+
+const checksum = z
+  .string()
+  .regex(
+    /^(md5:[\da-f]{32}|sha1:[\da-f]{40}|sha256:[\da-f]{64}|sha512:[\da-f]{128})$/i,
+    'must be md5, sha1, sha256 or sha512, a colon, and the whole sum in hexadecimal digits',
+  );
+
+const variable = z.strictObject({
+  name: z.string().regex(/^[^=\0\s]+$/, 'may not be blank, or hold "=", spaces or NUL'),
+  value: withoutNul(stepLimits.bytes),
+});
+
+const run = z
+  .strictObject({
+    kind: z.literal('run'),
+    path: withoutNul(1_024).min(1).optional(),
+    args: z.array(withoutNul(stepLimits.bytes)).max(1_024).optional(),
+    dir: path.optional(),
+    user,
+    env: z.array(variable).max(1_024).optional(),
+    resourceLimits: z
+      .strictObject({
+        nofile: z
+          .number()
+          .int()
+          .min(1)
+          .max(2 ** 30),
+      })
+      .optional(),
+    suppressLogOutput: z.boolean().optional(),
+  })
+  .refine((step) => step.path !== undefined || step.args === undefined, {
+    path: ['path'],
+    message: 'must name the program that gets args',
+  });
+
+const tree: z.ZodType<Step> = z.lazy(() =>
+  z.discriminatedUnion('kind', [
+    run,
+    z.strictObject({
+      kind: z.literal('download'),
+      from: url,
+      to: path,
+      checksum: checksum.optional(),
+      ...transfer,
+    }),
+    z.strictObject({
+      kind: z.literal('upload'),
+      from: path,
+      to: url,
+      method: z.enum(['POST', 'PUT']).optional(),
+      ...transfer,
+    }),
+    z.strictObject({
+      kind: z.enum(['serial', 'parallel', 'codependent']),
+      actions: z.array(tree).min(1, 'must have at least one step'),
+    }),
+    z.strictObject({
+      kind: z.literal('timeout'),
+      action: tree,
+      timeoutMs: z
+        .number()
+        .int()
+        .min(1)
+        .max(2 ** 31 - 1),
+    }),
+    z.strictObject({ kind: z.literal('try'), action: tree }),
+    z.strictObject({
+      kind: z.literal('emitProgress'),
+      action: tree,
+      startMessage: message,
+      successMessage: message,
+      failureMessagePrefix: message,
+    }),
+  ]),
+);
+
+/** It goes level by level, because the schema would follow a deep tree until the stack is full. */
+function excessOf(value: unknown): string | undefined {
+  let [level, count] = [[value], 0];
+  for (let depth = 1; level.length > 0; depth++) {
+    count += level.length;
+    if (count > stepLimits.steps) return `may have at most ${stepLimits.steps} steps: put more into a script`;
+    if (depth > stepLimits.depth) return `may be at most ${stepLimits.depth} steps deep`;
+    level = level.flatMap((one) => {
+      const { action = [], actions = [] } = Object(one) as Record<string, unknown>;
+      return [action, actions].flat();
+    });
+  }
+  return undefined;
+}
+
+const checked = z.unknown().transform((value, context): Step => {
+  const refuse = (text: string, at: PropertyKey[] = []): never => {
+    context.issues.push({ code: 'custom', message: text, path: at, input: undefined });
+    return z.NEVER;
+  };
+  const excess = excessOf(value);
+  if (excess !== undefined) return refuse(excess);
+  const { data, error } = tree.safeParse(value);
+  for (const issue of error?.issues ?? []) refuse(issue.message, issue.path);
+  if (data === undefined) return z.NEVER;
+  return JSON.stringify(data).length > stepLimits.bytes
+    ? refuse(`may have at most ${stepLimits.bytes} characters as JSON`)
+    : data;
+});
+
+/** Programs that walk the schemas see one value here, and no endless tree. */
+export const stepSchema = checked as z.ZodType<Step, Step>;

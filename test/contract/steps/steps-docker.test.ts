@@ -1,0 +1,305 @@
+/** Trees of steps in real containers. Those that need the test's server use the network of the host. */
+
+import { execFileSync } from 'node:child_process';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { CellNetwork } from '../../../src/agent/cell-network.ts';
+import type { CellParts } from '../../../src/agent/cell-parts.ts';
+import { findBusybox } from '../../../src/agent/host/step-host.ts';
+import { withStandIn } from '../../../src/agent/steps/stand-in.ts';
+import { systemClock as clock } from '../../../src/base/node/system-clock.ts';
+import { systemRng as rng } from '../../../src/base/node/system-rng.ts';
+import type { DesiredLrpInput } from '../../../src/model/desired-lrp.ts';
+import type { Step } from '../../../src/model/step-tree.ts';
+import { desireTask, taskSpecSchema } from '../../../src/model/task.ts';
+import { docker, testImage } from '../../kit/cells/docker.ts';
+import { longTest } from '../../kit/long-run.ts';
+import { recordingLog } from '../../kit/recording-log.ts';
+import { tarOf, tgzOf, zipOf } from '../../kit/steps/archives.ts';
+import { type DockerCell, dockerCell, until } from '../../kit/steps/docker-cell.ts';
+import { type FileServer, fileServer, sumOf } from '../../kit/steps/file-server.ts';
+import { codependent, parallel, serial, sh, timeout, tried } from '../../kit/steps/steps.ts';
+
+let cell: DockerCell;
+let files: FileServer;
+beforeAll(async () => {
+  [cell, files] = await Promise.all([dockerCell(), fileServer()]);
+});
+afterAll(async () => {
+  files.close();
+  await cell.close();
+});
+
+const onHost = { networkMode: 'host' } as const;
+const command = (...args: string[]) => ({ action: { kind: 'run' as const, args } });
+const hello = { name: 'bin/hello', mode: 0o755, content: '#!/bin/sh\necho "hello from $(id -un)"\n' };
+const forever = 'while :; do sleep 0.1; done';
+
+function startLrp(guid: string, input: Partial<DesiredLrpInput>) {
+  cell.servers.desire({ guid, image: testImage, ...input });
+  cell.servers.claim(guid);
+  return () => cell.servers.actual(guid);
+}
+
+const says = (guid: string, line: string) => until(async () => (await cell.outputOf(guid)).includes(line));
+
+test('[diego 33, 36] a task downloads a program, runs it as its user, and uploads what it wrote', async () => {
+  const archive = await tgzOf([hello]);
+  const from = files.serve('/app.tgz', archive);
+  const to = files.serve('/result', (response) => response.end());
+  const task = await cell.task('droplet', {
+    ...onHost,
+    action: { kind: 'run', args: ['sh', '-c', 'bin/hello >out'], user: 'app', dir: '/srv/app' },
+    setup: { kind: 'download', from, to: '/srv/app', checksum: sumOf(archive), artifact: 'droplet' },
+    main: serial({ kind: 'run' }, { kind: 'upload', from: '/srv/app/out', to }, sh('echo next')),
+  });
+  expect([task.failureReason, task.exitCode]).toEqual([undefined, 0]);
+  expect(task.output).toEqual(['Downloading droplet...', 'Downloaded droplet (1K)', 'next']);
+  expect(files.requestsOf('/result')).toMatchObject([{ method: 'POST', body: 'hello from app\n' }]);
+});
+
+test('[diego 178] after its set-up, the command is the first process of an ordinary container', async () => {
+  const line = `trap 'echo bye; exit 0' TERM; echo "main $$"; ${forever}`;
+  const lrp = startLrp('plain', {
+    ...command('sh', '-c', line),
+    env: [{ name: 'discovery.type', value: 'single node' }],
+    setup: sh('echo set-up; until [ -e /tmp/go ]; do sleep 0.1; done'),
+  });
+  await says('plain', 'set-up');
+  expect(lrp().state).toBe('CLAIMED');
+  const [id = ''] = await cell.containers('skep.guid=plain');
+  await docker('exec', id, 'touch', '/tmp/go');
+  await until(() => lrp().state === 'RUNNING');
+  await says('plain', 'main 1');
+  expect(await docker('exec', id, 'cat', '/proc/1/environ')).toMatch(/discovery\.type=single node/);
+  expect(await docker('exec', id, 'cat', '/proc/1/environ')).not.toMatch(/skep_/);
+  expect(await docker('exec', id, 'ps')).not.toMatch(/\.skep| Z /);
+  await cell.stopAgent();
+  await docker('stop', id);
+  expect(await cell.outputOf('plain')).toEqual(['set-up', 'main 1', 'bye']);
+  cell.servers.remove('plain');
+  cell.startAgent();
+});
+
+test('a redirect to the loopback of the host does not reach it', async () => {
+  const target = files.serve('/of-the-host', await tarOf([hello]));
+  const answer = `HTTP/1.0 302 Found\\r\\nLocation: ${target}?token=s3cret\\r\\n\\r\\n`;
+  const task = await cell.task('redirected', {
+    networkMode: 'none',
+    main: codependent(sh(`printf '${answer}' >/tmp/a; exec nc -ll -p 8080 -e sh -c 'cat /tmp/a; sleep 1'`), {
+      kind: 'download',
+      from: 'http://localhost:8080/?token=s3cret',
+      to: '/app',
+    }),
+  });
+  const reason = `step 2 (download to /app): Downloading failed: the container cannot connect to ${files.host}: connection refused`;
+  expect(task).toMatchObject({ failed: true, failureReason: reason, output: [`! ${reason}`] });
+  expect(files.requestsOf('/of-the-host')).toEqual([]);
+});
+
+longTest('a step and its output outlive the agent, and the next agent learns its exit status', async () => {
+  const waits = 'echo begun; until [ -e /tmp/go ]; do sleep 0.1; done; echo alone; exit 7';
+  cell.servers.task({
+    guid: 'alone',
+    image: testImage,
+    main: serial(sh('echo once'), sh(waits), sh('echo no')),
+  });
+  await says('alone', 'begun');
+  await cell.stopAgent();
+  await docker('exec', ...(await cell.containers('skep.guid=alone')), 'touch', '/tmp/go');
+  await says('alone', 'alone');
+  cell.startAgent();
+  expect(await cell.ended('alone')).toMatchObject({
+    exitCode: 7,
+    failureReason: 'step 2 (run echo): Exited with status 7',
+    crashCause: { code: 'step-failed' },
+    output: ['once', 'begun', 'alone'],
+  });
+});
+
+longTest('an image with one static program and no shell gets downloads and runs steps', async () => {
+  const image = `skep-test/bare:${cell.cellId}`;
+  const content = execFileSync('cat', [findBusybox() ?? ''], { maxBuffer: 2 ** 26 });
+  const input = await tarOf([{ name: 'cat', mode: 0o755, content }]);
+  execFileSync('docker', ['import', '-c', 'ENTRYPOINT ["/cat"]', '-c', 'USER 1234', '-', image], { input });
+  try {
+    const long = `${'ü'.repeat(70)}/${'x'.repeat(120)}`;
+    const entries = [
+      { name: long, content: 'unpacked\n' },
+      { name: 'link', type: 'symlink', linkname: long },
+    ] as const;
+    const from = files.serve('/bare.zip', await zipOf(entries));
+    const setup = serial(
+      { kind: 'download', from, to: '/data' },
+      { kind: 'run', path: '/cat', args: ['/data/link'] },
+    );
+    const task = await cell.task('bare', { ...onHost, ...command('/data/link'), image, setup });
+    expect([task.failureReason, task.output]).toEqual([undefined, ['unpacked', 'unpacked']]);
+  } finally {
+    await docker('rmi', '-f', image);
+  }
+});
+
+longTest('[diego 7, 80, 169] a step has its own variables, user, directory and limit of files', async () => {
+  const env = (text: string) =>
+    text.split(' ').map((one) => ({ name: one.split('=')[0] ?? '', value: one.slice(-1) }));
+  const own = { env: env('C=c OVERRIDE=d'), user: 'app', dir: '/etc', resourceLimits: { nofile: 790 } };
+  const task = await cell.task('own', {
+    env: env('A=a OVERRIDE=b a.b=e'),
+    readOnly: true,
+    main: serial(
+      sh('echo $A $C $OVERRIDE $(id -un) $PWD $(ulimit -n)', own),
+      sh('echo hidden', { suppressLogOutput: true }),
+      { kind: 'run', path: 'grep', args: ['-zc', '-e', '^a.b=e$', '-e', '^skep_', '/proc/self/environ'] },
+      sh('grep SigIgn /proc/self/status | cut -f2'),
+    ),
+  });
+  expect(task.output.join().replaceAll('\0', '')).toBe('a c d app /etc 790,1,0000000000000000');
+});
+
+longTest('[diego 194] over its limit of open files a step fails with the reason', async () => {
+  const args = Array.from({ length: 11 }, () => '/etc/passwd');
+  const main: Step = { kind: 'run', path: 'paste', args, resourceLimits: { nofile: 10 } };
+  expect((await cell.task('files', { main })).crashCause?.line).toMatch(/too many open files/i);
+});
+
+longTest('[diego 166, 167] a timeout ends its step with all children, also of another user', async () => {
+  const late = timeout(500, sh('sleep 777; echo no', { user: 'app' }));
+  const task = await cell.task('late', {
+    main: serial(tried(late), sh('ps | grep "[s]leep 777"; true'), late),
+  });
+  expect(task).toMatchObject({ failed: true, failureReason: 'exceeded 500ms timeout' });
+  expect(task.output).toEqual(['! exceeded 500ms timeout']);
+});
+
+longTest('a missing program, directory or user fails its step with the reason', async () => {
+  const reasonOf = async (guid: string, main: Step) => (await cell.task(guid, { main })).crashCause?.line;
+  expect(await reasonOf('program', { kind: 'run', path: 'nothing' })).toMatch(
+    /status 127: skep: nothing: .*not found/,
+  );
+  expect(await reasonOf('directory', sh('true', { dir: '/no' }))).toMatch(/cannot enter the directory \/no/);
+  expect(await reasonOf('user', sh('true', { user: 'nobody-here' }))).toMatch(/nobody-here/);
+  const to = files.serve('/never', (response) => response.end());
+  expect(await reasonOf('file', { kind: 'upload', from: '/no', to })).toMatch(
+    /payload: there is no file \/no/,
+  );
+});
+
+longTest('the stop signal reaches every step, and no further step begins', async () => {
+  const polite = (name: string, user: string) =>
+    sh(`trap 'sleep 0.5; echo ${name} ends; exit 0' QUIT; echo ${name}; ${forever}`, { user });
+  const main = serial(parallel(polite('a', 'app'), polite('b', 'root')), sh('echo no'));
+  cell.servers.task({
+    guid: 'stopped',
+    image: testImage,
+    stopSignal: 'SIGQUIT',
+    action: { kind: 'run', user: 'app' },
+    main,
+  });
+  await Promise.all([says('stopped', 'a'), says('stopped', 'b')]);
+  await docker('stop', '-t', '60', ...(await cell.containers('skep.guid=stopped')));
+  const task = await cell.ended('stopped');
+  expect(task).toMatchObject({ failed: true, exitCode: 143 });
+  expect(task.output.filter((line) => !line.startsWith('!')).toSorted()).toEqual([
+    'a',
+    'a ends',
+    'b',
+    'b ends',
+  ]);
+});
+
+longTest(
+  '[diego 127, 128] one parallel process may end, and one codependent process ends the instance',
+  async () => {
+    const stays = startLrp('stays', { main: parallel(sh(forever), sh('echo ends; exit 2')) });
+    const stubborn = sh(`trap '' TERM; touch /tmp/up; ${forever}`);
+    const main = codependent(stubborn, sh('until [ -e /tmp/up ]; do sleep 0.1; done'));
+    const ends = startLrp('ends', { main, stopGraceMs: 500 });
+    await until(() => ends().crashCount === 1);
+    expect(ends().crashReason).toMatch(/^Codependent step exited/);
+    await says('stays', 'ends');
+    expect(stays()).toMatchObject({ state: 'RUNNING', crashCount: 0 });
+  },
+);
+
+longTest('[diego 71, 72] instances run from one download, with each kind of sum', async () => {
+  const archive = await tarOf([hello]);
+  const from = files.serve('/lrp.tar', archive);
+  const download = (algorithm: string): Step => ({
+    kind: 'download',
+    from,
+    to: '/app',
+    checksum: sumOf(archive, algorithm),
+  });
+  for (const guid of ['first', 'second']) {
+    const setup = serial(...['md5', 'sha1', 'sha256'].map(download));
+    const lrp = startLrp(guid, { ...onHost, ...command('sh', '-c', `/app/bin/hello; ${forever}`), setup });
+    await until(() => lrp().state === 'RUNNING');
+    await says(guid, 'hello from root');
+  }
+  expect(files.requestsOf('/lrp.tar').map(({ response }) => response.statusCode)).toEqual([
+    200, 200, 200, 304, 304, 304,
+  ]);
+});
+
+longTest('[diego 138, 139] a wrong sum crashes the instance before its command runs', async () => {
+  const from = files.serve('/wrong.tar', await tarOf([hello]));
+  const setup = { kind: 'download', from, to: '/app', checksum: `sha1:${'0'.repeat(40)}` } as const;
+  const lrp = startLrp('wrong', { ...onHost, ...command('echo', 'no'), setup });
+  for (const count of [1, 2, 3]) {
+    await until(() => lrp().crashCount === count);
+    if (count < 3) cell.servers.claim('wrong');
+  }
+  expect(lrp()).toMatchObject({ state: 'CRASHED', crashCause: { code: 'step-failed' } });
+  expect(lrp().crashReason).toMatch(
+    /^set-up step \(download to \/app\): Downloading failed: checksum mismatch/,
+  );
+});
+
+longTest('[diego 49] an instance that is removed ends its download', async () => {
+  const from = files.serve('/huge', (response) => response.writeHead(200).write('x'));
+  const lrp = startLrp('huge', { ...onHost, main: { kind: 'download', from, to: '/app' } });
+  await until(() => lrp().state === 'RUNNING' && files.requestsOf('/huge').length > 0);
+  cell.servers.retire('huge');
+  await until(() => files.requestsOf('/huge')[0]?.response.closed);
+  await until(async () => (await cell.containers('skep.guid=huge')).length === 0);
+  expect(files.requestsOf('/huge')).toHaveLength(1);
+});
+
+longTest('a step that runs out of memory says so, and the next one does not run', async () => {
+  const main = serial(
+    sh('echo before'),
+    { kind: 'run', path: 'tail', args: ['/dev/zero'] },
+    sh('echo after'),
+  );
+  const task = await cell.task('memory', { memoryMb: 16, main });
+  expect(task.failureReason).toMatch(/out of memory/);
+  expect(task.output).toEqual(['before']);
+});
+
+longTest('a task without a container sends a request from its own kind of network', async () => {
+  const { runtime, cellId } = cell;
+  const { signal } = new AbortController();
+  const owner = () => ({ clusterId: cellId, cellId, address: '127.0.0.1' });
+  const parts = {
+    runtime,
+    config: { cellId },
+    clock,
+    rng,
+    log: recordingLog().log,
+    signal,
+    owner,
+    held: () => [],
+  };
+  const around = { ...parts, network: new CellNetwork(parts) } as unknown as CellParts;
+  const url = files.serve('/done', (response) => response.writeHead(302, { location: '/other' }).end());
+  const request = { url, method: 'POST', body: Buffer.from('{}'), silenceMs: 60_000, signal } as const;
+  const post = async (more: object) => {
+    const task = desireTask(taskSpecSchema.parse({ guid: 'ended', image: testImage, ...more }), 0);
+    const options = { cell: around, tools: await cell.tools(), task, signal };
+    return await withStandIn(options, (send) => send(request, async ({ status }) => status));
+  };
+  await expect(post({})).rejects.toThrow('connection refused');
+  expect(await post(onHost)).toBe(302);
+  expect(files.requestsOf('/done')).toMatchObject([{ body: '{}', headers: { 'content-length': '2' } }]);
+  expect(await docker('ps', '-aq', '-f', `label=skep.cluster=${cellId}`)).toBe('');
+});

@@ -1,0 +1,130 @@
+/**
+ * One tree runs again and again. Each time its agent or its whole cell dies after another change: a write of the journal,
+ * the start of a step, a signal, a transfer, a line of the log.
+ */
+import { expect, test } from 'vitest';
+import { desiredLrpSpecSchema } from '../../src/model/desired-lrp.ts';
+import type { TaskGuid } from '../../src/model/ids.ts';
+import type { Step } from '../../src/model/step-tree.ts';
+import { taskSpecSchema } from '../../src/model/task.ts';
+import { operations } from '../../src/server/http/operations.ts';
+import { longTest } from '../kit/long-run.ts';
+import { codependent, parallel, serial, timeout, tried } from '../kit/steps/steps.ts';
+import { call, Scene } from './scene.ts';
+
+const run = (path: string, ms = 100, status = 0): Step => ({
+  kind: 'run',
+  path,
+  args: [`${ms}`, `${status}`],
+});
+const setup = serial({ kind: 'download', from: 'http://files/app', to: '/app' }, run('prepare'));
+const main = serial(
+  { kind: 'emitProgress', startMessage: 'begins', action: parallel(run('a'), run('b', 300)) },
+  tried(timeout(500, run('slow', 1e6))),
+  tried(codependent(run('c'), run('d', 1e6))),
+  // It ends in time, also when no agent sees that.
+  timeout(2_000, run('quick')),
+  { kind: 'upload', from: '/out', to: 'http://files/out' },
+  run('last'),
+);
+const order = [
+  'download /app',
+  'run prepare',
+  'run a',
+  'run b',
+  'run quick',
+  'upload /out',
+  'run last',
+  'end 0',
+];
+const small = { image: 'web', memoryMb: 10, diskMb: 10 };
+
+type Death = 'agent' | 'cell';
+
+/** Returns whether somebody died. What dies comes back after 3 s, or a cell after it counted as lost. */
+async function strike(
+  scene: Scene,
+  death: Death,
+  count: number,
+  story: () => Promise<void>,
+): Promise<boolean> {
+  let [hasDied, isOver] = [false, false];
+  const { hosts } = scene.cluster;
+  for (const host of hosts) host.dieAfterEngineCalls(count);
+  const look = (): void => {
+    const dead = hosts.find(({ agent }) => agent === undefined);
+    if (dead === undefined) return void (isOver || scene.after(20, look));
+    hasDied = true;
+    for (const host of hosts) host.dieAfterEngineCalls(Number.POSITIVE_INFINITY);
+    if (death === 'cell') dead.lose();
+    scene.after(death === 'cell' && count % 2 === 0 ? 20_000 : 3_000, () => dead.startAgent());
+  };
+  look();
+  await story();
+  isOver = true;
+  return hasDied;
+}
+
+function apiOf({ leader }: Scene) {
+  if (leader.running === undefined) throw new Error('no server to ask');
+  return leader.running.api;
+}
+
+const doneIn = (scene: Scene) => scene.cluster.hosts.flatMap(({ steps }) => steps.done);
+
+async function killAtEachPointOfATask(death: Death): Promise<void> {
+  let [count, successes] = [0, 0];
+  for (let hasDied = true; hasDied; ) {
+    const scene = await Scene.open({ servers: 1, cells: 2 });
+    const api = apiOf(scene);
+    const task = () => api.replica.state.tasks.get('job' as TaskGuid)?.value;
+    hasDied = await strike(scene, death, ++count, async () => {
+      const body = taskSpecSchema.parse({ ...small, guid: 'job', setup, main });
+      await scene.asked(operations.desireTask(api, { body }, call));
+      await scene.until(() => task()?.state === 'COMPLETED', 300_000);
+    });
+    const { failed, failureReason } = task() ?? {};
+    await scene.advance(death === 'cell' ? 22_000 : 4_000);
+    const all = doneIn(scene).map(({ what }) => what);
+    // A download that was cut off is done again before anything follows it.
+    const done = all.filter((what, at) => !(what.startsWith('download') && all[at + 1] === what));
+    expect(done, `${death} dies at ${count}`).toEqual([...new Set(done)]);
+    if (failed === false) {
+      successes += 1;
+      expect(done.filter((what) => order.includes(what)).toSorted()).toEqual(order.toSorted());
+      expect(done.filter((what) => order.slice(4).includes(what))).toEqual(order.slice(4));
+    } else if (death === 'agent')
+      expect(failureReason).toMatch(/before the task started|whether the file arrived/);
+  }
+  expect(count).toBeGreaterThan(20);
+  if (death === 'agent') expect(successes).toBeGreaterThanOrEqual(count - 3);
+}
+
+test('the agent dies between any two steps: the task continues, and no step runs twice', () =>
+  killAtEachPointOfATask('agent'));
+
+longTest('the cell dies between any two steps: no step of the task runs twice', () =>
+  killAtEachPointOfATask('cell'),
+);
+
+longTest(
+  'the agent or the cell dies during a set-up: the instance runs in the end, after one whole set-up',
+  async () => {
+    for (const death of ['agent', 'cell'] as const) {
+      for (let [count, hasDied] = [1, true]; hasDied; count++) {
+        const scene = await Scene.open({ servers: 1, cells: 2 });
+        hasDied = await strike(scene, death, count, async () => {
+          const body = desiredLrpSpecSchema.parse({ ...small, guid: 'web', setup });
+          await scene.asked(operations.desireLrp(apiOf(scene), { body }, call));
+          await scene.advance(40_000);
+        });
+        expect(scene.running).toHaveLength(1);
+        const [{ cellId, containerId, crashCount } = {}] = scene.running;
+        const own = scene.host(cellId).steps.done.filter((one) => one.containerId === containerId);
+        expect(own.map(({ what }) => what).join()).toMatch(/^(download \/app,){1,2}run prepare,end command$/);
+        if (death === 'agent') expect(crashCount).toBe(0);
+        if (count === 1) expect(hasDied).toBe(true);
+      }
+    }
+  },
+);
