@@ -11,6 +11,7 @@ import { desiredLrpSchema, desiredLrpSpecSchema, desiredLrpUpdateSchema } from '
 import { journalEventSchema } from '../model/event.ts';
 import { cellIdSchema, domainNameSchema, processGuidSchema } from '../model/ids.ts';
 import { passphraseLockSchema } from '../model/keyring.ts';
+import { sinkRoutes } from './sinks/sink-routes.ts';
 import { alertRoutes } from './alerts/alert-routes.ts';
 import { applicationRoutes } from './applications/application-routes.ts';
 import { authRoutes } from './auth/auth-routes.ts';
@@ -287,6 +288,7 @@ export const routes = {
   ...imageListRoutes,
   ...httpsRoutes,
   ...alertRoutes,
+  ...sinkRoutes,
   ...registryRoutes,
   ...addressRoutes,
   ...rolloutRoutes,

@@ -124,6 +124,11 @@ export const paths = {
   removeAlertChannel: { method: 'DELETE', path: '/v1/alerts/channels/:name', right: 'admin' },
   muteAlerts: { method: 'POST', path: '/v1/alerts/mutes', right: 'change' },
   unmuteAlerts: { method: 'DELETE', path: '/v1/alerts/mutes', right: 'change' },
+  listSinks: { method: 'GET', path: '/v1/sinks', right: 'read' },
+  // A sink makes every cell send logs to an address.
+  addSink: { method: 'POST', path: '/v1/sinks', right: 'admin' },
+  testSink: { method: 'POST', path: '/v1/sinks/:name/test', right: 'admin' },
+  removeSink: { method: 'DELETE', path: '/v1/sinks/:name', right: 'admin' },
   listRegistries: { method: 'GET', path: '/v1/registries', right: 'read' },
   setRegistry: { method: 'PATCH', path: '/v1/registries/:host', right: 'change' },
   logoutRegistry: { method: 'DELETE', path: '/v1/registries/:host/login', right: 'change' },

@@ -325,6 +325,14 @@ export const clusterVerbs: readonly Verb[] = [
     load: async () => (await import('./alerts/command.ts')).alertCommand,
   },
   {
+    name: 'sink',
+    summary: 'send logs to syslog or Loki',
+    group: cluster,
+    commands: ['add', 'ls', 'test', 'rm'],
+    reads: ['ls'],
+    load: async () => (await import('./sinks/command.ts')).sinkCommand,
+  },
+  {
     name: 'events',
     summary: 'show what happened, who did it and why',
     group: cluster,

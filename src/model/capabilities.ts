@@ -125,6 +125,14 @@ export const capabilities = {
     format: newestFormat,
     fields: { event: ['type=alert.changed', 'type=alert.sent'] },
   },
+  // An older cell sends no lines.
+  sinks: {
+    servers: 'sinks',
+    cells: 'sinks',
+    what: 'sinks',
+    format: newestFormat,
+    fields: { event: ['type=sink.changed'] },
+  },
   likeTasks: {
     servers: 'like-tasks',
     cells: 'like-tasks',

@@ -34,6 +34,7 @@ export const eventTypes = [
   'certificate.changed',
   'alert.changed',
   'alert.sent',
+  'sink.changed',
   'secret.set',
   'secret.imported',
   'secret.removed',

@@ -5,6 +5,7 @@ import type { Caller } from '../api/access.ts';
 import type { StreamRequest } from '../api/cells/cell-protocol.ts';
 import type { RouteName, RouteOutput, routes } from '../api/endpoints.ts';
 import type { DnsProvider } from '../api/routes/dns-provider.ts';
+import type { SinkReport } from '../api/sinks/sink-protocol.ts';
 import type { Doctor } from '../api/status/doctor-shapes.ts';
 import type { Plan, PlanRequest, Survives } from '../api/status/plan-shapes.ts';
 import type { FoundProblem } from '../api/status/problem.ts';
@@ -59,6 +60,8 @@ export interface Dispatcher {
   cellsBehind?(revision: number): CellId[];
   /** Hosts that do not answer their neighbours, each with those that say so. Undefined: all hosts avoid it. */
   unreached?(): ReadonlyMap<CellId, readonly CellId[] | undefined>;
+  /** What a connected cell has last said about sinks. */
+  sinkReport?(cellId: CellId): SinkReport | undefined;
   /** What edge hosts say about their clients. */
   readonly edge?: EdgeReports;
   /** Ends all connections when the server stops. */

@@ -21,6 +21,7 @@ export interface Link {
   pingedAt: number;
   takesFigures: boolean;
   knowsRequests: boolean;
+  knowsSinks: boolean;
   /** Figures are on their way. */
   isTelling: boolean;
   /** The containers whose names the server knows, on this connection. */
@@ -41,10 +42,17 @@ export function newLink(address: string): Link {
     pingedAt: 0,
     takesFigures: false,
     knowsRequests: false,
+    knowsSinks: false,
     isTelling: false,
     named: undefined,
     tell: undefined,
   };
+}
+
+/** An older server disconnects when it gets a request or a message that it does not know. */
+export function knows(link: Link, word: string): boolean {
+  if (word === 'sink' || word === 'sinks') return link.knowsSinks;
+  return word !== 'openRequests' || link.knowsRequests;
 }
 
 /**

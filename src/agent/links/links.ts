@@ -17,6 +17,7 @@ import {
 import { type NamedFigures } from '../../api/cells/figures-message.ts';
 import type { EdgeMessage, TrafficMessage } from '../../api/routes/edge-shapes.ts';
 import type { Routing, ServicesMessage } from '../../api/services/service-list.ts';
+import type { SinkList, SinkReport } from '../../api/sinks/sink-protocol.ts';
 import { type Clock, pause, withDeadline } from '../../base/clock.ts';
 import { backoffMs } from '../../base/core/backoff.ts';
 import { errorCatalogue, messageOf, SkepError } from '../../base/core/errors.ts';
@@ -26,7 +27,7 @@ import type { Dial } from '../../base/socket.ts';
 import { defaults } from '../../model/defaults.ts';
 import { type Connection, openConnection, type UnaskedMessage } from './connection.ts';
 import { inTurn } from './in-turn.ts';
-import { dialDeadlineMs, dialTooLate, failed, type Link, newLink, noServer } from './link.ts';
+import { dialDeadlineMs, dialTooLate, failed, knows, type Link, newLink, noServer } from './link.ts';
 import { newestOnly } from './newest-only.ts';
 
 /**
@@ -108,6 +109,8 @@ export class Links {
   readonly #told = new Map<string, string>();
   /** Receives the list of routes, after `traffic` has asked for it. */
   onEdge: ((message: EdgeMessage) => void) | undefined;
+  /** Receives the sinks from each server, several times. */
+  onSinks: ((sinks: SinkList) => void) | undefined;
   /** Resolves when the signal has aborted and all connections have ended. */
   readonly done: Promise<void>;
 
@@ -145,7 +148,7 @@ export class Links {
   ): Promise<CellRequestResult<N>> {
     const all = [...this.#links.values()];
     const live = all
-      .filter((link) => link.live && (method !== 'openRequests' || link.knowsRequests))
+      .filter((link) => link.live && knows(link, method))
       .sort((a, b) => a.penalty - b.penalty);
     const [first, ...others] = live.flatMap((link) => {
       const { connection } = link;
@@ -188,9 +191,14 @@ export class Links {
     this.#tell(message.type, JSON.stringify(message));
   }
 
+  tellSinks(report: SinkReport): void {
+    const text = JSON.stringify(report);
+    if (text !== this.#told.get(report.type)) this.#tell(report.type, text);
+  }
+
   #tell(type: string, text: string): void {
     this.#told.set(type, text);
-    for (const link of this.#links.values()) link.tell?.(text, type);
+    for (const link of this.#links.values()) if (knows(link, type)) link.tell?.(text, type);
   }
 
   async #ask<R>(link: Link, answer: Promise<R>, signal: AbortSignal): Promise<R> {
@@ -316,12 +324,14 @@ export class Links {
     if (!link.live) this.#options.log.info('link.up', { server: link.address });
     Object.assign(link, { server, live: true, reason: undefined, penalty: 0, takesFigures });
     link.knowsRequests = welcome.openRequests === true;
+    link.knowsSinks = welcome.sinks !== undefined;
     if (welcome.services === true) this.#startRouting(link);
     this.#dropAliases(link, servers);
     this.#listed = new Set(servers);
     for (const address of servers) this.#add(address);
     this.#options.onServers?.(servers);
     if (trust !== undefined) this.#options.onTrust?.(trust);
+    if (welcome.sinks !== undefined) this.onSinks?.(welcome.sinks);
     this.#options.onLive();
   }
 
@@ -330,7 +340,7 @@ export class Links {
     const { connection } = link;
     if (connection === undefined || link.tell !== undefined) return;
     link.tell = newestOnly((text) => connection.tell(text));
-    for (const [type, text] of this.#told) link.tell(text, type);
+    for (const [type, text] of this.#told) if (knows(link, type)) link.tell(text, type);
   }
 
   /** A server that has left the cluster is not connected again when its connection ends. */

@@ -39,6 +39,12 @@ const refusal = (message: string, hint: string, field = 'url'): SkepError =>
 
 /** Throws `InvalidRequest` for a channel that could never get a message. */
 export function parseChannelUrl(text: string, options: ChannelOptions = {}): ChannelAddress {
+  if (!/^(https?|smtps?):\/\//i.test(text)) {
+    throw refusal(
+      'the URL must begin with https://, http://, smtp:// or smtps://',
+      'for examples, type: skep alert add --help',
+    );
+  }
   const url = readUrl(text);
   const isSmtp = url.protocol.startsWith('smtp');
   const kind = options.kind ?? (isSmtp ? 'mail' : kindOf(url));
@@ -55,16 +61,11 @@ export function parseChannelUrl(text: string, options: ChannelOptions = {}): Cha
   return { kind, shown: `${url.protocol}//${url.host}${hasMore ? '/...' : ''}` };
 }
 
-function readUrl(text: string): Url {
+/** Sinks read their URLs with it too. */
+export function readUrl(text: string): Url {
   const encode = 'in a password, write # as %23, / as %2F, ? as %3F, % as %25 and a space as %20';
   if (text.length > urlMaxChars) {
     throw refusal(`the URL has more than ${urlMaxChars} characters`, 'give only the URL');
-  }
-  if (!/^(https?|smtps?):\/\//i.test(text)) {
-    throw refusal(
-      'the URL must begin with https://, http://, smtp:// or smtps://',
-      'for examples, type: skep alert add --help',
-    );
   }
   const url = /[\s\p{Cc}\\]/u.test(text) ? null : URL.parse(text);
   // `smtp://me:12#x@host` parses with `me:12` as its host, which would show a part of the password.

@@ -44,6 +44,7 @@ export const newerRecordsSchema = z.object({
   https: names,
   /** The channels of alerts. */
   alerts: names,
+  sinks: names,
 });
 export type NewerRecords = z.infer<typeof newerRecordsSchema>;
 

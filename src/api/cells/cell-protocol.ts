@@ -23,6 +23,7 @@ import { historyAskSchema } from '../metrics/history-shapes.ts';
 import { edgeMessageSchema } from '../routes/edge-shapes.ts';
 import { useQuestions } from '../services/listener-shapes.ts';
 import { servicesMessageSchema } from '../services/service-list.ts';
+import { sinkListSchema, sinkRequest, sinkTestRequest } from '../sinks/sink-protocol.ts';
 import { volumeAskSchema } from '../volumes/volume-asks.ts';
 import { toldVolumesSchema, volumeRequests } from '../volumes/volume-protocol.ts';
 import { consoleSessionSchema } from './console-shapes.ts';
@@ -174,6 +175,7 @@ export const cellRequests = {
     result: z.object({ isOpen: z.boolean(), waitMs: z.number(), count: z.number().optional() }),
   },
   sources: sourcesRequest,
+  sink: sinkRequest,
   ...volumeRequests,
   /** A console began, was joined again or ended. The journal gets one line, however often this is sent. */
   consoleEvent: {
@@ -304,6 +306,7 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
   logSearchRequestSchema,
   ...imageQuestions,
   ...useQuestions,
+  sinkTestRequest,
   /** `list`: one frame that says which of the images the cell has. The others move one image: see base/image-wire.ts. */
   z.object({
     kind: z.literal('imageCopy'),
@@ -346,6 +349,8 @@ export const serverMessageSchema = z.discriminatedUnion('type', [
     services: z.boolean().optional(),
     /** `true`: the server knows the method `openRequests`. Absent: it is older, and would disconnect. */
     openRequests: z.boolean().optional(),
+    /** Absent: the server is older, and would disconnect at a word about sinks. */
+    sinks: sinkListSchema.optional(),
   }),
   z.object({
     type: z.literal('response'),

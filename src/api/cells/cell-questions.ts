@@ -15,6 +15,7 @@ import {
   openRequestsSchema,
 } from '../services/connection-shapes.ts';
 import { listenersAnswerSchema } from '../services/listener-shapes.ts';
+import { sinkTestAnswerSchema } from '../sinks/sink-protocol.ts';
 import { type KeptAsk, keptOnCellSchema } from '../volumes/kept-data.ts';
 import type { VolumeAsk } from '../volumes/volume-asks.ts';
 import type { StreamRequest } from './cell-protocol.ts';
@@ -86,6 +87,8 @@ export const cellQuestions = {
   requests: { request: ownKind('requests'), answer: openRequestsSchema },
   /** Why an edge host cannot take a public address. */
   address: { request: ownKind('address'), answer: z.object({ obstacle: z.string().max(500).optional() }) },
+
+  sinkTest: { request: ownKind('sinkTest'), answer: sinkTestAnswerSchema },
 
   /** The cell refuses when it cannot use the set. */
   setReady: {

@@ -228,6 +228,21 @@ const kinds = {
     warning: 'servers send no alerts',
     means: 'it runs an older release, so no alert is sent while it leads',
   },
+  'sink.failing': {
+    subject: 'sink',
+    warning: 'sinks fail',
+    means: 'a cell has failed to send to it for a minute, or is 15 minutes behind',
+  },
+  'sink.missed': {
+    subject: 'sink',
+    warning: 'sinks miss lines',
+    means: 'within the last hour Loki has refused lines, or a cell has deleted lines that were not sent',
+  },
+  'sink.older': {
+    subject: 'sink',
+    warning: 'sinks lack cells',
+    means: 'a cell runs an older release, and sends it no lines',
+  },
   'image.unchecked': {
     ...lrp,
     warning: 'images are not watched',

@@ -2,13 +2,12 @@
 import { Command, Option } from 'commander';
 import { filterText } from '../../api/alerts/alert-text.ts';
 import { type ChannelKind, channelKinds, parseChannelUrl } from '../../api/alerts/channel-url.ts';
-import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { choiceOption, withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { collect, inFlags, readFile } from '../lrps/spec-flags.ts';
-import { mayAsk, readPassword } from '../prompt.ts';
+import { readSecretUrl } from '../secret-url.ts';
 import { sendTest, type TestResult } from './send-test.ts';
 
 const manual = `
@@ -70,24 +69,10 @@ export function addCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-async function urlOf(cli: Cli, args: readonly string[], { fromFile }: Flags): Promise<string> {
-  const [typed = '-'] = args;
-  if (args.length + (fromFile === undefined ? 0 : 1) > 1) {
-    const hint = 'add each with a command of its own, also a heartbeat';
-    throw new SkepError('InvalidRequest', 'give one URL', { hint });
-  }
-  if (fromFile !== undefined) return readFile(cli.io, fromFile, '--from-file').trim();
-  if (typed !== '-') return typed;
-  const canRead = cli.io.stdin.isTTY !== true || mayAsk(cli);
-  const url = canRead ? (await readPassword(cli, 'URL')).trim() : '';
-  if (url !== '') return url;
-  const hint = 'type: skep alert add URL, or skep alert add < FILE';
-  throw new SkepError('InvalidRequest', 'the URL is missing', { hint });
-}
-
 async function add(cli: Cli, args: readonly string[], flags: Flags): Promise<number> {
   const { name, from, severity, replace, app: applications } = flags;
-  const url = await urlOf(cli, args, flags);
+  const oneHint = 'add each with a command of its own, also a heartbeat';
+  const url = await readSecretUrl(cli, 'skep alert add', args, flags.fromFile, oneHint);
   const to = flags.to?.flatMap((list) => list.split(',').map((address) => address.trim()));
   const { kind } = parseChannelUrl(url, { kind: flags.heartbeat ? 'heartbeat' : flags.type, to, from });
   const ca = flags.ca === undefined ? undefined : readFile(cli.io, flags.ca, '--ca');

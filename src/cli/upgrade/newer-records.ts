@@ -32,6 +32,7 @@ const kinds: readonly (readonly [keyof NewerRecords, title: string, ...text: str
   ],
   ['https', 'HTTPS', 'No certificate would be renewed. Remove the provider: skep https dns --off'],
   ['alerts', 'Alert channels', 'They would get no alerts and no heartbeats. Remove them: skep alert rm NAME'],
+  ['sinks', 'Sinks', 'They would get no lines. Remove them: skep sink rm NAME'],
 ];
 
 const linesOf = (records: NewerRecords): string[] =>

@@ -35,6 +35,7 @@ function isKnown(state: ClusterState, target: string): boolean {
     state.tasks.has(target as TaskGuid) ||
     state.schedules.has(target) ||
     state.alertChannels.has(target) ||
+    state.sinks.has(target) ||
     state.cells.has(target as CellId) ||
     state.servers.has(target) ||
     state.edge.routes.has(target) ||

@@ -14,6 +14,7 @@ import {
 import { type FiguresMessage, figuresMessageSchema } from '../../api/cells/figures-message.ts';
 import { type TrafficMessage, trafficMessageSchema } from '../../api/routes/edge-shapes.ts';
 import { type RoutingMessage, routingMessageSchema } from '../../api/services/service-list.ts';
+import { type SinkReport, sinkReportSchema } from '../../api/sinks/sink-protocol.ts';
 import { type Timer, within } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Socket } from '../../base/socket.ts';
@@ -21,6 +22,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 import type { CellContext } from '../cell-report.ts';
 import type { Figures } from '../figures.ts';
 import type { EdgeFeed } from '../routes/feed.ts';
+import { sinkListOf } from '../sinks/targets.ts';
 import { ToldAssignments } from './cell-assignments.ts';
 import { answerCellRequest, type CellAnswer, isInstanceReport } from './cell-requests.ts';
 import type { ReportQueue } from './report-queue.ts';
@@ -86,6 +88,7 @@ export class CellLink {
   /** Requests whose answer has not been sent. */
   #openCount = 0;
   #onAnswered: (() => void) | undefined;
+  sinkReport: SinkReport | undefined;
 
   constructor(options: LinkOptions) {
     this.#options = options;
@@ -161,6 +164,10 @@ export class CellLink {
       }
       if (message.type === 'traffic') {
         this.#options.edge.take(this.#context.cellId, message, this.#sendOrClose);
+        continue;
+      }
+      if (message.type === 'sinks') {
+        this.sinkReport = message;
         continue;
       }
       this.#takeRequest(message);
@@ -251,7 +258,8 @@ export class CellLink {
     const records = [...this.#context.replica.state.servers.values()];
     const servers = records.map((record) => record.value.apiAddress).sort();
     const trust = this.#context.replica.state.trust?.value.epoch;
-    const text = `${servers.join(' ')} ${trust ?? 0}`;
+    const sinks = sinkListOf(this.#context.replica.state);
+    const text = JSON.stringify([servers, trust ?? 0, sinks.list]);
     if (text === this.#sentServers && this.#hasFull) return;
     this.#sentServers = text;
     const takes = this.#options.figures === undefined ? {} : { figures: true };
@@ -263,6 +271,7 @@ export class CellLink {
       ...takes,
       services: true,
       openRequests: true,
+      sinks,
     } as const;
     await this.send(trust === undefined ? welcome : { ...welcome, trust });
   }
@@ -298,12 +307,13 @@ const schemas = {
   figures: figuresMessageSchema,
   routing: routingMessageSchema,
   traffic: trafficMessageSchema,
+  sinks: sinkReportSchema,
 } as const;
 
 /** The message, or why it cannot be read. */
 function parseMessage(
   data: string | Uint8Array,
-): CellMessage | FiguresMessage | RoutingMessage | TrafficMessage | string {
+): CellMessage | FiguresMessage | RoutingMessage | TrafficMessage | SinkReport | string {
   if (typeof data !== 'string') return 'a cell speaks text messages';
   let json: unknown;
   try {
@@ -313,7 +323,7 @@ function parseMessage(
   }
   const type = typeof json === 'object' && json !== null && 'type' in json ? json.type : undefined;
   const schema =
-    type === 'figures' || type === 'routing' || type === 'traffic' ? schemas[type] : cellMessageSchema;
+    type === 'figures' || type === 'routing' || type === 'traffic' || type === 'sinks' ? schemas[type] : cellMessageSchema;
   const parsed = schema.safeParse(json);
   if (parsed.success) return parsed.data;
   const issue = parsed.error.issues[0];

@@ -22,6 +22,7 @@ import { sourcesForCell } from '../images/registry-sources.ts';
 import { certificateForCell } from '../routes/https/sealed.ts';
 import { requestsForCell } from '../routes/open-requests.ts';
 import { valueForCell } from '../secrets/values.ts';
+import { targetOf } from '../sinks/targets.ts';
 import { openVolume, reportVolumes } from '../volumes/cell-requests.ts';
 import { confirmClaims } from './cell-confirm.ts';
 import { reportCrashed, reportStarted, reportStopped } from './cell-instances.ts';
@@ -75,6 +76,7 @@ const handlers: Handlers = {
   certificate: certificateForCell,
   openRequests: requestsForCell,
   sources: sourcesForCell,
+  sink: (context, params) => targetOf(context, params, context.signal),
   openVolume,
   reportVolumes,
   confirm: confirmClaims,

@@ -88,6 +88,7 @@ test('a link begins with welcome and everything assigned, then hears differences
     figures: true,
     services: true,
     openRequests: true,
+    sinks: { epoch: 0, revision: expect.any(Number), list: [] },
   });
   expect(link.assignments()).toHaveLength(1);
   expect(link.assignments()[0]).toMatchObject({ full: true, gone: [], tasks: [] });

@@ -5,6 +5,7 @@
 
 import { linkCodes, type StreamRequest } from '../../api/cells/cell-protocol.ts';
 import type { RoutingMessage } from '../../api/services/service-list.ts';
+import type { SinkReport } from '../../api/sinks/sink-protocol.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Rng } from '../../base/core/rng.ts';
@@ -103,7 +104,7 @@ class CellDispatcher implements Dispatcher, Hearing {
     this.#services.hear(touched, state);
     this.edge.hear(touched, state);
     if (touched.all || touched.cells.size > 0) this.#routing.presenceChanged();
-    if (touched.all || touched.servers || touched.trust) {
+    if (touched.all || touched.servers || touched.trust || touched.sinks) {
       for (const link of this.#links.values()) link.wake();
     }
     if (!touched.all) {
@@ -214,6 +215,10 @@ class CellDispatcher implements Dispatcher, Hearing {
 
   unreached(): ReadonlyMap<CellId, readonly CellId[] | undefined> {
     return this.#services.unreached;
+  }
+
+  sinkReport(cellId: CellId): SinkReport | undefined {
+    return this.#links.get(cellId)?.sinkReport;
   }
 
   lateCells(): readonly LateCell[] {

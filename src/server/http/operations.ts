@@ -1,6 +1,7 @@
 /** The handlers of all topics. A route without a handler does not compile. */
 
 import type { RouteName } from '../../api/endpoints.ts';
+import { sinkHandlers } from '../sinks/handlers.ts';
 import { alertHandlers } from '../alerts/handlers.ts';
 import { foreignHandlers } from '../applications/foreign.ts';
 import { applicationHandlers } from '../applications/handlers.ts';
@@ -51,6 +52,7 @@ import { undoHandlers } from '../volumes/undo-handlers.ts';
 
 export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...alertHandlers,
+  ...sinkHandlers,
   ...foreignHandlers,
   ...applicationHandlers,
   ...enterHandlers,

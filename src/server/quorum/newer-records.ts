@@ -7,7 +7,8 @@ import type { Kind } from '../../store/core/kinds.ts';
 import { currentState, type Handler } from '../context.ts';
 
 const listNewerRecords: Handler<'listNewerRecords'> = async (context, _input, call) => {
-  const { edge, desired, tasks, volumes, settings, alertChannels } = await currentState(context, call.signal);
+  const state = await currentState(context, call.signal);
+  const { edge, desired, tasks, volumes, settings, alertChannels } = state;
   const isNewer = (kind: Kind, record: { value: object } | undefined): boolean =>
     record !== undefined && formatOf(kind, record.value) === newestFormat;
   const names = (kind: Kind, records: ReadonlyMap<string, { value: object }>): string[] =>
@@ -22,6 +23,7 @@ const listNewerRecords: Handler<'listNewerRecords'> = async (context, _input, ca
     settings: isNewer('settings', settings) ? ['requestWaitSeconds'] : [],
     https: isNewer('httpsSettings', edge.https) ? ['dnsProvider'] : [],
     alerts: [...alertChannels.keys()].sort(),
+    sinks: [...state.sinks.keys()].sort(),
   };
 };
 

@@ -58,6 +58,7 @@ function* keysOf(state: ClusterState): Generator<string> {
     state.strayEnds,
     state.applications,
     state.alertChannels,
+    state.sinks,
     state.schedules,
     state.volumes.all,
     ...state.volumes.discards.values(),
@@ -116,6 +117,8 @@ function recordAt(
     case 'alertMutes':
     case 'alertState':
       return state[key.kind];
+    case 'sink':
+      return state.sinks.get(key.name);
     case 'schedule':
       return state.schedules.get(key.name);
     case 'discard':

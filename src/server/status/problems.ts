@@ -21,6 +21,8 @@ import { followedLeader, isLeaderless, type ServerHealth } from '../quorum/serve
 import { addressProblems, certificateProblems, loginProblems } from '../routes/problems.ts';
 import { scheduleProblems } from '../schedules/problems.ts';
 import { loopbackProblems } from '../services/service-lacks.ts';
+import { sinkProblems } from '../sinks/core/problems.ts';
+import { sinksSeen } from '../sinks/handlers.ts';
 import { updateProblems } from '../updates/problems.ts';
 import { allVolumeProblems } from '../volumes/problems.ts';
 
@@ -67,6 +69,7 @@ export function findProblems(
     ...certificateProblems(state, now),
     ...allVolumeProblems(state, now),
     ...alertProblems(state),
+    ...sinkProblems(sinksSeen({ dispatcher }, state), now),
     ...storeBackupProblems(state),
     ...(monitor?.problems(state, now) ?? []),
   ];

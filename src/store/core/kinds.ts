@@ -24,6 +24,7 @@ import { scheduleSchema } from '../../model/schedule.ts';
 import { secretSchema } from '../../model/secret.ts';
 import { hasSecrets } from '../../model/secret-use.ts';
 import { defaultServiceRange, serviceSchema } from '../../model/service.ts';
+import { sinkSchema } from '../../model/sink.ts';
 import { type Task, taskSchema } from '../../model/task.ts';
 import { discardSchema, volumeSchema } from '../../model/volume.ts';
 
@@ -133,6 +134,7 @@ export const recordKinds = {
   alertMutes: { path: 'alert/mutes', schema: alertMutesSchema, state: 'alertMutes', touches: 'alerts' },
   /** What fires, and which channel has got which message. */
   alertState: { path: 'alert/state', schema: alertStateSchema, state: 'alertState' },
+  sink: { path: 'sink/:name', schema: sinkSchema, state: 'sinks', touches: 'sinks' },
   leader: { path: 'brain/leader', schema: leaderSchema, state: 'leader', touches: 'leader' },
   server: { path: 'server/:server', schema: serverSchema, state: 'servers', touches: 'servers' },
   /** A certificate that was revoked. */

@@ -98,6 +98,7 @@ export class Planter {
   /** So that nothing goes on failing. */
   async remove(): Promise<void> {
     for (const name of ['hook', 'mail']) await this.#call('removeAlertChannel', { params: { name } });
+    await this.#call('removeSink', { params: { name: 'loki' } });
     for (const name of this.#scheduled) await this.#call('removeSchedule', { params: { name } });
     await this.#call('removeApplication', { params: { name: 'shop' } });
     for (const guid of this.lrps.filter((one) => !one.startsWith('shop_')))
@@ -184,6 +185,9 @@ export class Planter {
       await this.#call('addAlertChannel', { body: { name, ...body } });
       await this.#call('testAlertChannel', { params: { name } });
     }
+    const loki = `http://ann:${mark('loki')}@${this.#places.rude}/${mark('push')}`;
+    await this.#call('addSink', { body: { url: loki, tenant: mark('tenant') } });
+    await this.#call('testSink', { params: { name: 'loki' } });
     // These two are refused, and a refusal can reach the events.
     const { request } = await x509Maker.request('z');
     const join = { tokenId: 'abcdefgh', secret: mark('join'), role: 'cell' as const, name: 'z', request };

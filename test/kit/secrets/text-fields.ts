@@ -27,6 +27,7 @@ export const hiddenFields = words({
   addRouteCertificate: 'key',
   setHttpsSettings: 'dns.variables.value',
   addAlertChannel: 'url to from',
+  addSink: 'url tenant',
   join: 'secret',
 });
 
@@ -53,6 +54,7 @@ export const shownFields = words({
   setRegistry: 'login.username ca mirrors',
   addAddress: 'interface',
   addAlertChannel: 'ca',
+  addSink: 'ca',
   muteAlerts: 'target reason',
   unmuteAlerts: 'target',
   route: `name users.name removeUsers allowFrom requestHeaders.name responseHeaders.name

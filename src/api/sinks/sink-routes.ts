@@ -1,0 +1,61 @@
+/** Routes for sinks. No answer has the URL of a sink. */
+
+import { z } from 'zod';
+import { domainNameSchema, guidSchema } from '../../model/ids.ts';
+import { sinkSchema } from '../../model/sink.ts';
+import { paths } from '../paths.ts';
+import { sinkProgressSchema, sinkTestAnswerSchema } from './sink-protocol.ts';
+
+const params = z.object({ name: guidSchema });
+const written = z.object({ revision: z.number() });
+
+const sinkCellSchema = sinkProgressSchema.partial().extend({
+  cellId: z.string(),
+  /** `older`: its release has no sinks. `unknown`: it is lost, or has not reported to this server yet. */
+  state: z.enum(['ok', 'behind', 'failing', 'older', 'unknown']),
+});
+export type SinkCell = z.infer<typeof sinkCellSchema>;
+
+const shownSinkSchema = sinkSchema.omit({ v: true, id: true, version: true });
+const sinkViewSchema = shownSinkSchema.extend({
+  /** The worst state of its cells. */
+  state: sinkCellSchema.shape.state,
+  cells: z.array(sinkCellSchema),
+});
+export type SinkView = z.infer<typeof sinkViewSchema>;
+
+export const sinkRoutes = {
+  /** The sinks, each with how far every cell has got. */
+  listSinks: { ...paths.listSinks, response: z.object({ sinks: z.array(sinkViewSchema) }) },
+  /** Adds a sink, which gets the lines from now on. It sends no test. Without `name` the kind gives the name. */
+  addSink: {
+    ...paths.addSink,
+    body: z.strictObject({
+      name: guidSchema.optional(),
+      url: z.string().max(4_096),
+      /** Loki gets it as `X-Scope-OrgID`. */
+      tenant: z
+        .string()
+        .regex(/^[\w!.*'()-]{1,150}$/, "must be at most 150 letters, digits and ! - _ . * ' ( )")
+        .optional(),
+      /** A private CA, as PEM. */
+      ca: z.string().max(65_536).optional(),
+      applications: z.array(domainNameSchema).max(100).default([]),
+      /** `true`: it replaces the sink of that name, and continues where that one is. */
+      replace: z.boolean().default(false),
+    }),
+    /** `notes`: what somebody should know about the change, though it is done. */
+    response: written.extend({ sink: shownSinkSchema, notes: z.array(z.string()) }),
+  },
+  /** Each cell sends a test line. It takes up to 15 s. `failure` is absent where the line has arrived. */
+  testSink: {
+    ...paths.testSink,
+    params,
+    response: z.object({
+      name: z.string(),
+      cells: z.array(sinkTestAnswerSchema.partial().extend({ cellId: z.string() })),
+    }),
+  },
+  /** Deletes a sink with its URL. */
+  removeSink: { ...paths.removeSink, params, response: written },
+} as const;

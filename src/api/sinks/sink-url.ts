@@ -1,0 +1,68 @@
+/** What the URL of a sink means. A URL may hold a token or a password, so no refusal repeats it. */
+import { SkepError } from '../../base/core/errors.ts';
+import type { Sink } from '../../model/sink.ts';
+import { type Login, loginOf, readUrl } from '../alerts/channel-url.ts';
+
+export interface SinkAddress extends Pick<Sink, 'kind' | 'shown'> {
+  readonly isTls: boolean;
+  /** An IPv6 address has no brackets. */
+  readonly host: string;
+  readonly port: number;
+  /** Of Loki's push API, with the query. */
+  readonly path: string;
+  readonly login: Login | undefined;
+}
+
+const schemes: Readonly<Record<string, Pick<SinkAddress, 'kind' | 'isTls' | 'port'>>> = {
+  syslog: { kind: 'syslog', isTls: false, port: 514 },
+  'syslog-tls': { kind: 'syslog', isTls: true, port: 6514 },
+  http: { kind: 'loki', isTls: false, port: 80 },
+  https: { kind: 'loki', isTls: true, port: 443 },
+};
+
+const pushPath = '/loki/api/v1/push';
+
+const refusal = (message: string, hint: string, field = 'url'): SkepError =>
+  new SkepError('InvalidRequest', message, { field, hint });
+
+interface Options {
+  readonly tenant?: string | undefined;
+  readonly ca?: string | undefined;
+}
+
+/** Throws `InvalidRequest` for a sink that could never get a line. */
+export function parseSinkUrl(text: string, { tenant, ca }: Options = {}): SinkAddress {
+  const [, name = ''] = /^([a-z+-]+):\/\//.exec(text.slice(0, 20).toLowerCase()) ?? [];
+  if (name.includes('udp')) {
+    throw refusal('Skep sends no syslog over UDP, which loses lines unnoticed', 'use TCP: syslog://HOST:PORT');
+  }
+  const scheme = Object.hasOwn(schemes, name) ? schemes[name] : undefined;
+  if (scheme === undefined) {
+    throw refusal(
+      'the URL must begin with syslog:// or syslog-tls://, or for Loki with https:// or http://',
+      'for examples, type: skep sink add --help',
+    );
+  }
+  const url = readUrl(text);
+  const login = loginOf(url);
+  const hasMore = url.pathname.length > 1 || url.search !== '';
+  if (url.port === '0') throw refusal('the port must not be 0', 'give the port on which the target listens');
+  if (ca !== undefined && !scheme.isTls) {
+    throw refusal('a CA needs TLS', 'use syslog-tls:// or https://, or leave out --ca', 'ca');
+  }
+  if (scheme.kind === 'syslog' && (login !== undefined || hasMore)) {
+    throw refusal('the URL of a syslog server has no login and no path', `write it as ${name}://HOST:PORT`);
+  }
+  if (scheme.kind === 'syslog' && tenant !== undefined) {
+    throw refusal('only Loki has tenants', 'leave out --tenant', 'tenant');
+  }
+  const base = url.pathname.replace(/\/$/, '');
+  return {
+    ...scheme,
+    ...(url.port !== '' && { port: Number(url.port) }),
+    shown: `${name}://${url.host}${hasMore ? '/...' : ''}`,
+    host: url.hostname.replace(/^\[|\]$/g, ''),
+    path: (base.endsWith('/push') ? base : base + pushPath) + url.search,
+    login,
+  };
+}

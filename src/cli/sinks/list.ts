@@ -1,0 +1,78 @@
+/** `skep sink ls`: the sinks, whether they work, and which cell is how far behind. */
+import { Command } from 'commander';
+import type { SinkCell, SinkView } from '../../api/sinks/sink-routes.ts';
+import { cellsText, linesText, lossesOf, olderText } from '../../api/sinks/sink-text.ts';
+import { someOf } from '../../base/core/text.ts';
+import { calmSpan } from '../../base/core/words.ts';
+import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { formatAge, formatDuration } from '../core/format.ts';
+import type { Column } from '../core/table.ts';
+import { withGlobals } from '../flags.ts';
+import type { Host } from '../io.ts';
+
+const manual = `
+CELLS counts those that are up to date. BEHIND has the age of the oldest line that waits on a
+cell, from 10 s on. Below the table follow the reasons of failures, and the lines that were lost.`;
+
+export function listCommand(host: Host): Command {
+  const command = new Command('ls')
+    .summary('list the sinks, and how far the cells have got')
+    .description('Lists the sinks: whether each works, and which cells are behind.')
+    .addHelpText('after', manual)
+    .action(() => runCli(host, command, list));
+  return withGlobals(command);
+}
+
+const inState = (cells: readonly SinkCell[], state: SinkCell['state']): SinkCell[] =>
+  cells.filter((cell) => cell.state === state);
+
+const columnsAt = (now: number): Column<SinkView>[] => [
+  { title: 'SINK', cell: (row) => row.name },
+  { title: 'ADDRESS', cell: (row) => row.shown },
+  { title: 'GETS', cell: (row) => linesText(row.applications) },
+  { title: 'ADDED', wideOnly: true, align: 'right', cell: (row) => formatAge(row.addedAt, now) },
+  { title: 'BY', wideOnly: true, cell: (row) => row.addedBy },
+  { title: 'STATE', cell: ({ state }) => (state === 'older' || state === 'unknown' ? 'incomplete' : state) },
+  { title: 'CELLS', align: 'right', cell: ({ cells }) => `${inState(cells, 'ok').length}/${cells.length}` },
+  { title: 'BEHIND', cell: behindText },
+];
+
+function behindText({ cells }: SinkView): string {
+  const late = cells.flatMap(({ cellId, behindMs = 0 }) => (behindMs > 0 ? { cellId, behindMs } : []));
+  late.sort((a, b) => b.behindMs - a.behindMs);
+  return someOf(
+    late.map(({ cellId, behindMs }) => `${cellId} ${formatDuration(behindMs)}`),
+    3,
+  );
+}
+
+/** A terminal would cut these off in a column. */
+function notesOf({ name, cells }: SinkView, now: number): string[] {
+  const [older, unknown] = [inState(cells, 'older'), inState(cells, 'unknown')];
+  const failures = Map.groupBy(inState(cells, 'failing'), ({ failure }) => failure?.reason);
+  return [
+    ...[...failures].map(([reason, group]) => {
+      const since = Math.min(...group.map(({ failure }) => failure?.since ?? now));
+      return `failing on ${cellsText(group)} for ${calmSpan(now - since)}: ${reason}`;
+    }),
+    ...lossesOf(cells).map(({ text, at }) => `${text} (last ${calmSpan(now - at)} ago)`),
+    ...[...Map.groupBy(cells, ({ note }) => note)].flatMap(([note, group]) =>
+      note === undefined ? [] : `on ${cellsText(group)}, ${note}`,
+    ),
+    ...(older.length > 0 ? [`${olderText(older)}: skep upgrade`] : []),
+    ...(unknown.length > 0 ? [`no report from ${cellsText(unknown)}: skep cells`] : []),
+  ].map((text) => `${name}: ${text}`);
+}
+
+async function list(cli: Cli): Promise<undefined> {
+  const answer = await cli.client.call('listSinks', {}, { signal: cli.signal });
+  if (isData(cli)) {
+    await printData(cli, answer);
+    return;
+  }
+  const now = cli.io.clock.now();
+  const none = 'There is no sink. To add one: skep sink add URL';
+  await printListing(cli, { columns: columnsAt(now), rows: answer.sinks, nameOf: (row) => row.name, none });
+  for (const note of answer.sinks.flatMap((sink) => notesOf(sink, now))) cli.warn(escapeText(note));
+}
