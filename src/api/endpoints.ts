@@ -11,7 +11,6 @@ import { desiredLrpSchema, desiredLrpSpecSchema, desiredLrpUpdateSchema } from '
 import { journalEventSchema } from '../model/event.ts';
 import { cellIdSchema, domainNameSchema, processGuidSchema } from '../model/ids.ts';
 import { passphraseLockSchema } from '../model/keyring.ts';
-import { sinkRoutes } from './sinks/sink-routes.ts';
 import { alertRoutes } from './alerts/alert-routes.ts';
 import { applicationRoutes } from './applications/application-routes.ts';
 import { authRoutes } from './auth/auth-routes.ts';
@@ -39,6 +38,7 @@ import { httpsRoutes } from './routes/https-routes.ts';
 import { scheduleRoutes } from './schedules/schedule-routes.ts';
 import { secretRoutes } from './secrets/secret-routes.ts';
 import { serviceQueryShape, serviceTraceSchema, serviceViewSchema } from './services/service-shapes.ts';
+import { sinkRoutes } from './sinks/sink-routes.ts';
 import { backupViewSchema, doctorSchema, storeFiguresSchema } from './status/doctor-shapes.ts';
 import { lackSchema } from './status/in-force.ts';
 import { ifShownSchema, planRequestSchema, planSchema } from './status/plan-shapes.ts';

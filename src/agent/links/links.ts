@@ -147,9 +147,7 @@ export class Links {
     { signal, deadlineMs = deadlineOf(method) }: RequestHow,
   ): Promise<CellRequestResult<N>> {
     const all = [...this.#links.values()];
-    const live = all
-      .filter((link) => link.live && knows(link, method))
-      .sort((a, b) => a.penalty - b.penalty);
+    const live = all.filter((link) => link.live && knows(link, method)).sort((a, b) => a.penalty - b.penalty);
     const [first, ...others] = live.flatMap((link) => {
       const { connection } = link;
       if (connection === undefined) return [];

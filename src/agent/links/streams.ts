@@ -26,6 +26,7 @@ import { shownLines } from '../logs/shown-lines.ts';
 import type { ProcessStream, Runtime } from '../runtime.ts';
 import type { CellSecrets } from '../secrets/cell-secrets.ts';
 import { type ServerRole, serveOrder } from '../server-role.ts';
+import { serveSinkTest } from '../sinks/follow.ts';
 import { drain, sendControl, sendData, sendError } from './send.ts';
 import { serveImage } from './serve-image.ts';
 import { type StreamTarget, target } from './stream-target.ts';
@@ -186,6 +187,8 @@ async function serveKind(
       return await sendData(socket, await routerOf(options).connections({ signal }));
     case 'requests':
       return await sendData(socket, (await options.edge?.requests()) ?? { open: [] });
+    case 'sinkTest':
+      return await serveSinkTest(options, socket, request, signal);
     case 'unknown':
       throw new SkepError('InvalidRequest', `cell ${options.cellId} does not know this request`, {
         hint: 'the cell has an older release than the server: skep upgrade',

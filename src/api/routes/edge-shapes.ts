@@ -96,7 +96,9 @@ export const edgeGapsMax = 500;
 const markSchema = z.object({ epoch: z.number(), revision: z.number(), digest: z.string().max(64) });
 export type ListMark = Readonly<z.infer<typeof markSchema>>;
 
-export const isNewerList = (one: ListMark, other: ListMark | undefined): boolean =>
+type Place = Omit<ListMark, 'digest'>;
+
+export const isNewerList = (one: Place, other: Place | undefined): boolean =>
   other === undefined || (one.epoch - other.epoch || one.revision - other.revision) > 0;
 
 /** Only cells that have sent `traffic` on this connection get it, because others disconnect. */

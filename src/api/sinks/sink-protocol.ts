@@ -40,6 +40,7 @@ export const sinkTestRequest = z.object({
   target: sinkTargetSchema,
   text: z.string(),
 });
+export type SinkTest = Omit<z.infer<typeof sinkTestRequest>, 'kind'>;
 
 const reason = z.string().max(500);
 export const sinkTestAnswerSchema = z.object({ tookMs: z.number(), failure: reason.optional() });
@@ -62,6 +63,8 @@ export type SinkProgress = z.infer<typeof sinkProgressSchema>;
 /** It has no answer. Only servers that have `sinks` in their welcome get it, because others disconnect. */
 export const sinkReportSchema = z.object({
   type: z.literal('sinks'),
-  sinks: z.array(sinkProgressSchema.extend({ id: z.string().max(64), version: z.number() })).max(10 * sinksMax),
+  sinks: z
+    .array(sinkProgressSchema.extend({ id: z.string().max(64), version: z.number() }))
+    .max(10 * sinksMax),
 });
 export type SinkReport = z.infer<typeof sinkReportSchema>;

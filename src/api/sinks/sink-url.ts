@@ -34,7 +34,10 @@ interface Options {
 export function parseSinkUrl(text: string, { tenant, ca }: Options = {}): SinkAddress {
   const [, name = ''] = /^([a-z+-]+):\/\//.exec(text.slice(0, 20).toLowerCase()) ?? [];
   if (name.includes('udp')) {
-    throw refusal('Skep sends no syslog over UDP, which loses lines unnoticed', 'use TCP: syslog://HOST:PORT');
+    throw refusal(
+      'Skep sends no syslog over UDP, which loses lines unnoticed',
+      'use TCP: syslog://HOST:PORT',
+    );
   }
   const scheme = Object.hasOwn(schemes, name) ? schemes[name] : undefined;
   if (scheme === undefined) {

@@ -44,7 +44,9 @@ async function remove(cli: Cli, name: string): Promise<undefined> {
   const { client, signal } = cli;
   const { sinks } = await client.call('listSinks', {}, { signal });
   const sink = sinks.find((one) => one.name === name);
-  const waiting = sink?.cells.some(({ behindMs = 0 }) => behindMs > 0) ? ', and not send the lines that wait' : '';
+  const waiting = sink?.cells.some(({ behindMs = 0 }) => behindMs > 0)
+    ? ', and not send the lines that wait'
+    : '';
   // The server refuses an unknown name.
   if (sink !== undefined) await confirm(cli, escapeText(`Remove sink ${name} (${sink.shown})${waiting}?`));
   const { revision } = await client.call('removeSink', { params: { name } }, { signal });

@@ -22,7 +22,8 @@ export function testCommand(host: Host): Command {
 async function testAll(cli: Cli, given: readonly string[]): Promise<number> {
   const { sinks } = await cli.client.call('listSinks', {}, { signal: cli.signal });
   const names = given.length > 0 ? given : sinks.map(({ name }) => name);
-  if (names.length === 0) throw new SkepError('ResourceNotFound', 'there is no sink', { hint: 'skep sink add URL' });
+  if (names.length === 0)
+    throw new SkepError('ResourceNotFound', 'there is no sink', { hint: 'skep sink add URL' });
   // All at once, so that a silent sink holds up no other.
   const results = await Promise.all(names.map((name) => sendTest(cli, name)));
   if (isData(cli)) await printData(cli, results);

@@ -323,7 +323,9 @@ function parseMessage(
   }
   const type = typeof json === 'object' && json !== null && 'type' in json ? json.type : undefined;
   const schema =
-    type === 'figures' || type === 'routing' || type === 'traffic' || type === 'sinks' ? schemas[type] : cellMessageSchema;
+    type === 'figures' || type === 'routing' || type === 'traffic' || type === 'sinks'
+      ? schemas[type]
+      : cellMessageSchema;
   const parsed = schema.safeParse(json);
   if (parsed.success) return parsed.data;
   const issue = parsed.error.issues[0];

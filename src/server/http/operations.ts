@@ -1,7 +1,6 @@
 /** The handlers of all topics. A route without a handler does not compile. */
 
 import type { RouteName } from '../../api/endpoints.ts';
-import { sinkHandlers } from '../sinks/handlers.ts';
 import { alertHandlers } from '../alerts/handlers.ts';
 import { foreignHandlers } from '../applications/foreign.ts';
 import { applicationHandlers } from '../applications/handlers.ts';
@@ -34,6 +33,7 @@ import { scheduleHandlers } from '../schedules/handlers.ts';
 import { secretHandlers } from '../secrets/handlers.ts';
 import { keyringHandlers } from '../secrets/keyring.ts';
 import { serviceHandlers } from '../services/handlers.ts';
+import { sinkHandlers } from '../sinks/handlers.ts';
 import { debugHandlers } from '../status/debug-state.ts';
 import { questionHandlers } from '../status/questions.ts';
 import { statusHandlers } from '../status/status.ts';

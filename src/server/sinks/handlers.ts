@@ -56,7 +56,10 @@ async function refuseTwin(context: ApiContext, state: ClusterState, body: NewSin
 
 function nameOf({ sinks }: ClusterState, { name, replace }: NewSink, kind: string): string {
   if (name === undefined && replace) {
-    throw new SkepError('InvalidRequest', 'name the sink to replace', { field: 'name', hint: 'add --name NAME' });
+    throw new SkepError('InvalidRequest', 'name the sink to replace', {
+      field: 'name',
+      hint: 'add --name NAME',
+    });
   }
   if (name !== undefined && !replace && sinks.has(name)) {
     throw new SkepError('ResourceExists', `sink ${name} exists`, { hint: 'to change it, add --replace' });
@@ -121,7 +124,10 @@ const testSink: Handler<'testSink'> = async (context, { params: { name } }, call
   ].sort((a, b) => (a.cellId < b.cellId ? -1 : 1));
   const arrived = cells.filter(({ failure }) => failure === undefined).length;
   const message = `tested the sink: it works on ${arrived} of ${cells.length} cells`;
-  await write(context, call, [], () => ({ puts: auditEvents(context, call, name, message), result: undefined }));
+  await write(context, call, [], () => ({
+    puts: auditEvents(context, call, name, message),
+    result: undefined,
+  }));
   return { name, cells };
 };
 

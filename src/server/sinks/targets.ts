@@ -31,7 +31,11 @@ type Sealed = SinkTarget & Pick<CellRequestParams<'sink'>, 'id' | 'version'>;
 export const sealedText = (sealed: Sealed): string => JSON.stringify(sealed);
 
 /** Undefined: it is gone, or this server cannot decrypt it. */
-export async function knownTarget(store: Store, name: string, signal: AbortSignal): Promise<Sealed | undefined> {
+export async function knownTarget(
+  store: Store,
+  name: string,
+  signal: AbortSignal,
+): Promise<Sealed | undefined> {
   const text = await openSealed(store, targetKey(name), signal);
   return text === undefined ? undefined : (JSON.parse(text) as Sealed);
 }

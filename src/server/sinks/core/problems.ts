@@ -25,7 +25,9 @@ function failing({ name, shown, cells }: SinkView): FoundProblem[] {
   if (late.length === 0) return [];
   const span = spanOf(Math.max(...late.map(({ behindMs = 0 }) => behindMs)));
   const text = `the sink ${name} (${shown}) is up to ${span} behind on ${cellsText(late)}`;
-  return [problem('sink.failing', { subject: name, short: `sink ${name} is behind`, text, hint: 'skep sink ls' })];
+  return [
+    problem('sink.failing', { subject: name, short: `sink ${name} is behind`, text, hint: 'skep sink ls' }),
+  ];
 }
 
 function losses({ name, cells }: SinkView, now: Millis): FoundProblem[] {
@@ -40,5 +42,7 @@ function older({ name, cells }: SinkView): FoundProblem[] {
   const old = cells.filter(({ state }) => state === 'older');
   if (old.length === 0) return [];
   const text = `${olderText(old)} to the sink ${name}`;
-  return [problem('sink.older', { subject: name, short: `sink ${name} lacks cells`, text, hint: 'skep upgrade' })];
+  return [
+    problem('sink.older', { subject: name, short: `sink ${name} lacks cells`, text, hint: 'skep upgrade' }),
+  ];
 }

@@ -34,5 +34,9 @@ function cellView(state: ClusterState, sink: Sink, cellId: CellId, report: SinkR
     return { cellId, state: presence && !cellKnows(presence, capabilities.sinks) ? 'older' : 'unknown' };
   }
   const { id: _id, version: _version, ...progress } = own;
-  return { cellId, state: progress.failure ? 'failing' : progress.behindMs > 0 ? 'behind' : 'ok', ...progress };
+  return {
+    cellId,
+    state: progress.failure ? 'failing' : progress.behindMs > 0 ? 'behind' : 'ok',
+    ...progress,
+  };
 }

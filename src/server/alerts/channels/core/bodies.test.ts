@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { alertFullOf, anAlert } from '../../../../../test/kit/alerts/messages.ts';
 import type { AlertMessage } from '../../../../api/alerts/alert-message.ts';
+import { retryAfterMs, statusText } from '../../../../api/failure-text.ts';
 import { mailBody, ntfyBody, webhookBody } from './bodies.ts';
 import { discordBody, markdownBody, slackBody } from './chat-bodies.ts';
-import { retryAfterMs, statusText } from './failure-text.ts';
 
 const topic = { base: '/', topic: 'ops', priority: undefined, tags: [] };
 const ntfy = (message: AlertMessage) => ntfyBody(message, topic);

@@ -1,9 +1,8 @@
 /** An alert for a webhook, for ntfy, and as a mail. */
 import type { AlertMessage } from '../../../../api/alerts/alert-message.ts';
 import type { NtfySettings } from '../../../../api/alerts/channel-url.ts';
+import { cleanLine, cleanText } from '../../../../base/core/clean-text.ts';
 import {
-  cleanLine,
-  cleanText,
   fitted,
   newestLines,
   type Parts,

@@ -1,21 +1,9 @@
 /** An alert as bounded text without control characters. Each channel puts these parts into its own form. */
 import type { AlertMessage } from '../../../../api/alerts/alert-message.ts';
 import { withTimes } from '../../../../api/moments.ts';
+import { cleanLine, cleanText } from '../../../../base/core/clean-text.ts';
 import { andMore, clipped, plural } from '../../../../base/core/text.ts';
 import { spanOf } from '../../../../base/core/words.ts';
-
-const terminalCodes = /\p{Cc}\[[\d;:?]*[A-Za-z]/gu;
-/** Also what changes the direction of text. The joiners stay, because emoji and Persian need them. */
-const invisible = /[[\p{Cc}\p{Cf}\p{Cs}\u2028\u2029]--[\n\u200c\u200d]]/gv;
-
-/** At most `max` characters, with newlines as the only control characters. */
-export function cleanText(text: string, max: number): string {
-  // Colours may take most of a line. The first cut keeps the work small when a line has megabytes.
-  const plain = clipped(text, max * 8).replace(terminalCodes, (code) => (code[0] === '\u001b' ? '' : code));
-  return clipped(plain.replace(/\r\n?/g, '\n').replace(invisible, ' ').trimEnd(), max);
-}
-
-export const cleanLine = (text: string, max: number): string => cleanText(text, max).replaceAll('\n', ' ');
 
 /** The newest lines that fit into `budget` characters. */
 export function newestLines(lines: readonly string[], budget: number): string[] {

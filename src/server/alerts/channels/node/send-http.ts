@@ -3,10 +3,10 @@ import { createHmac } from 'node:crypto';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { chatOf, ntfyOf, ntfyToken } from '../../../../api/alerts/channel-url.ts';
+import { retryAfterMs, statusText } from '../../../../api/failure-text.ts';
 import { type Clock, within } from '../../../../base/clock.ts';
 import { ntfyBody, webhookBody } from '../core/bodies.ts';
 import { discordBody, markdownBody, slackBody } from '../core/chat-bodies.ts';
-import { retryAfterMs, statusText } from '../core/failure-text.ts';
 import { SendError } from '../sender.ts';
 import type { Attempt } from './attempt.ts';
 

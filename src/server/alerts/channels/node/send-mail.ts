@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { createTransport } from 'nodemailer';
 import { mailOf } from '../../../../api/alerts/channel-url.ts';
+import { quoted } from '../../../../api/failure-text.ts';
 import { mailBody } from '../core/bodies.ts';
-import { quoted } from '../core/failure-text.ts';
 import { SendError } from '../sender.ts';
 import type { Attempt } from './attempt.ts';
 

@@ -1,6 +1,6 @@
-/** Why a send failed, in one line that may be stored and shown. */
+/** Why a send to an alert channel or a sink failed, in one line that may be stored and shown. */
 import { z } from 'zod';
-import { cleanLine } from './message-parts.ts';
+import { cleanLine } from '../base/core/clean-text.ts';
 
 const quoteMaxChars = 200;
 
@@ -42,10 +42,10 @@ export function retryAfterMs(header: string | undefined, now: number): number | 
   return Number.isFinite(waitMs) && waitMs > 0 ? waitMs : undefined;
 }
 
-const networkFailures: readonly (readonly [RegExp, string])[] = [
+const networkFailures = (sender: string, noun: string): readonly (readonly [RegExp, string])[] => [
   [/ECONNREFUSED/, 'nothing listens at that address'],
-  [/ENOTFOUND|EAI_AGAIN/, 'the server cannot find that host name'],
-  [/EHOSTUNREACH|ENETUNREACH/, 'the server has no route to that host'],
+  [/ENOTFOUND|EAI_AGAIN/, `the ${sender} cannot find that host name`],
+  [/EHOSTUNREACH|ENETUNREACH/, `the ${sender} has no route to that host`],
   [/ECONNRESET|EPIPE/, 'the receiver closed the connection without an answer'],
   [
     /wrong version number|packet length too long/,
@@ -53,10 +53,10 @@ const networkFailures: readonly (readonly [RegExp, string])[] = [
   ],
   [
     /self[- ]signed|unable to (verify|get)/i,
-    "the receiver's certificate is not from a known CA: add the channel with --ca FILE",
+    `the receiver's certificate is not from a known CA: add the ${noun} with --ca FILE`,
   ],
 ];
 
 /** @param said the code and the message of an error of the network or of TLS */
-export const networkText = (said: string): string | undefined =>
-  networkFailures.find(([pattern]) => pattern.test(said))?.[1];
+export const networkText = (said: string, sender = 'server', noun = 'channel'): string | undefined =>
+  networkFailures(sender, noun).find(([pattern]) => pattern.test(said))?.[1];

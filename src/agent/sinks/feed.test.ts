@@ -1,0 +1,244 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { FakeLogStore, logLine, logSource } from '../../../test/kit/logs/fake-log-store.ts';
+import { virtualClock } from '../../../test/kit/virtual-clock.ts';
+import { seededRng } from '../../base/core/rng.ts';
+import { silentLog } from '../../base/log.ts';
+import type { LogSource } from '../logs/core/stored-log.ts';
+import { Feed } from './feed.ts';
+import { type Refusal, type Sender, SinkError, type SinkLine } from './sender.ts';
+
+/** A cell with one sink. Its target keeps lines only when it confirms them, at most every `windowMs`. */
+class Scene implements Sender {
+  readonly clock = virtualClock();
+  readonly logs = new FakeLogStore({ now: () => this.clock.now() });
+  readonly kept: string[] = [];
+  /** The number of lines in each call of `send`. */
+  readonly sends: number[] = [];
+  addedAt = this.clock.now();
+  windowMs = 0;
+  failure: Error | undefined;
+  refusal: Refusal | undefined;
+  hangs = false;
+  file: string | undefined;
+  diskError: Error | undefined;
+  feed!: Feed;
+  stop!: () => Promise<void>;
+  #open: string[] = [];
+  #openedAt = 0;
+
+  start(applications: string[] = []): this {
+    const { clock, logs, addedAt } = this;
+    const life = new AbortController();
+    onTestFinished(() => life.abort());
+    const write = async (text: string): Promise<void> => {
+      if (this.diskError) throw this.diskError;
+      this.file = text;
+    };
+    const file = { read: async () => this.file, write };
+    const parts = { logs, clock, file, rng: seededRng(1), log: silentLog };
+    this.feed = new Feed({ ...parts, sink: { applications, addedAt }, open: async () => this });
+    const done = this.feed.run(life.signal);
+    this.stop = async () => {
+      life.abort();
+      await clock.advance(5_000);
+      await done;
+    };
+    return this;
+  }
+
+  writes(texts: readonly string[], source: Partial<LogSource> = {}, at = this.clock.now()): string {
+    return this.logs.add(
+      logSource(source),
+      texts.map((text) => logLine(at, text)),
+    );
+  }
+
+  seconds(count: number): Promise<void> {
+    return this.clock.advance(count * 1_000);
+  }
+
+  async send(lines: readonly SinkLine[], signal: AbortSignal): Promise<Refusal | undefined> {
+    this.sends.push(lines.length);
+    if (this.hangs) await this.clock.sleep(3_600_000, signal);
+    // As with syslog, a write may succeed though the target is gone.
+    if (this.failure && this.windowMs === 0) throw this.failure;
+    if (this.#open.length === 0) this.#openedAt = this.clock.monotonic();
+    this.#open.push(...lines.map(({ entry }) => entry.text));
+    return this.refusal;
+  }
+
+  get isConfirmDue(): boolean {
+    return this.clock.monotonic() - this.#openedAt >= this.windowMs;
+  }
+
+  async confirm(): Promise<void> {
+    if (this.failure) throw this.failure;
+    this.kept.push(...this.#open.splice(0));
+  }
+
+  close(): void {
+    this.#open = [];
+  }
+}
+
+const away = new SinkError('nothing listens');
+const numbers = (count: number): string[] => Array.from({ length: count }, (_, at) => String(at));
+
+test('a sink gets the lines of its applications from the time at which it was added', async () => {
+  const scene = new Scene();
+  scene.logs.batchSize = 1;
+  scene.writes(['old', 'older'], { application: 'shop' }, scene.addedAt - 1);
+  await scene.start(['shop']).seconds(3);
+  scene.writes(['new'], { application: 'shop' });
+  scene.writes(['other'], { application: 'blog', instanceGuid: 'i2' });
+  await scene.seconds(3);
+  scene.writes(['after the clock went back'], { application: 'shop' }, scene.addedAt - 3_600_000);
+  await scene.seconds(3);
+  expect(scene.kept).toEqual(['new', 'after the clock went back']);
+  expect(scene.feed.progress).toEqual({ behindMs: 0 });
+});
+
+test('a cell whose clock is behind that of the server sends new lines', async () => {
+  const scene = new Scene();
+  scene.addedAt += 3_600_000;
+  await scene.start().seconds(3);
+  scene.writes(['new']);
+  await scene.seconds(3);
+  expect(scene.kept).toEqual(['new']);
+});
+
+test.each([0, 30_000])(
+  'a target that was away misses nothing across a restart (window %i ms)',
+  async (windowMs) => {
+    const scene = Object.assign(new Scene(), { windowMs }).start();
+    scene.writes(['1']);
+    await scene.seconds(40);
+    scene.failure = away;
+    scene.writes(['2']);
+    await scene.seconds(40);
+    expect(scene.feed.progress).toMatchObject({ behindMs: 40_000, failure: { isLasting: false } });
+    await scene.seconds(80);
+    expect(scene.feed.progress?.failure).toMatchObject({ isLasting: true, reason: 'nothing listens' });
+    await scene.stop();
+    scene.logs.end(scene.writes(['3'], { instanceGuid: 'i2' }));
+    scene.failure = undefined;
+    await scene.start().seconds(40);
+    expect([scene.kept, scene.feed.progress]).toEqual([['1', '2', '3'], { behindMs: 0 }]);
+  },
+);
+
+test('a planned stop confirms what is on its way, so nothing comes twice', async () => {
+  const scene = Object.assign(new Scene(), { windowMs: 30_000 }).start();
+  scene.writes(['1']);
+  await scene.seconds(3);
+  await scene.stop();
+  await scene.start().seconds(40);
+  expect([scene.kept, scene.sends]).toEqual([['1'], [1]]);
+});
+
+test('what the cell has deleted meanwhile is counted once, and the target hears of it', async () => {
+  const scene = Object.assign(new Scene(), { failure: away as Error | undefined }).start();
+  const cut = scene.writes(['1', '2', '3']);
+  const gone = scene.writes(['4'], { instanceGuid: 'i2' });
+  await scene.seconds(60);
+  await scene.stop();
+  scene.logs.delete(cut, 2);
+  scene.logs.delete(gone);
+  await scene.start().seconds(60);
+  scene.failure = undefined;
+  await scene.seconds(60);
+  scene.logs.delete(cut);
+  await scene.seconds(60);
+  expect(scene.kept).toEqual([
+    'lines are missing: the cell deleted the logs of 1 container before they were sent',
+    expect.stringContaining('the cell deleted them'),
+    '3',
+  ]);
+  expect(scene.feed.progress?.deleted?.count).toBe(2);
+  expect(scene.file).not.toContain(cut);
+});
+
+test('refused lines hold up no others, and their count survives a restart', async () => {
+  const scene = new Scene().start();
+  scene.refusal = { count: 2, reason: 'too old' };
+  for (const text of ['1', '2']) {
+    scene.writes([text]);
+    await scene.seconds(3);
+  }
+  await scene.stop();
+  await scene.start().seconds(3);
+  expect([scene.sends, scene.feed.progress?.refused]).toMatchObject([
+    [1, 1],
+    { count: 4, reason: 'too old' },
+  ]);
+});
+
+test('it waits as long as the target asks, but not for hours', async () => {
+  const scene = Object.assign(new Scene(), { failure: new SinkError('429', 86_400_000) }).start();
+  scene.writes(['1']);
+  await scene.seconds(590);
+  expect(scene.sends).toHaveLength(1);
+  await scene.seconds(20);
+  expect(scene.sends).toHaveLength(2);
+});
+
+test('a target that hangs costs one batch of memory, shows as behind, and holds up no stop', async () => {
+  const scene = Object.assign(new Scene(), { hangs: true }).start();
+  scene.writes(numbers(50_000));
+  await scene.seconds(20);
+  expect([scene.sends, scene.feed.progress?.behindMs]).toEqual([[3_000], 20_000]);
+  await scene.stop();
+  scene.hangs = false;
+  scene.writes(['quiet'], { instanceGuid: 'i2' });
+  await scene.start().seconds(3);
+  expect(scene.kept.filter((text) => text !== 'quiet').join()).toBe(numbers(50_000).join());
+  expect(scene.kept.indexOf('quiet')).toBe(8_000);
+});
+
+test.each([(text: string) => text.slice(0, -9), () => '', () => '\0\0\0', () => '{"confirmed":[["a","x"]]}'])(
+  'a torn position file loses no line, and the sink says why lines come twice (%#)',
+  async (tear) => {
+    const scene = new Scene().start();
+    scene.writes(['1']);
+    await scene.seconds(3);
+    await scene.stop();
+    scene.file = tear(scene.file ?? '');
+    scene.writes(['2']);
+    await scene.start().seconds(3);
+    expect([scene.kept, scene.feed.progress?.note]).toEqual([
+      ['1', '1', '2'],
+      expect.stringContaining('damaged'),
+    ]);
+  },
+);
+
+test('lines keep flowing on a full disk, and the position is saved when there is room', async () => {
+  const scene = new Scene();
+  scene.diskError = Object.assign(new Error('ENOSPC'), { code: 'ENOSPC' });
+  await scene.start().seconds(3);
+  scene.writes(['1']);
+  await scene.seconds(40);
+  expect([scene.kept, scene.feed.progress?.note]).toEqual([
+    ['1'],
+    expect.stringContaining('the disk is full'),
+  ]);
+  scene.diskError = undefined;
+  await scene.seconds(40);
+  expect([scene.file, scene.feed.progress?.note]).toEqual([
+    expect.stringContaining('["instance-1",1]'),
+    undefined,
+  ]);
+});
+
+test('a log that cannot be read holds up no other', async () => {
+  const scene = new Scene();
+  const broken = scene.writes(['1']);
+  scene.writes(['2'], { instanceGuid: 'i2' });
+  const read = scene.logs.read.bind(scene.logs);
+  scene.logs.read = (key, options) => {
+    if (key === broken) throw Object.assign(new Error('EIO'), { code: 'EIO' });
+    return read(key, options);
+  };
+  await scene.start().seconds(3);
+  expect([scene.kept, scene.feed.progress?.note]).toEqual([['2'], 'a log of web cannot be read: EIO']);
+});
