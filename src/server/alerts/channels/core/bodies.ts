@@ -2,14 +2,7 @@
 import type { AlertMessage } from '../../../../api/alerts/alert-message.ts';
 import type { NtfySettings } from '../../../../api/alerts/channel-url.ts';
 import { cleanLine, cleanText } from '../../../../base/core/clean-text.ts';
-import {
-  fitted,
-  newestLines,
-  type Parts,
-  partsOf,
-  plainBody,
-  toneOf,
-} from './message-parts.ts';
+import { fitted, newestLines, type Parts, partsOf, plainBody, toneOf } from './message-parts.ts';
 
 const moment = (at: number): string => new Date(at).toISOString();
 const name = (text: string): string => cleanLine(text, 200);
