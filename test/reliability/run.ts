@@ -34,6 +34,7 @@ import { playRestic, resticRow } from './restic/rows.ts';
 import type { Lab } from './row.ts';
 import { rows, setUp } from './rows/all.ts';
 import { type Played, play } from './session.ts';
+import { playSinks, sinksRow } from './sinks/rows.ts';
 import { isGood, markdown } from './table.ts';
 import { vmRows } from './vm/rows.ts';
 import { playOnVm } from './vm/session.ts';
@@ -207,6 +208,7 @@ async function everything(): Promise<number> {
   if (flags.out !== undefined) writeFileSync(flags.out, '');
   const others = [
     ...(isWanted(resticRow) ? [async () => reportMore([playRestic()], 'this machine')] : []),
+    ...(isWanted(sinksRow) ? [async () => reportMore([await playSinks()], 'this machine')] : []),
     ...(vmRows.some(isWanted) ? [onVm] : []),
     ...(engineRows.some(isWanted) ? [onEngines] : []),
     ...(isWanted(longRunRow) ? [async () => reportMore([playLongRun()], 'this machine')] : []),
@@ -224,6 +226,7 @@ if (flags.list) {
   for (const { id, fault } of [
     ...rows,
     resticRow,
+    sinksRow,
     ...vmRows,
     ...engineRows,
     longRunRow,

@@ -132,7 +132,14 @@ test('an older cell is named, and an older server is a reason to wait', async ()
   );
   expect((await skep('status -o json')).out).toContain('"sink.older"');
   expect((await skep('debug newer')).out).toContain('Sinks: syslog');
-  const server = { v: 1, server: 'old', apiAddress: '127.0.0.9:7400', version: '0.1.0', since: 1 } as const;
+  const server = {
+    v: 1,
+    server: 'old',
+    apiAddress: '127.0.0.9:7400',
+    version: '0.1.0',
+    memberId: '1',
+    startedAt: 1,
+  } as const;
   await scene.api.seed({ puts: [put(serverKey('old'), server)] });
   expect((await skep('sink add syslog://other.test')).err).toContain('server old runs an older release');
 });

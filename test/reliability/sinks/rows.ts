@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { messageOf } from '../../../src/base/core/errors.ts';
+import { privateTls } from '../../kit/alerts/receivers.ts';
 import { type E2eCluster, e2eCluster, eventually, testImage } from '../../kit/e2e-cluster.ts';
 import { freePorts } from '../../kit/ports.ts';
-import { privateTls } from '../../kit/alerts/receivers.ts';
 import { Notes } from '../notes.ts';
 import type { Played } from '../session.ts';
 import { Rsyslog } from './rsyslog.ts';
@@ -35,10 +35,14 @@ async function types({ cluster, notes }: Scene, line: string, ...rest: string[])
 }
 
 function tally(server: Rsyslog) {
-  const seen = server.lines().flatMap((line) => /^\S+ count default\/\d stdout (\w+ \w+ \d+)$/.exec(line)?.[1] ?? []);
+  const seen = server
+    .lines()
+    .flatMap((line) => /^\S+ count default\/\d stdout (\w+ \w+ \d+)$/.exec(line)?.[1] ?? []);
   const all = new Set(seen);
   const ends = [...all].map((line) => line.split(' ')).filter(([, word]) => word === 'end');
-  const written = ends.flatMap(([id, , last]) => Array.from({ length: Number(last) }, (_, at) => `${id} line ${at + 1}`));
+  const written = ends.flatMap(([id, , last]) =>
+    Array.from({ length: Number(last) }, (_, at) => `${id} line ${at + 1}`),
+  );
   const missing = written.filter((line) => !all.has(line)).length;
   return { ends: ends.length, written: written.length, missing, twice: seen.length - all.size };
 }
@@ -65,9 +69,11 @@ async function play(scene: Scene): Promise<void> {
   await types(scene, `run count ${testImage} --pull never -m 16 -n 2`, '--', 'sh', '-c', counts);
   await flows(scene);
   const long = `head -c 3000000 /dev/zero | tr '\\0' x; echo; echo finished`;
-  await types(scene, `task run ${testImage} --pull never -m 32 --name long --detach`, '--', 'sh', '-c', long);
+  await types(scene, `task run long ${testImage} --pull never -m 32 --detach`, '--', 'sh', '-c', long);
   const startedAt = Date.now();
-  await eachGets(scene, 'the task', (server) => server.lines().some((line) => line.endsWith(' stdout finished')));
+  await eachGets(scene, 'the task', (server) =>
+    server.lines().some((line) => line.endsWith(' stdout finished')),
+  );
   notes.time('a task is started → its last line is in rsyslog', Date.now() - startedAt, 15_000);
 
   await all((server) => server.stop('SIGTERM').then(() => server.start()));
@@ -77,10 +83,14 @@ async function play(scene: Scene): Promise<void> {
   await all((server) => server.stop('SIGKILL'));
   await types(scene, 'update count -e COLOUR=blue --healthy-for 1s --watch-for 2s --yes');
   await eventually('the failure is a problem', 120_000, async () => {
-    if (!(await cluster.skep(['status', '-o', 'json'])).stdout.includes('"sink.failing"')) throw new Error('not yet');
+    if (!(await cluster.skep(['status', '-o', 'json'])).stdout.includes('"sink.failing"'))
+      throw new Error('not yet');
   });
   const listed = await types(scene, 'sink ls');
-  notes.holds('`skep sink ls` says why, and how far behind', /failing +0\/2 +cell-.*nothing listens/s.test(listed));
+  notes.holds(
+    '`skep sink ls` says why, and how far behind',
+    /failing +0\/2 +cell-.*nothing listens/s.test(listed),
+  );
   await types(scene, 'stop count --yes');
   const agent = cluster.agentNamed('cell-2');
   await cluster.kill(agent, 'SIGKILL');
@@ -95,7 +105,9 @@ async function play(scene: Scene): Promise<void> {
   for (const server of servers) {
     const { written, missing, twice } = tally(server);
     notes.count(`${server.name}: of ${written} lines missing (${twice} came twice)`, missing, 0);
-    const parts = server.lines().map((line) => /^\S+ long default\/task stdout\+? (x+)$/.exec(line)?.[1] ?? '');
+    const parts = server
+      .lines()
+      .map((line) => /^\S+ long default\/task stdout\+? (x+)$/.exec(line)?.[1] ?? '');
     notes.count(`${server.name}: bytes of a line of 3 MB`, parts.join('').length, 3_000_000, true);
   }
 }

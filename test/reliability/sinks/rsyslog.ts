@@ -28,7 +28,6 @@ export class Rsyslog {
       `input(type="imtcp" address="127.0.0.1" port="${port}" ruleset="remote")`,
       'template(name="parts" type="string" string="%hostname% %app-name% %procid% %msgid% %msg%\\n")',
       `ruleset(name="remote") { action(type="omfile" file="${this.path('out')}" template="parts") }`,
-      `action(type="omfile" file="${this.path('own')}")`,
     ];
     writeFileSync(this.path('conf'), `${lines.join('\n')}\n`);
   }
