@@ -12,6 +12,8 @@ import { partsOf, type Sender, SinkError, type SinkLine, streamOf, textOf } from
 const windowMs = 30_000;
 /** A slow receiver must be able to read a whole window within the deadline. */
 const windowBytes = 1_000_000;
+/** A proxy that closes an idle connection would cause a repetition. */
+const idleMs = 5_000;
 const connectDeadlineMs = 10_000;
 const readDeadlineMs = 60_000;
 /** A receiver that stops while lines travel must be seen to close first, or its close would pass for a confirmation. */
@@ -59,6 +61,7 @@ interface Connection {
   /** Resolves when the connection has ended: with undefined if the receiver closed it after the sender did. */
   readonly ended: Promise<Error | undefined>;
   bytes: number;
+  sentAt: number;
 }
 
 export class SyslogSender implements Sender {
@@ -71,8 +74,9 @@ export class SyslogSender implements Sender {
 
   get isConfirmDue(): boolean {
     if (this.#connection === undefined) return true;
-    const { socket, openedAt, bytes } = this.#connection;
-    return socket.destroyed || bytes >= windowBytes || this.#options.clock.monotonic() - openedAt >= windowMs;
+    const { socket, openedAt, sentAt, bytes } = this.#connection;
+    const now = this.#options.clock.monotonic();
+    return socket.destroyed || bytes >= windowBytes || now - openedAt >= windowMs || now - sentAt >= idleMs;
   }
 
   async send(lines: readonly SinkLine[], signal: AbortSignal): Promise<undefined> {
@@ -80,6 +84,7 @@ export class SyslogSender implements Sender {
     const host = field(this.#options.cellId, 255);
     const data = Buffer.from(lines.map((line) => framesOf(line, host)).join(''));
     connection.bytes += data.length;
+    connection.sentAt = this.#options.clock.monotonic();
     const written = new Promise<Error | undefined>((resolve) =>
       connection.socket.write(data, (error) => resolve(error ? connection.ended : undefined)),
     );
@@ -111,7 +116,7 @@ export class SyslogSender implements Sender {
     const { host, port, isTls, ca, clock } = this.#options;
     const name = isIP(host) === 0 && { servername: host };
     const socket = isTls ? connectTls({ host, port, ca, ...name }) : connect({ host, port });
-    const connection = { socket, openedAt: clock.monotonic(), ended: endOf(socket), bytes: 0 };
+    const connection = { socket, openedAt: clock.monotonic(), ended: endOf(socket), bytes: 0, sentAt: 0 };
     this.#connection = connection;
     const late = () => new SinkError(`no answer within ${connectDeadlineMs / 1_000} s`);
     await withDeadline(clock, connectDeadlineMs, signal, late, (inner) =>

@@ -103,9 +103,26 @@ test('TLS needs the CA and the right name, and a wrong scheme is no success', as
   expect([good.messages.map(textIn), wrongName.messages]).toEqual([['a'], []]);
 });
 
+test.each([
+  ['30 s', 'a', 4_000, 8],
+  ['a pause', 'a', 5_000, 1],
+  ['1 MB', 'a'.repeat(400_000), 0, 3],
+])('a window of syslog ends after %s', async (_what, text, pauseMs, sends) => {
+  let now = 0;
+  const { host } = await syslogReceiver();
+  const opened = sender({ url: `syslog://${host}` }, { ...systemClock, monotonic: () => now });
+  let count = 0;
+  do {
+    await opened.send(linesOf(text), signal);
+    now += pauseMs;
+  } while (++count < 20 && !opened.isConfirmDue);
+  expect(count).toBe(sends);
+});
+
 test('a syslog server that closes first confirms nothing, though the write has succeeded', async () => {
   const { host, sockets, messages } = await syslogReceiver();
-  const opened = sender({ url: `syslog://${host}` });
+  const clock = { ...systemClock, monotonic: () => 0 };
+  const opened = sender({ url: `syslog://${host}` }, clock);
   await opened.send(linesOf('a'), signal);
   await vi.waitUntil(() => messages.length === 1, { timeout: 10_000 });
   expect(opened.isConfirmDue).toBe(false);

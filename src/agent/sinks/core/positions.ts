@@ -134,7 +134,7 @@ export class Positions {
 
   /** Infinity: no line waits. */
   get oldestWaiting(): number {
-    return this.#waiting.values().reduce((low, at) => Math.min(low, at), Infinity);
+    return [...this.#waiting.values()].reduce((low, at) => Math.min(low, at), Infinity);
   }
 
   /** The target has all that was on its way. */
