@@ -83,6 +83,8 @@ export interface CellOptions {
   readonly logFiles?: { readonly directory: string; settings(): LogSettings } | undefined;
   readonly dial: Dial;
   readonly prober: Prober;
+  /** Where the cell saves how far each sink has got. Absent: it sends to none. */
+  readonly sinkDirectory?: string | undefined;
   /** Absent: this cell refuses containers with secrets or files. */
   readonly secretFolder?: SecretFolder | undefined;
   /** Absent: this cell refuses containers with volumes. */

@@ -34,6 +34,7 @@ import { logStreams, startLogs } from './logs/start-logs.ts';
 import { keepPresence, type Presence } from './presence.ts';
 import type { Container, RuntimeEvent } from './runtime.ts';
 import { CellSecrets } from './secrets/cell-secrets.ts';
+import { followSinks } from './sinks/follow.ts';
 import { CellSteps } from './steps/cell-steps.ts';
 import { Upgrades } from './upgrades.ts';
 import { Usage } from './usage.ts';
@@ -152,15 +153,11 @@ class RunningCell implements Cell {
   async #untilDone(events: Promise<void>): Promise<void> {
     const { lacks } = this.#options;
     const room = lacks && keepRoom(lacks, () => this.#makeRoom(), this.#options);
+    const sinks = followSinks(this.#cell, this.#options.sinkDirectory);
     const parts = [this.#engine, this.#links, this.#sweep, this.#confirmer, this.#presence, this.#journal];
     const { imageVolumes, logs } = this.#cell;
-    const more = [this.#options.router, this.#usage, this.#volumes, imageVolumes, this.#consoles];
-    await Promise.all([
-      ...[...parts, ...more].map(async (part) => await part?.done),
-      events,
-      room,
-      logs?.done,
-    ]);
+    const more = [this.#options.router, this.#usage, this.#volumes, imageVolumes, this.#consoles, logs];
+    await Promise.all([...[...parts, ...more].map(async (part) => await part?.done), events, room, sinks]);
     this.#instances.close();
     this.#tasks.close();
   }

@@ -87,6 +87,7 @@ export async function runCell(
     logFiles: { directory: join(config.dataDir, 'logs'), settings: () => live },
     dial: cellDial(certificates),
     prober: networkProber(),
+    sinkDirectory: join(config.dataDir, 'sinks'),
     secretFolder: secretFolder(config),
     ...mountParts(context, live),
     backupTools: backupTools(context),
