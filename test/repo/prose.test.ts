@@ -23,6 +23,7 @@ const readers: Readonly<Record<string, string>> = {
   'src/cli/applications/build-docker.ts': 'what the docker command says',
   'src/cli/usage.ts': 'what commander says of an option',
   'src/client/request.ts': 'a server of an older release has only a sentence for a route that it lacks',
+  'src/agent/sinks/loki.ts': 'what Loki says about the lines that it refuses',
   'src/api/failure-text.ts': 'what OpenSSL says; nodemailer replaces its codes',
   'src/server/views/hub.ts': 'what re2 says of an expression',
   'src/api/status/event-text.ts':

@@ -16,6 +16,7 @@ class Scene implements Sender {
   readonly sends: number[] = [];
   addedAt = this.clock.now();
   windowMs = 0;
+  confirmMs = 0;
   failure: Error | undefined;
   refusal: Refusal | undefined;
   hangs = false;
@@ -71,7 +72,8 @@ class Scene implements Sender {
     return this.clock.monotonic() - this.#openedAt >= this.windowMs;
   }
 
-  async confirm(): Promise<void> {
+  async confirm(signal: AbortSignal): Promise<void> {
+    if (this.confirmMs > 0) await this.clock.sleep(this.confirmMs, signal);
     if (this.failure) throw this.failure;
     this.kept.push(...this.#open.splice(0));
   }
@@ -133,6 +135,15 @@ test('a planned stop confirms what is on its way, so nothing comes twice', async
   await scene.seconds(3);
   await scene.stop();
   await scene.start().seconds(40);
+  expect([scene.kept, scene.sends]).toEqual([['1'], [1]]);
+});
+
+test('a planned stop lets a confirmation end that has begun', async () => {
+  const scene = Object.assign(new Scene(), { confirmMs: 1_000 });
+  scene.writes(['1']);
+  await scene.start().seconds(0.5);
+  await scene.stop();
+  await scene.start().seconds(10);
   expect([scene.kept, scene.sends]).toEqual([['1'], [1]]);
 });
 

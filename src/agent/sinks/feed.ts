@@ -3,7 +3,7 @@
  * a failure it reads again from the last confirmed positions.
  */
 import type { CellSink, SinkProgress } from '../../api/sinks/sink-protocol.ts';
-import { type Clock, nap, toNextBeat, withDeadline } from '../../base/clock.ts';
+import { type Clock, nap, type Timer, toNextBeat, withDeadline } from '../../base/clock.ts';
 import { backoffMs } from '../../base/core/backoff.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf } from '../../base/core/errors.ts';
@@ -58,6 +58,7 @@ export class Feed {
   #batch = { lines: [] as SinkLine[], chars: 0 };
   #failure: Failure | undefined;
   #hasLooked = false;
+  #isStopping = false;
   #saved = { text: '', at: -Infinity };
   #damagedAt = -Infinity;
   #saveNote: string | undefined;
@@ -86,10 +87,18 @@ export class Feed {
     return { behindMs: behindMs < behindMinMs ? 0 : behindMs, failure, refused, deleted, note };
   }
 
-  /** Runs until the signal aborts. It never throws. */
-  async run(signal: AbortSignal): Promise<void> {
+  /** Runs until `stop` aborts. It never throws. */
+  async run(stop: AbortSignal): Promise<void> {
     const { clock } = this.#options;
-    const rest = nap(clock, signal);
+    const rest = nap(clock, stop);
+    // What is on its way gets time to be confirmed, so that a planned restart sends no line twice.
+    const work = new AbortController();
+    const { signal } = work;
+    let grace: Timer | undefined;
+    stop.addEventListener('abort', () => {
+      this.#isStopping = true;
+      grace = clock.after(stopDeadlineMs, () => work.abort());
+    });
     await this.#load();
     let hasMore = false;
     do {
@@ -102,7 +111,10 @@ export class Feed {
       }
       if (clock.monotonic() - this.#saved.at >= saveEveryMs) await this.#save(saveEveryMs, signal);
     } while (await rest.take(hasMore ? 0 : toNextBeat(clock, beatMs)));
-    await this.#stop();
+    if (this.#sender !== undefined) await this.#confirm(this.#sender, signal).catch(() => undefined);
+    grace?.cancel();
+    this.#rewind();
+    await this.#save(stopDeadlineMs, new AbortController().signal);
   }
 
   /** True: more lines wait. */
@@ -122,6 +134,7 @@ export class Feed {
     let hasMore = false;
     let readNote: string | undefined;
     for (const one of due) {
+      if (this.#isStopping) break;
       try {
         if (await this.#sendLog(one, sender, signal)) hasMore = true;
       } catch (error) {
@@ -146,7 +159,7 @@ export class Feed {
         this.#batch.chars += entry.text.length + lineChars;
       }
       if (this.#batch.chars >= batchChars) await this.#sendBatch(sender, signal);
-      if (++batches === turnBatches) return true;
+      if (++batches === turnBatches || this.#isStopping) return true;
     }
     signal.throwIfAborted();
     this.#positions.setWaiting(key, undefined);
@@ -232,18 +245,6 @@ export class Feed {
       if (this.#saveNote === undefined) log.warn('sink.position_unsaved', { reason: messageOf(error) });
       this.#saveNote = `the position cannot be saved (${reasonOf(error)}), so lines come twice after a restart`;
     }
-  }
-
-  /** With this, a planned restart sends no line twice. */
-  async #stop(): Promise<void> {
-    const { clock } = this.#options;
-    const { signal } = new AbortController();
-    const late = () => new SinkError('the agent stops');
-    await withDeadline(clock, stopDeadlineMs, signal, late, async (inner) => {
-      if (this.#sender !== undefined) await this.#confirm(this.#sender, inner);
-    }).catch(() => undefined);
-    this.#rewind();
-    await this.#save(stopDeadlineMs, signal);
   }
 }
 
