@@ -253,3 +253,15 @@ test('a log that cannot be read holds up no other', async () => {
   await scene.start().seconds(3);
   expect([scene.kept, scene.feed.progress?.note]).toEqual([['2'], 'a log of web cannot be read: EIO']);
 });
+
+test('the lines before a position are on the disk before that position is', async () => {
+  const scene = new Scene();
+  const key = scene.writes(['1']);
+  const flushes: unknown[] = [];
+  scene.logs.flush = async (keys) => {
+    flushes.push([keys, scene.file]);
+    return [];
+  };
+  await scene.start().seconds(3);
+  expect([flushes, scene.file]).toEqual([[[[key], undefined]], expect.stringContaining(key)]);
+});

@@ -33,7 +33,7 @@ const damageShownMs = 60 * 60_000;
 
 export interface FeedOptions {
   readonly sink: Pick<CellSink, 'applications' | 'addedAt'>;
-  readonly logs: Pick<LogStore, 'list' | 'read'>;
+  readonly logs: Pick<LogStore, 'list' | 'read' | 'flush'>;
   readonly file: PositionFile;
   /** Fetches the target from a server. */
   readonly open: (signal: AbortSignal) => Promise<Sender>;
@@ -232,11 +232,13 @@ export class Feed {
 
   /** Lines keep flowing while the disk is full or slow. */
   async #save(deadlineMs: number, signal: AbortSignal): Promise<void> {
-    const { file, clock, log } = this.#options;
+    const { file, logs, clock, log } = this.#options;
     const text = this.#positions.text();
     this.#saved.at = clock.monotonic();
     if (text === this.#saved.text) return;
     try {
+      // After a kill, lines that were only in memory may get other positions. A store that stops saves them itself.
+      if (!this.#isStopping) await logs.flush(this.#positions.takeAdvanced());
       await withDeadline(clock, deadlineMs, signal, slowDisk, () => file.write(text));
       this.#saved.text = text;
       this.#saveNote = undefined;

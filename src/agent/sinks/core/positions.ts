@@ -32,6 +32,7 @@ export class Positions {
   readonly #unconfirmed = new Map<string, Unconfirmed>();
   /** Up to where logs have only lines from before the sink. */
   readonly #skipped = new Map<string, number>();
+  readonly #advanced = new Set<string>();
   /** The time of the oldest line that has not been read. */
   #waiting = new Map<string, number>();
   /** Deleted logs that the target has not heard of, and how many of them the lines on their way mention. */
@@ -128,6 +129,13 @@ export class Positions {
     return count;
   }
 
+  /** The logs whose confirmed position has changed since the last call. */
+  takeAdvanced(): string[] {
+    const keys = [...this.#advanced];
+    this.#advanced.clear();
+    return keys;
+  }
+
   get hasUnconfirmed(): boolean {
     return this.#unconfirmed.size > 0 || this.#saying > 0;
   }
@@ -141,6 +149,7 @@ export class Positions {
   confirm(now: number): void {
     for (const [key, { next, hasDeleted }] of this.#unconfirmed) {
       this.#confirmed.set(key, next);
+      this.#advanced.add(key);
       if (hasDeleted) this.#countDeleted(now);
     }
     this.#unconfirmed.clear();
