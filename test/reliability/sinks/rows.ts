@@ -75,6 +75,12 @@ async function play(scene: Scene): Promise<void> {
     server.lines().some((line) => line.endsWith(' stdout finished')),
   );
   notes.time('a task is started → its last line is in rsyslog', Date.now() - startedAt, 15_000);
+  for (const server of servers) {
+    const parts = server
+      .lines()
+      .map((line) => /^\S+ long default\/task stdout\+? (x+)$/.exec(line)?.[1] ?? '');
+    notes.holds(`${server.name}: a line of 3 MB arrives whole`, parts.join('').length === 3_000_000);
+  }
 
   await all((server) => server.stop('SIGTERM').then(() => server.start()));
   await flows(scene);
@@ -105,10 +111,6 @@ async function play(scene: Scene): Promise<void> {
   for (const server of servers) {
     const { written, missing, twice } = tally(server);
     notes.count(`${server.name}: of ${written} lines missing (${twice} came twice)`, missing, 0);
-    const parts = server
-      .lines()
-      .map((line) => /^\S+ long default\/task stdout\+? (x+)$/.exec(line)?.[1] ?? '');
-    notes.count(`${server.name}: bytes of a line of 3 MB`, parts.join('').length, 3_000_000, true);
   }
 }
 
