@@ -328,6 +328,7 @@ export class FakeServers {
       certificate: () => ({}),
       openRequests: ({ guid }) => ({ isOpen: guid === 'web', waitMs: 60_000 }),
       sources: () => ({}),
+      sink: () => ({}),
       openVolume: () => ({}),
       reportVolumes: () => ({}),
     };
