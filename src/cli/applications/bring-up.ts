@@ -45,12 +45,12 @@ export async function bringUp(cli: Cli, whole: Loaded, flags: UpFlags): Promise<
   const filling = { spec: loaded.spec, fills: loaded.fills };
   const refill = [...(flags.refill ?? [])];
   refuseUnknownRefill(filling, refill);
-  const spec = await buildImages(cli, loaded, flags, whole.builds);
+  const { spec, warnings } = await buildImages(cli, loaded, flags, whole.builds);
   const empty = flags.empty?.map((typed) => volumeNamed(typed, reading, spec));
   const wish = { spec, only, keep, pull: flags.pull, refill, adopt: choicesOf(flags.adopt), empty };
   const backups = await dueBackups(cli, spec.name, loaded.backups);
   const besides: Besides = {
-    amend: (plan) => withBackups(plan, backups),
+    amend: (plan) => withBackups({ ...plan, warnings: [...plan.warnings, ...warnings] }, backups),
     async agreed(plan) {
       // The apply notes which state of the directory each volume has got.
       for (const name of await fillVolumes(cli, filling, plan)) if (!refill.includes(name)) refill.push(name);

@@ -1,4 +1,4 @@
-/** Runs the `docker` command of this machine for a build. */
+/** Runs `docker`, or another builder of this machine. */
 import { spawn } from 'node:child_process';
 import { z } from 'zod';
 import { errnoOf } from '../../base/core/errno.ts';
@@ -27,11 +27,6 @@ export async function runBuild(cli: Cli, build: Build, options: BuildOptions): P
   // Podman's `docker` has no such number.
   const release = Number(/^Docker version (\d+)/.exec((await ask(cli, ['--version'])) ?? '')?.[1]);
   const asksForBuildKit = release < buildxRelease && !build.needsOldBuilder && !cli.io.env['DOCKER_BUILDKIT'];
-  let last = '';
-  const onOutput = (text: string): void => {
-    last = (last + text).slice(-4_096);
-    if (cli.flags.quiet !== true) cli.io.stderr.write(escapeLines(text));
-  };
   const variables = {
     ...env,
     ...(asksForBuildKit && { DOCKER_BUILDKIT: '1' }),
@@ -40,17 +35,36 @@ export async function runBuild(cli: Cli, build: Build, options: BuildOptions): P
     BUILDKIT_PROGRESS: 'plain',
   };
   const flags = [...(platform === undefined ? [] : [`--platform=${platform}`]), ...(pull ? ['--pull'] : [])];
-  const call = { folder, input, env: variables, maxMs: buildMaxMs, onOutput };
-  const code = await docker(cli, ['build', ...flags, ...args], call);
-  if (code === 0) return;
-  if (cli.flags.quiet === true) cli.warn(escapeLines(last.trimEnd()));
+  const words = ['docker', 'build', ...flags, ...args];
+  const { code, last } = await runBuilder(cli, words, { folder, input, env: variables });
+  if (code !== 0)
+    throw failedBuild(`docker build for ${service}`, code, await hintFor(cli, last, release, platform));
+}
+
+/** Shows its output, and returns the end of it with the exit status. */
+export async function runBuilder(
+  cli: Cli,
+  words: readonly string[],
+  call: Omit<ProgramCall, 'maxMs' | 'onOutput'>,
+) {
+  let last = '';
+  const onOutput = (text: string): void => {
+    last = (last + text).slice(-4_096);
+    if (cli.flags.quiet !== true) cli.io.stderr.write(escapeLines(text));
+  };
+  const code = await run(cli, words, { ...call, maxMs: buildMaxMs, onOutput });
+  if (code !== 0 && cli.flags.quiet === true) cli.warn(escapeLines(last.trimEnd()));
+  return { code, last };
+}
+
+export function failedBuild(what: string, code: number | null, hint?: string): SkepError {
   const how = code === null ? 'was stopped, or took more than 6 hours' : `exited with status ${code}`;
-  throw new SkepError('Internal', `docker build for ${service} ${how}, so the application stays as it is`, {
-    hint: await hintFor(cli, last, release, platform),
-  });
+  return new SkepError('Internal', `${what} ${how}, so the application stays as it is`, { hint });
 }
 
 async function hintFor(cli: Cli, said: string, release: number, platform = 'the cells') {
+  if (/Dockerfile: no such file|Cannot locate specified Dockerfile/.test(said))
+    return 'write a Dockerfile, or let another builder such as pack make the image: x-skep.build.command';
   if (/exec format error/.test(said))
     return `this machine cannot run programs for ${platform}: apt-get install qemu-user-static, or build on such a machine`;
   if (!/requires BuildKit|buildx component is missing|unknown flag/.test(said)) return undefined;
@@ -80,23 +94,27 @@ export async function madeHere(cli: Cli, image: string): Promise<string | undefi
 }
 
 /** Undefined: the command has failed, or is not installed. */
-async function ask(cli: Cli, args: readonly string[]): Promise<string | undefined> {
+export async function ask(cli: Cli, args: readonly string[]): Promise<string | undefined> {
   let output = '';
   const onOutput = (text: string, isError: boolean): void => void (output += isError ? '' : text);
-  const code = await docker(cli, args, { maxMs: askMaxMs, onOutput }).catch(() => null);
+  const code = await run(cli, ['docker', ...args], { maxMs: askMaxMs, onOutput }).catch(() => null);
   cli.signal.throwIfAborted();
   return code === 0 ? output : undefined;
 }
 
-interface DockerCall extends Partial<Pick<Build, 'input' | 'env'>> {
+interface ProgramCall extends Partial<Pick<Build, 'input' | 'env'>> {
   readonly folder?: string;
   readonly maxMs: number;
   onOutput(text: string, isError: boolean): void;
 }
 
 /** Returns the exit status. Null: a signal ended it. */
-function docker({ io, signal }: Cli, args: readonly string[], call: DockerCall): Promise<number | null> {
-  const child = spawn('docker', args, {
+function run(
+  { io, signal }: Cli,
+  [program = '', ...args]: readonly string[],
+  call: ProgramCall,
+): Promise<number | null> {
+  const child = spawn(program, args, {
     cwd: call.folder || '.',
     env: { ...io.env, ...call.env },
     signal,
@@ -106,8 +124,8 @@ function docker({ io, signal }: Cli, args: readonly string[], call: DockerCall):
   child.stdin.on('error', () => undefined).end(call.input);
   for (const stream of [child.stdout, child.stderr])
     stream.setEncoding('utf8').on('data', (text: string) => call.onOutput(text, stream === child.stderr));
-  const hint = 'install Docker, or build elsewhere and name the result under `image`';
-  const missing = new SkepError('InvalidRequest', '`build` needs the program docker on this machine', {
+  const hint = `install ${program === 'docker' ? 'Docker' : 'it'}, or build elsewhere and name the result under \`image\``;
+  const missing = new SkepError('InvalidRequest', `\`build\` needs the program ${program} on this machine`, {
     hint,
   });
   return new Promise((resolve, reject) => {

@@ -80,7 +80,8 @@ export async function inputsOf(
 }
 
 /** Viewers see the name of the image. A slow hash keeps them from trying out passwords against it. */
-function withArguments(sum: string, { sources: { args }, env }: Build): string {
+function withArguments(sum: string, { sources: { args }, env, command }: Build): string {
+  if (command !== undefined) return scryptSync(JSON.stringify(command), sum, 32).toString('hex');
   const text = JSON.stringify(Object.entries(args).sort(([a], [b]) => (a < b ? -1 : 1)));
   const hasPassword = Object.keys(args).some((name) => Object.hasOwn(env, name));
   return hasPassword ? scryptSync(text, sum, 32).toString('hex') : hash('sha256', sum + text);

@@ -26,6 +26,8 @@ const compose = (web = '', more = '') => ({
   'compose.yml': `services:\n  web: {build: {context: web, ${web}}, ${more}}\n  base: {build: base, image: base}`,
 });
 
+const withBuilder = (command: string, web = '') => compose(web, `x-skep: {build: {command: ${command}}}`);
+
 /** Each build fails, and says how it was called. */
 const docker = `#!/bin/sh
 case $1 in
@@ -80,6 +82,7 @@ test.each<[string, () => void]>([
   ['the base that the file builds', () => write({ 'base/a': 'a' })],
   ['an argument', () => write(compose('args: {A: b}'))],
   ['a password among the arguments', () => write(compose('args: {NPM_TOKEN: hunter-2}'))],
+  ['a builder', () => write(withBuilder('[a, "{image}"]'))],
   ['the target', () => write(compose('target: a'))],
   ['the platform', () => write(compose('', 'platform: linux/arm64'))],
 ])('%s changes the name', async (_what, change) => {
@@ -139,6 +142,36 @@ test('the banner of the old builder does not make a failed step a fault of Build
   expect((await up('--yes', { RELEASE: '28', SAID })).err).not.toContain('needs BuildKit');
 });
 
+test('a missing Dockerfile is a reason to name other builders', async () => {
+  const SAID = 'failed to read dockerfile: open Dockerfile: no such file or directory';
+  expect((await up('--yes', { SAID })).err).toContain('x-skep.build.command');
+});
+
+test('a command of the file is in the plan, and runs only when somebody agrees', async () => {
+  write(withBuilder(`[/bin/sh, -c, 'echo "$$0 $$1" >../ran; exit 3', '{image}', '{platform}', "\\e[2J\\n"]`));
+  const warning =
+    /runs a command of the file on this machine, as you, in .*\/web: \/bin\/sh -c .* shop-web:skep-build/;
+  const args = ['up', '--plan', '-o', 'json', '-f', at('compose.yml'), 'shop'];
+  const { warnings } = JSON.parse((await scene.skep(args, { env: { PATH: top } })).out);
+  expect(warnings).toContainEqual(expect.stringMatching(warning));
+  expect((await up('--plan')).out).toMatch(warning);
+  expect((await up('--check')).err).toContain('runs this command on your machine');
+  const unasked = await up('--quiet');
+  expect(unasked).toMatchObject({ code: 2, err: expect.stringMatching(warning) });
+  expect(unasked.err).not.toContain('\x1b');
+  expect(fs.existsSync(at('ran'))).toBe(false);
+  expect((await up('--yes')).err).toContain('the build command of web exited with status 3');
+  expect(fs.readFileSync(at('ran'), 'utf8')).toBe('shop-web:skep-build linux/amd64\n');
+});
+
+test.each([
+  ['[pack, "{image}"]', 'needs the program pack on this machine'],
+  ['[/bin/true, "{image}"]', 'must put the image {image} into the Docker of this machine'],
+])('the builder %s makes no image', async (command, said) => {
+  write(withBuilder(command));
+  expect(await up('--yes')).toMatchObject({ code: 2, err: expect.stringContaining(said) });
+});
+
 test('it builds for the processor of the cells', async () => {
   await scene.seed({ cells: [{ ...knowingCell('c-1'), arch: 'arm64' }] });
   expect((await up('--yes')).err).toContain('build --platform=linux/arm64 ');
@@ -178,6 +211,10 @@ test.each([
   [compose('', 'image: web, pull_policy: always'), /warning.*never builds it/s],
   [compose('', `image: "web@sha256:${'1'.repeat(64)}"`), /warning.*no digest/s],
   [compose('additional_contexts: {a: "service:gone"}'), /refused.*builds no service gone/s],
+  [withBuilder('[pack, "{image}"]', 'target: a'), /warning.*makes the image without this/s],
+  [withBuilder('[pack]'), /refused.*must have \{image\}/s],
+  [withBuilder('"pack {image}"'), /refused/],
+  [withBuilder('["", "{image}"]'), /refused.*must name a program/s],
 ])('a line that is not honoured is no note', async (files, finding) => {
   write(files);
   const { code, err } = await up('--check');

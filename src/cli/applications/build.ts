@@ -1,4 +1,5 @@
 /** Builds the images of an application with this machine's Docker, and sends them to the cells. */
+
 import { hash } from 'node:crypto';
 import { SkepError } from '../../base/core/errors.ts';
 import {
@@ -17,6 +18,7 @@ import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { pushAll } from '../images/push.ts';
 import { allPages } from '../lookup.ts';
+import { commandWarning, runBuildCommand } from './build-command.ts';
 import { madeHere, runBuild } from './build-docker.ts';
 import { type Inputs, inputsOf, type Workshop } from './build-inputs.ts';
 import type { Loaded } from './load.ts';
@@ -30,6 +32,8 @@ interface BuildFlags {
 interface Site extends Workshop, BuildFlags {
   readonly cli: Cli;
   readonly application: string;
+  /** For a plan: the commands of the file that would run. */
+  readonly warnings: Set<string>;
   /** For each name of an image on this machine, what this run has built under it last. */
   readonly made: Map<string, { readonly build: Build; readonly platform: string | undefined }>;
 }
@@ -51,11 +55,11 @@ export async function buildImages(
   loaded: Loaded,
   flags: BuildFlags,
   all: readonly Build[],
-): Promise<ApplicationSpec> {
+): Promise<{ readonly spec: ApplicationSpec; readonly warnings: readonly string[] }> {
   const { spec, builds, reading } = loaded;
   if (spec === undefined || reading === undefined)
     throw new SkepError('InvalidRequest', 'the files were refused');
-  if (builds.length === 0) return spec;
+  if (builds.length === 0) return { spec, warnings: [] };
   const { client, signal } = cli;
   const cells = await cellsOf(cli);
   const asked = client.call('getApplicationSpec', { params: { name: spec.name }, query: {} }, { signal });
@@ -68,6 +72,7 @@ export async function buildImages(
     folder: reading.folder,
     application: spec.name,
     made: new Map(),
+    warnings: new Set(),
     madeHere: (image) => madeHere(cli, image),
   };
   const byService = new Map<string, Built>();
@@ -90,7 +95,7 @@ export async function buildImages(
     ...one,
     lrp: withImage(one.lrp, byService.get(one.name) ?? byImage.get(fullImageName(one.lrp.image))),
   }));
-  return { ...spec, services };
+  return { spec: { ...spec, services }, warnings: [...site.warnings] };
 }
 
 function withImage(lrp: DesiredLrpSpec, built: Built | undefined): DesiredLrpSpec {
@@ -127,11 +132,13 @@ async function provide(site: Site, build: Build, platform: string | undefined, b
   let name = nameOf(inputs.hash);
   let pushed = await pushedAs(cli, name);
   if (pushed?.isOnCells !== true || inputs.isAlwaysBuilt || site.pull === true) {
-    if (site.plan === true)
+    if (site.plan === true) {
+      for (const one of [...inputs.bases, build])
+        if (one.command) site.warnings.add(commandWarning(one, { folder: site.folder, platform }));
       cli.note(
         escapeText(`skep up builds ${image} first. If that changes the image, it updates ${service} too.`),
       );
-    else {
+    } else {
       await make(site, build, inputs, platform);
       // If a file has changed meanwhile, nobody knows which version is in the image. No later sources get this name.
       const after = await inputsOf(site, build);
@@ -159,7 +166,7 @@ async function make(site: Site, build: Build, inputs: Inputs, platform: string |
     if (last?.build === one && last.platform === platform) continue;
     // Docker would ask a registry for that base too, and fail.
     const pull = site.pull === true && !(one === build ? inputs : await inputsOf(site, one)).hasLocalBase;
-    await runBuild(site.cli, one, { folder: site.folder, platform, pull });
+    await (one.command ? runBuildCommand : runBuild)(site.cli, one, { folder: site.folder, platform, pull });
     site.made.set(fullImageName(one.image), { build: one, platform });
   }
 }

@@ -15,6 +15,8 @@ export interface Build {
   readonly tags: readonly string[];
   /** For `docker build` in the project's directory, without the platform. */
   readonly args: readonly string[];
+  /** Runs in the context in place of `docker build`. It has `{image}` and `{platform}` still in it. */
+  readonly command?: readonly string[] | undefined;
   /** A Dockerfile that stands in the Compose file. */
   readonly input?: string | undefined;
   /** Secrets of the build. They go through the environment, where other users cannot read them. */
@@ -28,7 +30,7 @@ export interface Build {
   /** What decides the content of the image. */
   readonly sources: {
     readonly context: string;
-    /** Absent: `input` has it. */
+    /** Absent: `input` has it, or `command` needs none. */
     readonly dockerfile: string | undefined;
     readonly contexts: Values;
     readonly args: Values;
@@ -40,24 +42,57 @@ export interface Build {
 /** Undefined: the cells pull the image. */
 export function buildOf(job: Job, member: Member): Build | undefined {
   const { name, service, spot } = member;
-  const { build, image: given, pull_policy: policy, platform } = service;
+  const { command } = member.extension.build ?? {};
+  const { build = command && { context: '.' }, image: given } = service;
   if (build === undefined) return undefined;
   if (isPulled(service))
     return spot
-      .at('build')
+      .at(...(command ? ['x-skep', 'build'] : ['build']))
       .warn(
         'With pull_policy always, Skep pulls the image and never builds it. To build it, remove pull_policy.',
       );
   const image = imageOf(job, name, given);
   if (given && given !== image)
     spot.at('image').warn(`A build has no digest, so Skep names the image ${image}. Remove the digest.`);
-  const { context, dockerfile = 'Dockerfile', dockerfile_inline: input, platforms = [], network } = build;
-  if (platforms.length > 1)
+  if ((build.platforms?.length ?? 0) > 1)
     spot
       .at('build', 'platforms')
       .warn(
         'Skep builds for one of these: that of the cells. To get all, build elsewhere and name the result under image.',
       );
+  if (command === undefined) return dockerBuild(job, member, build, image);
+  return {
+    ...dockerBuild(job, member, forCommand(member, build), image),
+    ...commandBuild(member, build, command),
+  };
+}
+
+/** The part of `build` that counts with a command of the file. */
+function forCommand({ spot }: Member, { context, tags, platforms, ...rest }: Section): Section {
+  if (isRemote(context))
+    spot
+      .at('build', 'context')
+      .refuse('x-skep.build.command needs a directory of this machine. Clone it first.');
+  for (const [key, value] of Object.entries(rest)) {
+    if (value === undefined || value === 'Dockerfile' || key.startsWith('x-')) continue;
+    spot.at('build', key).warn('x-skep.build.command makes the image without this. Pass it to that command.');
+  }
+  return { context, ...(tags && { tags }), ...(platforms && { platforms }) };
+}
+
+function commandBuild({ spot }: Member, { context }: Section, command: readonly string[]) {
+  spot
+    .at('x-skep', 'build', 'command')
+    .note('skep up runs this command on your machine when the sources have changed. It asks first.');
+  return {
+    command,
+    sources: { context, dockerfile: undefined, contexts: {}, args: {}, settings: undefined },
+  };
+}
+
+function dockerBuild(job: Job, member: Member, build: Section, image: string): Build {
+  const { pull_policy: policy, platform } = member.service;
+  const { context, dockerfile = 'Dockerfile', dockerfile_inline: input, platforms = [], network } = build;
   const { env, secrets, buildArgs } = secretsOf(job, member, build);
   const isWhole = isRemote(context) || dockerfile.startsWith('/');
   const file = input !== undefined ? undefined : isWhole ? dockerfile : `${context}/${dockerfile}`;
@@ -91,7 +126,7 @@ export function buildOf(job: Job, member: Member): Build | undefined {
   });
   const isOwnNetwork = !['default', 'host', 'none'].includes(network || 'default');
   return {
-    service: name,
+    service: member.name,
     image,
     tags,
     args: [...args, '--', context],

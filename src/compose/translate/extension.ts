@@ -107,6 +107,21 @@ export const serviceExtensionSchema = z.strictObject({
   update: updateSchema.optional(),
   setup: stepsSchema.optional(),
   main: stepsSchema.optional(),
+  /** A program of the user's machine makes the image, in place of `docker build`. */
+  build: z
+    .strictObject({
+      command: z
+        .array(z.union([z.string(), z.number(), z.boolean()]).transform(String))
+        .refine(
+          (words) => words[0] !== '' && !words.join().includes('\0'),
+          'must name a program, and hold no NUL',
+        )
+        .refine(
+          (words) => words.join().includes('{image}'),
+          'must have {image} where the name of the image goes',
+        ),
+    })
+    .optional(),
   /** Jobs by their names. */
   schedules: z.record(z.string(), scheduleSchema).default({}),
   /** Fields of the LRP. They win over all other keys, and are checked with the whole LRP. */

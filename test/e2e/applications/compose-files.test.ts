@@ -104,6 +104,22 @@ secrets: {s: {environment: WORD}}`;
   600_000,
 );
 
+test('a builder of the file makes the image, and one that makes none does not get the last one', async () => {
+  const up = (script: string) => {
+    const service = { build: `${folder}/shop/base`, image: `${image}-own`, command: ['cat', '/base'] };
+    const own = { build: { command: ['sh', '-c', script, '{image}'] } };
+    const input = stringify({ services: { a: { ...service, 'x-skep': own } } });
+    return cluster.skep(['up', 'own', '--yes', '-f', '-'], { input, deadlineMs: 400_000 });
+  };
+  const builder = `id=$$(docker create ${testImage} true) && docker cp base $$id:/ && docker commit $$id $$0 && docker rm $$id`;
+  const first = await up(builder);
+  expect(first.code, first.stderr).toBe(0);
+  expect((await skep(0, 'logs', 'own_a')).stdout).toContain('w');
+  expect((await up(builder)).stderr).not.toContain('as you');
+  expect(await up('true')).toMatchObject({ code: 2, stderr: expect.stringContaining('cannot tag') });
+  await skep(0, 'down', 'own', '--yes', '--forget');
+}, 600_000);
+
 test('a service that reads its input ends, once a reload has allowed its path of the host', async () => {
   const agent = cluster.agents[0]!;
   const script = 'cat; cat /host/one.txt; grep NoNewPrivs /proc/self/status';

@@ -2,11 +2,13 @@
  * The Compose file of an application as text that an operator edits. It stands for what runs, wherever the UI was started.
  * So it gets no variable and no file from this machine.
  */
+
 import { exportApplication } from '../../../compose/export/export.ts';
 import { type Finding, keyOf, type Path } from '../../../compose/read/finding.ts';
 import { readProject } from '../../../compose/read/read-project.ts';
 import { hasTraefikLabels } from '../../../compose/traefik/traefik.ts';
 import { pathsOf } from '../../../compose/translate/disk.ts';
+import { isObject } from '../../../compose/translate/spot.ts';
 import { translate, withoutStored } from '../../../compose/translate/translate.ts';
 import type { ApplicationSpec } from '../../../model/application.ts';
 
@@ -51,8 +53,8 @@ export function readFile(
     ...(project.name === name
       ? []
       : refused(['name'], `It must stay ${name}. Another name is another application.`)),
-    ...Object.entries(project.services).flatMap(([key, { build }]) =>
-      build === undefined
+    ...Object.entries(project.services).flatMap(([key, { build, 'x-skep': own }]) =>
+      build === undefined && !(isObject(own) && 'build' in own)
         ? []
         : refused(['services', key, 'build'], 'The terminal UI builds no image. Use skep up.'),
     ),

@@ -1,0 +1,55 @@
+/** Runs `x-skep.build.command`: a builder of the user's choice, such as `pack`. */
+import { stat } from 'node:fs/promises';
+import { resolve } from 'node:path';
+import { SkepError } from '../../base/core/errors.ts';
+import { shellWord } from '../../base/core/text.ts';
+import { dockerPlatform } from '../../compose/translate/build-platform.ts';
+import type { Build } from '../../compose/translate/builds.ts';
+import { splitImage } from '../../model/image-name.ts';
+import type { Cli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { confirm } from '../prompt.ts';
+import { ask, type BuildOptions, failedBuild, runBuilder } from './build-docker.ts';
+
+type Where = Pick<BuildOptions, 'folder' | 'platform'>;
+
+/** Always the same, because builders keep their cache by the name. */
+const outputOf = ({ image }: Build): string => `${splitImage(image).name}:skep-build`;
+
+function callOf(build: Build, { folder, platform = dockerPlatform(process.arch) }: Where) {
+  const words = (build.command ?? []).map((word) =>
+    word.replaceAll('{image}', outputOf(build)).replaceAll('{platform}', platform),
+  );
+  return { words, platform, directory: resolve(folder, build.sources.context) };
+}
+
+/** What the user must know before the command runs. */
+export function commandWarning(build: Build, where: Where): string {
+  const { words, directory } = callOf(build, where);
+  const line = words.map(shellWord).join(' ');
+  return `to build ${build.service}, skep up runs a command of the file on this machine, as you, in ${directory}: ${line}`;
+}
+
+export async function runBuildCommand(cli: Cli, build: Build, where: Where): Promise<void> {
+  const { words, platform, directory } = callOf(build, where);
+  const { service, tags } = build;
+  if ((await stat(directory).catch(() => undefined))?.isDirectory() !== true)
+    throw new SkepError('InvalidRequest', `${directory}, the build context of ${service}, is no directory`);
+  // No newline of the file may begin a line that looks like one of ours.
+  cli.warn(`Warning: ${escapeText(commandWarning(build, where))}`);
+  await confirm(cli, 'Run it?');
+  const output = outputOf(build);
+  // Otherwise a builder that puts its image elsewhere would leave us with the one of an earlier run.
+  await ask(cli, ['image', 'rm', '--force', '--no-prune', '--', output]);
+  const env = { DOCKER_DEFAULT_PLATFORM: platform };
+  const { code } = await runBuilder(cli, words, { folder: directory, env });
+  if (code !== 0) throw failedBuild(`the build command of ${service}`, code);
+  for (const tag of tags) {
+    if ((await ask(cli, ['image', 'tag', '--', output, tag])) !== undefined) continue;
+    throw new SkepError(
+      'InvalidRequest',
+      `the build command of ${service} succeeded, but Docker on this machine cannot tag ${output} as ${tag}`,
+      { hint: 'the command must put the image {image} into the Docker of this machine, not into a registry' },
+    );
+  }
+}
