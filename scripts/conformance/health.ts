@@ -45,7 +45,7 @@ export const crashes: Section = {
       does: 'Stopping: SIGTERM, the grace, then SIGKILL, said in the log; what was not started never starts',
       differs: `the engine signals and kills; ${ownLog}`,
     },
-    146: { does: 'Stops that ran into SIGKILL are counted', notYet: 'later: a metric of it' },
+    146: { does: 'Stops that ran into SIGKILL are counted' },
   },
 };
 
@@ -92,7 +92,7 @@ export const healthChecks: Section = {
       does: 'Start of checking, healthy, unhealthy and timeout are logged, on the turn only',
       differs: ownLog,
     },
-    164: { does: 'Failed liveness checks are counted by protocol', notYet: 'later: a metric of it' },
+    164: { does: 'Failed liveness checks are counted by protocol' },
     165: {
       does: 'An instance is RUNNING only when its TLS proxy answers too',
       differs: 'there is no TLS proxy beside a container',

@@ -36,8 +36,12 @@ export const logsAndMetrics: Section = {
       does: 'Metrics of each container, by LRP and task',
       differs: 'metrics have no series for each container; `skep top` shows what it uses',
     },
-    342: { does: 'Metrics of a cell’s capacity; what was used returns', notYet: 'later: a metric of it' },
-    343: { does: 'One trace id in the logs of all that a request touched', notYet: 'later: ids of requests' },
+    342: { does: 'Metrics of a cell’s capacity; what was used returns' },
+    343: {
+      does: 'One trace id in the logs of all that a request touched',
+      differs:
+        'it is in the logs of server, brain and cell, and on events; Docker and HAProxy take no such id',
+    },
     344: {
       does: 'The server starts without the metrics agent, the cell does not',
       differs: 'there is no metrics agent: Prometheus reads them from each agent',
@@ -102,9 +106,6 @@ export const controlPlane: Section = {
       does: 'Ping is true only while the server is active',
       differs: 'every server answers; one that is not ready says why',
     },
-    366: {
-      does: 'Each request is logged with name, path and duration',
-      differs: '`skep audit` has every change; metrics count all requests with their duration',
-    },
+    366: { does: 'Each request is logged with name, path and duration' },
   },
 };

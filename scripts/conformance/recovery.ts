@@ -119,7 +119,7 @@ export const domains: Section = {
     283: { does: 'With one of 2 s it is listed, and gone within 5 s' },
     284: { does: 'An empty name is refused' },
     285: { does: 'Each call begins the time anew; only fresh domains are listed' },
-    286: { does: 'Fresh domains are a metric', notYet: 'later: a metric of it' },
+    286: { does: 'Fresh domains are a metric' },
   },
 };
 
@@ -132,10 +132,7 @@ export const events: Section = {
         'a watch streams the rows as they are, the journal one line a happening, however many instances it has',
     },
     288: { does: 'Updating and removing an LRP is told' },
-    289: {
-      does: 'A filter by cell delivers that cell’s instances only',
-      notYet: 'later: a filter of watches and events by cell',
-    },
+    289: { does: 'A filter by cell delivers that cell’s instances only' },
     290: { does: 'A task’s creation, each change and its removal are told' },
     291: { does: 'A start or claim that changes nothing tells nothing' },
     292: {
@@ -144,10 +141,7 @@ export const events: Section = {
     },
     293: { does: 'A subscriber that falls behind is dropped; others are not affected' },
     294: { does: 'The end of the server ends its streams' },
-    295: {
-      does: 'A client tells an event that it cannot read from the end of the stream',
-      notYet: 'no test, and no answer to a message that is no JSON but an error',
-    },
-    296: { does: 'Streams count as requests, not in latencies', notYet: 'no test' },
+    295: { does: 'A client tells an event that it cannot read from the end of the stream' },
+    296: { does: 'Streams count as requests, not in latencies' },
   },
 };

@@ -50,9 +50,11 @@ ${table(['endpoint', 'takes', 'answers', 'right', 'notes'], listed)}
 
 ${table(['right', 'allows to'], rights)}
 
+Every answer has the header \`skep-request-id\`, and a request may bring its own. Logs and events [name that id](../troubleshooting.md#follow-one-request).
+
 ## WebSockets
 
-\`${socketPaths.watch}\`, \`${socketPaths.events}\` and \`${socketPaths.view}\` need the right to read. So does \`${socketPaths.logs}\`, which [searches stored logs](../logs.md#for-programs). \`${socketPaths.push}\` takes an image, and needs the right to change. \`${socketPaths.streams}\` takes \`kind\`:
+\`${socketPaths.watch}\`, \`${socketPaths.events}\` and \`${socketPaths.view}\` need the right to read. So does \`${socketPaths.logs}\`, which [searches stored logs](../logs.md#for-programs). With \`cell=ID\`, a watch has only the instances or tasks of that cell. \`${socketPaths.push}\` takes an image, and needs the right to change. \`${socketPaths.streams}\` takes \`kind\`:
 
 ${table(['kind', 'right'], streams)}
 

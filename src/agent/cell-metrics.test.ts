@@ -1,5 +1,7 @@
 /** A cell on a fake engine, as its metrics tell it. */
+
 import { expect, onTestFinished, test } from 'vitest';
+import { cellWorld } from '../../test/kit/cells/cell-world.ts';
 import { fakeMeter } from '../../test/kit/cells/fake-meter.ts';
 import { fakeRuntime } from '../../test/kit/cells/fake-runtime.ts';
 import { fakeEmulator } from '../../test/kit/console/fake-emulator.ts';
@@ -78,3 +80,44 @@ test('the engine behind it is the same: results, errors, and methods that are no
   expect(told).toContain('skep_cell_engine_failures_total{call="start"} 1');
   expect(told.join()).not.toContain('readFile');
 });
+
+test('[diego 146, 342] what an instance takes is missing from the capacity until it is gone, and a kill is counted', async () => {
+  const metrics = metricRegistry(new Set(['cell']));
+  const config = { capacity: { memoryMb: 16, diskMb: 5, containers: 7 } };
+  const world = await cellWorld({ metrics, config, images: { app: { ignoresSigterm: true } } });
+  readCell(metrics, world.cell);
+  const series = async (name: string) =>
+    (await textOf(metrics))
+      .filter((line) => line.startsWith(`${name}{`))
+      .map((line) => Number(line.split(' ')[1]));
+  const whole = [16 * 2 ** 20, 5 * 2 ** 20, 7];
+  world.servers.desire({ guid: 'web', image: 'app', memoryMb: 10, diskMb: 2 });
+  world.servers.claim('web');
+  await world.until(() => world.servers.actual('web').state === 'RUNNING');
+  expect(await series('skep_cell_capacity')).toEqual(whole);
+  expect(await series('skep_cell_capacity_remaining')).toEqual([6 * 2 ** 20, 3 * 2 ** 20, 6]);
+  expect(await textOf(metrics)).toContain('skep_cell_kills_total 0');
+  world.servers.retire('web');
+  await world.until(() => world.cell.status().instances === 0);
+  expect(await series('skep_cell_capacity_remaining')).toEqual(whole);
+  expect(await textOf(metrics)).toContain('skep_cell_kills_total 1');
+  await world.stopAgent();
+});
+
+test.each(['http', 'tcp'] as const)(
+  '[diego 164] failed %s checks are counted once the instance was healthy',
+  async (kind) => {
+    const metrics = metricRegistry(new Set(['cell']));
+    const answers = (_port: number, since: number) => (since > 3_000 && since < 20_000 ? 200 : undefined);
+    const world = await cellWorld({ metrics, images: { app: { answers } } });
+    const counted = async () =>
+      (await textOf(metrics)).filter((line) => line.startsWith('skep_cell_failed_checks'));
+    world.servers.desire({ guid: 'web', image: 'app', checks: [{ kind, port: 80 }] });
+    world.servers.claim('web');
+    await world.until(() => world.servers.actual('web').state === 'RUNNING');
+    expect(await counted()).toEqual([]);
+    await world.until(() => world.servers.actual('web').crashCount === 1);
+    expect(await counted()).toEqual([`skep_cell_failed_checks_total{kind="${kind}"} 3`]);
+    await world.stopAgent();
+  },
+);

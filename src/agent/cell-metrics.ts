@@ -1,6 +1,15 @@
 /** The metrics of a cell, and of its calls to the container engine. */
+
 import type { Clock } from '../base/clock.ts';
 import type { Metrics } from '../base/core/metrics.ts';
+import {
+  type Resources,
+  reservedDiskMb,
+  reservedMb,
+  subtractResources,
+  withOverhead,
+} from '../model/resources.ts';
+import { isOpenTask } from '../model/task.ts';
 import type { Cell } from './cell.ts';
 import type { Runtime } from './runtime.ts';
 
@@ -59,6 +68,7 @@ export function readCell(metrics: Metrics, cell: Cell): void {
     const { instanceStates } = cell.status();
     return Object.entries(instanceStates).map(([state, value]) => ({ labels: { state }, value }));
   });
+  readCapacity(metrics, cell);
   metrics.read('skep_cell_tasks', () => cell.status().tasks);
   metrics.read('skep_cell_engine_up', () => (cell.status().engine.ok ? 1 : 0));
   metrics.read('skep_cell_registered', () => (cell.status().registered ? 1 : 0));
@@ -69,5 +79,29 @@ export function readCell(metrics: Metrics, cell: Cell): void {
       { labels: { state: 'live' }, value: live },
       { labels: { state: 'lost' }, value: links.length - live },
     ];
+  });
+}
+
+const byResource = (resources: Resources | undefined) =>
+  resources && [
+    { labels: { resource: 'memory_bytes' }, value: resources.memoryMb * 2 ** 20 },
+    { labels: { resource: 'disk_bytes' }, value: resources.diskMb * 2 ** 20 },
+    { labels: { resource: 'containers' }, value: resources.containers },
+  ];
+
+function readCapacity(metrics: Metrics, cell: Cell): void {
+  metrics.read('skep_cell_capacity', () => byResource(cell.work().presence?.capacity));
+  metrics.read('skep_cell_capacity_remaining', () => {
+    const { presence, assigned } = cell.work();
+    if (presence === undefined) return undefined;
+    const work = [
+      ...[...assigned.lrps.values()].map(({ desired }) => desired),
+      ...[...assigned.tasks.values()].filter((task) => isOpenTask(task) && task.inside === undefined),
+    ];
+    const needs = work.map((one) => {
+      const need = { memoryMb: reservedMb(one), diskMb: reservedDiskMb(one), containers: 1 };
+      return withOverhead(need, presence.overheadMemoryMb ?? 0);
+    });
+    return byResource(needs.reduce((left, need) => subtractResources(left, need), presence.capacity));
   });
 }

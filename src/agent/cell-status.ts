@@ -1,4 +1,6 @@
 /** A cell as the rest of its agent sees it. */
+import type { CellPresence } from '../model/cell.ts';
+import type { Assigned } from './core/assignments.ts';
 import type { EngineStatus } from './engine.ts';
 import type { LinkStatus, Links } from './links/links.ts';
 import type { InstanceStage } from './workloads/instances.ts';
@@ -17,6 +19,8 @@ export interface Cell {
   /** Resolves when the signal has aborted and all work has ended. */
   readonly done: Promise<void>;
   status(): CellStatus;
+  /** What it offers, and what the servers have given it. */
+  work(): { readonly presence: CellPresence | undefined; readonly assigned: Assigned };
   readonly request: Links['request'];
   /** Call this when what its settings allow has changed. It then tells the servers. */
   settingsChanged(): void;

@@ -4,14 +4,13 @@
  */
 
 import { SkepError } from '../base/core/errors.ts';
-import { noMetrics } from '../base/core/metrics.ts';
 import { randomName } from '../base/core/rng.ts';
 import { type Loop, startLoop } from '../base/loop.ts';
 import type { CellPresence } from '../model/cell.ts';
 import { defaults } from '../model/defaults.ts';
 import type { CellContext } from './cell-context.ts';
 import { followEdge } from './cell-edge.ts';
-import { CellNetwork, type HeldContainer } from './cell-network.ts';
+import type { HeldContainer } from './cell-network.ts';
 import type { CellOptions } from './cell-parts.ts';
 import { presenceOf } from './cell-presence.ts';
 import type { Cell, CellStatus } from './cell-status.ts';
@@ -19,43 +18,30 @@ import { Consoles } from './console/consoles.ts';
 import { type ConsoleJournal, consoleJournal } from './console/journal.ts';
 import { type Assigned, foldAssignments, nothingKnown } from './core/assignments.ts';
 import type { SpecOwner } from './core/container-spec.ts';
-import { isEngineDiskFull } from './core/host-troubles.ts';
+import { createContext } from './create-context.ts';
 import { keepRoom } from './disk-room.ts';
 import { type Engine, type EngineStatus, watchEngine } from './engine.ts';
 import { followEvents } from './engine-events.ts';
 import type { HostFacts } from './host.ts';
 import { type ImageSupply, imageSupply } from './images/exchange.ts';
-import { sharedImages } from './images/pulls.ts';
-import { limit } from './limit.ts';
 import { Links } from './links/links.ts';
-import { type StreamTarget } from './links/stream-target.ts';
+import type { StreamTarget } from './links/stream-target.ts';
 import { type Streams, serveStreams } from './links/streams.ts';
-import { logStreams, startLogs } from './logs/start-logs.ts';
+import { logStreams } from './logs/start-logs.ts';
 import { keepPresence, type Presence } from './presence.ts';
+import { RequestLog } from './request-log.ts';
 import type { Container, RuntimeEvent } from './runtime.ts';
-import { CellSecrets } from './secrets/cell-secrets.ts';
 import { followSinks } from './sinks/follow.ts';
-import { CellSteps } from './steps/cell-steps.ts';
 import { Upgrades } from './upgrades.ts';
 import { Usage } from './usage.ts';
-import { AdoptedVolumes } from './volumes/adopted.ts';
 import { volumeAsks } from './volumes/asks.ts';
-import { CellMounts } from './volumes/cell-mounts.ts';
-import { CellVolumes } from './volumes/cell-volumes.ts';
-import { ImageVolumes } from './volumes/image-volumes.ts';
 import { VolumeKeeper } from './volumes/keeper.ts';
-import { CellDevices } from './workloads/cell-devices.ts';
 import { startConfirmer } from './workloads/confirmer.ts';
-import { healthChecks } from './workloads/health-monitor.ts';
-import { hostPorts } from './workloads/host-ports.ts';
 import { Instances } from './workloads/instances.ts';
 import { Tasks } from './workloads/tasks.ts';
 
 export type { CellConfig, CellOptions } from './cell-parts.ts';
 export type { Cell } from './cell-status.ts';
-
-const defaultMaxCreations = 4;
-const defaultPortRange = { from: 20_000, to: 29_999 } as const;
 
 /**
  * Starts a cell, which runs until the signal aborts. The engine and the servers may be away; the cell waits for them.
@@ -66,6 +52,7 @@ export function startCell(options: CellOptions): Cell {
 
 class RunningCell implements Cell {
   readonly #options: CellOptions;
+  readonly #requests: RequestLog;
   readonly #bootId: string;
   readonly #startedAt: number;
   readonly #cell: CellContext;
@@ -87,10 +74,12 @@ class RunningCell implements Cell {
   #areFactsOld = false;
   #hasSwept = false;
   readonly request: Links['request'] = (...all) => this.#links.request(...all);
+  readonly work: Cell['work'] = () => ({ presence: this.#currentPresence(), assigned: this.#assigned });
   readonly done: Promise<void>;
 
   constructor(options: CellOptions) {
-    this.#options = { ...options, log: options.log.with({ cell: options.config.cellId }) };
+    this.#requests = new RequestLog(options.log.with({ cell: options.config.cellId }), options.clock);
+    this.#options = { ...options, log: this.#requests.log };
     this.#bootId = randomName(options.rng);
     this.#startedAt = options.clock.now();
     const { runtime, clock, rng, log, signal } = this.#options;
@@ -189,6 +178,7 @@ class RunningCell implements Cell {
         const next = foldAssignments(this.#assigned, address, message);
         if (next === this.#assigned) return;
         this.#assigned = next;
+        this.#requests.take(message);
         this.#cell.imageVolumes.heard();
         this.#instances.assign(next);
         this.#tasks.assign(next);
@@ -203,48 +193,18 @@ class RunningCell implements Cell {
   }
 
   #context(images: ImageSupply): CellContext {
-    const { config, runtime, clock, rng, log, signal, prober, witness, metrics = noMetrics } = this.#options;
-    const engine = this.#engine;
-    const onChange = (): void => this.#presence.wake();
-    const parts = { ...this.#options, cell: () => this.#cell, assigned: () => this.#assigned, onChange };
-    const imageVolumes = new ImageVolumes(parts);
-    const secrets = new CellSecrets({
-      ...parts,
+    return createContext(this.#options, images, {
+      engine: this.#engine,
       links: this.#links,
+      assigned: () => this.#assigned,
       units: () => [this.#instances, this.#tasks],
-    });
-    const gather = (volumeId: string) => imageVolumes.joinAll(volumeId);
-    const volumes = new CellVolumes({ ...this.#options, owner: () => this.#owner(), gather });
-    return {
-      config,
-      runtime,
-      clock,
-      rng,
-      log,
-      metrics,
-      signal,
-      links: this.#links,
-      engine,
-      images: sharedImages(images, clock, this.#links),
-      hostPorts: hostPorts(config.portRange ?? defaultPortRange, rng),
-      devices: new CellDevices({ ...this.#options, engine }, () => this.#owner()),
-      network: new CellNetwork({ ...this.#options, held: () => this.#held() }),
-      secrets,
-      logs: startLogs(parts, secrets),
-      volumes,
-      adopted: new AdoptedVolumes(this.#options.foreign, () => this.#cell),
-      mounts: new CellMounts(parts),
-      steps: new CellSteps(this.#options.stepHost, parts.cell),
-      imageVolumes,
-      creations: limit(config.maxCreations ?? defaultMaxCreations),
-      checks: healthChecks({ clock, prober, runtime, engine, witness, pauses: volumes.pauses }),
+      held: () => this.#held(),
+      onChange: () => this.#presence.wake(),
       owner: () => this.#owner(),
-      restoredAt: () => this.#assigned.restoredAt,
-      isDiskFull: () => isEngineDiskFull(this.#options.lacks?.troubles ?? []),
       countRestart: (guid, instance) => this.#usage.countRestart(guid, instance),
       wakePass: () => this.#sweep.wake(),
       wakeConfirm: () => this.#confirmer.wake(),
-    };
+    });
   }
 
   /** Before the first assignments nobody knows what the containers may do. */

@@ -17,6 +17,8 @@ export const streamRights: { readonly [K in StreamQuery['kind']]: Right } = {
 
 /** What is proved about the one who asks. */
 export interface Caller {
+  /** Of the request that has opened a WebSocket. */
+  readonly requestId?: string | undefined;
   /** `alice`, `host-a` or `uid 0`. Without TLS: the address. */
   readonly name: string;
   readonly roles: readonly Role[];

@@ -326,6 +326,8 @@ export type RouteOutput<N extends RouteName> = z.infer<(typeof routes)[N]['respo
 export const watchQuerySchema = z.object({
   kind: z.enum(['instances', 'lrps', 'tasks', 'cells']),
   guid: z.string().optional(),
+  /** Only the instances or tasks on this cell. One that leaves it is gone. LRPs and cells are not filtered. */
+  cell: z.string().optional(),
 });
 export type WatchQuery = z.infer<typeof watchQuerySchema>;
 

@@ -4,6 +4,7 @@
  */
 
 import type { Command } from 'commander';
+import { checkedRequestId } from '../api/request-id.ts';
 import type { TlsSource } from '../base/certificates.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { type Client, createClient } from '../client/client.ts';
@@ -99,6 +100,7 @@ export async function runCli(
       dial: io.dial,
       clock: io.clock,
       prove: io.prove,
+      requestId: requestIdOf(io),
       onStale,
       onTrust: (epoch) => renewal?.noticed(epoch),
     }),
@@ -118,6 +120,12 @@ export async function runCli(
   } finally {
     for (const stop of release) stop();
   }
+}
+
+/** All requests of one command have the same id. */
+function requestIdOf(io: Io): string {
+  const given = io.env['SKEP_REQUEST_ID'];
+  return given ? checkedRequestId(given, 'SKEP_REQUEST_ID') : io.newRequestId();
 }
 
 /** Loaded only for a command with a certificate, so that a command on the local socket starts fast. */

@@ -60,6 +60,7 @@ export interface Io {
   readFile(path: string): string;
   readonly clock: Clock;
   readonly dial: Dial;
+  newRequestId(): string;
   /** The version of this program. */
   readonly version: string;
   /** Makes the file that proves to the agent of this host which user we are. */

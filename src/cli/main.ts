@@ -13,6 +13,7 @@ import { systemClock } from '../base/node/system-clock.ts';
 import { version } from '../base/node/version.ts';
 import { readText } from '../base/read-text.ts';
 import type { Dial } from '../base/socket.ts';
+import { requestToLookUp } from '../client/request.ts';
 import { escapeLines } from './core/escape.ts';
 import { exitCodeOf, exitCodes, exitMeanings } from './core/exit-codes.ts';
 import { plainGlobals, valuedGlobals } from './flags.ts';
@@ -31,11 +32,12 @@ Exit status:
 ${exitMeanings.map(([code, meaning]) => `  ${code.padEnd(6)}  ${meaning}`).join('\n')}
 
 Environment:
-  SKEP_CONTEXT   the context to use, as 'skep ctx ls' lists them
-  SKEP_SERVER    address of the cluster's API: HOST:PORT or the path of a socket
-  SKEP_NO_INPUT  1: never ask anything
-  NO_COLOR       1: no colours
-  FORCE_COLOR    1: colours even without a terminal
+  SKEP_CONTEXT     the context to use, as 'skep ctx ls' lists them
+  SKEP_SERVER      address of the cluster's API: HOST:PORT or the path of a socket
+  SKEP_NO_INPUT    1: never ask anything
+  SKEP_REQUEST_ID  the id of this command in events and in the logs of the agents
+  NO_COLOR         1: no colours
+  FORCE_COLOR      1: colours even without a terminal
 
 Example:
   $ skep run hello nginx:1.27 -n 3 -p 80 --check http:80/
@@ -153,6 +155,11 @@ function report(error: unknown, io: Io): number {
   }
   io.stderr.write(`skep: ${escapeLines(error.message)}\n`);
   if (error.hint !== undefined) io.stderr.write(`  hint: ${escapeLines(error.hint)}\n`);
+  const id = requestToLookUp(error);
+  if (id !== undefined)
+    io.stderr.write(
+      escapeLines(`  request: ${id}; see skep events --request ${id}, and journalctl -u skep -g ${id}\n`),
+    );
   return exitCodeOf(error.code);
 }
 
@@ -173,6 +180,9 @@ function processIo(): Io {
     readFile: readText,
     clock: systemClock,
     dial,
+    // It protects nothing, and loading `node:crypto` would slow every command down.
+    newRequestId: () =>
+      Array.from({ length: 16 }, () => Math.floor(Math.random() * 16).toString(16)).join(''),
     version: version(),
     prove: proveUser,
     contexts: contextFiles(process.env),

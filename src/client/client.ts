@@ -7,7 +7,7 @@
 import type { RouteInput, RouteName, RouteOutput, WatchMessage, WatchQuery } from '../api/endpoints.ts';
 import type { PushQuery } from '../api/images/image-copies.ts';
 import type { LogSearch } from '../api/logs/log-search.ts';
-import { type backupPath, type metricsPath, paths, socketPaths, ticketHeader } from '../api/paths.ts';
+import { type backupPath, type metricsPath, paths, socketPaths } from '../api/paths.ts';
 import type { ViewQuery } from '../api/views/view-shapes.ts';
 import type { ExportQuery, ImportQuery } from '../api/volumes/backup-routes.ts';
 import { withDeadline } from '../base/clock.ts';
@@ -19,7 +19,7 @@ import { Endpoints, endpointsOf } from './endpoints.ts';
 import { type EventQuery, type EventRow, eventRows, watchMessages } from './feeds.ts';
 import type { ClientOptions } from './options.ts';
 import { Ticket } from './options.ts';
-import { type Endpoint, requestJson } from './request.ts';
+import { type Endpoint, headersOf, requestJson, withRequestId } from './request.ts';
 import type { StreamOptions } from './urls.ts';
 import { openWithArguments, queryString, requestLine } from './urls.ts';
 import { openViewFeed, type ViewFeed } from './view-feed.ts';
@@ -82,30 +82,34 @@ export interface Client {
 const patienceOf = (name: RouteName): number =>
   paths[name].method === 'GET' ? defaults.apiDeadlineMs : defaults.changeCallMs;
 
+const noAnswer = ({ address }: Endpoint, deadlineMs: number): SkepError =>
+  new SkepError('Unavailable', `${address} did not answer within ${deadlineMs / 1_000} s`, {
+    hint: 'its agent or its host hangs: ask another server with --server HOST:PORT or SKEP_SERVER',
+  });
+
 /** Throws `InvalidRequest` for an invalid address. It connects when it is first used. */
 export function createClient(options: ClientOptions): Client {
   const endpoints = new Endpoints(endpointsOf(options), options.clock);
-  const { prove, socketPath } = options;
+  const { prove, socketPath, requestId } = options;
   const ticket =
     prove === undefined || socketPath === undefined
       ? undefined
       : new Ticket(prove, async (signal) => {
-          const { body } = await requestJson(
-            endpoints.current,
-            requestLine(paths.challenge, {}),
-            undefined,
-            signal,
-          );
+          const { body } = await requestJson(endpoints.current, requestLine(paths.challenge, {}), {}, signal);
           return body as RouteOutput<'challenge'>;
         });
-  const withTicket = <T>(signal: AbortSignal, use: (held: string | undefined) => Promise<T>): Promise<T> =>
-    ticket === undefined ? use(undefined) : ticket.use(signal, use);
+  const withHeaders = <T>(
+    signal: AbortSignal,
+    use: (headers: Record<string, string>) => Promise<T>,
+  ): Promise<T> => {
+    const send = (held?: string): Promise<T> => use(headersOf(held, requestId));
+    return ticket === undefined ? send() : ticket.use(signal, send);
+  };
   const open = async (path: string, query: object, signal: AbortSignal): Promise<Socket> => {
     const { socketBase, tls } = await endpoints.reachable(signal);
-    return await withTicket(signal, (held) => {
-      const headers = held === undefined ? undefined : { [ticketHeader]: held };
-      return options.dial(`${socketBase}${path}${queryString(query)}`, { signal, headers, tls });
-    });
+    return await withHeaders(signal, (headers) =>
+      options.dial(`${socketBase}${path}${queryString(query)}`, { signal, headers, tls }),
+    );
   };
 
   return {
@@ -114,18 +118,12 @@ export function createClient(options: ClientOptions): Client {
     },
     call(name, input, { signal, deadlineMs = patienceOf(name) }) {
       const late = (): SkepError =>
-        new SkepError(
-          'Unavailable',
-          `${endpoints.current.address} did not answer within ${deadlineMs / 1_000} s`,
-          {
-            hint: 'its agent or its host hangs: ask another server with --server HOST:PORT or SKEP_SERVER',
-          },
-        );
+        withRequestId(noAnswer(endpoints.current, deadlineMs), paths[name].method, requestId);
       return withDeadline(options.clock, deadlineMs, signal, late, async (inner) => {
         const line = requestLine(paths[name], input);
         const endpoint: Endpoint = await endpoints.reachable(inner);
-        const { body, stale, trust } = await withTicket(inner, (held) =>
-          requestJson(endpoint, line, held, inner).catch(endpoints.noticed),
+        const { body, stale, trust } = await withHeaders(inner, (headers) =>
+          requestJson(endpoint, line, headers, inner).catch(endpoints.noticed),
         );
         if (stale !== undefined) options.onStale?.(stale);
         options.onTrust?.(trust);
@@ -143,8 +141,8 @@ export function createClient(options: ClientOptions): Client {
     view: (query, { signal }) => openViewFeed(() => open(socketPaths.view, {}, signal), query, signal),
     async *download(path, { signal }) {
       const endpoint = await endpoints.reachable(signal);
-      const begin = (held: string | undefined) => beginDownload(endpoint, path, held, signal);
-      yield* downloadBytes(endpoint, await withTicket(signal, begin), signal);
+      const begin = (headers: Record<string, string>) => beginDownload(endpoint, path, headers, signal);
+      yield* downloadBytes(endpoint, await withHeaders(signal, begin), signal);
     },
   };
 }

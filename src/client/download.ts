@@ -1,6 +1,5 @@
 /** One GET whose answer is bytes. It reads only as fast as the caller. */
 import type { IncomingMessage } from 'node:http';
-import { ticketHeader } from '../api/paths.ts';
 import { connectionError } from '../base/connection-error.ts';
 import { errorFromBody, SkepError } from '../base/core/errors.ts';
 import { type Endpoint, starter } from './request.ts';
@@ -13,10 +12,10 @@ const errorMaxBytes = 64 * 1024;
 export async function beginDownload(
   endpoint: Endpoint,
   path: string,
-  ticket: string | undefined,
+  headers: Readonly<Record<string, string>>,
   signal: AbortSignal,
 ): Promise<IncomingMessage> {
-  const response = await answerOf(endpoint, path, ticket, signal);
+  const response = await answerOf(endpoint, path, headers, signal);
   if (response.statusCode !== 200) throw await refusalOf(response, endpoint);
   return response;
 }
@@ -37,10 +36,9 @@ export async function* downloadBytes(
 async function answerOf(
   endpoint: Endpoint,
   path: string,
-  ticket: string | undefined,
+  headers: Readonly<Record<string, string>>,
   signal: AbortSignal,
 ): Promise<IncomingMessage> {
-  const headers = ticket === undefined ? {} : { [ticketHeader]: ticket };
   const start = await starter(endpoint);
   return await new Promise((resolve, reject) => {
     const request = start({ method: 'GET', path, headers, agent: false, signal, timeout: silenceMs });

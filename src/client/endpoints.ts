@@ -88,7 +88,7 @@ export class Endpoints {
       new SkepError('Unavailable', `${endpoint.address} gives no answer within ${tryDeadlineMs / 1_000} s`);
     try {
       await withDeadline(this.#clock, tryDeadlineMs, signal, late, (inner) =>
-        requestJson(endpoint, requestLine(paths.version, {}), undefined, inner),
+        requestJson(endpoint, requestLine(paths.version, {}), {}, inner),
       );
       return undefined;
     } catch (error) {

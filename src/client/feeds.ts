@@ -36,7 +36,7 @@ async function* feed<T>(open: () => Promise<Socket>, signal: AbortSignal): Async
   try {
     for await (const message of socket.messages) {
       if (signal.aborted) return;
-      yield JSON.parse(String(message)) as T;
+      yield parsed(String(message)) as T;
     }
   } finally {
     signal.removeEventListener('abort', stop);
@@ -47,4 +47,16 @@ async function* feed<T>(open: () => Promise<Socket>, signal: AbortSignal): Async
   throw new SkepError('Unavailable', `the server ended the connection: ${reason || `code ${code}`}`, {
     hint: 'connect again; `skep status` shows whether the cluster is well',
   });
+}
+
+/** Another connection would bring the same, so this is not `Unavailable`. */
+function parsed(message: string): unknown {
+  try {
+    return JSON.parse(message);
+  } catch (cause) {
+    throw new SkepError('Internal', 'the server sent a message that is not JSON', {
+      hint: 'check the address: another program may answer there',
+      cause,
+    });
+  }
 }

@@ -63,6 +63,8 @@ export interface ClientOptions {
   readonly clock: Clock;
   /** Creates the file that proves the user on the local socket. */
   readonly prove?: Prove | undefined;
+  /** Logs and events name every request of this client by it. Absent: the server makes one for each. */
+  readonly requestId?: string | undefined;
   /** Called when an answer may be old, because the server has lost touch with the store. */
   onStale?: ((reason: string) => void) | undefined;
   /** Called for each answer with the trust epoch of the cluster. A client with an older certificate renews it. */

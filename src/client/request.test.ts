@@ -19,12 +19,7 @@ async function ask(answer: string | undefined, signal = new AbortController().si
   });
   await new Promise<void>((resolve) => server.listen(socketPath, resolve));
   const endpoint = { address: 'the socket', connection: { socketPath }, socketBase: '' };
-  return await requestJson(
-    endpoint,
-    { method: 'GET', path: '/v1/status', body: undefined },
-    undefined,
-    signal,
-  );
+  return await requestJson(endpoint, { method: 'GET', path: '/v1/status', body: undefined }, {}, signal);
 }
 
 test('it reads the body and the headers, whatever their case', async () => {

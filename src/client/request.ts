@@ -4,7 +4,7 @@
 import type { ClientRequest, RequestOptions } from 'node:http';
 import { connect } from 'node:net';
 import type { Readable } from 'node:stream';
-import { staleHeader, ticketHeader, trustHeader } from '../api/paths.ts';
+import { requestIdHeader, staleHeader, ticketHeader, trustHeader } from '../api/paths.ts';
 import type { TlsSource } from '../base/certificates.ts';
 import { connectionError } from '../base/connection-error.ts';
 import { errorFromBody, SkepError } from '../base/core/errors.ts';
@@ -17,6 +17,28 @@ export interface Endpoint {
   /** The beginning of WebSocket addresses. */
   readonly socketBase: string;
   readonly tls?: TlsSource | undefined;
+}
+
+/** Who asks, and in which request. */
+export const headersOf = (
+  ticket: string | undefined,
+  requestId: string | undefined,
+): Record<string, string> => ({
+  ...(ticket !== undefined && { [ticketHeader]: ticket }),
+  ...(requestId !== undefined && { [requestIdHeader]: requestId }),
+});
+
+const unclear = new WeakMap<Error, string>();
+
+/** The id of the request, if only the logs and events of the cluster can say what has happened. */
+export const requestToLookUp = (error: Error): string | undefined => unclear.get(error);
+
+/** A server that has failed logs why. A change that has timed out may still be made. */
+export function withRequestId(error: SkepError, method: string, requestId: unknown): SkepError {
+  const isUnclear = method !== 'GET' && (error.code === 'Unavailable' || error.code === 'Timeout');
+  if (typeof requestId === 'string' && (isUnclear || error.code === 'Internal'))
+    unclear.set(error, requestId);
+  return error;
 }
 
 const answerMaxBytes = 64 * 1024 * 1024;
@@ -33,16 +55,16 @@ export interface Answer {
 export async function requestJson(
   endpoint: Endpoint,
   line: RequestLine,
-  ticket: string | undefined,
+  own: Readonly<Record<string, string>>,
   signal: AbortSignal,
 ): Promise<Answer> {
-  const { status, headers, text } = await exchange(endpoint, line, ticket, signal);
+  const { status, headers, text } = await exchange(endpoint, line, own, signal);
   const stale = decoded(headers[staleHeader]);
   const trust = Number(headers[trustHeader] ?? 0) || 0;
   const body = parse(text);
   if (status >= 200 && status < 300 && body !== undefined) return { body, stale, trust };
   if (typeof body === 'object' && body !== null && 'error' in body)
-    throw explained(errorFromBody(body), endpoint);
+    throw withRequestId(explained(errorFromBody(body), endpoint), line.method, headers[requestIdHeader]);
   throw new SkepError(
     'Unavailable',
     `${endpoint.address} answered with status ${status}, but not as a Skep agent does`,
@@ -100,12 +122,12 @@ interface Reply {
 async function exchange(
   endpoint: Endpoint,
   { method, path, body }: RequestLine,
-  ticket: string | undefined,
+  own: Readonly<Record<string, string>>,
   signal: AbortSignal,
 ): Promise<Reply> {
   const payload = body === undefined ? undefined : JSON.stringify(body);
   const headers = {
-    ...(ticket === undefined ? {} : { [ticketHeader]: ticket }),
+    ...own,
     ...(payload === undefined
       ? {}
       : { 'content-type': 'application/json', 'content-length': Buffer.byteLength(payload) }),

@@ -141,6 +141,7 @@ export const capabilities = {
     fields: { task: ['service', 'interactive'] },
   },
   logSearch: { cells: 'log-search', what: 'searches in stored logs', format: 1 },
+  requestIds: { what: 'the ids of requests', format: 1, fields: { event: ['requestId'] } },
   provedCopies: { cells: 'proved-copies', what: 'copies that are compared by content', format: 1 },
   wholePresence: {
     servers: 'format-3',

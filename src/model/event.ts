@@ -113,6 +113,8 @@ export const journalEventSchema = z.object({
   cause: z.looseObject({ code: z.string() }).optional(),
   /** Who asked for it, such as `uid 0 on host-a`. Absent: nobody did. */
   actor: z.string().optional(),
+  /** The request that made this change, or that has led to it. */
+  requestId: z.string().optional(),
 });
 export type JournalEvent = Readonly<z.infer<typeof journalEventSchema>>;
 
@@ -120,3 +122,6 @@ export type JournalEvent = Readonly<z.infer<typeof journalEventSchema>>;
 export function isAbout(event: JournalEvent, subject: string | undefined): boolean {
   return subject === undefined || event.subject === subject || event.subject.startsWith(`${subject}/`);
 }
+
+/** For so long, what Skep does about an LRP or a task counts as the work of the request that changed it last. */
+export const requestTrailMs = 30 * 60_000;

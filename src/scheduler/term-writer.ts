@@ -20,6 +20,8 @@ export interface TermWriterOptions {
   readonly fence: Fence;
   /** Receives what is about to be written, because the change may arrive before the answer of the store. */
   readonly expect: (mutations: readonly Mutation[]) => void;
+  /** Sees each line before it is written, and may add to it. */
+  readonly traced?: (event: JournalEvent) => JournalEvent;
   readonly signal: AbortSignal;
 }
 
@@ -95,7 +97,7 @@ export class TermWriter {
     for (const event of events) {
       const count = this.#noted.get(event.type) ?? 0;
       this.#noted.set(event.type, count + 1);
-      if (count < ownLinesMax) this.#line(event);
+      if (count < ownLinesMax) this.#line(this.#options.traced?.(event) ?? event);
     }
   }
 

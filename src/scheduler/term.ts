@@ -2,6 +2,7 @@
  * One term of leadership: what the leader remembers between passes, and the steps of a pass. What it remembers only
  * saves work. When in doubt it forgets everything and reads the state again.
  */
+
 import type { Clock } from '../base/clock.ts';
 import { type Rng, randomName } from '../base/core/rng.ts';
 import type { Log } from '../base/log.ts';
@@ -36,6 +37,7 @@ import {
 import { nextRoster, pausedCells, stormEvents } from './core/storm.ts';
 import { Placer } from './placer.ts';
 import type { BrainObserver, CellEar, RouteWatch } from './ports.ts';
+import { withRequest } from './request-trace.ts';
 import { TermWriter } from './term-writer.ts';
 
 export interface TermOptions {
@@ -117,6 +119,7 @@ export class Term {
       rng,
       fence: term.fence,
       expect: (mutations) => replica.expect(mutations),
+      traced: (line) => withRequest(replica.state, options.log, line),
       signal,
     });
     const caughtUp = (revision: number): Promise<void> => this.#caughtUp(revision);

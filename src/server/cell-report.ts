@@ -100,5 +100,6 @@ export function corruptRefusal(subject: string): Decision {
 
 /** A journal line as part of the write that it describes. Empty when there are too many of its kind. */
 export function journalPuts(context: CellContext, line: CellLine): Put[] {
-  return context.journal.puts(context.cellId, line);
+  const requestId = context.replica.state.requests.behind(line, context.clock.now());
+  return context.journal.puts(context.cellId, requestId === undefined ? line : { ...line, requestId });
 }

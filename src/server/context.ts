@@ -217,6 +217,8 @@ export interface ApiContext {
 export interface Call {
   /** Who asks, for the journal: `uid 0 (unix socket)`, `127.0.0.1`. */
   readonly actor: string;
+  /** For logs and events. Absent when the server acts by itself. */
+  readonly requestId?: string | undefined;
   /** What is proved about the caller. Absent for calls of the server itself. */
   readonly caller?: Caller | undefined;
   /** `write` changes nothing when one of these records has changed. */

@@ -164,5 +164,7 @@ export function journal(
   },
 ): Put {
   const at = context.clock.now();
-  return put(eventKey(at, randomName(context.rng)), { v: 1, at, ...event, actor: call.actor });
+  const { actor, requestId } = call;
+  const line = { v: 1, at, ...event, actor, ...(requestId && { requestId }) } as const;
+  return put(eventKey(at, randomName(context.rng)), line);
 }

@@ -97,6 +97,20 @@ describe('tasks', () => {
     await eventually('it is no news', 20_000, async () => expect(await firstLine()).not.toContain('broken'));
   });
 
+  it('[diego 343] have the id of their request in the logs of server, leader and cell', async () => {
+    const env = { SKEP_REQUEST_ID: 'trace-343' };
+    expect((await cluster.skep(['task', 'run', 'traced', testImage, '--', 'true'], { env })).code).toBe(0);
+    await eventually('all have logged it', 20_000, async () => {
+      const lines = cluster.agents.flatMap((agent) => cluster.logTail(agent, 200).split('\n'));
+      const traced = lines.filter((line) => line.includes('trace-343')).join('\n');
+      for (const event of ['api.request', 'brain.acted', 'cell.assigned']) expect(traced).toContain(event);
+    });
+    const events = JSON.parse((await skep('events', '--request', 'trace-343', '-o', 'json')).stdout);
+    expect(events.map(({ type }: { type: string }) => type)).toEqual(
+      expect.arrayContaining(['task.desired', 'task.started', 'task.completed']),
+    );
+  });
+
   it('[diego 42] are cancelled at once and stop soon', async () => {
     await desire('cancelled', 'sleep 1000');
     await eventually('it runs', 30_000, async () =>

@@ -76,6 +76,7 @@ export async function startApiServer({
       | 'dispatcher'
       | 'addressesOf'
       | 'checkProvider'
+      | 'log'
     >
   > = {}): Promise<ApiServer> {
   const folder = mkdtempSync(join(tmpdir(), 'skep-api-'));

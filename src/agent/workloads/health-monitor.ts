@@ -3,6 +3,7 @@
 import { type Clock, withDeadline } from '../../base/clock.ts';
 import { isShortage } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import type { Metrics } from '../../base/core/metrics.ts';
 import type { Check } from '../../model/check.ts';
 import { shownLine } from '../../model/shown-command.ts';
 import type { Container } from '../core/container.ts';
@@ -48,6 +49,7 @@ export interface HealthChecks {
   /** The time in which the cell itself pauses a container says nothing about its health. */
   readonly pauses?: Pick<Pauses, 'pausedMs' | 'isPausing'> | undefined;
   readonly slots: Limit;
+  readonly metrics?: Metrics | undefined;
   /** For the output of commands. */
   readonly hide?: Hide;
   /** Fills in the references of a command. Messages show it without that. */
@@ -102,6 +104,8 @@ export function monitorHealth(
       if (probe === undefined) continue;
       health = probeStarted(health, index);
       void outcomeOf(checks, probe.check, watched, stopping.signal).then((outcome) => {
+        if (outcome.kind === 'failed' && probe.purpose === 'liveness' && health.phase === 'healthy')
+          checks.metrics?.count('skep_cell_failed_checks_total', { kind: probe.check.kind });
         change(probeEnded(health, index, outcome, clock.monotonic()));
         pump();
       });

@@ -217,8 +217,10 @@ export class InstanceActions {
       const container = await runtime.inspect(containerId, { signal });
       sawContainer(partOf(instance, sidecar), container);
       const isLate = clock.monotonic() - askedAt >= graceMs;
-      if (isLate && container?.exitCode === killedStatus && !container.oomKilled)
+      if (isLate && container?.exitCode === killedStatus && !container.oomKilled) {
         instance.killedAfterMs = graceMs;
+        this.#cell.metrics.count('skep_cell_kills_total', {});
+      }
     } finally {
       instance.deed = undefined;
     }

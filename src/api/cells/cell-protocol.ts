@@ -374,6 +374,10 @@ export const serverMessageSchema = z.discriminatedUnion('type', [
     gone: z.array(z.string()),
     /** Absent: as before, or none with `full`. */
     volumes: toldVolumesSchema.optional(),
+    /** The requests that have changed these LRPs and tasks lately. Older cells ignore it. */
+    requests: z
+      .array(z.object({ kind: z.enum(['lrp', 'task']), name: z.string(), id: z.string() }))
+      .optional(),
   }),
   /**
    * Asks the cell to measure these containers, or its host, every 2 s for some time, because somebody looks at them.

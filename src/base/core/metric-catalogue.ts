@@ -163,6 +163,12 @@ export const metricCatalogue = {
     labels: ['kind'],
     help: "Records in this server's copy of the state: lrp, instance, task, cell, domain, event, unreadable.",
   },
+  skep_domain_fresh: {
+    part: 'server',
+    type: 'gauge',
+    labels: ['domain'],
+    help: '1 for each domain that is fresh. Only the first 1,000 have series.',
+  },
   skep_server_replica_revision: {
     part: 'server',
     type: 'gauge',
@@ -257,7 +263,7 @@ export const metricCatalogue = {
     part: 'server',
     type: 'counter',
     labels: ['route', 'status'],
-    help: 'API requests, by endpoint and HTTP status of the answer.',
+    help: 'API requests, by endpoint and HTTP status of the answer. WebSockets count when they open.',
   },
   skep_server_request_duration_seconds: {
     part: 'server',
@@ -313,7 +319,7 @@ export const metricCatalogue = {
     part: 'cell',
     type: 'counter',
     labels: ['route'],
-    help: 'Requests that ended with status 5xx or found no instance.',
+    help: 'Requests that got status 5xx or found no instance.',
   },
   skep_route_latency_seconds_total: {
     part: 'cell',
@@ -326,6 +332,30 @@ export const metricCatalogue = {
     type: 'counter',
     labels: [],
     help: 'Instances that crashed, did not start or failed their checks.',
+  },
+  skep_cell_kills_total: {
+    part: 'cell',
+    type: 'counter',
+    labels: [],
+    help: 'Instances that did not stop within their grace period, and were killed.',
+  },
+  skep_cell_failed_checks_total: {
+    part: 'cell',
+    type: 'counter',
+    labels: ['kind'],
+    help: 'Health checks of healthy instances that failed: http, tcp or command. Readiness checks do not count.',
+  },
+  skep_cell_capacity: {
+    part: 'cell',
+    type: 'gauge',
+    labels: ['resource'],
+    help: 'What this cell offers to placement: memory_bytes, disk_bytes and containers.',
+  },
+  skep_cell_capacity_remaining: {
+    part: 'cell',
+    type: 'gauge',
+    labels: ['resource'],
+    help: 'The same, less what its instances and tasks ask for.',
   },
   skep_cell_start_duration_seconds: {
     part: 'cell',

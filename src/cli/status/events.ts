@@ -15,6 +15,7 @@ interface Flags {
   readonly follow?: boolean;
   readonly limit: number;
   readonly utc?: boolean;
+  readonly request?: string;
 }
 
 type Row = JournalEvent & { readonly id: string };
@@ -40,6 +41,7 @@ export function eventsCommand(host: Host): Command {
       (text) => parseWhole('-n', text, 1, 10_000),
       200,
     )
+    .option('--request <id>', 'only what this request changed, and what followed from it')
     .option('--utc', 'show times in UTC')
     .addHelpText('after', manual)
     .action((subject: string | undefined, flags: Flags) =>
@@ -52,9 +54,16 @@ export function eventsCommand(host: Host): Command {
 
 async function showEvents(cli: Cli, subject: string | undefined, flags: Flags): Promise<undefined> {
   const { client, signal, format } = cli;
-  const query = { limit: flags.limit, ...(subject === undefined ? {} : { subject }) };
+  const query = {
+    limit: flags.request === undefined ? flags.limit : 10_000,
+    ...(subject === undefined ? {} : { subject }),
+  };
   const { rows } = await client.call('listEvents', { query }, { signal });
-  const ordered = [...rows].sort((a, b) => (a.id < b.id ? -1 : 1));
+  const isMeant = ({ requestId }: Row): boolean => flags.request === undefined || requestId === flags.request;
+  const ordered = rows
+    .filter(isMeant)
+    .sort((a, b) => (a.id < b.id ? -1 : 1))
+    .slice(-flags.limit);
   if (flags.follow !== true && (format === 'json' || format === 'yaml')) {
     await printData(cli, ordered);
     return;
@@ -68,9 +77,11 @@ async function showEvents(cli: Cli, subject: string | undefined, flags: Flags): 
       },
     );
   }
-  const show = (event: Row): void => cli.print(formatEvent(cli, event, flags));
+  const show = (event: Row): void => void (isMeant(event) && cli.print(formatEvent(cli, event, flags)));
   for (const event of ordered) show(event);
-  if (ordered.length === 0 && flags.follow !== true) {
+  if (ordered.length === 0 && flags.request !== undefined)
+    cli.note(`No event that is kept has the request ${escapeText(flags.request)}.`);
+  else if (ordered.length === 0 && flags.follow !== true) {
     cli.note(
       subject === undefined
         ? 'Nothing has happened yet.'

@@ -59,7 +59,12 @@ async function advanceAll(context: ApiContext, revisions: Revisions, call: Call)
       revisions.set(apply.id, revision);
       // Nothing is written when another command has taken over.
       const guards = [{ key: record.key, revision: record.revision }];
-      await advance(context, record, revision, { ...call, actor: apply.by, guards });
+      const requestId = context.replica.state.requests.of(
+        'application',
+        record.value.name,
+        context.clock.now(),
+      );
+      await advance(context, record, revision, { ...call, actor: apply.by, requestId, guards });
     }),
   );
   for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;

@@ -17,7 +17,7 @@ import type { CommitQueue } from './cell-commits.ts';
 const linesMax = 500;
 const windowMs = 5_000;
 
-export type CellLine = Pick<JournalEvent, 'type' | 'subject' | 'message' | 'cause'>;
+export type CellLine = Pick<JournalEvent, 'type' | 'subject' | 'message' | 'cause' | 'requestId'>;
 
 export interface CellJournal {
   /** The line as part of the write that it describes. Empty when the line is only counted. */

@@ -25,6 +25,7 @@ import type { EdgeFeed } from '../routes/feed.ts';
 import { sinkListOf } from '../sinks/targets.ts';
 import { ToldAssignments } from './cell-assignments.ts';
 import { answerCellRequest, type CellAnswer, isInstanceReport } from './cell-requests.ts';
+import { requestsBehind } from './core/requests.ts';
 import type { ReportQueue } from './report-queue.ts';
 
 /** A cell that takes no message for so long is disconnected, and connects again. */
@@ -295,6 +296,7 @@ export class CellLink {
         ...restoreOf(state),
         full,
         ...difference,
+        ...requestsBehind(state.requests, difference, this.#context.clock.now()),
         ...(volumes && { volumes }),
       });
   }

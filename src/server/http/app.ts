@@ -2,13 +2,14 @@
  * The HTTP server of the API: all routes and WebSockets. It is created without a port, so tests can call it directly.
  * `listenApi` opens the ports.
  */
+
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { type FastifyInstance, type FastifyRequest, fastify } from 'fastify';
 import { authorize, seesValues } from '../../api/access.ts';
 import { type RouteName, routes } from '../../api/endpoints.ts';
 import { withoutValues } from '../../api/lrps/hidden-values.ts';
-import { staleHeader, trustHeader } from '../../api/paths.ts';
+import { requestIdHeader, staleHeader, trustHeader } from '../../api/paths.ts';
 import { validate } from '../../api/validation.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Right } from '../../model/identity.ts';
@@ -21,6 +22,7 @@ import { refuseBrowsers } from './identify.ts';
 import { operations } from './operations.ts';
 import { type ApiOptions, starting } from './options.ts';
 import { type RefusalLog, refusalLog } from './refusal-log.ts';
+import { assignRequestId, logRequests, requestIdOf } from './request-id.ts';
 import { serveUpgrades } from './upgrade.ts';
 
 export interface Api {
@@ -56,11 +58,13 @@ export function createApi(composed: ApiOptions): Api {
     return503OnClosing: false,
   });
   // The caller is checked before the body is read.
-  app.addHook('onRequest', async (request) => {
+  app.addHook('onRequest', async (request, reply) => {
+    reply.header(requestIdHeader, assignRequestId(request.raw));
     refuseBrowsers(request.raw);
     const { right = 'read' } = request.routeOptions.config as { right?: Right };
     authorize(options.identify(request.raw), right);
   });
+  logRequests(app, options);
   parseBodies(app);
   answers.install(app);
   for (const name of Object.keys(routes) as RouteName[]) addRoute(app, options, name);
@@ -107,7 +111,8 @@ function addRoute(app: FastifyInstance, options: ApiOptions, name: RouteName): v
       const gone = new AbortController();
       reply.raw.once('close', () => gone.abort(new SkepError('Cancelled', 'the client went away')));
       const caller = options.identify(request.raw);
-      const answer = await handler(options, input, { actor: caller.actor, caller, signal: gone.signal });
+      const call = { actor: caller.actor, caller, requestId: requestIdOf(request.raw), signal: gone.signal };
+      const answer = await handler(options, input, call);
       // `status` says itself that its answer may be old.
       const stale = name === 'status' ? undefined : options.replica.staleReason;
       const trust = options.replica.state.trust?.value.epoch;

@@ -10,6 +10,7 @@ import { socketPaths } from '../../api/paths.ts';
 import { messageOf, SkepError, stackOf } from '../../base/core/errors.ts';
 import type { ApiOptions } from './options.ts';
 import type { RefusalLog } from './refusal-log.ts';
+import { requestIdOf } from './request-id.ts';
 
 /** Every body is read as JSON in UTF-8, whatever its content type says. */
 export function parseBodies(app: FastifyInstance): void {
@@ -57,7 +58,14 @@ export function errorAnswers(
   const refuse: ErrorAnswers['refuse'] = ({ raw }, reply, error, status = error.status) => {
     const { actor, address } = identify(raw);
     const what = `${raw.method} ${raw.url}`;
-    refusals.note({ code: error.code, from: address, actor, what, reason: error.message });
+    refusals.note({
+      code: error.code,
+      from: address,
+      actor,
+      what,
+      reason: error.message,
+      requestId: requestIdOf(raw),
+    });
     return reply.code(status).send({ error: error.toBody() });
   };
   return {
@@ -67,6 +75,7 @@ export function errorAnswers(
         const error = translate(thrown);
         if (error.code === 'Internal') {
           log.error('api.failed', {
+            requestId: requestIdOf(request.raw),
             method: request.method,
             url: request.url,
             reason: error.message,

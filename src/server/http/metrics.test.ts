@@ -54,7 +54,8 @@ test('a browser’s page cannot read them', async () => {
   expect(answer.status).toBe(403);
 });
 
-test('records, links, the store and its size are looked up at a scrape', async () => {
+test('[diego 286] records, fresh domains, links, the store and its size are looked up at a scrape', async () => {
+  await api.client.call('upsertDomain', { params: { name: 'mine' }, body: { ttlSeconds: 0 } }, api);
   await api.seed({
     puts: [
       { key: desiredKey('web' as ProcessGuid), value: encode('desired', buildDesired()) },
@@ -88,6 +89,7 @@ test('records, links, the store and its size are looked up at a scrape', async (
     expect.arrayContaining([
       'skep_server_records{kind="lrp"} 1',
       'skep_server_records{kind="cell"} 2',
+      'skep_domain_fresh{domain="mine"} 1',
       'skep_server_cell_sessions 1',
       'skep_server_replica_stale 0',
       `skep_server_replica_revision ${api.replica.state.revision}`,
@@ -100,7 +102,7 @@ test('records, links, the store and its size are looked up at a scrape', async (
   expect(told).toEqual([]);
 });
 
-test('sockets are counted by kind while they are open, and who was too slow', async () => {
+test('[diego 296] sockets are counted by kind while they are open, and who was too slow', async () => {
   const metrics = metricRegistry(new Set(['server']));
   const { left } = socketPair();
   const accept = meteredAccept(async () => left, metrics);
@@ -110,5 +112,7 @@ test('sockets are counted by kind while they are open, and who was too slow', as
   left.close(tooSlowCode, 'too slow');
   await left.closed;
   expect(await text()).toContain('skep_server_sockets{kind="watch"} 0');
+  expect(await text()).toContain('skep_server_requests_total{route="WebSocket watch",status="101"} 1');
+  expect(await text()).not.toContain('skep_server_request_duration_seconds_count');
   expect(await text()).toContain('skep_server_slow_consumers_total 1');
 });

@@ -34,7 +34,7 @@ export function serveMetrics({ app }: Pick<Api, 'app'>, { metrics, log }: ServeM
 
 type Accept = ApiOptions['accept'];
 
-/** Counts the open WebSockets by kind. */
+/** Counts the open WebSockets by kind. Each is a request too, but its length says nothing about the server. */
 export function meteredAccept(accept: Accept, metrics: Metrics): Accept {
   const open = new Map<string, number>();
   const raise = (kind: string, by: number): void => void open.set(kind, (open.get(kind) ?? 0) + by);
@@ -43,6 +43,7 @@ export function meteredAccept(accept: Accept, metrics: Metrics): Accept {
     const socket = await accept(request, connection, head, maxMessageBytes);
     const kind = kindOf((request.url ?? '').split('?')[0] ?? '');
     raise(kind, 1);
+    metrics.count('skep_server_requests_total', { route: `WebSocket ${kind}`, status: '101' });
     void socket.closed.then(({ code }) => {
       raise(kind, -1);
       if (code === tooSlowCode) metrics.count('skep_server_slow_consumers_total', {});

@@ -41,6 +41,7 @@ import { prepareExport, prepareImport } from '../volumes/backups/archives.ts';
 import { journal, write } from '../write.ts';
 import { refuseBrowsers } from './identify.ts';
 import { type ApiOptions, starting } from './options.ts';
+import { assignRequestId } from './request-id.ts';
 import { streamTarget } from './stream-target.ts';
 import { eventStreamQuerySchema, serveEvents, serveWatch } from './watch.ts';
 
@@ -73,7 +74,7 @@ export function callerOfSocket(
   request: IncomingMessage,
 ): { readonly caller: Caller; readonly isCell: boolean } {
   refuseBrowsers(request);
-  const caller = options.identify(request);
+  const caller = { ...options.identify(request), requestId: assignRequestId(request) };
   const isCell = isForCells(urlOf(request));
   authorize(caller, isCell ? 'cell' : 'read');
   refuseNoWebSocket(request);
@@ -118,7 +119,7 @@ export async function prepareSocket(
       authorize(caller, 'change');
       const checked = validate(pushQuerySchema, query, 'query');
       return {
-        serve: (socket) => servePush(options, checked, caller.actor, socket),
+        serve: (socket) => servePush(options, checked, caller, socket),
         maxMessageBytes: wireMaxBytes,
       };
     }
@@ -207,10 +208,18 @@ async function prepareStream(
   const caller = { actor: who.actor, server: options.server, mayEnterHost: mayEnterHost(who) };
   const { cellId, request } = streamTarget(state, checked, options.clock.now(), caller);
   if (request.kind === 'upgrade')
-    await noteUpgrade(options, cellId, request.action, { actor: who.actor, signal });
+    await noteUpgrade(options, cellId, request.action, {
+      actor: who.actor,
+      requestId: who.requestId,
+      signal,
+    });
   const open = async (asked: StreamRequest, arg: string[], inner: AbortSignal): Promise<Socket> => {
     const cellSocket = await options.dispatcher.openStream(cellId, asked, { signal: inner });
-    await tellEntered(options, { ...checked, arg }, { actor: who.actor, signal: inner });
+    await tellEntered(
+      options,
+      { ...checked, arg },
+      { actor: who.actor, requestId: who.requestId, signal: inner },
+    );
     return cellSocket;
   };
   if (checked.argsFollow && request.kind === 'exec') {

@@ -15,6 +15,7 @@ export interface Refusal {
   /** `GET /v1/lrps`, or `a connection`. */
   readonly what: string;
   readonly reason: string;
+  readonly requestId?: string | undefined;
 }
 
 export interface RefusalLog {
@@ -45,7 +46,7 @@ export function refusalLog(log: Log, clock: Clock): RefusalLog {
   }
 
   return {
-    note({ code, from = 'the local socket', actor, what, reason }) {
+    note({ code, from = 'the local socket', actor, what, reason, requestId }) {
       if (!grave.has(code) && !mistakes.has(code)) return;
       const now = clock.monotonic();
       const source = sourceOf(`${code} ${from}`, now);
@@ -57,6 +58,7 @@ export function refusalLog(log: Log, clock: Clock): RefusalLog {
         code,
         from,
         actor,
+        requestId,
         what: what.slice(0, textMaxChars),
         reason: reason.slice(0, textMaxChars),
         /** How many were not logged since the last line about this address and code. */

@@ -1,9 +1,12 @@
 /** Behaviours that Diego's tests verify of its API, over HTTP on a store in memory: scripts/conformance. */
+
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts';
 import { buildActual, buildCell, buildTask } from '../../../test/kit/builders.ts';
 import { refusal } from '../../../test/kit/refusal.ts';
+import { socketPair } from '../../../test/kit/socket-pair.ts';
 import type { WatchMessage } from '../../api/endpoints.ts';
+import { eventRows } from '../../client/feeds.ts';
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { actualKey, presenceKey, taskKey } from '../../store/core/keys.ts';
@@ -213,4 +216,48 @@ test('[diego 301, 363] the list of cells is every presence, in full', async () =
   await server.seed({ puts });
   const { rows } = await server.client.call('listCells', { query: {} }, limits);
   expect(rows.map(({ presence }) => presence)).toEqual(cells);
+});
+
+test('[diego 289] a watch of one cell has the instances that are on it, come to it or leave it, and all LRPs', async () => {
+  const place = (index: number, cellId: string) => {
+    const value = encode('actual', buildActual({ index, state: 'RUNNING', cellId }));
+    return server.seed({ puts: [{ key: actualKey('web' as ProcessGuid, index), value }] });
+  };
+  const keysOf = (kind: 'instances' | 'lrps') => {
+    const feed = server.client.watch({ kind, cell: 'a' }, limits)[Symbol.asyncIterator]();
+    return async () => {
+      const message = (await feed.next()).value as WatchMessage;
+      return message.type === 'stale'
+        ? []
+        : message.rows.map(({ key, row }) => (row ? key : `${key} is gone`));
+    };
+  };
+  await desireLrp('web');
+  await place(0, 'a');
+  await place(1, 'b');
+  expect(await keysOf('lrps')()).toEqual(['web']);
+  const next = keysOf('instances');
+  expect(await next()).toEqual(['web/0']);
+  await place(2, 'b');
+  await place(1, 'a');
+  expect(await next()).toEqual(['web/1']);
+  await place(0, 'b');
+  expect(await next()).toEqual(['web/0 is gone']);
+});
+
+test('[diego 295] a client tells a message that it cannot read from the end of the stream', async () => {
+  const endOf = async (...messages: string[]) => {
+    const { left, right } = socketPair();
+    for (const message of messages) await right.send(message);
+    right.close(1000, 'over');
+    const read = async () => {
+      for await (const _row of eventRows(async () => left, server.signal));
+    };
+    return await refusal(read());
+  };
+  expect(await endOf('{}', '{"half')).toMatchObject({
+    code: 'Internal',
+    message: expect.stringContaining('not JSON'),
+  });
+  expect(await endOf('{}')).toMatchObject({ code: 'Unavailable', message: expect.stringContaining('ended') });
 });

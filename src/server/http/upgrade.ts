@@ -1,4 +1,5 @@
 /** Opens WebSockets. Each one is prepared first, so that a refusal is a normal HTTP answer. */
+
 import { type IncomingMessage, STATUS_CODES } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { Caller } from '../../api/access.ts';
@@ -8,6 +9,7 @@ import type { ViewHub } from '../views/hub.ts';
 import type { ApiOptions } from './options.ts';
 import { callerOfSocket, type Prepared, prepareSocket } from './prepare-socket.ts';
 import type { RefusalLog } from './refusal-log.ts';
+import { requestIdOf } from './request-id.ts';
 
 // Each open WebSocket uses memory, so their number is limited.
 
@@ -94,7 +96,11 @@ export function serveUpgrades(options: ApiOptions, views: ViewHub, refusals: Ref
     try {
       await prepared.serve(socket);
     } catch (error) {
-      options.log.error('api.socket_failed', { path: pathOf(request), reason: messageOf(error) });
+      options.log.error('api.socket_failed', {
+        requestId: caller.requestId,
+        path: pathOf(request),
+        reason: messageOf(error),
+      });
       socket.close(1011, 'an unexpected error occurred: see the log of the agent');
     }
     const end = await socket.closed;
@@ -149,14 +155,16 @@ function refuse(
 ): void {
   const error = thrown instanceof SkepError ? thrown : new SkepError('Internal', messageOf(thrown));
   const { actor, address } = identify(request);
+  const requestId = requestIdOf(request);
   refusals.note({
     code: error.code,
     from: address,
     actor,
     what: `upgrade ${request.url}`,
     reason: error.message,
+    requestId,
   });
-  const fields = { path: pathOf(request), code: error.code, reason: error.message };
+  const fields = { requestId, path: pathOf(request), code: error.code, reason: error.message };
   if (error.code === 'Internal') log.error('api.upgrade_failed', fields);
   else log.debug('api.upgrade_refused', fields);
   // `end` alone is not enough: a client that reads nothing would keep the connection open for ever.

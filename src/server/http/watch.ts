@@ -36,13 +36,15 @@ export async function serveWatch(
   // Instances have no variables, and there are too many of them to search.
   const isShown = seesValues(caller) || query.kind === 'instances';
   const send = (message: WatchMessage): void => outbox.push(isShown ? message : withoutValues(message));
+  const onCell = cellFilter(query);
   const sendSnapshot = (): void => {
-    for (const message of snapshotMessages(replica.state, view.all(replica.state, query.guid))) send(message);
+    const rows = onCell(view.all(replica.state, query.guid), true);
+    for (const message of snapshotMessages(replica.state, rows)) send(message);
   };
   sendSnapshot();
   const unsubscribe = replica.subscribe((touched, state) => {
     if (touched.all) return sendSnapshot();
-    const rows = view.changed(state, touched, query.guid);
+    const rows = [...onCell(view.changed(state, touched, query.guid), false)];
     if (rows.length > 0) send({ type: 'change', revision: state.revision, rows });
   });
   let toldStale = '';
@@ -63,6 +65,21 @@ export async function serveWatch(
     unsubscribe();
   }
   await telling;
+}
+
+/** It remembers what the client has, because a row that has left the cell no longer names it. */
+function cellFilter({ kind, cell }: WatchQuery): (rows: Iterable<Row>, isAll: boolean) => Iterable<Row> {
+  if (cell === undefined || (kind !== 'instances' && kind !== 'tasks')) return (rows) => rows;
+  const sent = new Set<string>();
+  return function* (rows, isAll) {
+    if (isAll) sent.clear();
+    for (const { key, row } of rows) {
+      if ((row as { readonly cellId?: string } | undefined)?.cellId === cell) {
+        sent.add(key);
+        yield { key, row };
+      } else if (sent.delete(key)) yield { key };
+    }
+  };
 }
 
 /** The client need not say anything. Its messages are read, so that pings work, and dropped. */

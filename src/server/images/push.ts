@@ -9,7 +9,7 @@ import type { CellId } from '../../model/ids.ts';
 import type { ImageContent } from '../../model/image-content.ts';
 import { repositoryOf } from '../../model/image-name.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
-import { type ApiContext, currentState } from '../context.ts';
+import { type ApiContext, type Call, currentState } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
 import { batchesOf, cellsRunning } from './holders.ts';
 import { notePushed } from './pushed.ts';
@@ -19,7 +19,7 @@ import { type Receiver, relay } from './relay.ts';
 export async function servePush(
   context: ApiContext,
   query: PushQuery,
-  actor: string,
+  { actor, requestId }: Pick<Call, 'actor' | 'requestId'>,
   socket: Socket,
 ): Promise<void> {
   const client = new ImageWire(socket, 'the client', context.clock);
@@ -36,13 +36,14 @@ export async function servePush(
         await client.send({ kind: 'cell', cellId, bytes, error: reason }, pieceDeadlineMs);
       }
     }
-    if (cells.length > 0) await notePushed(context, { actor, signal }, { v: 1, image, id, platform, cells });
+    if (cells.length > 0)
+      await notePushed(context, { actor, requestId, signal }, { v: 1, image, id, platform, cells });
     await client.send({ kind: 'done' }, pieceDeadlineMs);
   };
   await client
     .use(push)
     .catch((error: unknown) =>
-      context.log.info('image.push_failed', { image, by: actor, reason: messageOf(error) }),
+      context.log.info('image.push_failed', { image, requestId, by: actor, reason: messageOf(error) }),
     );
 }
 

@@ -35,6 +35,9 @@ export function readServer(metrics: Metrics, options: ServerMetricsOptions): voi
     const counts = Object.entries(recordCounts(replica.state));
     return counts.map(([kind, value]) => ({ labels: { kind }, value }));
   });
+  metrics.read('skep_domain_fresh', () =>
+    [...replica.state.domains.keys()].slice(0, 1_000).map((domain) => ({ labels: { domain }, value: 1 })),
+  );
   metrics.read('skep_server_replica_revision', () => replica.state.revision);
   metrics.read('skep_server_replica_stale', async () => {
     await replica.untilCurrent();

@@ -23,6 +23,7 @@ import { LrpWatch } from './lrp-watch.ts';
 import { misplaced } from './misplaced.ts';
 import { OwnWrites } from './own-writes.ts';
 import type { Change, Mutation, Snapshot, StoredRecord } from './records.ts';
+import type { Requests } from './requests.ts';
 import { isSimpleKey, type SimpleKind, SimpleRecords, setFlag, setSimple } from './simple-records.ts';
 import { SortedKeys, setInOrder, setOrDelete } from './sorted-keys.ts';
 import type { ActualRef, ClusterOrder, ClusterState, Touched } from './state.ts';
@@ -76,6 +77,10 @@ export class MutableState extends SimpleRecords implements ClusterState {
 
   get lastBackups(): ReadonlyMap<string, JournalEvent> {
     return this.#journal.lastBackups;
+  }
+
+  get requests(): Requests {
+    return this.#journal.requests;
   }
 
   get claimsByCell(): ReadonlyMap<CellId, ReadonlyMap<string, ActualRef>> {

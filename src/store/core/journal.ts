@@ -3,6 +3,7 @@
  * order, so the map is sorted when it is read and not at each change.
  */
 import type { JournalEvent } from '../../model/event.ts';
+import { LastRequests } from './requests.ts';
 
 export class Journal {
   readonly #events = new Map<string, JournalEvent>();
@@ -13,6 +14,7 @@ export class Journal {
   #inOrder = true;
   /** The newest event about each server's backups of the store. It stays when newer events push it out. */
   readonly lastBackups = new Map<string, JournalEvent>();
+  readonly requests = new LastRequests();
 
   /** @param max how many events are kept; the oldest go first */
   constructor(max: number) {
@@ -32,13 +34,18 @@ export class Journal {
       this.lastBackups.set(event.subject, event);
     if (!this.#events.has(id)) this.#insert(id);
     this.#events.set(id, event);
-    while (this.#ids.length > this.#max) this.#events.delete(this.#ids.shift() ?? '');
+    this.requests.note(event);
+    while (this.#ids.length > this.#max) this.#drop(this.#ids.shift() ?? '');
     return this.#events.has(id);
   }
 
   delete(id: string): void {
-    if (!this.#events.delete(id)) return;
-    this.#ids.splice(this.#place(id), 1);
+    if (this.#drop(id)) this.#ids.splice(this.#place(id), 1);
+  }
+
+  #drop(id: string): boolean {
+    this.requests.forget(this.#events.get(id));
+    return this.#events.delete(id);
   }
 
   #insert(id: string): void {

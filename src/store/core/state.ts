@@ -15,6 +15,7 @@ import type { ClusterCounts } from './counts.ts';
 import type { EdgeState } from './edge-records.ts';
 import type { ActualSlot } from './keys.ts';
 import type { LrpWatch } from './lrp-watch.ts';
+import type { Requests } from './requests.ts';
 import type { Flags, SimpleState } from './simple-records.ts';
 import type { KeysInOrder } from './sorted-keys.ts';
 import type { ActualSlots, Versioned } from './versioned.ts';
@@ -57,6 +58,7 @@ export interface ClusterState extends SimpleState {
   readonly events: ReadonlyMap<string, JournalEvent>;
   /** By server: the newest event about its backups of the store. */
   readonly lastBackups: ReadonlyMap<string, JournalEvent>;
+  readonly requests: Requests;
   /** Records that cannot be read, and why. Skep does not touch what they describe. */
   readonly corrupt: ReadonlyMap<string, string>;
   /** The CLAIMED and RUNNING records of each cell, in all slots: `cellId` → key → ref. */

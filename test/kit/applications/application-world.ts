@@ -97,6 +97,8 @@ export class ApplicationWorld {
   readonly badImages = new Set<string>();
   /** So many of the next questions about an image get no answer. */
   missedImageQuestions = 0;
+  /** Of the next calls. */
+  requestId: string | undefined;
   /** What cell `a` says about Docker's own volumes. */
   readonly dockerVolumes: DockerVolume[] = [];
   /** The owner of each directory that has joined a volume, by its path from the mount. */
@@ -233,7 +235,7 @@ export class ApplicationWorld {
       part,
       route[part]?.parse((input as Record<string, unknown>)[part] ?? {}),
     ]);
-    const call = { actor: 'ann', caller, signal: this.server.life.signal };
+    const call = { actor: 'ann', caller, requestId: this.requestId, signal: this.server.life.signal };
     let isOver = false;
     const answer = operations[name](this.#context, Object.fromEntries(checked), call).finally(
       () => (isOver = true),

@@ -43,6 +43,7 @@ export interface CellWorldOptions {
   readonly volumeFolders?: VolumeFolders;
   readonly lacks?: HostTroubles;
   readonly router?: Router;
+  readonly metrics?: CellOptions['metrics'];
   readonly metricFiles?: CellOptions['metricFiles'];
 }
 
@@ -91,6 +92,7 @@ export async function cellWorld(options: CellWorldOptions = {}): Promise<CellWor
       volumeFolders: options.volumeFolders,
       lacks: options.lacks,
       router: options.router,
+      ...(options.metrics && { metrics: options.metrics }),
       metricFiles: options.metricFiles,
       clock,
       rng: seededRng(++runs),

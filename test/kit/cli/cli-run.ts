@@ -110,6 +110,7 @@ export function runCli(args: readonly string[], options: CliOptions = {}): CliRu
     openImages: async (from, signal) =>
       (await import('../../../src/cli/run/open-images.ts')).openImages(from, signal),
     localEngine: () => Promise.reject(new Error('this machine has no Docker')),
+    newRequestId: () => 'request-1',
     passNewlines: () => undefined,
     readFile(path) {
       const text = written.get(path) ?? options.files?.[path];

@@ -56,7 +56,7 @@ export async function prepareExport(
   // A volume holds what a console would show.
   authorize(caller, 'console');
   const query = validate(exportQuerySchema, asked, 'query');
-  const call = { actor: caller.actor, signal };
+  const call = { actor: caller.actor, requestId: caller.requestId, signal };
   await currentState(context, signal);
   const found = existingVolume(context.replica.state, query);
   const home = homeWithData(context.replica.state, found);
@@ -84,7 +84,7 @@ export async function prepareImport(
 ) {
   authorize(caller, 'change');
   const query = validate(importQuerySchema, asked, 'query');
-  const [{ actor }, { ifNew }] = [caller, query];
+  const [{ actor, requestId }, { ifNew }] = [caller, query];
   await currentState(context, opening);
   const volume = volumeOrNew(context, query);
   if (ifNew) refuseUnlessNew(volume);
@@ -110,7 +110,7 @@ export async function prepareImport(
       ifNew,
       allowMissing: query.allowMissing,
     } as const;
-    await beginNewData(context, { actor, signal }, volume, job);
+    await beginNewData(context, { actor, requestId, signal }, volume, job);
     await client.send(packFrame('stdout', Buffer.from(JSON.stringify({ jobId: job.id }))));
     await client.send(packFrame('control', Buffer.from(JSON.stringify({ kind: 'exit' }))));
   });

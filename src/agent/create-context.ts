@@ -1,0 +1,72 @@
+/** Builds the parts that the instances and tasks of a cell share. */
+import { noMetrics } from '../base/core/metrics.ts';
+import type { CellContext } from './cell-context.ts';
+import { CellNetwork, type CellNetworkOptions } from './cell-network.ts';
+import type { CellOptions } from './cell-parts.ts';
+import type { Assigned } from './core/assignments.ts';
+import { isEngineDiskFull } from './core/host-troubles.ts';
+import type { ImageSupply } from './images/exchange.ts';
+import { sharedImages } from './images/pulls.ts';
+import { limit } from './limit.ts';
+import type { Links } from './links/links.ts';
+import { startLogs } from './logs/start-logs.ts';
+import { CellSecrets } from './secrets/cell-secrets.ts';
+import { CellSteps } from './steps/cell-steps.ts';
+import { AdoptedVolumes } from './volumes/adopted.ts';
+import { CellMounts } from './volumes/cell-mounts.ts';
+import { CellVolumes } from './volumes/cell-volumes.ts';
+import { ImageVolumes } from './volumes/image-volumes.ts';
+import { CellDevices } from './workloads/cell-devices.ts';
+import { healthChecks } from './workloads/health-monitor.ts';
+import { hostPorts } from './workloads/host-ports.ts';
+
+const defaultMaxCreations = 4;
+const defaultPortRange = { from: 20_000, to: 29_999 } as const;
+
+/** What the parts need of the cell that runs them. */
+interface Running
+  extends Pick<CellContext, 'engine' | 'owner' | 'countRestart' | 'wakePass' | 'wakeConfirm'> {
+  readonly links: Links;
+  readonly assigned: () => Assigned;
+  readonly units: ConstructorParameters<typeof CellSecrets>[0]['units'];
+  readonly held: CellNetworkOptions['held'];
+  /** The presence may have changed. */
+  readonly onChange: () => void;
+}
+
+export function createContext(options: CellOptions, images: ImageSupply, running: Running): CellContext {
+  const { config, runtime, clock, rng, log, signal, prober, witness, metrics = noMetrics } = options;
+  const { assigned, units, held, onChange, ...own } = running;
+  const { engine, links, owner } = own;
+  const parts = { ...options, cell: () => cell, assigned, onChange };
+  const imageVolumes = new ImageVolumes(parts);
+  const secrets = new CellSecrets({ ...parts, links, units });
+  const gather = (volumeId: string) => imageVolumes.joinAll(volumeId);
+  const volumes = new CellVolumes({ ...options, owner, gather });
+  const cell: CellContext = {
+    config,
+    runtime,
+    clock,
+    rng,
+    log,
+    metrics,
+    signal,
+    ...own,
+    images: sharedImages(images, clock, links),
+    hostPorts: hostPorts(config.portRange ?? defaultPortRange, rng),
+    devices: new CellDevices({ ...options, engine }, owner),
+    network: new CellNetwork({ ...options, held }),
+    secrets,
+    logs: startLogs(parts, secrets),
+    volumes,
+    adopted: new AdoptedVolumes(options.foreign, parts.cell),
+    mounts: new CellMounts(parts),
+    steps: new CellSteps(options.stepHost, parts.cell),
+    imageVolumes,
+    creations: limit(config.maxCreations ?? defaultMaxCreations),
+    checks: healthChecks({ clock, prober, runtime, engine, witness, metrics, pauses: volumes.pauses }),
+    restoredAt: () => assigned().restoredAt,
+    isDiskFull: () => isEngineDiskFull(options.lacks?.troubles ?? []),
+  };
+  return cell;
+}

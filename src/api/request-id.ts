@@ -1,0 +1,11 @@
+/** The id of a request: Diego's trace id. Logs and events name it, on every host that the request touches. */
+import { SkepError } from '../base/core/errors.ts';
+
+const requestIdMaxChars = 64;
+
+/** @param source the header or the environment variable that holds it */
+export function checkedRequestId(text: string, source: string): string {
+  if (/^[a-z\d][\w.:-]*$/i.test(text) && text.length <= requestIdMaxChars) return text;
+  const message = `${source} must be 1 to ${requestIdMaxChars} letters, digits, "_", "-", "." and ":", and begin with a letter or a digit`;
+  throw new SkepError('InvalidRequest', message, { field: source, hint: 'without it, Skep chooses an id' });
+}

@@ -1,0 +1,55 @@
+/**
+ * Which request changed an LRP, a task, an application or a cell last. The event of a change is stored with the change,
+ * so every server knows this, and no other record needs an id.
+ */
+import type { JournalEvent } from '../../model/event.ts';
+import { requestTrailMs } from '../../model/event.ts';
+import type { Millis } from '../../model/ids.ts';
+
+type Kind = 'lrp' | 'task' | 'application' | 'cell';
+type About = Pick<JournalEvent, 'type' | 'subject' | 'cause'>;
+
+export interface Requests {
+  /** Undefined when no request has changed it lately. */
+  of(kind: Kind, name: string, now: Millis): string | undefined;
+  /** The request that has led to an event of the brain or of a cell. */
+  behind(event: About, now: Millis): string | undefined;
+}
+
+/** An instance counts as its LRP. */
+function keyOf({ type, subject }: About): string {
+  const kind = type.slice(0, type.indexOf('.'));
+  return kind === 'instance' ? `lrp ${subject.split('/')[0]}` : `${kind} ${subject}`;
+}
+
+export class LastRequests implements Requests {
+  readonly #events = new Map<string, JournalEvent>();
+
+  /** A change without an id, such as one of autoscaling, ends the trail of the request before it. */
+  note(event: JournalEvent): void {
+    if (event.actor === undefined) return;
+    const key = keyOf(event);
+    if (event.at >= (this.#events.get(key)?.at ?? 0)) this.#events.set(key, event);
+  }
+
+  forget(event: JournalEvent | undefined): void {
+    if (event?.actor !== undefined && this.#events.get(keyOf(event)) === event)
+      this.#events.delete(keyOf(event));
+  }
+
+  of(kind: Kind, name: string, now: Millis): string | undefined {
+    return this.#recent(`${kind} ${name}`, now);
+  }
+
+  behind(event: About, now: Millis): string | undefined {
+    const [code, cellId] = [event.cause?.code ?? '', event.cause?.['cellId']];
+    if (code.includes('drain') && typeof cellId === 'string') return this.of('cell', cellId, now);
+    const isWork = /^(lrp|instance|task)\./.test(event.type) && !code.includes('lost');
+    return isWork ? this.#recent(keyOf(event), now) : undefined;
+  }
+
+  #recent(key: string, now: Millis): string | undefined {
+    const event = this.#events.get(key);
+    return event !== undefined && now - event.at < requestTrailMs ? event.requestId : undefined;
+  }
+}
