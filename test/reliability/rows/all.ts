@@ -18,6 +18,7 @@ import { edgeHostLost, loginMoves, routesMove, visitorsWait } from './routes.ts'
 import { allKilled, leaderKilled, leaderPaused, majorityLost, minority, serverFlaps } from './servers.ts';
 import { serviceHostLost, servicesMove } from './services.ts';
 import { compacted, corruptRecords, memberReplaced, outOfSpace, slowConsumers, upgraded } from './store.ts';
+import { storedLogs } from './stored-logs.ts';
 import { badUpdates, replaced } from './updates.ts';
 
 export { setUp } from './set-up.ts';
@@ -65,4 +66,5 @@ export const rows: readonly RowDefinition[] = [
   loginMoves,
   plainNames,
   alerts,
+  storedLogs,
 ];
