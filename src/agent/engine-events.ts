@@ -50,6 +50,7 @@ async function followOnce(
   } catch (error) {
     if (signal.aborted) return lived;
     log.warn('engine.events_lost', { reason: messageOf(error) });
+    cell.logs?.engineLost();
     await cell.engine.check();
   } finally {
     settled.cancel();

@@ -126,6 +126,20 @@ describe('logs of what crashed', () => {
 });
 
 describe('logs -f', () => {
+  it('agrees with the stored log about what a rate limit drops', async () => {
+    await run('loud', `${quits}; seq 2000; sleep 1.1; echo calm; sleep 100000 & wait`, '--log-lines', '5');
+    const child = follow('loud', '--no-prefix');
+    await eventually('it has followed', 20_000, async () => expect(child.stdout()).toContain('calm'));
+    await remove('loud');
+    const stored = await cluster.skep(['logs', 'loud', '--no-prefix', '--since', '1h']);
+    const numbers = (text: string) => text.split('\n').filter((line) => /^\d+$/.test(line));
+    expect(numbers(stored.stdout)).toEqual(numbers(child.stdout()));
+    expect(numbers(stored.stdout).slice(0, 1)).toEqual(['1']);
+    expect(numbers(stored.stdout).length).toBeLessThan(100);
+    for (const { stdout, stderr } of [stored, { stdout: child.stdout(), stderr: child.stderr() }])
+      expect(stdout + stderr).toContain('exceeded log rate limit (5 log-lines/sec)');
+  });
+
   it('goes on over a crash, tells it, joins new instances, and ends at Ctrl-C', async () => {
     await run('busy', counts, '-n', '2');
     const child = follow('busy', '-n', '1');

@@ -1,9 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { logSource } from '../../../test/kit/logs/fake-log-store.ts';
 import { allOf, LogWorld, numbers, textOf } from '../../../test/kit/logs/log-world.ts';
+import { longTest } from '../../../test/kit/long-run.ts';
+import { smallDisk } from '../../../test/kit/volumes/small-disk.ts';
 import { dayMs } from './core/retention.ts';
 import { readBlocks } from './log-files.ts';
 import { shownLines } from './shown-lines.ts';
@@ -138,6 +140,28 @@ test('while the store cannot write it says so, holds no removal up, and loses no
   expect(texts).toEqual([...numbers(0, texts.length - 1), '[gap disk]']);
   expect(world.logs.troubles).toEqual([]);
 });
+
+longTest(
+  'on a disk that is really full, the torn block does no harm and the lines come when there is room',
+  async () => {
+    const disk = smallDisk(16);
+    onTestFinished(() => disk.close());
+    const world = new LogWorld(join(disk.path, 'logs'));
+    const web = world.run('a');
+    web.write(lines(0, 3));
+    await world.observe();
+    disk.fill();
+    const more = noise(400);
+    web.write(more);
+    await world.observe();
+    expect(world.logs.troubles).toMatchObject([{ reason: 'ENOSPC' }]);
+    await world.restart();
+    disk.free();
+    await world.clock.advance(12_000);
+    expect((await world.texts('a')).join('\n')).toBe([...lines(0, 3), ...more].join('').trimEnd());
+    expect(world.logs.troubles).toEqual([]);
+  },
+);
 
 test('a writer makes lines of bytes, hides a secret that two writes split, and a second one continues its log', async () => {
   const world = new LogWorld();

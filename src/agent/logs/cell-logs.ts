@@ -52,6 +52,8 @@ export class CellLogs implements LogStore {
   readonly #loaded: Promise<void>;
   readonly #rest;
   #hasListed = false;
+  /** When the connection to the engine broke. Undefined: it has answered since. */
+  #engineLostAt: number | undefined;
 
   constructor(options: CellLogsOptions) {
     this.#options = options;
@@ -89,6 +91,7 @@ export class CellLogs implements LogStore {
           void this.#collect(container)?.end();
       }
       if (!this.#hasListed) this.#endOrphans();
+      this.#markRestart();
       this.#hasListed = true;
       const { runtime, signal } = this.#options;
       // The list may be older than a container.
@@ -96,6 +99,11 @@ export class CellLogs implements LogStore {
         if ((await runtime.inspect(collector.container.id, { signal })) === undefined)
           void collector.vanish();
     });
+  }
+
+  /** The engine has ended the connection for its events, as it does when it stops. */
+  engineLost(): void {
+    this.#engineLostAt ??= this.#options.clock.now();
   }
 
   onEvent(event: RuntimeEvent): void {
@@ -261,6 +269,22 @@ export class CellLogs implements LogStore {
     void collector.catchUp();
     this.#rest.end();
     return collector;
+  }
+
+  /** Containers run on while the engine restarts. It loses up to a megabyte of what they had just written. */
+  #markRestart(): void {
+    if (this.#engineLostAt === undefined) return;
+    const gap = gapOf('engine', this.#engineLostAt - beatMs, this.#options.clock.now());
+    this.#engineLostAt = undefined;
+    for (const collector of this.#collectors.values()) {
+      const { archive } = collector;
+      this.#later(async () => {
+        await this.#briefly(collector.catchUp());
+        if (archive.summary.next === 0 || archive.lastAt < gap.from) return;
+        archive.add(gap);
+        await this.#archives.flush(archive);
+      });
+    }
   }
 
   /** Their containers or writers have gone while no agent ran. */

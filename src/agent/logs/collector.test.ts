@@ -92,6 +92,14 @@ describe("Docker's files", () => {
     expect(await world.texts('a')).toEqual(['line 0', '[gap damaged]', 'line 1', 'line 2']);
   });
 
+  test('a file without one whole record is a gap when its container has ended', async () => {
+    const world = new LogWorld();
+    const web = world.run('a');
+    appendFileSync(web.path, '{"log":"half');
+    await world.remove(web);
+    expect(await world.texts('a')).toEqual(['[gap damaged]']);
+  });
+
   test('a file of the engine that lost its end in a power cut repeats no line', async () => {
     const world = new LogWorld();
     const web = world.run('a');
@@ -116,6 +124,18 @@ describe("Docker's files", () => {
     await world.observe();
     expect(await world.texts('a')).toEqual(['\u0000\u001b[2J\ufffd\r', '', '5 ! rotated 1', '\ufffd\ufffd']);
   });
+});
+
+test('a restart of the engine is a gap in each log that was being written then', async () => {
+  const world = new LogWorld();
+  const [busy, quiet] = [world.run('a'), world.run('b')];
+  quiet.write(lines(0, 1), 'stdout', world.now() - 60_000);
+  await world.observe();
+  busy.write(lines(0, 1));
+  world.logs.engineLost();
+  await world.observe();
+  await expect.poll(() => world.texts('a')).toEqual(['line 0', '[gap engine]']);
+  expect(await world.texts('b')).toEqual(['line 0']);
 });
 
 describe('secrets', () => {
@@ -152,6 +172,24 @@ describe('secrets', () => {
     world.run('a').write(['key: first-half-of-it\n', 'second-half-of-it.\n']);
     await world.observe();
     expect(await world.texts('a')).toEqual(['key: [secret key]', '[secret key].']);
+  });
+
+  test('a key that a program wraps over lines is hidden, but not the beginning of a URL', async () => {
+    const world = new LogWorld();
+    const key = 'q8Zr1LmW5vXc3TbN7kPd9HsJ2fGy6AeU';
+    world.secrets = [
+      { name: 'key', text: key },
+      { name: 'url', text: 'postgres://shop-db1/orders' },
+    ];
+    const wrapped = [`key: ${key.slice(0, 11)}`, `  ${key.slice(11, 22)}\r`, `${key.slice(22)} is wrong`];
+    world.run('a').write([...wrapped, 'at postgres://'].map((line) => `${line}\n`));
+    await world.observe();
+    expect(await world.texts('a')).toEqual([
+      'key: [secret key]',
+      '  [secret key]\r',
+      '[secret key] is wrong',
+      'at postgres://',
+    ]);
   });
 
   test('without the values nothing is stored: the lines wait for them, or become a gap with their container', async () => {

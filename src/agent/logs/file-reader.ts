@@ -94,6 +94,8 @@ export class FileReader {
       if (this.#queue.length > 1) return true;
     }
     if (hasEnded) {
+      // The newest file has bytes, but no whole line.
+      if (this.#opened === unseen && before.size > 0) this.#gap ??= 'damaged';
       this.#markGap(this.#feed.lastAt || this.#createdAt);
       this.#feed.endLines();
       if (this.#name !== undefined && this.#feed.isClean) this.#feed.moveTo(`${this.#name} ${this.#offset}`);

@@ -118,8 +118,9 @@ export class LineFeed {
     const open = this.#open[stream] ?? { at, text: '' };
     this.#open[stream] = open;
     open.text += text.slice(from);
-    if (open.text.length > 2 * heldChars)
-      open.text = this.#pass(stream, open.at, this.#hidden(open.text), heldChars);
+    if (open.text.length <= 2 * heldChars) return;
+    // The line does not end here, so the beginning of a secret must stay as it is until its rest comes.
+    open.text = this.#pass(stream, open.at, this.#hidden(`${open.text}\0`).slice(0, -1), heldChars);
   }
 
   /** The output has ended, so its last lines need no newline. */

@@ -1,7 +1,9 @@
 /** test/sim/schedules.test.ts has the other cases, on whole cells. */
+import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { buildTask } from '../../../test/kit/builders.ts';
 import { fakeProcess } from '../../../test/kit/cells/fake-process.ts';
+import { LogWorld } from '../../../test/kit/logs/log-world.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { seededRng } from '../../base/core/rng.ts';
@@ -10,6 +12,32 @@ import type { InstanceGuid } from '../../model/ids.ts';
 import type { CellContext } from '../cell-context.ts';
 import type { Container } from '../runtime.ts';
 import { InsideTasks } from './inside-tasks.ts';
+
+test('the output of a command is stored as the log of its task, without the secrets of its instance', async () => {
+  const world = new LogWorld();
+  const { signal } = new AbortController();
+  const reports: object[] = [];
+  const hider = () => (text: string) => text.replace('hunter2', '[secret db]');
+  const output = Readable.from([{ stream: 'stderr', data: Buffer.from('is hunter2\ndone') }]);
+  const cell = {
+    clock: world.clock,
+    signal,
+    rng: seededRng(1),
+    log: silentLog,
+    logs: world.logs,
+    runtime: { exec: async () => ({ output, exitCode: Promise.resolve(0) }) },
+    secrets: { hider, errorHider: hider },
+    links: { request: async (_method: string, params: object) => reports.push(params) },
+    volumes: { pauses: { isPausing: () => false, pausedMs: () => 0 } },
+  };
+  const instances = { hasListed: true, find: () => ({ id: 'c', state: 'running' }) as Container };
+  const task = buildTask({ inside: { instance: 'db/0', instanceGuid: 'i' as InstanceGuid } });
+  new InsideTasks(cell as unknown as CellContext, instances).assign(new Map([[task.guid, task]]));
+  await expect.poll(() => reports).toHaveLength(2);
+  const [log] = await world.logs.list();
+  expect(log).toMatchObject({ kind: 'task', guid: task.guid, application: task.domain, isEnded: true });
+  expect(await world.texts(log?.key ?? '')).toEqual(['is [secret db]', 'done']);
+});
 
 test('a command waits while a backup pauses its instance, also when the pause begins just then', async () => {
   const clock = virtualClock();

@@ -3,9 +3,11 @@
 import { expect, test } from 'vitest';
 import { buildCell, buildDesired, buildTask } from '../../../test/kit/builders.ts';
 import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
+import { lrpSpec } from '../../agent/core/container-spec.ts';
+import { identityOf, labelsOf } from '../../agent/docker/container-view.ts';
 import { hasOptionsOrDevices } from '../../model/container-options.ts';
 import type { DesiredLrp, DesiredLrpInput } from '../../model/desired-lrp.ts';
-import type { ProcessGuid } from '../../model/ids.ts';
+import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { knownNetworks } from '../../store/core/networks.ts';
 
@@ -96,4 +98,19 @@ test('an older release never gets to drop an option', async () => {
   await scene.seed({ cells: [buildCell('old')] });
   for (const verb of ['run', 'task run'])
     expect((await skep(`${verb} web app -d --init`)).err).toContain('cell old runs an older release');
+});
+
+test('rate limits of logs reach the labels of a container, and an older cell is named', async () => {
+  const limitOf = () => {
+    const owner = { clusterId: 'c', cellId: 'a' as CellId, address: '127.0.0.1' };
+    const { identity } = lrpSpec(owner, web(), { index: 0, instanceGuid: 'i' }, []);
+    return identityOf(labelsOf(identity))?.logLimit;
+  };
+  expect((await skep('run web busybox -d --log-bytes much')).err).toContain('is not a size up to 1G');
+  await skep('run web busybox -d --log-lines 0 --log-bytes 1.5K');
+  expect(limitOf()).toEqual({ lines: 0, bytes: 1_536 });
+  await skep('update web -y -d --no-log-lines');
+  expect(limitOf()).toEqual({ bytes: 1_536 });
+  await scene.seed({ cells: [buildCell('old')] });
+  expect((await skep('run new busybox -d --log-lines 5')).err).toContain('does not know rate limits of logs');
 });

@@ -12,7 +12,7 @@ services:
     environment: {PRICE: $$5, DB_PASSWORD: hunter-2, ANSWER: "no"}
     volumes: [data:/data]
     deploy: {replicas: 2}
-    x-skep: {routes: [{name: shop.example.com, port: 80}], canary: 1, watchImage: true}
+    x-skep: {routes: [{name: shop.example.com, port: 80}], canary: 1, watchImage: true, logBytesPerSecond: 64K}
 volumes: {data: }`;
 const spec = specOf(translated(file));
 
@@ -41,6 +41,7 @@ services:
         - name: shop.example.com
           port: 80
       canary: 1
+      logBytesPerSecond: 65536
       watchImage: true
 volumes:
   data:

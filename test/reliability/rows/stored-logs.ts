@@ -1,7 +1,7 @@
 /** Row 87: a container writes numbered lines as fast as it can. The cell stores each once, or marks a gap. */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseEntries } from '../../../src/agent/logs/core/log-entry.ts';
+import { type LogGap, parseEntries } from '../../../src/agent/logs/core/log-entry.ts';
 import { readBlocks, readNote } from '../../../src/agent/logs/log-files.ts';
 import { eventually } from '../../kit/e2e-cluster.ts';
 import { signalAgent, startAgent } from '../hosts/cluster.ts';
@@ -27,20 +27,27 @@ interface Tally {
 
 async function count(directory: string, key: string, tally: Tally): Promise<void> {
   let [last, isMarked, hasEnd] = [0, false, false];
+  const jumps: { readonly at: number; readonly lines: number }[] = [];
+  const restarts: LogGap[] = [];
   for await (const block of readBlocks(directory, key)) {
     for (const entry of parseEntries(block.text().toString())) {
       if (entry.kind !== 'line') {
         tally.gaps += 1;
-        isMarked = true;
+        // Nobody knows at which line the engine restarted, so that gap has only its period.
+        if (entry.kind === 'gap' && entry.reason === 'engine') restarts.push(entry);
+        else isMarked = true;
         continue;
       }
       const number = Number.parseInt(entry.text, 10);
       if (!(number > last)) tally.twice += 1;
-      else tally[isMarked ? 'inGaps' : 'unmarked'] += number - last - 1;
+      else if (isMarked) tally.inGaps += number - last - 1;
+      else if (number > last + 1) jumps.push({ at: entry.at, lines: number - last - 1 });
       tally.lines += 1;
       [last, isMarked, hasEnd] = [number, false, entry.text.endsWith('end')];
     }
   }
+  for (const { at, lines } of jumps)
+    tally[restarts.some((gap) => gap.from <= at && at <= gap.at) ? 'inGaps' : 'unmarked'] += lines;
   if (!hasEnd) tally.unended += 1;
 }
 
@@ -65,17 +72,16 @@ async function disturb(row: Row, guid: string): Promise<void> {
     await row.lab.cluster.whole();
     await row.wait(3_000);
   }
-  const restartedAt = Date.now();
   await rig('restart-docker', host);
-  await eventually('another container runs', patienceMs, async () => {
-    const [instance] = await row.instances(guid);
-    if (instance?.state !== 'RUNNING' || instance.since < restartedAt) throw new Error('not yet');
-  });
+  await row.lab.cluster.whole();
+  await row.untilRunning(guid, 1, patienceMs);
+  await row.wait(3_000);
 }
 
 export const storedLogs: RowDefinition = {
   id: 87,
-  fault: 'a container writes as fast as it can through an update, two kills of the agent and a restart of Docker',
+  fault:
+    'a container writes as fast as it can through an update, two kills of the agent and a restart of Docker',
   hasLoad: false,
   async play(row) {
     const guid = `${row.prefix}-loud`;
@@ -89,11 +95,14 @@ export const storedLogs: RowDefinition = {
     const tally: Tally = { lines: 0, gaps: 0, inGaps: 0, twice: 0, unmarked: 0, unended: 0 };
     for (const key of keys) await count(directory, key, tally);
     row.say(`${tally.lines} lines are stored, and ${tally.gaps} gaps stand for ${tally.inGaps} more`);
-    row.count('containers with a stored log', keys.length, 3, true);
+    row.count('containers with a stored log', keys.length, 2, true);
     row.count('lines that are stored twice or out of order', tally.twice, 0);
     row.count('lines that are missing without a mark', tally.unmarked, 0);
     row.count('logs without their last line', tally.unended, 0);
-    const ends = await must('h1', `skep logs ${guid} --since 1h --grep end 2>/dev/null | grep -c ' end$' || true`);
+    const ends = await must(
+      'h1',
+      `skep logs ${guid} --since 1h --grep end 2>/dev/null | grep -c ' end$' || true`,
+    );
     row.count('last lines that skep logs finds after the removal', Number(ends), keys.length, true);
   },
 };

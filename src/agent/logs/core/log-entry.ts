@@ -17,6 +17,7 @@ const gapTexts = {
   secrets: 'the cell could not get the secrets that it must hide in them',
   disk: 'the cell could not write them to its disk',
   restart: 'the agent stopped before it had stored them',
+  engine: 'the container engine restarted, and may have lost lines that it had not written yet',
   damaged: 'a log file is damaged',
   deleted: 'the cell deleted them, because they were too old or its logs took too much disk space',
 } as const;

@@ -50,6 +50,7 @@ export function hiderOf(secrets: readonly Hidden[]): Hide {
         mask: `[${kind} ${name}]`,
         line,
         isWord: isRef === true && line.length < leastLineChars,
+        mayWrap: lines.length === 1 && isToken(line),
       }));
   });
   // By their beginnings, so that a secret of many lines costs no more than a short one.
@@ -60,7 +61,8 @@ export function hiderOf(secrets: readonly Hidden[]): Hide {
   // Every stored line comes through here, and one expression is much faster than the loop.
   const starts = [...byStart.keys()].map((start) => start.replace(/[^\w]/g, escaped));
   const anyStart = starts.length <= startsMax ? new RegExp(starts.join('|')) : undefined;
-  return (text) => {
+  const tokens = parts.filter(({ mayWrap }) => mayWrap).slice(0, tokensMax);
+  const hideWhole: Hide = (text) => {
     const first = byStart.size === 0 ? -1 : anyStart === undefined ? 0 : text.search(anyStart);
     if (first < 0) return text;
     let shown = '';
@@ -78,6 +80,33 @@ export function hiderOf(secrets: readonly Hidden[]): Hide {
       from = at + part.line.length;
     }
     return shown + text.slice(from);
+  };
+  return tokens.length === 0 ? hideWhole : withWraps(hideWhole, tokens);
+}
+
+const tokensMax = 64;
+
+/** A key or a generated password. Parts of URLs, names and sentences stand in logs for other reasons. */
+const isToken = (line: string): boolean =>
+  /^\S{16,4096}$/.test(line) && /\d/.test(line) && /[a-z]/i.test(line) && !/:\/\/|=[^=]/.test(line);
+
+/** A program may wrap a value over lines. So this also hides its beginning at the end of a line, and its rest at the start. */
+function withWraps(hide: Hide, tokens: readonly { readonly line: string; readonly mask: string }[]): Hide {
+  const all = tokens.map(({ line }) => line).join('\n');
+  const mayBeIn = (piece: string): boolean => piece.length === leastLineChars && all.includes(piece);
+  return (raw) => {
+    const text = hide(raw);
+    const body = text.trim();
+    if (!mayBeIn(body.slice(0, leastLineChars)) && !mayBeIn(body.slice(-leastLineChars))) return text;
+    let shown = body;
+    for (const { line, mask } of tokens) {
+      if (shown.length >= leastLineChars && line.includes(shown)) shown = mask;
+      for (let chars = Math.min(line.length - 1, shown.length); chars >= leastLineChars; chars--) {
+        if (shown.startsWith(line.slice(-chars))) shown = mask + shown.slice(chars);
+        if (shown.endsWith(line.slice(0, chars))) shown = shown.slice(0, -chars) + mask;
+      }
+    }
+    return text.replace(body, () => shown);
   };
 }
 
