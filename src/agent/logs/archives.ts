@@ -5,6 +5,7 @@ import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import type { HostTrouble } from '../../model/host-trouble.ts';
+import { limit } from '../limit.ts';
 import {
   type Budget,
   budgetOf,
@@ -25,6 +26,9 @@ const retryMs = 10_000;
 const expireEveryMs = 600_000;
 /** What may wait in memory for a disk that takes nothing. */
 const waitingCharsMax = 8 * 2 ** 20;
+
+/** An agent that stops still writes what it has. */
+const { signal: unaborted } = new AbortController();
 
 export interface LogSettings {
   readonly logDays: number;
@@ -47,6 +51,9 @@ export class Archives {
   readonly #options: ArchivesOptions;
   /** Archives with entries in memory, and when they are written. */
   readonly #due = new Map<LogArchive, number>();
+  /** A disk that hangs must not take all threads of the agent. */
+  readonly #writes = limit(2);
+  readonly #queued = new Map<LogArchive, Promise<void>>();
   #budget: Budget | undefined;
   #trusted: TrustedClock;
   #expiredAt: number;
@@ -99,11 +106,20 @@ export class Archives {
   }
 
   /** After an error it tries again by itself. */
-  async flush(archive: LogArchive): Promise<void> {
-    this.#due.delete(archive);
-    this.#writtenChars += archive.pendingChars;
+  flush(archive: LogArchive): Promise<void> {
+    const queued = this.#queued.get(archive) ?? this.#flush(archive);
+    this.#queued.set(archive, queued);
+    return queued;
+  }
+
+  async #flush(archive: LogArchive): Promise<void> {
     try {
-      await archive.flush();
+      await this.#writes.run(() => {
+        this.#queued.delete(archive);
+        this.#due.delete(archive);
+        this.#writtenChars += archive.pendingChars;
+        return archive.flush();
+      }, unaborted);
     } catch (error) {
       this.flushSoon(archive, retryMs);
       this.#report(error);

@@ -92,6 +92,19 @@ describe("Docker's files", () => {
     expect(await world.texts('a')).toEqual(['line 0', '[gap damaged]', 'line 1', 'line 2']);
   });
 
+  test('a compressed file that is cut off is read as far as it goes, and then is a gap', async () => {
+    const world = new LogWorld();
+    const web = world.run('a', { maxBytes: 700_000, compress: true });
+    web.write(lines(0, 9_000));
+    truncateSync(`${web.path}.1.gz`, readFileSync(`${web.path}.1.gz`).length - 5_000);
+    truncateSync(web.path);
+    await world.remove(web);
+    const texts = await world.texts('a');
+    const stored = texts.filter((text) => text !== '[gap damaged]');
+    expect([stored.length > 3_000, texts.at(-1)]).toEqual([true, '[gap damaged]']);
+    expect(stored).toEqual(numbers(0, stored.length));
+  });
+
   test('a file without one whole record is a gap when its container has ended', async () => {
     const world = new LogWorld();
     const web = world.run('a');

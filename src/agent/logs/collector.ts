@@ -15,7 +15,9 @@ import type { LogArchive } from './log-archive.ts';
 
 /** Few lines wait so long in the engine's file, because each block costs some bytes. */
 const readEveryMs = 60_000;
-const retryMs = 10_000;
+const retry = { firstMs: 200, maxMs: 10_000 } as const;
+/** A burst has pauses, and a new container may begin with one. */
+const burstMs = 2_000;
 
 export type Collected = Pick<Container, 'id' | 'identity'>;
 
@@ -49,13 +51,15 @@ export class Collector {
   #running: Promise<void> | undefined;
   #next: Promise<void> | undefined;
   #triedAt = -Infinity;
-  #isFast = true;
+  #retryMs: number = retry.firstMs;
+  #burstAt: number;
 
   constructor(options: CollectorOptions, container: Collected, archive: LogArchive) {
     this.#options = options;
     this.container = container;
     this.archive = archive;
     this.#createdAt = options.clock.now();
+    this.#burstAt = options.clock.monotonic();
     const feed = new LineFeed({
       containerId: container.id,
       cursor: archive.cursor(),
@@ -68,20 +72,22 @@ export class Collector {
 
   /** Call it on each beat. True: the log grows fast, so call it again soon. */
   look(): boolean {
-    const waitedMs = this.#options.clock.monotonic() - this.#triedAt;
+    const now = this.#options.clock.monotonic();
+    const waitedMs = now - this.#triedAt;
     const reader = this.#reader;
     if (this.obstacle !== undefined || reader === undefined || (reader === 'api' && !this.#following)) {
-      if (waitedMs >= retryMs && this.#running === undefined) void this.catchUp();
-      return false;
+      if (waitedMs >= this.#retryMs && this.#running === undefined) {
+        this.#retryMs = Math.min(retry.maxMs, 2 * this.#retryMs);
+        void this.catchUp();
+      }
+      return now - this.#burstAt < burstMs;
     }
     if (reader === 'api') return false;
     const unread = this.#unread(reader);
     if (this.#running !== undefined) reader.hold().catch(() => undefined);
     else if (unread >= chunkBytes || (unread > 0 && waitedMs >= readEveryMs)) void this.catchUp();
-    // A burst has pauses, and a new container may begin with one.
-    if (unread >= chunkBytes / 4 && unread !== Infinity) this.#isFast = true;
-    else if (waitedMs > 2_000 && this.#running === undefined) this.#isFast = false;
-    return this.#isFast;
+    if (unread >= chunkBytes && unread !== Infinity) this.#burstAt = now;
+    return now - this.#burstAt < burstMs;
   }
 
   /** Takes all that the engine has now. It never throws: see `obstacle`. */
@@ -216,7 +222,7 @@ export class Collector {
     for (let hasMore = true; hasMore; ) {
       if (this.archive.hasBlock) await this.#options.flush(this.archive);
       hasMore = await turns.run(() => reader.step(hasEnded), signal);
-      this.#isFast ||= hasMore;
+      if (hasMore) this.#burstAt = this.#options.clock.monotonic();
     }
   }
 

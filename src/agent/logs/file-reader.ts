@@ -38,6 +38,7 @@ export class FileReader {
   #gap: GapReason | undefined;
   /** After a gap, the records up to this time were stored already. */
   #storedUntil = -1;
+  #lostAt = '';
   #looking: Promise<void> | undefined;
   /** The newest file when the reader last opened files, and when it last reached the end. */
   #opened = unseen;
@@ -64,7 +65,7 @@ export class FileReader {
     const before = lookAt(this.#log.path);
     await this.hold();
     if (this.#queue.length === 0 && before.size === 0) this.#ended = before;
-    return this.#queue.length > 0 || before.size > 0 || this.#name !== undefined;
+    return this.#queue.length > 0 || before.size > 0 || before.inode === 0 || this.#name !== undefined;
   }
 
   /** Opens new files before the engine deletes them. It may be called during a step. */
@@ -94,8 +95,9 @@ export class FileReader {
       if (this.#queue.length > 1) return true;
     }
     if (hasEnded) {
+      if (first === undefined && before.inode === 0) this.#gap ??= 'removed';
       // The newest file has bytes, but no whole line.
-      if (this.#opened === unseen && before.size > 0) this.#gap ??= 'damaged';
+      else if (this.#opened === unseen && before.size > 0) this.#gap ??= 'damaged';
       this.#markGap(this.#feed.lastAt || this.#createdAt);
       this.#feed.endLines();
       if (this.#name !== undefined && this.#feed.isClean) this.#feed.moveTo(`${this.#name} ${this.#offset}`);
@@ -153,9 +155,10 @@ export class FileReader {
     if (this.#queue.length === 0) await this.#look();
     const isSame = this.#queue[0]?.file.name === file.name;
     this.#breakOff(isSame || this.#log.maxFiles > 1 ? 'damaged' : 'rotated', isSame);
-    // A file that fails from its beginning would fail for ever.
-    if (isSame && (this.#offset === 0 || this.#queue.length > 1)) await this.#queue.shift()?.file.close();
-    else if (isSame) this.#offset = 0;
+    // It reads a file again from its beginning, but not one that has failed at this place before.
+    const place = `${file.name} ${this.#offset}`;
+    if (isSame && place === this.#lostAt) await this.#queue.shift()?.file.close();
+    else if (isSame) [this.#offset, this.#lostAt] = [0, place];
     return this.#queue.length > 0;
   }
 

@@ -97,7 +97,8 @@ export class LogArchive {
 
   /** The disk does not have all of it yet. */
   get isUnsaved(): boolean {
-    return this.#pending.length > 0 || (this.#stored > 0 && this.#notedEnd !== this.isEnded);
+    const isNoted = this.#stored === 0 || this.#notedEnd === this.isEnded;
+    return this.#pending.length > 0 || this.failure !== undefined || !isNoted;
   }
 
   get bytes(): number {
