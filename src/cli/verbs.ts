@@ -276,7 +276,7 @@ export const clusterVerbs: readonly Verb[] = [
   },
   {
     name: 'top',
-    summary: 'show what cells or instances use now',
+    summary: 'show what cells or instances use, now or in the past',
     group: cluster,
     reads: true,
     load: async () => (await import('./cells/top.ts')).topCommand,

@@ -21,6 +21,7 @@ import { driveTui } from '../kit/tui/tui-app.ts';
 import { applicationData } from '../kit/tui/tui-applications.ts';
 import { clusterStatus, now, viewData } from '../kit/tui/tui-data.ts';
 import { detailData } from '../kit/tui/tui-details-data.ts';
+import { metricData } from '../kit/tui/tui-metrics.ts';
 import { scheduleRows } from '../kit/tui/tui-schedules.ts';
 import { definitions, updateData } from '../kit/tui/tui-update.ts';
 import { obeyed, trick } from './poison.ts';
@@ -88,6 +89,7 @@ const pagesOf = (pages: PageFactories): Page[] => [
   alertsPage(''),
   schedulesPage('', pages),
   runsPage('dump', pages),
+  pages.metrics({ kind: 'instance', name: 'web' }),
   pages.pulses(),
   pages.cell('host-05'),
   pages.instance(instance),
@@ -126,9 +128,12 @@ const answers: Readonly<Record<string, unknown>> = {
 
 function dataOf(want: Want): readonly Data[] {
   if (want.id in answers) return [{ kind: 'answer', value: spoil(answers[want.id]) }];
-  return [...detailData(want).slice(-20), ...updateData(want), ...applicationData(want)].map((data) =>
-    spoil(data),
-  );
+  return [
+    ...detailData(want).slice(-20),
+    ...updateData(want),
+    ...applicationData(want),
+    ...metricData(want),
+  ].map((data) => spoil(data));
 }
 
 function framesOf(home: (pages: PageFactories) => Page): string {

@@ -23,6 +23,7 @@ import { driveTui, type TuiApp } from '../kit/tui/tui-app.ts';
 import { applicationAnswers, applicationData } from '../kit/tui/tui-applications.ts';
 import { clusterStatus, now, viewData } from '../kit/tui/tui-data.ts';
 import { detailData, planThatDoesNot, planThatFits } from '../kit/tui/tui-details-data.ts';
+import { metricData } from '../kit/tui/tui-metrics.ts';
 import { virtualClock } from '../kit/virtual-clock.ts';
 
 const stepsEach = 2_500;
@@ -197,11 +198,13 @@ class World {
       [':cell host-05', 'R'],
       [':messages'],
       [':brain'],
+      [':pulses'],
       [':secrets'],
       [':alerts'],
       [':schedules'],
       [':routes', 'ctrl-s'],
       [':images', 'ctrl-s'],
+      [':metrics web', 'tab', 'left'],
       [':volumes'],
       [':volumes shop/db'],
       [':apps shop'],
@@ -236,7 +239,7 @@ class World {
     this.#steps.push('feed');
     this.app.feed();
     for (const { page, want } of wantsOf(this.app.model))
-      for (const data of [...detailData(want).slice(-20), ...applicationData(want)])
+      for (const data of [...detailData(want).slice(-20), ...applicationData(want), ...metricData(want)])
         this.app.send({ kind: 'data', page, want: want.id, data });
   }
 

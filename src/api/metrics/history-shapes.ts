@@ -41,7 +41,7 @@ const pointSchema = z.object({
   sizeBytes: measure,
   /** For a TCP route, connections. */
   requests: measure,
-  /** Requests that ended with status 5xx or found no instance. */
+  /** Requests that got status 5xx or found no instance. */
   errors: measure,
   /** Mean time until an answer begins. */
   latencyMs: measure,

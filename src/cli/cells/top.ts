@@ -1,4 +1,4 @@
-/** `skep top`: shows what cells and instances use now. */
+/** `skep top`: shows what cells and instances use now, or used in the past. */
 import { Command } from 'commander';
 import { type StatsSample, statsSampleSchema } from '../../api/cells/stats-shapes.ts';
 import { pause, withDeadline } from '../../base/clock.ts';
@@ -15,6 +15,7 @@ import type { Host } from '../io.ts';
 import { allPages, findLrp, listInstances } from '../lookup.ts';
 import { redrawer } from '../redraw.ts';
 import { topOfAll } from './top-all.ts';
+import { asksForHistory, type HistoryFlags, topOfHistory } from './top-history.ts';
 import {
   containerColumns,
   containerRows,
@@ -34,16 +35,23 @@ For a cell, 100 in CPU% means that all of its cores are busy. For an instance, i
 core: 200 is two busy cores. MEM leaves out caches that the kernel can free. MEM% is the share
 of the instance's own limit.
 
+Cells keep one row a minute for 30 days. --at shows one minute, and --since a period: CPU% is
+the mean, PEAK% the busiest minute, and MEM the highest reading. --every, --cell, --volumes and
+--routes show the last hour, unless you give a time. A time is 03:12, 2h (ago) or 2026-11-21T03:12.
+When a cell is away, silent or too old, skep names it and exits with ${exitCodes.partial}.
+
 Examples:
   $ skep top
   $ skep top --all
   $ skep top hello --sort memory
+  $ skep top hello --at 03:12
+  $ skep top --cell host-a --at 03:12 --sort memory
+  $ skep top hello/0 --since 02:30 --until 03:30 --every 5m
+  $ skep top --routes --since 24h
   $ skep top --once -o json | jq '.[].cpuPercent'`;
 
-interface Flags {
-  readonly all?: boolean;
+interface Flags extends HistoryFlags {
   readonly once?: boolean;
-  readonly sort: TopOrder;
 }
 
 interface Wanted {
@@ -54,29 +62,38 @@ interface Wanted {
 
 export function topCommand(host: Host): Command {
   const command = new Command('top')
-    .summary('show what cells or instances use now')
-    .description('Shows what cells, or the instances of an LRP, use now.')
+    .summary('show what cells or instances use, now or in the past')
+    .description('Shows what cells, or the instances of an LRP, use now. With a time, it shows the past.')
     .usage('[OPTIONS] [cells|NAME|NAME/INDEX]')
-    .argument('[name]', '"cells" (the default), NAME of an LRP, or NAME/INDEX')
+    .argument('[name]', '"cells" (the default), NAME of an LRP, or NAME/INDEX. With a time, also a task')
     .option('-a, --all', 'show the instances and tasks of the whole cluster that use the most')
     .option('--once', 'print one sample and end')
+    .option('--at <time>', 'show this minute, such as 03:12')
+    .option('--since <time>', 'show the period from this time on')
+    .option('--until <time>', 'end the period at this time')
+    .option('--every <duration>', 'show the period in steps, such as 5m')
+    .option('--cell <name>', 'show the instances and tasks that ran on this cell')
+    .option('--volumes', 'show the sizes of volumes; NAME is then a volume')
+    .option('--routes', 'show requests, errors and latency of routes; NAME is then a route')
     .addOption(choiceOption('--sort <by>', 'what comes first', topOrders).default('cpu'))
     .addHelpText('after', manual)
     .action((name: string | undefined, flags: Flags) =>
-      runCli(host, command, (cli) => top(cli, name ?? 'cells', flags)),
+      runCli(host, command, (cli) => top(cli, name, flags)),
     );
   return withGlobals(command);
 }
 
-async function top(cli: Cli, name: string, flags: Flags): Promise<number> {
-  const isLive = flags.once !== true && !isData(cli) && cli.io.stdout.isTTY === true;
-  if (flags.all === true) {
-    if (name === 'cells') return await topOfAll(cli, flags.sort, isLive);
+async function top(cli: Cli, typed: string | undefined, flags: Flags): Promise<number> {
+  const name = typed ?? 'cells';
+  if (flags.all === true && name !== 'cells') {
     throw new SkepError('InvalidRequest', `--all shows all instances, but ${name} was named`, {
       field: '--all',
       hint: 'leave out one of the two',
     });
   }
+  if (asksForHistory(flags)) return await topOfHistory(cli, typed, flags);
+  const isLive = flags.once !== true && !isData(cli) && cli.io.stdout.isTTY === true;
+  if (flags.all === true) return await topOfAll(cli, flags.sort, isLive);
   const wanted = name === 'cells' ? await wholeCells(cli) : await instancesOf(cli, name);
   if (wanted.cells.length > maxCells) {
     const message = `${wanted.cells.length} cells are too many to show at once (${maxCells} at most)`;

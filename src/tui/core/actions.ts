@@ -7,6 +7,7 @@ import type { Action } from './action.ts';
 import { alertActions } from './alerts/alert-actions.ts';
 import { applicationActions } from './applications/application-actions.ts';
 import { logActions } from './log-actions.ts';
+import { metricActions } from './metrics/metric-actions.ts';
 import {
   cells,
   instances,
@@ -284,6 +285,7 @@ const table = {
   ...routeActions,
   ...volumeActions,
   ...alertActions,
+  ...metricActions,
   ...applicationActions,
   delete: {
     hint: 'remove',

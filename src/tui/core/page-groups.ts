@@ -22,7 +22,7 @@ export const lists: Group = [
   'volumes',
   'apps',
 ];
-export const scrolled: Group = [...lists, 'text', 'logs', 'cell', 'instance', 'task', 'pulses'];
+export const scrolled: Group = [...lists, 'text', 'logs', 'cell', 'instance', 'task', 'pulses', 'metrics'];
 /** Lists whose rows have CPU and memory. */
 export const measured: Group = ['cells', 'lrps', 'instances', 'tasks'];
 export const cells: Group = ['cells', 'cell'];

@@ -4,7 +4,7 @@ import type { ViewKind, ViewQuery } from '../../api/views/view-shapes.ts';
 import type { ActionId } from './actions.ts';
 import type { LogRequest } from './log-request.ts';
 import type { Page } from './page.ts';
-import type { InstanceSubject, Subject, Target } from './subject.ts';
+import { type InstanceSubject, type MetricSubject, type Subject, seriesOf, type Target } from './subject.ts';
 
 /** Which rows a list shows at first. */
 export interface ListRequest {
@@ -48,6 +48,8 @@ export interface PageFactories {
    * application of the program that connects
    */
   service(guid: string, to: string, from: string): Page;
+  /** Charts of the last hour, day or month. */
+  metrics(subject: MetricSubject): Page;
   /** The progress of a drain. */
   drainProgress(cell: string): Page;
 
@@ -110,6 +112,8 @@ export function pageAbout(action: ActionId, subject: Subject, pages: PageFactori
       return pages.events(subject);
     case 'why':
       return pages.why(subject);
+    case 'metrics':
+      return pages.metrics(seriesOf(subject));
     case 'tree':
       return pages.tree(subject);
     default:

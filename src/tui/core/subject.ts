@@ -2,6 +2,7 @@
  * What a page or a dialog is about: a cell, an LRP, an instance or a task. Names are written as in commands and
  * events.
  */
+import type { SeriesKind } from '../../api/metrics/history-shapes.ts';
 import type { Scalar } from '../../api/views/view-shapes.ts';
 
 /**
@@ -36,6 +37,7 @@ export const pageKinds = [
   'schedules',
   'volumes',
   'apps',
+  'metrics',
   'dialog',
 ] as const;
 export type PageKind = (typeof pageKinds)[number];
@@ -45,6 +47,12 @@ export type Subject =
   | { readonly kind: 'lrp'; readonly guid: string }
   | { readonly kind: 'instance'; readonly guid: string; readonly index: number }
   | { readonly kind: 'task'; readonly guid: string };
+
+/** What charts of the past can be about. `instance` also stands for a whole LRP. */
+export interface MetricSubject {
+  readonly kind: SeriesKind | 'task';
+  readonly name: string;
+}
 
 export type InstanceSubject = Extract<Subject, { kind: 'instance' }>;
 
@@ -65,6 +73,12 @@ export function subjectName(subject: Subject): string {
     default:
       return subject.guid;
   }
+}
+
+/** The series that the charts of a subject show. */
+export function seriesOf(subject: Subject): MetricSubject {
+  const kinds = { cell: 'host', lrp: 'instance', instance: 'instance', task: 'task' } as const;
+  return { kind: kinds[subject.kind], name: subjectName(subject) };
 }
 
 /** The instance that `web/2` names. Lists call an instance that is being replaced `web/2/suspect`; that works, too. */

@@ -39,6 +39,7 @@ export const stubPages: PageFactories = {
   several: factory('several'),
   service: factory('service'),
   drainProgress: factory('drainProgress'),
+  metrics: factory('metrics'),
   logs: factory('logs'),
   images: factory('images'),
   routes: factory('routes'),

@@ -8,6 +8,7 @@ import { asymmetric, blips, cellLost, lostTwice, massLoss, zombie } from './cell
 import { mariadbCopies, sqliteCopies } from './copies.ts';
 import { diskFull, diskSlow } from './disks.ts';
 import { imageData } from './image-data.ts';
+import { metrics } from './metrics.ts';
 import { plainNames } from './names.ts';
 import { packets } from './packets.ts';
 import { postgresLedger } from './postgres.ts';
@@ -67,4 +68,5 @@ export const rows: readonly RowDefinition[] = [
   plainNames,
   alerts,
   storedLogs,
+  metrics,
 ];

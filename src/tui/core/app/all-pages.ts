@@ -21,6 +21,7 @@ import { scaleDialog, stopDialog } from '../dialogs/scale-dialog.ts';
 import { abortDialog, imageDialog, rollbackDialog } from '../dialogs/update-dialog.ts';
 import { viewPage } from '../lists/view-page.ts';
 import { logsPage } from '../logs/logs-page.ts';
+import { metricsPage } from '../metrics/metrics-page.ts';
 import { brainPage } from '../pages/brain-page.ts';
 import { imagesPage } from '../pages/images-page.ts';
 import type { PageFactories } from '../pages.ts';
@@ -58,6 +59,7 @@ export function allPages({ yaml, linear }: PageParts): PageFactories {
     raw: (subject) => rawPage(subject, yaml),
     tree: (subject) => treePage(subject, pages),
     why: whyPage,
+    metrics: metricsPage,
     several: (what, subjects) => {
       const texts = {
         describe: (subject: Subject) => describeText(subject, pages),

@@ -12,7 +12,7 @@ import type { Effect, Page } from '../page.ts';
 import type { ListRequest, PageFactories } from '../pages.ts';
 import { schedulesCommand } from '../schedules/schedule-pages.ts';
 import { secretsCommand } from '../secrets/secrets-page.ts';
-import { instanceNamed, type Subject, subjectName, type Target } from '../subject.ts';
+import { instanceNamed, type Subject, seriesOf, subjectName, type Target } from '../subject.ts';
 import { updateCommands } from '../updates/update-commands.ts';
 import { volumesCommand } from '../volumes/volume-pages.ts';
 import type { AppModel } from './app-model.ts';
@@ -341,6 +341,9 @@ export const commands: readonly Command[] = [
   about('cell', 'cell shell', shellCommand),
   consoleCommand('attach', ['attach']),
   aboutCommand(['why', 'w'], actions.why.help, 'why', (subject, pages) => pages.why(subject)),
+  aboutCommand(['metrics'], actions.metrics.help, 'metrics', (subject, pages) =>
+    pages.metrics(seriesOf(subject)),
+  ),
   describeCommand,
   about('task', 'task show', describeCommand),
   aboutCommand(['yaml', 'y'], actions.raw.help, 'raw', (subject, pages) => pages.raw(subject)),

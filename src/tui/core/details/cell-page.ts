@@ -51,6 +51,7 @@ const cellActions: readonly ActionId[] = [
   'drain',
   'drainProgress',
   'hostShell',
+  'metrics',
   'describe',
   'raw',
   'events',

@@ -43,6 +43,7 @@ const instanceActions: readonly ActionId[] = [
   'attach',
   'logs',
   'previousLogs',
+  'metrics',
   'restart',
   'delete',
   'cellOf',

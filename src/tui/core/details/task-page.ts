@@ -50,6 +50,7 @@ export function taskPage(guid: string, pages: PageFactories): Page {
       attach: console('attach', false),
       delete: (facts) => [{ do: 'dialog', dialog: pages.deleteDialog([targetOf(subject, facts)]) }],
       events: open(() => pages.events(subject)),
+      metrics: open(() => pages.metrics({ kind: 'task', name: guid })),
       why: open(() => pages.why(subject)),
       describe: open(() => pages.describe(subject)),
       raw: open(() => pages.raw(subject)),

@@ -73,7 +73,8 @@ function singlePage(
     case 'enter':
       return kind.enter(subject, pages, row) ?? pageOfSubject(subject, pages);
     case 'tree':
-      return pages.tree(subject);
+    case 'metrics':
+      return pageAbout(action, subject, pages);
     case 'drainProgress':
       return pages.drainProgress(subjectName(subject));
     case 'updateProgress':

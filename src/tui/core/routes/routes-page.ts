@@ -73,7 +73,17 @@ function pageOf(state: State): Page {
     place: ({ size }) => notice ?? localPlace(table, size),
     typing: false,
     wants: [poll('routes', 'listRoutes', { query: {} }, everyMs)],
-    actions: () => ['enter', 'addRoute', 'routeTargets', 'delete', 'owner', 'copy', 'escape', ...moving],
+    actions: () => [
+      'enter',
+      'addRoute',
+      'routeTargets',
+      'delete',
+      'owner',
+      'metrics',
+      'copy',
+      'escape',
+      ...moving,
+    ],
     hintWords: { enter: 'why' },
     on: (event, { size }) => ({
       page: pageOf({ ...state, ...changeOf(state, event, visibleRows(size.rows)) }),
@@ -150,6 +160,8 @@ function effectsOf({ table, list, pages, guids }: State, action: ActionId): Effe
       const filter = `^(${route.targets.map(({ guid }) => guid).join('|')})$`;
       return [{ do: 'open', page: pages.list({ kind: 'lrps', filter }) }];
     }
+    case 'metrics':
+      return [{ do: 'open', page: pages.metrics({ kind: 'route', name: route.name }) }];
     case 'copy':
       return [{ do: 'copy', text: route.name, what: route.name }];
     case 'routeTargets':

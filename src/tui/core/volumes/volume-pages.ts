@@ -55,6 +55,7 @@ const actions: readonly ActionId[] = [
   'owner',
   'standbyOff',
   'delete',
+  'volumeMetrics',
 ];
 
 const offersTakeover = ({ problems }: VolumeView): boolean => problems.some(({ canTakeOver }) => canTakeOver);
@@ -93,6 +94,7 @@ function keysOf(volume: VolumeView, pages: PageFactories, now: number): Keys {
     delete: asks(() =>
       refusal ? refusalPage(`Remove ${text}`, problemText(refusal)) : removeDialog(volume, now),
     ),
+    volumeMetrics: opens(() => pages.metrics({ kind: 'volume', name: text })),
     copy: copies(text),
   };
 }

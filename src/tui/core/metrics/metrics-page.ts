@@ -1,0 +1,186 @@
+/** The charts of the last hour, day or month of an LRP, an instance, a task, a cell, a volume or a route. */
+import { type MetricHistory, minuteMs } from '../../../api/metrics/history-shapes.ts';
+import type { ErrorBody } from '../../../base/core/errors.ts';
+import { shellWord, someLines } from '../../../base/core/text.ts';
+import { spanOf } from '../../../base/core/words.ts';
+import type { ActionId } from '../actions.ts';
+import { spoken } from '../details/lines.ts';
+import { type DrawContext, type Page, type PageContext, type PageEvent, poll, type Turn } from '../page.ts';
+import type { Canvas } from '../screen/frame.ts';
+import { clip } from '../screen/text.ts';
+import { type MetricSubject, problemText } from '../subject.ts';
+import type { TextLine } from '../text-line.ts';
+import { waitingText } from '../waiting.ts';
+import { chartsOfHistory, type MetricChart, stepsOf } from './metric-charts.ts';
+import { drawMetrics, labelColumns, markLine, minuteText, stepOf, valueText } from './metrics-draw.ts';
+
+const spans = [
+  { name: 'hour', minutes: 60, typed: '1h', everyMs: 15_000 },
+  { name: 'day', minutes: 1_440, typed: '24h', everyMs: 60_000 },
+  { name: 'month', minutes: 43_200, typed: '720h', everyMs: 300_000 },
+] as const;
+
+/** Minutes that people can count in. */
+const roundSteps = [1, 2, 5, 10, 15, 20, 30, 60, 120, 180, 240, 360, 480, 720, 1_440];
+
+interface State {
+  readonly subject: MetricSubject;
+  readonly span: number;
+  /** The width of the page at its last event. */
+  readonly columns: number;
+  readonly history?: MetricHistory | undefined;
+  readonly charts: readonly MetricChart[];
+  readonly error?: ErrorBody | undefined;
+  /** The time of the cursor. Absent: the newest step with a value. */
+  readonly at?: number | undefined;
+}
+
+export const metricsPage = (subject: MetricSubject): Page =>
+  pageOf({ subject, span: 0, columns: 80, charts: [] });
+
+const spanIn = ({ span }: State) => spans[span] ?? spans[0];
+
+function stepMinutesOf(state: State): number {
+  const room = state.columns - 1 - labelColumns;
+  return roundSteps.find((step) => spanIn(state).minutes / step <= room) ?? 1_440;
+}
+
+function pageOf(state: State): Page {
+  const { kind, name } = state.subject;
+  const { name: id, minutes, everyMs } = spanIn(state);
+  const query = {
+    kind: kind === 'task' ? 'instance' : kind,
+    name,
+    minutes,
+    stepMinutes: stepMinutesOf(state),
+  } as const;
+  return {
+    kind: 'metrics',
+    crumb: `metrics(${name})`,
+    title: `metrics of ${name}`,
+    filter: '',
+    noFilter: 'charts have no filter; Tab shows another period',
+    typing: false,
+    wants: [poll(id, 'getMetricHistory', { query }, everyMs)],
+    actions: () => ['metricSpan', 'left', 'right', 'pageUp', 'pageDown', 'top', 'bottom', 'escape'],
+    ownKeys: [['Left/Right', 'choose a time']],
+    on: (event, context) => turnOf({ ...state, columns: context.size.columns }, event),
+    draw: (canvas, context) => draw(state, canvas, context),
+    command: () => commandOf(state),
+    lines: (context) => linesOf(state, context),
+  };
+}
+
+function commandOf(state: State): string {
+  const { kind, name } = state.subject;
+  const list = { instance: '', task: '', host: 'cells --cell ', volume: '--volumes ', route: '--routes ' }[
+    kind
+  ];
+  return `skep top ${list}${shellWord(name)} --since ${spanIn(state).typed} --every ${stepMinutesOf(state)}m`;
+}
+
+function turnOf(state: State, event: PageEvent): Turn {
+  if (event.kind === 'action') {
+    if (event.action === 'escape') return { page: pageOf(state), effects: [{ do: 'back' }] };
+    return { page: pageOf(after(state, event.action)) };
+  }
+  if (event.kind !== 'data' || event.want !== spanIn(state).name) return { page: pageOf(state) };
+  const { data } = event;
+  if (data.kind === 'broken') return { page: pageOf({ ...state, error: data.error }) };
+  if (data.kind !== 'answer') return { page: pageOf(state) };
+  const history = data.value as MetricHistory;
+  return {
+    page: pageOf({ ...state, history, charts: chartsOfHistory(history, state.subject), error: undefined }),
+  };
+}
+
+function after(state: State, action: ActionId): State {
+  const { subject, span, columns, history } = state;
+  if (action === 'metricSpan') return { subject, columns, span: (span + 1) % spans.length, charts: [] };
+  if (action === 'bottom' || history === undefined) return { ...state, at: undefined };
+  const moves: Partial<Record<ActionId, number>> = {
+    left: -1,
+    right: 1,
+    pageUp: -10,
+    pageDown: 10,
+    top: -Infinity,
+  };
+  const step = within(history, cursorOf(state, history) + (moves[action] ?? 0));
+  return { ...state, at: history.since + step * history.stepMs };
+}
+
+const within = (history: MetricHistory, step: number): number =>
+  Math.max(0, Math.min(stepsOf(history) - 1, step));
+
+function cursorOf({ at, charts }: State, history: MetricHistory): number {
+  if (at !== undefined) return within(history, stepOf(history, at));
+  return Math.max(0, ...charts.map(({ values }) => values.findLastIndex((value) => value !== undefined)));
+}
+
+function notesOf({ history, error }: State, context: PageContext): TextLine[] {
+  const isOlder = error?.code === 'ResourceNotFound' && error.field === undefined;
+  const trouble = isOlder
+    ? 'The server has an older release, which keeps no metrics: skep upgrade'
+    : error && problemText(error);
+  const more = history?.more ? [`${history.more} instances with less CPU are not counted`] : [];
+  const missing = history?.missing.map(({ text }) => spoken(text, context)) ?? [];
+  return [
+    ...(trouble ? [{ text: history ? `this may be old: ${trouble}` : trouble, role: 'bad' as const }] : []),
+    ...[...more, ...missing].map((text) => ({ text, role: 'warn' as const })),
+  ];
+}
+
+/** Without a chart: why there is none. */
+function emptyLines(state: State, context: PageContext): TextLine[] {
+  const { history, subject, error } = state;
+  const notes = notesOf(state, context);
+  if (history === undefined)
+    return error ? notes : [{ text: waitingText(context, 'the metrics'), role: 'dim' }];
+  const what = subject.kind === 'route' ? 'requests' : 'metrics';
+  const none = `No ${what} of ${subject.name} were found in the last ${spanIn(state).name}.`;
+  return [
+    { text: none, role: 'dim' },
+    ...notes,
+    ...history.marks.slice(-5).map((mark) => ({ text: markLine(mark, context) })),
+  ];
+}
+
+function draw(state: State, canvas: Canvas, context: DrawContext): void {
+  const { theme } = context;
+  const { history, charts } = state;
+  let x = 1;
+  for (const [span, { name }] of spans.entries()) {
+    const isShown = span === state.span;
+    x = canvas.text(x, 0, isShown ? `[${name}]` : ` ${name} `, theme.attr(isShown ? 'strong' : 'dim'));
+  }
+  const body = canvas.within({ x: 1, y: 1, columns: canvas.columns - 1, rows: canvas.rows - 1 });
+  if (history === undefined || charts.length === 0) {
+    for (const [y, { text, role = 'text' }] of emptyLines(state, context).entries())
+      body.text(0, y + 1, clip(text, body.columns, theme.glyphs.more), theme.attr(role));
+    return;
+  }
+  const step = cursorOf(state, history);
+  const start = minuteText(history.since + step * history.stepMs, context);
+  const when = history.stepMs === minuteMs ? `at ${start}` : `in the ${spanOf(history.stepMs)} from ${start}`;
+  canvas.text(x + 2, 0, `values ${when}`, theme.attr('text'));
+  const all = notesOf(state, context);
+  const notes = someLines(
+    all.map(({ text }) => text),
+    2,
+  ).map((text, line) => ({ text, role: all[line]?.role }));
+  drawMetrics(body, { history, charts, step, notes }, context);
+}
+
+function linesOf(state: State, context: PageContext): readonly string[] {
+  const { history, charts } = state;
+  if (history === undefined || charts.length === 0) return emptyLines(state, context).map(({ text }) => text);
+  const rows = Array.from({ length: stepsOf(history) }, (_, step) => [
+    minuteText(history.since + step * history.stepMs, context),
+    ...charts.map((chart) => valueText(chart, step)),
+  ]);
+  return [
+    ...[['time', ...charts.map(({ title }) => title)], ...rows].map((row) => row.join('  ')),
+    ...history.marks.map((mark) => markLine(mark, context)),
+    ...notesOf(state, context).map(({ text }) => text),
+  ];
+}
