@@ -67,6 +67,13 @@ test('a server loads nodemailer only for a mail', () => {
   expect(['src/daemon/server.ts', 'node/send-mail.ts'].map(hasMailer)).toEqual([false, true]);
 });
 
+test('a cell loads the code that sends only for a sink', () => {
+  const ofSinks = (source: string): string[] =>
+    loadedWith([partOf(source)]).flatMap((each) => /src\/agent\/sinks\/(.*)/.exec(each)?.[1] ?? []);
+  expect(ofSinks('src/daemon/cell.ts')).toEqual(['follow.ts']);
+  expect(ofSinks('src/agent/sinks/run.ts')).toContain('syslog.ts');
+});
+
 test('it has Node run none of its heavier modules, which an ES import of node:http alone would', () => {
   const tell = "process.on('exit', () => console.log(process.moduleLoadList.join(';')))";
   const args = ['--import', `data:text/javascript,${tell}`, join(folder, 'skep.mjs'), 'ps'];

@@ -7,7 +7,7 @@ import type { Sink } from '../../../model/sink.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 
 /** The last report of a cell that is connected to this server. */
-export type ReportOf = (cellId: CellId) => SinkReport | undefined;
+type ReportOf = (cellId: CellId) => SinkReport | undefined;
 
 const worstFirst = ['failing', 'behind', 'older', 'unknown', 'ok'] as const;
 
