@@ -1,0 +1,130 @@
+/** The same lines go into the store of a cell and into a journald. Both are on the disk at the end. */
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import { CellLogs } from '../../src/agent/logs/cell-logs.ts';
+import type { Container } from '../../src/agent/runtime.ts';
+import { hiderOf } from '../../src/agent/secrets/core/hide-secrets.ts';
+import { silentLog } from '../../src/base/log.ts';
+import { systemClock } from '../../src/base/node/system-clock.ts';
+import { eventually } from '../../test/kit/e2e-cluster.ts';
+
+export interface Stored {
+  readonly cpuMs: number;
+  readonly diskMb: number;
+  readonly lines: number;
+}
+
+const diskMbOf = (folder: string): number =>
+  Number.parseInt(execFileSync('du', ['-sk', folder]).toString(), 10) / 1_024;
+
+/** The collector of a cell reads files as Docker writes them, and hides one secret in each line. */
+export async function storeInSkep(folder: string, logs: readonly string[][]): Promise<Stored> {
+  const hide = hiderOf([{ kind: 'secret', name: 'db', text: 'not-in-any-line' }]);
+  const pathOf = (id: string): string => join(folder, `${id}-json.log`);
+  mkdirSync(folder);
+  const running = logs.map((lines, index) => {
+    const id = `container-${index}`;
+    const timeOf = (at: number): string =>
+      new Date(Date.now() - (lines.length - at) * 170).toISOString().replace('Z', '000000Z');
+    const records = lines.map((line, at) =>
+      JSON.stringify({ log: `${line}\n`, stream: 'stdout', time: timeOf(at) }),
+    );
+    writeFileSync(pathOf(id), `${records.join('\n')}\n`);
+    return {
+      id,
+      state: 'exited',
+      identity: { kind: 'lrp', guid: 'web', index, instanceGuid: id },
+    } as Container;
+  });
+  const [stop, directory] = [new AbortController(), join(folder, 'logs')];
+  const before = process.cpuUsage();
+  const store = new CellLogs({
+    directory,
+    runtime: {
+      inspect: () => Promise.resolve(undefined),
+      logPlace: (id) =>
+        Promise.resolve({
+          hasLog: true,
+          isRunning: false,
+          createdAt: 1,
+          file: { path: pathOf(id), maxFiles: 3 },
+        }),
+      logs() {
+        throw new Error('the collector must read the files');
+      },
+    },
+    secrets: { hider: () => hide, storedLogHider: () => Promise.resolve(hide) },
+    clock: systemClock,
+    log: silentLog,
+    signal: stop.signal,
+    settings: () => ({ logDays: 14, logDiskPercent: 50 }),
+    applicationOf: () => 'default',
+    onTrouble: () => undefined,
+  });
+  try {
+    store.observe(running);
+    const all = await eventually('all lines are stored', 120_000, async () => {
+      const found = await store.list();
+      if (found.filter(({ isEnded }) => isEnded).length < logs.length) throw new Error('some logs are open');
+      await store.flush(found.map(({ key }) => key));
+      return found;
+    });
+    const { user, system } = process.cpuUsage(before);
+    return {
+      cpuMs: (user + system) / 1_000,
+      diskMb: diskMbOf(directory),
+      lines: all.reduce((sum, { next }) => sum + next, 0),
+    };
+  } finally {
+    stop.abort();
+    await store.done;
+  }
+}
+
+const journald = '/lib/systemd/systemd-journald';
+const namespace = 'skepbench';
+
+/** It has a namespace, a /run and a directory of its own, so it never meets the journal of the machine. */
+export async function storeInJournald(folder: string, logs: readonly string[][]): Promise<Stored> {
+  if (!existsSync(journald)) throw new Error('journald is missing: apt-get install systemd');
+  const [run, files] = [join(folder, 'run'), join(folder, 'journal')];
+  const sockets = `systemd/journal.${namespace}`;
+  for (const path of [join(run, sockets), files]) mkdirSync(path, { recursive: true });
+  mkdirSync(join(run, `systemd/journald@${namespace}.conf.d`));
+  const settings = '[Journal]\nStorage=persistent\nRateLimitBurst=0\nSystemMaxUse=4G\n';
+  writeFileSync(join(run, `systemd/journald@${namespace}.conf.d/bench.conf`), settings);
+  const script = `mount --bind "$0" /run && exec ${journald} ${namespace}`;
+  const env = { ...process.env, RUNTIME_DIRECTORY: `/run/${sockets}`, LOGS_DIRECTORY: files };
+  const child = spawn('unshare', ['--mount', 'sh', '-c', script, run], { env, stdio: 'ignore' });
+  const ended = once(child, 'exit');
+  const cpuMs = (): number => {
+    const stat = readFileSync(`/proc/${child.pid}/stat`, 'utf8')
+      .replace(/^.*\) /, '')
+      .split(' ');
+    return (Number(stat[11]) + Number(stat[12])) * 10;
+  };
+  let usedMs: number;
+  try {
+    const input = join(run, sockets, 'stdout');
+    await eventually('journald listens', 20_000, () => send(input, 'start', []));
+    const before = cpuMs();
+    await Promise.all(logs.map((lines) => send(input, 'web', lines)));
+    usedMs = cpuMs() - before;
+  } finally {
+    child.kill();
+    await ended;
+  }
+  const count = 'journalctl -D "$0" -t web -q -o cat | wc -l';
+  return { cpuMs: usedMs, diskMb: diskMbOf(files), lines: Number(execFileSync('sh', ['-c', count, files])) };
+}
+
+/** As the output of a service reaches it. journald closes the connection when it has taken every line. */
+async function send(path: string, name: string, lines: readonly string[]): Promise<void> {
+  const socket = connect(path).resume();
+  // The name, a unit, the priority, no prefixes of levels, and no copy to syslog, kmsg or the console.
+  socket.end([name, '', '6', '0', '0', '0', '0', ...lines, ''].join('\n'));
+  await once(socket, 'close');
+}
