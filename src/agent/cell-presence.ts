@@ -40,7 +40,7 @@ export function presenceOf(
           (word !== capabilities.stepTools.cells || cell.steps.isUsable) &&
           (word !== serviceAddresses || router?.isOn) &&
           (word !== volumeRecords || options.volumeFolders) &&
-          (word !== capabilities.logSearch.cells || 'logFiles' in options),
+          (word !== capabilities.logSearch.cells || options.logFiles),
       ),
     ),
     ...ofMounts,

@@ -27,6 +27,7 @@ const exceptions: Readonly<Record<string, readonly [calls: string, reason: strin
     'open',
     "blocks with checksums; the engine's log has their lines until the sync",
   ],
+  'src/agent/logs/search/search-main.ts': ['writeFile', '/proc'],
   'src/base/node/line-file.ts': ['appendFile rename', 'a log'],
   'src/base/node/prove-user.ts': ['open', 'the proof for one connection'],
   'src/base/processor-share.ts': ['writeFile', '/proc'],

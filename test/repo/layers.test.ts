@@ -69,7 +69,7 @@ const owners: Readonly<Record<string, readonly string[]>> = {
   '@xterm/headless': ['src/tui/terminal/', 'src/agent/terminal/'],
   '@xterm/addon-unicode11': ['src/tui/terminal/', 'src/agent/terminal/'],
   '@xterm/addon-serialize': ['src/agent/terminal/'],
-  re2js: ['src/api/', 'src/server/'],
+  re2js: ['src/base/linear-expression.ts', 'src/server/'],
   croner: ['src/api/schedules/calendar.ts'],
   // Pure: how many cells a text takes.
   'string-width': ['src/tui/core/'],

@@ -12,6 +12,8 @@ import { type Block, type BlockHead, blocksIn, blockText } from './log-blocks.ts
 export const noteName = 'log.json';
 
 export interface ReadBlock extends Omit<BlockHead, 'cursor'> {
+  /** Its entries as one zstd frame. Absent for the gap of a damaged part. */
+  readonly body?: Buffer;
   /** Its entries, each with a newline, for `parseEntry`. A damaged block has one gap in their place. */
   text(): Buffer;
 }

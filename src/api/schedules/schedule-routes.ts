@@ -55,7 +55,7 @@ export const scheduleRoutes = {
     params,
     response: z.object({ revision: z.number(), task: taskGuidSchema }),
   },
-  /** Deletes a schedule with its runs and their logs. The tasks in `running` continue. */
+  /** Deletes a schedule with its runs and their tasks. The tasks in `running` continue. */
   removeSchedule: {
     ...paths.removeSchedule,
     params,

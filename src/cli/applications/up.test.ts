@@ -224,6 +224,6 @@ test('down names the schedules that go with it, and those that will fail', async
   const own = schedule('shop_web_night', 'shop_web', { application: 'shop' });
   await scene.api.seed({ puts: [own, schedule('dump', 'shop_web'), schedule('other', 'mail')] });
   const { err } = await scene.skep(['down', 'shop', '--yes', '-d']);
-  expect(err).toContain('results and logs: shop_web_night\n');
+  expect(err).toContain('results: shop_web_night\n');
   expect(err).toMatch(/will fail.*: dump\. /);
 });

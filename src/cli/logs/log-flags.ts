@@ -1,9 +1,9 @@
 /** The flags of `logs` and `task logs`. */
 import type { Command } from 'commander';
-import { loadLinear } from '../../api/logs/linear-expression.ts';
 import { type LogSearch, logTailMax } from '../../api/logs/log-search.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { expressionOf } from '../../base/core/expression.ts';
+import { loadLinear } from '../../base/linear-expression.ts';
 import type { LogQuery, LogReader } from '../../client/log-source.ts';
 import type { Cli } from '../cli.ts';
 import { formatTime } from '../core/format.ts';

@@ -1,8 +1,8 @@
 /** Puts the terminal UI together: terminal, pages, panes, files, clients. It is loaded only when the UI opens. */
 
 import { hostname } from 'node:os';
-import { lazyLinear } from '../../api/logs/linear-expression.ts';
 import { seededRng } from '../../base/core/rng.ts';
+import { lazyLinear } from '../../base/linear-expression.ts';
 import { openCharts } from '../../tui/blessed/charts.ts';
 import { openOperatorTerminal } from '../../tui/blessed/operator-terminal.ts';
 import { createConsoles } from '../../tui/consoles.ts';

@@ -77,11 +77,11 @@ export function scheduleResumeCommand(host: Host): Command {
 }
 
 export function scheduleRmCommand(host: Host): Command {
-  const description = 'Removes a schedule with its results and logs. A run that has started continues.';
+  const description = 'Removes a schedule with its results. A run that has started continues.';
   const command = named('rm', 'remove a schedule', description).action((name: string) =>
     runCli(host, command, async (cli) => {
       const { application } = await getSchedule(cli, name);
-      await confirm(cli, `Remove the schedule ${name} with its results and logs?`);
+      await confirm(cli, `Remove the schedule ${name} with its results?`);
       const { running } = await cli.client.call(
         'removeSchedule',
         { params: { name } },

@@ -25,6 +25,7 @@ const ranOn = (cellId: string, subject = 'web/0') =>
 function cluster(searchOnB: RunSearch = searchHere, records: ClusterRecords = {}, events = [ranOn('b')]) {
   const clock = virtualClock();
   const [a, b] = [searchingCell('a', searchHere, clock), searchingCell('b', searchOnB, clock)];
+  a.store.keptMs = b.store.keptMs = Infinity;
   const sockets: Socket[] = [];
   const state = buildState({ ...records, cells: [a.presence, b.presence, ...(records.cells ?? [])] });
   const context = {
@@ -98,6 +99,15 @@ describe('what is found', () => {
     expect(await times({ tail: 1_001 })).toEqual(range(1_001, 3_000));
   });
 
+  test('an expression finds a line in any of many blocks, and every damaged one', async () => {
+    const { a, times } = cluster();
+    for (const at of range(70)) a.add(logSource(), lines(at));
+    for (const at of [1, 15, 16, 17, 70]) expect(await times({ grep: `line ${at}$` })).toEqual([at]);
+    const path = join(a.directory, 'instance-1', readdirSync(join(a.directory, 'instance-1'))[0] ?? '');
+    writeFileSync(path, readFileSync(path, 'latin1').replace('line 40', 'lime 40'), 'latin1');
+    expect(await times({ grep: 'absent' })).toEqual([40]);
+  });
+
   test('a process of its own finds the same, also a line of 3 MB and bytes that are no text', async () => {
     const { b, find } = cluster(searchInProcess);
     const part = 'ä'.repeat(30_000);
@@ -142,13 +152,22 @@ describe('what is missing', () => {
   });
 
   test('the limit is named only where it cuts the answer', async () => {
-    const { a, find } = cluster();
+    const { a, find } = cluster(searchHere, {}, []);
     a.delete(a.add(logSource(), lines(10, 20, 30)), 1);
     const limit = [{ reason: 'limit', cellId: 'a', name: 'web/0', to: 20 }];
     expect((await find({ since: 15 })).missing).toMatchObject(limit);
     expect((await find({ tail: 9 })).missing).toMatchObject(limit);
     expect((await find({ since: 20 })).missing).toEqual([]);
     expect((await find({ tail: 2 })).missing).toEqual([]);
+  });
+
+  test('a period from before the days that a cell keeps is named, also when it has no log of it', async () => {
+    const { b, clock, find } = cluster();
+    b.keptMs = 86_400_000;
+    const to = clock.now() - b.keptMs;
+    const text = 'the cell keeps lines for 1 day';
+    expect((await find({ since: to - 1 })).missing).toEqual([{ reason: 'limit', cellId: 'b', to, text }]);
+    expect((await find({ since: to })).missing).toEqual([]);
   });
 
   test('a host that is away and an older cell are named if the LRP ran there', async () => {

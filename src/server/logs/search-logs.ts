@@ -154,7 +154,9 @@ class CellReader {
     const cellId = this.#cellId;
     const { logs, missing } = this.#found;
     for (let message = await this.#next(); message !== undefined; message = await this.#next()) {
-      if (message.type === 'missing') missing.push({ ...message.missing, cellId });
+      const matters = this.#ids.size > 0 || this.#cells.mayHaveLines(cellId);
+      if (message.type === 'missing' && (matters || message.missing.name !== undefined))
+        missing.push({ ...message.missing, cellId });
       if (message.type === 'logs' && takesLogs) {
         for (const log of message.logs)
           this.#ids.set(log.id, logs.push({ ...log, id: logs.length, cellId }) - 1);

@@ -49,6 +49,7 @@ export function logScene() {
   /** Cells `a` and `b` search. Call it inside a test. */
   async function seed(records: ClusterRecords = {}) {
     const [a, b] = [searchingCell('a'), searchingCell('b')];
+    a.store.keptMs = b.store.keptMs = Infinity;
     cells.set('a', a).set('b', b);
     onTestFinished(() => engine.clear());
     await scene.seed({ ...records, cells: [a.presence, b.presence, ...(records.cells ?? [])] });

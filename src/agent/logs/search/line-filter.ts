@@ -4,8 +4,13 @@ import { type CompileLinear, expressionOf } from '../../../base/core/expression.
 import { type LogEntry, parseEntries, parseEntry } from '../core/log-entry.ts';
 import { requiredTexts } from '../core/required-texts.ts';
 import type { ReadBlock } from '../log-files.ts';
+import { type SkipBlocks, skipBlocksWithout } from './skip-blocks.ts';
 
-export type LineFilter = (block: ReadBlock) => LogEntry[];
+export interface LineFilter {
+  entriesOf(block: ReadBlock): LogEntry[];
+  /** Makes `entriesOf` faster for a long row of blocks. */
+  readonly skip: SkipBlocks;
+}
 
 /** Marks pass every filter but the period, because the lines that they stand for might have matched. */
 export function lineFilter(query: LogSearch, linear: CompileLinear | undefined): LineFilter {
@@ -18,13 +23,17 @@ export function lineFilter(query: LogSearch, linear: CompileLinear | undefined):
     return expression === undefined || expression.test(shownText(entry.text)) !== invert;
   };
   const texts = grep === undefined || invert || expression?.isLiteral === true ? [] : requiredTexts(grep);
-  if (texts.length === 0) return (block) => parseEntries(block.text().toString()).filter(isWanted);
-  const finderOf = finders(texts, ignoreCase);
-  return (block) => {
-    const text = block.text();
-    // A damaged block has a gap in place of its lines, and its head does not know that.
-    const hasMarks = block.marks > 0 || /^\d+ !/.test(text.toString('latin1', 0, 20));
-    return (hasMarks ? parseEntries(text.toString()) : entriesAt(text, finderOf(text))).filter(isWanted);
+  const finderOf = texts.length === 0 ? undefined : finders(texts, ignoreCase);
+  return {
+    entriesOf(block) {
+      const text = block.text();
+      // A damaged block has a gap in place of its lines, and its head does not know that.
+      const hasMarks = block.marks > 0 || /^\d+ !/.test(text.toString('latin1', 0, 20));
+      const all =
+        hasMarks || finderOf === undefined ? parseEntries(text.toString()) : entriesAt(text, finderOf(text));
+      return all.filter(isWanted);
+    },
+    skip: finderOf === undefined ? (blocks) => blocks : skipBlocksWithout((bytes) => finderOf(bytes)(0) >= 0),
   };
 }
 

@@ -110,10 +110,11 @@ async function* blocksOf(job: SearchJob, part: Part, isNewestFirst: boolean): As
 async function* forwards(job: SearchJob, part: Part, filter: LineFilter): AsyncGenerator<Batch<FoundLine>> {
   const { id } = part.log.found;
   let left = job.query.tail === undefined ? Infinity : part.taken.size;
-  for await (const block of blocksOf(job, part, false)) {
+  const blocks = blocksOf(job, part, false);
+  for await (const block of job.query.tail === undefined ? filter.skip(blocks) : blocks) {
     const count = job.query.tail === undefined ? Infinity : part.taken.get(block.first);
     if (count === undefined) continue;
-    yield { lowest: block.from, items: () => linesOf(id, filter(block).slice(-count)) };
+    yield { lowest: block.from, items: () => linesOf(id, filter.entriesOf(block).slice(-count)) };
     if (--left === 0) return;
   }
 }
@@ -147,14 +148,14 @@ interface Hit {
  */
 async function takeTails(job: SearchJob, parts: readonly Part[], filter: LineFilter): Promise<Part[]> {
   async function* backwards(part: Part): AsyncGenerator<Batch<Hit>> {
-    for await (const block of blocksOf(job, part, true)) {
+    for await (const block of filter.skip(blocksOf(job, part, true))) {
       const hitOf = ({ at, kind }: LogEntry): Hit => ({
         part,
         position: block.first,
         at,
         isLine: kind === 'line',
       });
-      yield { lowest: -block.to, items: () => filter(block).map(hitOf).reverse() };
+      yield { lowest: -block.to, items: () => filter.entriesOf(block).map(hitOf).reverse() };
     }
   }
   const unfilled: Part[][] = [];

@@ -1,16 +1,17 @@
 /** Reads a job from standard input, and writes each message of the answer as one line of JSON. */
 import { once } from 'node:events';
-import { writeFile } from 'node:fs/promises';
+import { readdir, writeFile } from 'node:fs/promises';
 import { getPriority, setPriority } from 'node:os';
 import { json } from 'node:stream/consumers';
-import { loadLinear } from '../../../api/logs/linear-expression.ts';
 import { costOf } from '../../../base/core/expression.ts';
+import { loadLinear } from '../../../base/linear-expression.ts';
 import { lineFilter } from './line-filter.ts';
 import { type SearchJob, searchFiles } from './search-files.ts';
 
 export async function searchMain(): Promise<void> {
   // It inherits the agent's high priority and its protection from the kernel's killer. Containers come first.
-  setPriority(Math.max(10, getPriority()));
+  for (const thread of await readdir('/proc/self/task'))
+    setPriority(Number(thread), Math.max(10, getPriority()));
   await writeFile('/proc/self/oom_score_adj', '1000').catch(() => undefined);
   const job = (await json(process.stdin)) as SearchJob;
   for await (const line of answerLines(job))

@@ -5,6 +5,7 @@ import { isNamed, logName } from '../../../api/logs/log-filter.ts';
 import type { LogMessage, LogSearch, MissingLogs } from '../../../api/logs/log-search.ts';
 import { type Clock, pause } from '../../../base/clock.ts';
 import { SkepError } from '../../../base/core/errors.ts';
+import { plural } from '../../../base/core/text.ts';
 import type { Socket } from '../../../base/socket.ts';
 import { limit } from '../../limit.ts';
 import { drain, sendControl } from '../../links/send.ts';
@@ -27,7 +28,7 @@ const beatMs = 2_000;
 const clockSlackMs = 60_000;
 
 export interface SearchOptions {
-  readonly store: Pick<LogStore, 'directory' | 'list' | 'flush'>;
+  readonly store: Pick<LogStore, 'directory' | 'keptMs' | 'list' | 'flush'>;
   readonly clock: Clock;
   readonly cellId: string;
 }
@@ -114,6 +115,13 @@ function isAsked(query: LogSearch, log: StoredLog): boolean {
   );
 }
 
+/** Logs that were too old have left no trace. */
+function expiredOf({ since, until }: LogSearch, cellId: string, keptMs: number, now: number): MissingLogs[] {
+  if ((since ?? until ?? now) >= now - keptMs) return [];
+  const text = `the cell keeps lines for ${plural(Math.round(keptMs / 86_400_000), 'day')}`;
+  return [{ reason: 'limit', cellId, to: now - keptMs, text }];
+}
+
 async function jobOf(
   { store, clock, cellId }: SearchOptions,
   { query, present }: Request,
@@ -124,7 +132,7 @@ async function jobOf(
   const late = new Map<string, LateLog>((await store.flush(open)).map((log) => [log.key, log]));
   const named = new Set(present);
   const logs: SearchedLog[] = [];
-  const missing: MissingLogs[] = [];
+  const missing = expiredOf(query, cellId, store.keptMs, clock.now());
   for (const log of await list()) {
     const { key, kind, guid, index, instanceGuid, sidecar, step, firstAt, lastAt, deletedBefore } = log;
     const isPresent = named.has(instanceGuid) && step === undefined;

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { RE2JS } from 're2js';
 import { describe, expect, test } from 'vitest';
-import { linearExpression } from '../../../api/logs/linear-expression.ts';
+import { linearExpression } from '../../../base/linear-expression.ts';
 import type { ActionId } from '../actions.ts';
 import type { DrawContext, Effect, Page, PageContext } from '../page.ts';
 import { attrOf, canvasOf, createFrame, type Frame, frameText } from '../screen/frame.ts';

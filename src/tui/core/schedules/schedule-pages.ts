@@ -58,7 +58,7 @@ function keysOf({ name, job, paused }: ScheduleView): Keys {
     runJob: order('run', name, `It runs now ${job.kind === 'image' ? 'from ' : ''}${jobText(job)}`),
     pauseJob: paused ? `${name} is paused already` : order('pause', name, `It starts no more runs. ${stays}`),
     resumeJob: paused ? order('resume', name, 'It continues with its next time') : `${name} is not paused`,
-    delete: order('rm', name, `Its results and logs are deleted. ${stays}`),
+    delete: order('rm', name, `Its results are deleted. ${stays}`),
   };
 }
 

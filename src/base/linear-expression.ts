@@ -3,7 +3,7 @@
  * screen.
  */
 import type { RE2JS } from 're2js';
-import type { CompileLinear } from '../../base/core/expression.ts';
+import type { CompileLinear } from './core/expression.ts';
 
 /** The largest compiled expression. Together with the length of a line, it limits the time of one match. */
 const programMax = 300;

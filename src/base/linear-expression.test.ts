@@ -1,6 +1,6 @@
 import { RE2JS } from 're2js';
 import { describe, expect, test } from 'vitest';
-import { type CompileLinear, costOf, expressionOf } from '../../base/core/expression.ts';
+import { type CompileLinear, costOf, expressionOf } from './core/expression.ts';
 import { linearExpression } from './linear-expression.ts';
 
 const linear: CompileLinear = linearExpression(RE2JS);
