@@ -2,10 +2,12 @@
  * `logs` as it is used on what crashes, moves and grows; and what an instance is told of itself. One server, two
  * cells; the tests share the cluster but not their LRPs.
  */
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { LocalAgent } from '../../src/cli/run/local-cluster.ts';
 import { type CliChild, startCli } from '../kit/cli/cli-child.ts';
 import { type E2eCluster, e2eCluster, eventually, run as runProgram, testImage } from '../kit/e2e-cluster.ts';
+import { skepProgram } from '../kit/program.ts';
+import { openTerminal } from '../kit/tui/pty.ts';
 
 let cluster: E2eCluster;
 let server: LocalAgent;
@@ -180,6 +182,44 @@ describe('logs -f', () => {
     });
     for (const index of [0, 1]) expect(numbers(index)).toEqual(numbers(index).map((_, i) => i + 1));
     await remove('steady');
+  });
+});
+
+describe('logs that stay', () => {
+  it('span an update and a removal, on the command line and in the terminal UI', async () => {
+    const script = `${quits}; seq 3000 | sed "s/^/$WORD /"
+      printf 'odd \\377\\033]0;owned\\007\\n'; sleep 100000 & wait`;
+    await run('moves', script, '-e', 'WORD=first');
+    const updated = await cluster.skep(['update', 'moves', '-e', 'WORD=second', '--monitor', '1s', '--yes']);
+    expect(updated, updated.stderr).toMatchObject({ code: 0 });
+    await remove('moves');
+    const written = ['first', 'second'].flatMap((word) => [
+      ...Array.from({ length: 3_000 }, (_, at) => `${word} ${at + 1}`),
+      'odd \ufffd^[]0;owned^G',
+    ]);
+    expect(await logs('moves', '--since', '1h', '--no-prefix')).toEqual(written);
+    expect(await logs('moves', '--definition', '1', '--grep', ' 77$', '--no-prefix')).toEqual(['first 77']);
+
+    const ui = openTerminal([...skepProgram, 'ui'], {
+      columns: 80,
+      rows: 24,
+      env: { SKEP_SERVER: server.api },
+    });
+    onTestFinished(() => ui.close());
+    await ui.untilScreen(/cells/);
+    ui.type(':logs moves\r');
+    await ui.untilScreen(/second 3000/);
+    ui.type('g');
+    await ui.untilScreen(/PAUSED[^]*second 1002/);
+    await eventually('it scrolls to the first line', 30_000, async () => {
+      ui.type('g');
+      expect(await ui.screen()).toMatch(/first 1$/m);
+    });
+    console.log(await ui.screen());
+    ui.type('G/first 77$\r');
+    await ui.untilScreen(/first 77$/m);
+    console.log(await ui.screen());
+    expect(ui.output()).not.toContain('\u001b]0;owned');
   });
 });
 
