@@ -15,7 +15,8 @@ import {
   type TrustedClock,
   trustClock,
 } from './core/retention.ts';
-import { type LogSource, logKey } from './core/stored-log.ts';
+import { type LogSource, logKey, type StoredLog } from './core/stored-log.ts';
+import { noteDeleted } from './deleted-logs.ts';
 import { LogArchive } from './log-archive.ts';
 
 /** Each takes about a kilobyte of the agent's memory. */
@@ -191,6 +192,7 @@ export class Archives {
     let used = [...this.all.values()].reduce((sum, { bytes }) => sum + bytes, 0);
     this.#budget = budgetOf(disk, this.#options.settings().logDiskPercent, used, this.#budget);
     const failed = new Set<LogArchive>();
+    const gone: StoredLog[] = [];
     const those = (fits: (archive: LogArchive) => boolean) =>
       [...this.all.values()].filter((archive) => !failed.has(archive) && fits(archive));
     while (used > this.#budget.bytes || this.all.size > logsMax) {
@@ -198,13 +200,15 @@ export class Archives {
       const archive = isFull
         ? largestLog(those((one) => one.oldest !== undefined || this.#mayGo(one)))
         : surplusLog(those((one) => this.#mayGo(one)));
-      if (archive === undefined) return;
-      const { bytes } = archive;
+      if (archive === undefined) break;
+      const { bytes, summary } = archive;
       const isWhole = !isFull || archive.oldest === undefined;
       const work = () => (isWhole ? this.#remove(archive) : archive.deleteOldest());
       if (await this.#tried(archive, work)) used -= isWhole ? bytes : bytes - archive.bytes;
       else failed.add(archive);
+      if (isWhole && !failed.has(archive) && summary.next > 0) gone.push(summary);
     }
+    await noteDeleted(this.#options.directory, gone);
   }
 
   #mayGo(archive: LogArchive): boolean {

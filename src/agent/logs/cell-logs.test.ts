@@ -7,6 +7,7 @@ import { allOf, LogWorld, numbers, textOf } from '../../../test/kit/logs/log-wor
 import { longTest } from '../../../test/kit/long-run.ts';
 import { smallDisk } from '../../../test/kit/volumes/small-disk.ts';
 import { dayMs } from './core/retention.ts';
+import { readDeleted } from './deleted-logs.ts';
 import { readBlocks } from './log-files.ts';
 import { shownLines } from './shown-lines.ts';
 
@@ -84,6 +85,18 @@ test('a container that writes without end pushes out only its own lines', async 
   expect([texts[0], texts.at(-1)]).toEqual(['[gap deleted]', 'newest']);
   expect(filesOf(world, 'loud').length).toBeLessThanOrEqual(3);
   expect((await world.logs.list()).flatMap((one) => (one.deletedBefore ? one.key : []))).toEqual(['loud']);
+});
+
+test('the cell remembers whose log the share has deleted whole', async () => {
+  const world = new LogWorld();
+  const old = world.run('old');
+  old.write(lines(0, 2));
+  const lastAt = world.now();
+  await world.remove(old);
+  world.settings = { logDays: 14, logDiskPercent: 1e-9 };
+  await world.restart();
+  await world.clock.advance(602_000);
+  await expect.poll(() => readDeleted(world.directory)).toMatchObject([{ guid: 'web', index: 0, lastAt }]);
 });
 
 test('lines go after 14 days, and a container that still runs does not store them again', async () => {

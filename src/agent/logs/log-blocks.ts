@@ -21,7 +21,7 @@ const field = {
   to: 44,
   cursor: 52,
 };
-const zstd = { params: { [constants.ZSTD_c_compressionLevel]: 3, [constants.ZSTD_c_checksumFlag]: 1 } };
+const zstd = { params: { [constants.ZSTD_c_compressionLevel]: 1, [constants.ZSTD_c_checksumFlag]: 1 } };
 
 export interface BlockHead {
   /** The position of its first entry. */

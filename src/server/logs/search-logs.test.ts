@@ -8,6 +8,7 @@ import { searchHere, searchingCell } from '../../../test/kit/logs/searching-cell
 import { socketPair } from '../../../test/kit/socket-pair.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { gapOf } from '../../agent/logs/core/log-entry.ts';
+import { noteDeleted } from '../../agent/logs/deleted-logs.ts';
 import { type RunSearch, searchInProcess } from '../../agent/logs/search/search-process.ts';
 import type { LogSearch } from '../../api/logs/log-search.ts';
 import { untilAborted } from '../../base/clock.ts';
@@ -159,6 +160,17 @@ describe('what is missing', () => {
     expect((await find({ tail: 9 })).missing).toMatchObject(limit);
     expect((await find({ since: 20 })).missing).toEqual([]);
     expect((await find({ tail: 2 })).missing).toEqual([]);
+  });
+
+  test('a log that the limits have deleted whole is named too', async () => {
+    const { a, find } = cluster();
+    const key = a.add(logSource(), lines(10, 20));
+    await noteDeleted(a.directory, await a.list());
+    a.delete(key);
+    expect((await find({ lrp: ['web'] })).missing).toMatchObject([
+      { reason: 'limit', name: 'web/0', to: 20 },
+    ]);
+    expect((await find({ lrp: ['db'] })).missing).toEqual([]);
   });
 
   test('a period from before the days that a cell keeps is named, also when it has no log of it', async () => {

@@ -13,10 +13,11 @@ import { disorderMs } from '../../../api/logs/log-search.ts';
 import { type Batch, mergeBatches } from '../../../base/merge-batches.ts';
 import { type LogEntry, parseEntries } from '../core/log-entry.ts';
 import type { StoredLog } from '../core/stored-log.ts';
+import type { DeletedLog } from '../deleted-logs.ts';
 import { type ReadBlock, readBlocks } from '../log-files.ts';
 import { type LineFilter, shownText } from './line-filter.ts';
 
-export interface SearchedLog extends Pick<StoredLog, 'key' | 'firstAt' | 'lastAt' | 'deletedBefore'> {
+export interface SearchedLog extends Pick<StoredLog, 'key' | 'firstAt' | 'lastAt'> {
   readonly found: FoundLog;
   /** Set when the client may continue this log from the engine. */
   readonly present?: PresentLog | undefined;
@@ -27,6 +28,9 @@ export interface SearchJob {
   readonly query: LogSearch;
   /** The id of a log is its place here. */
   readonly logs: readonly SearchedLog[];
+  /** What the limits have deleted of these logs, and of those that are gone whole. */
+  readonly deleted: readonly DeletedLog[];
+  readonly cellId: string;
 }
 
 /** The part of a log that is sent. */
@@ -52,8 +56,8 @@ export async function* searchFiles(job: SearchJob, filter: LineFilter): AsyncGen
     all.push({ log, end, taken: new Map(), count: 0 });
   }
   yield { type: 'begun', present };
-  const unfilled = query.tail === undefined ? all : await takeTails(job, all, filter);
-  for (const missing of deletedOf(query, unfilled)) yield { type: 'missing', missing };
+  const filled = query.tail === undefined ? [] : await takeTails(job, all, filter);
+  for (const missing of deletedOf(job, filled)) yield { type: 'missing', missing };
   const parts = query.tail === undefined ? all : all.filter(({ taken }) => taken.size > 0);
   const logs = parts.map(({ log, count }) =>
     query.tail === undefined ? log.found : { ...log.found, count },
@@ -144,9 +148,9 @@ interface Hit {
 
 /**
  * Reads backwards until each group has its lines, and notes only where they are. So a long tail takes no memory.
- * Returns the parts of the groups that have fewer lines.
+ * Returns the groups that have all their lines.
  */
-async function takeTails(job: SearchJob, parts: readonly Part[], filter: LineFilter): Promise<Part[]> {
+async function takeTails(job: SearchJob, parts: readonly Part[], filter: LineFilter): Promise<string[]> {
   async function* backwards(part: Part): AsyncGenerator<Batch<Hit>> {
     for await (const block of filter.skip(blocksOf(job, part, true))) {
       const hitOf = ({ at, kind }: LogEntry): Hit => ({
@@ -158,8 +162,8 @@ async function takeTails(job: SearchJob, parts: readonly Part[], filter: LineFil
       yield { lowest: -block.to, items: () => filter.entriesOf(block).map(hitOf).reverse() };
     }
   }
-  const unfilled: Part[][] = [];
-  for (const group of Map.groupBy(parts, ({ log }) => tailGroup(job.query, log.found)).values()) {
+  const filled: string[] = [];
+  for (const [name, group] of Map.groupBy(parts, ({ log }) => tailGroup(job.query, log.found))) {
     const sources = group.map((part) => ({ lowest: -part.log.lastAt, open: () => backwards(part) }));
     let left = job.query.tail ?? 0;
     for await (const hits of mergeBatches(sources, ({ at }) => -at)) {
@@ -171,20 +175,20 @@ async function takeTails(job: SearchJob, parts: readonly Part[], filter: LineFil
       }
       if (left === 0) break;
     }
-    if (left > 0) unfilled.push(group);
+    if (left === 0) filled.push(name);
   }
-  return unfilled.flat();
+  return filled;
 }
 
-function deletedOf({ since, until = Infinity }: LogSearch, parts: readonly Part[]): MissingLogs[] {
+function deletedOf({ query, deleted, cellId }: SearchJob, filled: readonly string[]): MissingLogs[] {
+  const { since = 0, until = Infinity } = query;
   const text = 'the cell deleted them, because they were too old or its logs took too much disk space';
   const found = new Map<string, MissingLogs>();
-  for (const { log } of parts) {
-    const { deletedBefore, firstAt } = log;
-    if (deletedBefore === undefined || deletedBefore <= (since ?? 0) || firstAt > until) continue;
-    const name = logName(log.found);
-    const to = Math.max(Math.min(deletedBefore, until), found.get(name)?.to ?? 0);
-    found.set(name, { reason: 'limit', cellId: log.found.cellId, name, to, text });
+  for (const log of deleted) {
+    if (log.lastAt <= since || log.firstAt > until || filled.includes(tailGroup(query, log))) continue;
+    const name = logName(log);
+    const to = Math.max(Math.min(log.lastAt, until), found.get(name)?.to ?? 0);
+    found.set(name, { reason: 'limit', cellId, name, to, text });
   }
   return [...found.values()];
 }

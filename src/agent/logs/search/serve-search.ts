@@ -10,6 +10,7 @@ import type { Socket } from '../../../base/socket.ts';
 import { limit } from '../../limit.ts';
 import { drain, sendControl } from '../../links/send.ts';
 import type { StoredLog } from '../core/stored-log.ts';
+import { type DeletedLog, readDeleted } from '../deleted-logs.ts';
 import type { LateLog, LogStore } from '../log-store.ts';
 import type { SearchedLog, SearchJob } from './search-files.ts';
 import { type RunSearch, searchInProcess } from './search-process.ts';
@@ -59,7 +60,7 @@ export function searchService(options: SearchOptions, search: RunSearch = search
     };
     try {
       const { job, missing } = await jobOf(options, request);
-      if (job.logs.length === 0) await send({ type: 'begun', present: [] });
+      if (job.logs.length + job.deleted.length === 0) await send({ type: 'begun', present: [] });
       else await places.run(() => work(job), either);
       for (const each of missing) await send({ type: 'missing', missing: each });
       await send({ type: 'end' });
@@ -122,6 +123,13 @@ function expiredOf({ since, until }: LogSearch, cellId: string, keptMs: number, 
   return [{ reason: 'limit', cellId, to: now - keptMs, text }];
 }
 
+/** Their rows do not say which containers they were. */
+async function goneOf(directory: string, query: LogSearch): Promise<DeletedLog[]> {
+  const { application, instanceGuid } = query;
+  const all = instanceGuid === undefined ? await readDeleted(directory) : [];
+  return all.filter((log) => isNamed(query, log) && (application ?? log.application) === log.application);
+}
+
 async function jobOf(
   { store, clock, cellId }: SearchOptions,
   { query, present }: Request,
@@ -131,6 +139,7 @@ async function jobOf(
   const open = (await list()).filter(({ isEnded }) => !isEnded).map(({ key }) => key);
   const late = new Map<string, LateLog>((await store.flush(open)).map((log) => [log.key, log]));
   const named = new Set(present);
+  const deleted = await goneOf(store.directory, query);
   const logs: SearchedLog[] = [];
   const missing = expiredOf(query, cellId, store.keptMs, clock.now());
   for (const log of await list()) {
@@ -139,6 +148,7 @@ async function jobOf(
     const { since: from = Infinity, reason: text = '' } = late.get(key) ?? {};
     if (from <= until && late.has(key))
       missing.push({ reason: 'late', cellId, name: logName(log), from, text });
+    if (deletedBefore !== undefined) deleted.push({ ...log, lastAt: deletedBefore });
     if (!isPresent && (lastAt < since || firstAt > until)) continue;
     if (lastAt > clock.now() + clockSlackMs && !missing.some(({ reason }) => reason === 'clock'))
       missing.push({ reason: 'clock', cellId, to: lastAt, text: 'the clock of the host was set back' });
@@ -147,10 +157,9 @@ async function jobOf(
       key,
       firstAt,
       lastAt,
-      deletedBefore,
       found: { ...found, definition: definitionOf(log) },
       present: isPresent ? { instanceGuid, sidecar, isLate: late.has(key) } : undefined,
     });
   }
-  return { job: { directory: store.directory, query, logs }, missing };
+  return { job: { directory: store.directory, query, logs, deleted, cellId }, missing };
 }
