@@ -25,31 +25,34 @@ export const printLrpLogs = (
   { name: guid, index }: Partial<Target>,
   { range, stored, isAsked }: Following,
 ): Promise<void> =>
-  followLrpLogs(retryOf(cli), {
-    guid,
-    range,
-    streamsMax,
-    rangeOf(id) {
-      const present = stored.presentOf(id);
-      return present && rangeAfter(present.last, range.since);
+  followLrpLogs(
+    { ...retryOf(cli), hasAnswered: true },
+    {
+      guid,
+      range,
+      streamsMax,
+      rangeOf(id) {
+        const present = stored.presentOf(id);
+        return present && rangeAfter(present.last, range.since);
+      },
+      isAsked: (instance) => (index === undefined || instance.index === index) && isAsked(instance),
+      onCrowd: (shown, waiting) =>
+        cli.warn(
+          `-- this shows ${shown} instances; to see one of the other ${waiting}: skep logs -f ${guid ?? 'NAME'}/INDEX --`,
+        ),
+      open(origin, isNew) {
+        if (isNew) cli.note(`-- new instance: ${origin.name} on ${origin.cellId} --`);
+        return {
+          ...printer.add(origin, stored.isSearched(origin.cellId), true),
+          ended(end, record) {
+            printer.end(origin);
+            cli.note(endNote(cli, origin, end, record));
+          },
+          failed(error) {
+            printer.end(origin);
+            cli.warn(`-- ${origin.name}: ${escapeText(messageOf(error))} --`);
+          },
+        };
+      },
     },
-    isAsked: (instance) => (index === undefined || instance.index === index) && isAsked(instance),
-    onCrowd: (shown, waiting) =>
-      cli.warn(
-        `-- this shows ${shown} instances; to see one of the other ${waiting}: skep logs -f ${guid ?? 'NAME'}/INDEX --`,
-      ),
-    open(origin, isNew) {
-      if (isNew) cli.note(`-- new instance: ${origin.name} on ${origin.cellId} --`);
-      return {
-        ...printer.add(origin, stored.isSearched(origin.cellId), true),
-        ended(end, record) {
-          printer.end(origin);
-          cli.note(endNote(cli, origin, end, record));
-        },
-        failed(error) {
-          printer.end(origin);
-          cli.warn(`-- ${origin.name}: ${escapeText(messageOf(error))} --`);
-        },
-      };
-    },
-  });
+  );
