@@ -190,7 +190,7 @@ describe('logs that stay', () => {
     const script = `${quits}; seq 3000 | sed "s/^/$WORD /"
       printf 'odd \\377\\033]0;owned\\007\\n'; sleep 100000 & wait`;
     await run('moves', script, '-e', 'WORD=first');
-    const updated = await cluster.skep(['update', 'moves', '-e', 'WORD=second', '--monitor', '1s', '--yes']);
+    const updated = await cluster.skep(['update', 'moves', '-e', 'WORD=second', '--yes']);
     expect(updated, updated.stderr).toMatchObject({ code: 0 });
     await remove('moves');
     const written = ['first', 'second'].flatMap((word) => [
@@ -215,10 +215,8 @@ describe('logs that stay', () => {
       ui.type('g');
       expect(await ui.screen()).toMatch(/first 1$/m);
     });
-    console.log(await ui.screen());
     ui.type('G/first 77$\r');
     await ui.untilScreen(/first 77$/m);
-    console.log(await ui.screen());
     expect(ui.output()).not.toContain('\u001b]0;owned');
   });
 });
