@@ -190,7 +190,7 @@ describe('logs that stay', () => {
     const script = `${quits}; seq 3000 | sed "s/^/$WORD /"
       printf 'odd \\377\\033]0;owned\\007\\n'; sleep 100000 & wait`;
     await run('moves', script, '-e', 'WORD=first');
-    const updated = await cluster.skep(['update', 'moves', '-e', 'WORD=second', '--yes']);
+    const updated = await cluster.skep(['update', 'moves', '-e', 'WORD=second', '--watch-for', '0', '-y']);
     expect(updated, updated.stderr).toMatchObject({ code: 0 });
     await remove('moves');
     const written = ['first', 'second'].flatMap((word) => [
