@@ -51,6 +51,7 @@ step_engine() {
   ready_engine
   service_packages
   volume_packages
+  action_packages
   step_ok "${ENGINE_NAME:+$ENGINE_NAME answers}"
 }
 

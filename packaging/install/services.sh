@@ -50,6 +50,11 @@ volume_packages() {
   try_packages 'copies and backups of volumes do not work' rsync:rsync restic:restic ssh:openssh-client
 }
 
+# busybox-static would replace Debian's busybox, which the initramfs uses. That is the admin's choice.
+action_packages() {
+  if runs_containers; then try_packages 'set-ups and downloads do not work' busybox:busybox-static; fi
+}
+
 disable_package_service() {
   if have "$1" && [ "$INIT" = systemd ]; then
     quietly systemctl disable --now "$1.service" || note "Skep does not need $1.service. Stop it: systemctl disable --now $1"

@@ -105,8 +105,8 @@ export function withoutExecArguments(type: unknown, message: string): string {
   return `${message.slice(0, start)}${JSON.stringify(shownCommand(words))} in it`;
 }
 
-const isLeafStep = ({ kind, path, from }: Parts): boolean =>
-  kind === 'run' ? path !== undefined : (kind === 'download' || kind === 'upload') && from !== undefined;
+const isLeafStep = ({ kind, path, env, from }: Parts): boolean =>
+  kind === 'run' ? (path ?? env) !== undefined : (kind === 'download' || kind === 'upload') && from !== undefined;
 
 /**
  * Hides what can hold a password wherever it is in an answer, so that no route can forget it. It copies only what it

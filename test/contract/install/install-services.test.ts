@@ -147,6 +147,15 @@ describe('the packages for volumes', () => {
   });
 });
 
+describe('the package for actions', () => {
+  it.each([
+    [{ COMMANDS: 'apt-get', DRY_RUN: '1' }, ['change: apt-get install busybox-static']],
+    [{ COMMANDS: 'busybox apt-get', DRY_RUN: '1' }, []],
+  ])('with %o', (settings, expected) => {
+    expect(run('action_packages', settings)).toEqual(expected);
+  });
+});
+
 describe('the units for services', () => {
   it('are written and enabled once, and a failure takes them back', () => {
     const said = run('service_units', { INIT: 'systemd' });

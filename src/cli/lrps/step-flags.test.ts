@@ -1,0 +1,54 @@
+import { expect, test } from 'vitest';
+import { buildDesired } from '../../../test/kit/builders.ts';
+import { serial, sh, tried } from '../../../test/kit/steps/steps.ts';
+import { hiddenDifference } from '../../api/lrps/hidden-values.ts';
+import { differencesOf, differenceText } from '../../api/updates/definition-diff.ts';
+import type { Step } from '../../model/step-tree.ts';
+import { changeOf } from '../updates/update-change.ts';
+import { setupOf, uploadsOf } from './step-flags.ts';
+
+const download = (from: string, more = {}): Step => ({ kind: 'download', from, to: '/app', ...more });
+
+test('the flags make a tree, and a plain command needs no shell', () => {
+  const flags = {
+    download: ['https://a:8443/x.tgz?a=1,b=2:/app', 'http://b/y:/app,sha256=0a'],
+    setup: ['pip install  -r x.txt', 'cd /app && make', 'A=1 make'],
+  };
+  expect(setupOf(flags).setup).toEqual(
+    serial(
+      download('https://a:8443/x.tgz?a=1,b=2'),
+      download('http://b/y', { checksum: 'sha256:0a' }),
+      { kind: 'run', path: 'pip', args: ['install', '-r', 'x.txt'] },
+      sh('cd /app && make'),
+      sh('A=1 make'),
+    ),
+  );
+  expect(uploadsOf(['/a=b=PUT:https://c/?d=e']).main).toEqual(
+    serial({ kind: 'run' }, { kind: 'upload', from: '/a=b', to: 'https://c/?d=e', method: 'PUT' }),
+  );
+});
+
+test('a wrong flag is refused without its URL', () => {
+  expect(() => setupOf({ download: ['https://a/s3cret'] })).toThrow(/^--download needs a URL and a directory[^3]*$/);
+  expect(() => uploadsOf(['https://a/s3cret'])).toThrow(/^--upload needs a file and a URL[^3]*$/);
+});
+
+test('an update replaces the downloads or the commands, and no part of another tree', () => {
+  const after = (setup: Step, given: object, ...reset: string[]) =>
+    changeOf(buildDesired({ setup }), { given, reset, envRm: [], labelRm: [] }).setup;
+  const [before, next] = [serial(download('http://a/1'), sh('make')), download('http://a/2')];
+  expect(after(before, { setup: next })).toEqual(serial(next, sh('make')));
+  expect(after(before, {}, 'setup.download')).toEqual(sh('make'));
+  expect(after(before, {}, 'setup.download', 'setup.run')).toBeNull();
+  expect(() => after(tried(before), { setup: next })).toThrow('flags cannot change a part');
+  expect(after(tried(before), { setup: next }, 'setup.download', 'setup.run')).toEqual(next);
+});
+
+test('a plan has words for it, and a viewer gets none of them', () => {
+  const setup = serial(download('http://a/1', { user: 'app' }), tried(sh('make all')));
+  const differences = differencesOf(buildDesired(), buildDesired({ setup }));
+  expect(differences.map(differenceText)).toEqual([
+    "set-up none → download http://a/1 to /app [user app], then try (run sh -c 'make all')",
+  ]);
+  expect(differences.map(hiddenDifference).map(differenceText)).toEqual(['set-up (hidden) → (hidden)']);
+});
