@@ -71,7 +71,7 @@ function violationsOf(issue: z.core.$ZodIssue, input: unknown, schema: z.ZodType
     return issue.keys.map((key) => unknownField(field, key, known));
   }
   const value = valueAt(input, issue.path);
-  const isSecret = ['env', 'base64', 'login', 'password', 's3', 'ssh'].some((name) =>
+  const isSecret = ['env', 'base64', 'login', 'password', 's3', 'ssh', 'setup', 'main'].some((name) =>
     issue.path.includes(name),
   );
   const shown =

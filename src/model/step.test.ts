@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest';
 import { serial, sh, tried } from '../../test/kit/steps/steps.ts';
+import { validate } from '../api/validation.ts';
 import { stepSchema } from './step.ts';
 import { leafName, type Step, shownSteps } from './step-tree.ts';
+import { taskSpecSchema } from './task.ts';
 
 const issuesOf = (tree: unknown) =>
   stepSchema.safeParse(tree).error?.issues.map(({ path, message }) => `${path.join('.')}: ${message}`);
@@ -53,4 +55,9 @@ test('the arguments and variables of a step are hidden, also in its name', () =>
   const steps = [sh('pip install s3cret', { env: [{ name: 'A', value: 's3cret' }] }), sh('PW=s3cret psql')];
   expect(JSON.stringify(shownSteps(serial(...steps)))).not.toMatch('s3cret');
   expect(steps.map(leafName)).toEqual(['run pip', 'run sh']);
+});
+
+test('the refusal of a URL does not quote it', () => {
+  const body = { guid: 'job', image: 'job:1', setup: download('ftp://ann:s3cret@files') };
+  expect(() => validate(taskSpecSchema, body, 'body')).toThrow(/must begin with http[^3]*$/);
 });

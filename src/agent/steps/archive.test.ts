@@ -98,3 +98,11 @@ test('a page of HTML and a compressed text are no archives', async () => {
   await expect(unpacked(Buffer.from('<html>'))).rejects.toThrow('no tar, tgz or zip');
   await expect(unpacked(gzipSync('text'.repeat(200)))).rejects.toThrow('the archive is damaged');
 });
+
+test.each([0xff, 0x39])('a directory with a damaged size is refused: %d', async (byte) => {
+  const tar = await tarOf([{ name: 'a', type: 'directory' }, { name: 'a/b' }]);
+  tar.fill(' ', 148, 156)[124] = byte;
+  const sum = tar.subarray(0, 512).reduce((all, one) => all + one);
+  tar.write(`${sum.toString(8).padStart(6, '0')}\0`, 148);
+  await expect(unpacked(tar)).rejects.toThrow('impossible size');
+});

@@ -50,8 +50,9 @@ async function* tarEntries(file: string, isCompressed: boolean): AsyncGenerator<
       allowed = read + size + headerMaxBytes;
       const isSparse = Object.keys(pax ?? {}).some((key) => key.startsWith('GNU.sparse.'));
       const kind = isSparse ? 'sparse' : type === 'contiguous-file' ? 'file' : `${type}`;
-      // tar-stream never ends a directory that claims a size.
-      if (kind !== 'file' && size > 0 && type === 'directory') throw new Error('a directory has content');
+      // tar-stream would wait for ever for the end of such an entry.
+      if (type === 'directory' ? size !== 0 : !Number.isSafeInteger(size) || size < 0)
+        throw new Error('an entry has an impossible size');
       yield { name, type: kind, size, mode, target: linkname ?? undefined, mtime, content: entry };
     }
   } finally {

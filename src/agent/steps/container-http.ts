@@ -8,7 +8,6 @@ import { Duplex, Readable } from 'node:stream';
 import { connect, createSecureContext, getCACertificates, type SecureContext } from 'node:tls';
 import { goDuration } from '../../api/lrps/steps-text.ts';
 import type { Clock } from '../../base/clock.ts';
-import { errnoOf } from '../../base/core/errno.ts';
 import type { ProcessStream } from '../runtime.ts';
 import { HttpError, StepError } from './core/step-error.ts';
 import type { HttpRequest, SendHttp } from './ports.ts';
@@ -26,6 +25,9 @@ function parsed(text: string): URL {
   if (url !== null && /^https?:$/.test(url.protocol) && !url.hostname.startsWith('-')) return url;
   throw new StepError('its URL is no valid URL for HTTP or HTTPS');
 }
+
+/** The message of a library might quote the request, so only its code is used. */
+const codeOf = (error: unknown): string | undefined => (error as NodeJS.ErrnoException | undefined)?.code;
 
 const bareHost = ({ hostname }: URL): string => hostname.replace(/^\[|\]$/g, '');
 
@@ -73,7 +75,7 @@ function secured(plain: Duplex, url: URL): Promise<Duplex> {
     const name = isIP(host) === 0 && { servername: host };
     const socket = connect({ socket: plain, host, ...name, secureContext: trusted() }, () => resolve(socket));
     socket.on('error', (error: Error) => {
-      const why = errnoOf(error) ?? 'no reason is known';
+      const why = codeOf(error) ?? 'no reason is known';
       reject(new HttpError('unsent', `TLS with ${url.host} failed: ${why}`));
     });
   });
@@ -104,13 +106,12 @@ function answerOf(
   });
 }
 
-/** The message of a library might quote the request, so only its code is used. */
 const broken = (error: unknown, { host }: URL): Error =>
   error instanceof StepError
     ? error
     : new HttpError(
         'broken',
-        `the connection to ${host} ended early${errnoOf(error) ? ` (${errnoOf(error)})` : ''}`,
+        `the connection to ${host} ended early${codeOf(error) ? ` (${codeOf(error)})` : ''}`,
       );
 
 async function* bodyOf(answer: IncomingMessage, url: URL): AsyncGenerator<Uint8Array> {

@@ -2,14 +2,15 @@
 import { hash } from 'node:crypto';
 import { chmod, mkdir, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Clock } from '../../base/clock.ts';
+import { type Clock, withDeadline } from '../../base/clock.ts';
 import { errnoOf } from '../../base/core/errno.ts';
+import { SkepError } from '../../base/core/errors.ts';
 import { writeDurably } from '../../base/durable.ts';
 import type { ContainerSpec, Runtime } from '../runtime.ts';
 import { containerHttp } from './container-http.ts';
 import { runnerCommand, runnerScript, statePath, toolsPath } from './core/runner-script.ts';
 import { StepError } from './core/step-error.ts';
-import type { Commands, StepTools } from './ports.ts';
+import type { Commands, InContainer, StepTools } from './ports.ts';
 import { Runner } from './runner.ts';
 import { Transfers, transferLimits } from './transfers.ts';
 
@@ -22,6 +23,9 @@ export interface ToolsOptions {
   readonly clock: Clock;
   readonly limits?: Partial<typeof transferLimits>;
 }
+
+const orderDeadlineMs = 120_000;
+const unanswered = () => new SkepError('Timeout', "Skep's own process in the container does not answer");
 
 export async function stepTools(options: ToolsOptions): Promise<StepTools> {
   const { directory, commands, clock } = options;
@@ -43,6 +47,10 @@ export async function stepTools(options: ToolsOptions): Promise<StepTools> {
     cache,
     limits: { ...transferLimits, ...options.limits },
   });
+  const order = (place: InContainer, ...words: string[]): Promise<void> =>
+    withDeadline(clock, orderDeadlineMs, place.signal, unanswered, async (signal) => {
+      await runner.call({ ...place, signal }, ...words);
+    });
   return {
     journal: journalIn(journal),
     http,
@@ -80,11 +88,11 @@ export async function stepTools(options: ToolsOptions): Promise<StepTools> {
       if (/^\d{1,3}$/.test(status)) return Number(status);
       throw new StepError('something killed the process that waited for it, so its exit status is lost');
     },
-    signal: async (place, name) => void (await runner.call(place, 'signal', `${place.number}`, name)),
+    signal: (place, name) => order(place, 'signal', `${place.number}`, name),
     download: (place, step) => transfers.download(place, step),
     upload: (place, step) => transfers.upload(place, step),
-    say: async (place, { stream, text }) => void (await runner.call(place, 'say', stream.slice(3), text)),
-    end: async (place, how) => void (await runner.call(place, 'end', `${how}`)),
+    say: (place, { stream, text }) => order(place, 'say', stream === 'stdout' ? 'out' : 'err', text),
+    end: (place, how) => order(place, 'end', `${how}`),
   };
 }
 

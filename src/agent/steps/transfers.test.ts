@@ -1,11 +1,12 @@
 /** Real HTTP on loopback. A socket of this process stands for the process that connects in a container. */
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { tarOf } from '../../../test/kit/steps/archives.ts';
 import { type FileServer, fileServer, sumOf } from '../../../test/kit/steps/file-server.ts';
 import { systemClock as clock } from '../../base/node/system-clock.ts';
@@ -152,6 +153,15 @@ test('[diego 175] a server that misbehaves fails the download, and no error show
   ]);
   expect([statuses('/busy'), left()]).toEqual([[503, 503, 503], []]);
   expect(files.requestsOf('/busy')[0]?.headers.authorization).toBe(`Basic ${btoa('ann:s3cret')}`);
+});
+
+test('a server whose certificate the host does not trust gets no request', async () => {
+  const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-keyout', '-'];
+  const pem = execFileSync('openssl', ['req', '-x509', ...key, '-subj', '/CN=files'], { stdio: 'pipe' });
+  const secure = await fileServer({ key: pem, cert: pem });
+  onTestFinished(secure.close);
+  await expect(cell().download(secure.serve('/a', await archive('a')))).rejects.toThrow('SELF_SIGNED_CERT');
+  expect(secure.requestsOf('/a')).toEqual([]);
 });
 
 test('a server that never answers fails the download', async () => {

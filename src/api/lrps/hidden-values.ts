@@ -106,7 +106,9 @@ export function withoutExecArguments(type: unknown, message: string): string {
 }
 
 const isLeafStep = ({ kind, path, env, from }: Parts): boolean =>
-  kind === 'run' ? (path ?? env) !== undefined : (kind === 'download' || kind === 'upload') && from !== undefined;
+  kind === 'run'
+    ? (path ?? env) !== undefined
+    : (kind === 'download' || kind === 'upload') && from !== undefined;
 
 /**
  * Hides what can hold a password wherever it is in an answer, so that no route can forget it. It copies only what it

@@ -29,7 +29,9 @@ test('the flags make a tree, and a plain command needs no shell', () => {
 });
 
 test('a wrong flag is refused without its URL', () => {
-  expect(() => setupOf({ download: ['https://a/s3cret'] })).toThrow(/^--download needs a URL and a directory[^3]*$/);
+  expect(() => setupOf({ download: ['https://a/s3cret'] })).toThrow(
+    /^--download needs a URL and a directory[^3]*$/,
+  );
   expect(() => uploadsOf(['https://a/s3cret'])).toThrow(/^--upload needs a file and a URL[^3]*$/);
 });
 

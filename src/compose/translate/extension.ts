@@ -73,12 +73,12 @@ const scheduleSchema = serviceScheduleSchema.omit({ name: true }).extend({
     .optional(),
 });
 
-/** YAML makes a number of `5` in `args: [5]`. */
+/** YAML makes a number of `5` in `args: [5]`. `3.10` would lose its zero, so it needs quotes. */
 const stepsSchema = z.preprocess(
   (tree): unknown =>
     JSON.parse(JSON.stringify(tree), (key, part: unknown) => {
       const asText = (word: unknown) =>
-        typeof word === 'number' || typeof word === 'boolean' ? `${word}` : word;
+        Number.isSafeInteger(word) || typeof word === 'boolean' ? JSON.stringify(word) : word;
       if (key === 'args' && Array.isArray(part)) return part.map(asText);
       return key === 'value' ? asText(part) : part;
     }),

@@ -16,7 +16,11 @@ test('variables and passwords in steps become secrets, and the steps survive an 
     ),
   );
   const { setup, main, secrets } = spec.services[0]?.lrp ?? {};
-  expect(setup).toEqual({ kind: 'download', from: 'https://ann:${web_setup}@files.example/a?t=${TOKEN}', to: '/app' });
+  expect(setup).toEqual({
+    kind: 'download',
+    from: 'https://ann:${web_setup}@files.example/a?t=${TOKEN}',
+    to: '/app',
+  });
   expect(main).toMatchObject({ timeoutMs: 8_000, action: { args: ['5', '8000', '$HOME'] } });
   expect(secrets?.map(({ ref }) => ref)).toEqual(['TOKEN', 'web_setup']);
   const exported = exportApplication(spec);
@@ -25,7 +29,9 @@ test('variables and passwords in steps become secrets, and the steps survive an 
 });
 
 test('a wrong step is refused at its place', () => {
-  const { findings } = translated(file('setup: {kind: try, action: {kind: download, from: "ftp://a", to: /app}}'));
+  const { findings } = translated(
+    file('setup: {kind: try, action: {kind: download, from: "ftp://a", to: /app}}'),
+  );
   expect(findings.filter(({ severity }) => severity === 'refused')).toMatchObject([
     { key: 'services.web.x-skep.setup.action.from', text: expect.stringContaining('must begin with http') },
   ]);

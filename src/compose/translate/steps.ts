@@ -5,34 +5,40 @@ import type { Path } from '../read/finding.ts';
 import type { Fields, Member } from './job.ts';
 import type { Passwords } from './passwords.ts';
 
+type TextAt = (path: Path, text: string) => string;
+
 /** Calls `textAt` for each text in which the cell fills in references. */
-function withTexts(step: Step, path: Path, textAt: (path: Path) => string): Step {
+function withTexts(step: Step, path: Path, textAt: TextAt): Step {
   if ('action' in step) return { ...step, action: withTexts(step.action, [...path, 'action'], textAt) };
   if ('actions' in step)
     return {
       ...step,
       actions: step.actions.map((one, at) => withTexts(one, [...path, 'actions', at], textAt)),
     };
-  if (step.kind === 'download') return { ...step, from: textAt([...path, 'from']) };
-  if (step.kind === 'upload') return { ...step, to: textAt([...path, 'to']) };
+  if (step.kind === 'download') return { ...step, from: textAt([...path, 'from'], step.from) };
+  if (step.kind === 'upload') return { ...step, to: textAt([...path, 'to'], step.to) };
   const { args, env } = step;
   return {
     ...step,
-    ...(args && { args: args.map((_word, at) => textAt([...path, 'args', at])) }),
-    ...(env && { env: env.map(({ name }, at) => ({ name, value: textAt([...path, 'env', at, 'value']) })) }),
+    ...(args && { args: args.map((word, at) => textAt([...path, 'args', at], word)) }),
+    ...(env && {
+      env: env.map(({ name, value }, at) => ({ name, value: textAt([...path, 'env', at, 'value'], value) })),
+    }),
   };
 }
 
 /** The parts of all their texts, and the fields once all references of the service are known. */
 export function stepTexts({ extension, spot }: Member, passwords: Passwords) {
   const parts = new Map<string, TextPart[]>();
-  const fieldsBy = (textAt: (path: Path) => string): Fields => ({
+  const fieldsBy = (textAt: TextAt): Fields => ({
     ...(extension.setup && { setup: withTexts(extension.setup, ['setup'], textAt) }),
     ...(extension.main && { main: withTexts(extension.main, ['main'], textAt) }),
   });
-  fieldsBy((path) => {
-    parts.set(path.join(), passwords.ofWord(spot.at('x-skep', ...path)));
-    return '';
+  fieldsBy((path, text) => {
+    const place = spot.at('x-skep', ...path);
+    // A number of YAML has no parts.
+    parts.set(path.join(), place.parts.length === 0 ? [text] : passwords.ofWord(place));
+    return text;
   });
   return {
     parts: [...parts.values()],

@@ -32,7 +32,7 @@ async function reachesOnlyWhatItMay(net: NetworkHosts): Promise<void> {
   const results = await Promise.all([
     said('own', 'shop', 'http://files/1.tgz'),
     said('other', 'bank', 'http://files.shop.skep.internal/1.tgz?s3cret'),
-    said('api', 'shop', `http://files/cgi-bin/to?${cluster}:7400`),
+    said('api', 'walled', `http://files/cgi-bin/to?${cluster}:7400`),
     said('limited', 'walled', `http://files/cgi-bin/to?${outside}`),
     said('free', 'shop', `http://files/cgi-bin/to?${outside}`),
   ]);
@@ -49,7 +49,17 @@ async function reachesOnlyWhatItMay(net: NetworkHosts): Promise<void> {
 async function survivesTheAgent(net: NetworkHosts): Promise<void> {
   const waits = 'echo set-up; until [ -e /tmp/go ]; do sleep 0.2; done';
   const flags = ['-d', '--app', 'shop', ...on('h2'), '--stop-grace', '1s', '--dir', '/app', '--setup', waits];
-  await net.insist(['run', 'web', testImage, ...flags, '--download', 'http://files/1.tgz:/app', '--', 'sh', 'run.sh']);
+  await net.insist([
+    'run',
+    'web',
+    testImage,
+    ...flags,
+    '--download',
+    'http://files/1.tgz:/app',
+    '--',
+    'sh',
+    'run.sh',
+  ]);
   for (const words of ['ps', 'why web']) await shows(net, words, 'set-up step 2 (run echo)');
   await net.signalAgent('h2', 'KILL');
   await net.rig.must('h2', 'docker exec $(docker ps -qf label=skep.guid=web) touch /tmp/go');
@@ -67,7 +77,16 @@ async function updatesAndUploads(net: NetworkHosts): Promise<void> {
   const upload = ['--upload', '/app/run.sh=http://files/cgi-bin/up', '--time-limit', '5m'];
   await net.insist(['task', 'run', '--like', 'web', ...upload, '--', 'true']);
   await shows(net, 'exec files -- cat /www/got', 'got echo version 2');
-  const late = await net.skep(['task', 'run', 'late', testImage, '--time-limit', '1s', '--setup', 'sleep 1000']);
+  const late = await net.skep([
+    'task',
+    'run',
+    'late',
+    testImage,
+    '--time-limit',
+    '1s',
+    '--setup',
+    'sleep 1000',
+  ]);
   expect([late.code, late.stderr]).toEqual([1, expect.stringContaining('time limit')]);
 }
 

@@ -74,7 +74,11 @@ const failures = ({ registry, rude }: Places): Record<string, readonly [Partial<
   ],
   steps: [
     {
-      setup: { kind: 'download', from: `http://ann:${mark('login')}@localhost:1/${mark('from')}`, to: '/app' },
+      setup: {
+        kind: 'download',
+        from: `http://ann:${mark('login')}@localhost:1/${mark('from')}`,
+        to: '/app',
+      },
       main: { kind: 'run', path: 'echo', args: [mark('step')], env: [{ name: 'A', value: mark('own') }] },
     },
     'Downloading failed',
@@ -117,7 +121,11 @@ export class Planter {
   #call<N extends RouteName>(name: N, input: RouteInput<N>) {
     for (const target of allTargets().filter((one) => one.name === name))
       for (const [field, text] of textsOf(target, input as object))
-        if (`${JSON.stringify(text)} ${typeof text === 'string' && Buffer.from(text, 'base64').toString()}`.includes(marker))
+        if (
+          `${JSON.stringify(text)} ${typeof text === 'string' && Buffer.from(text, 'base64').toString()}`.includes(
+            marker,
+          )
+        )
           this.planted.add(field);
     return this.#client.call(name, input, limits);
   }

@@ -14,7 +14,7 @@ interface Request {
   readonly response: ServerResponse;
 }
 
-export type Answer = Buffer | ((response: ServerResponse) => unknown);
+type Answer = Buffer | ((response: ServerResponse) => unknown);
 
 export const sumOf = (content: Buffer, algorithm = 'sha256'): string =>
   `${algorithm}:${hash(algorithm, content)}`;
@@ -46,7 +46,7 @@ export async function fileServer(tls?: ServerOptions) {
       return `${tls ? 'https' : 'http'}://${host}${path}`;
     },
     requestsOf: (path: string) => requests.filter(({ url }) => url.split('?')[0] === path),
-    close(): void {
+    close: (): void => {
       server.closeAllConnections();
       server.close();
     },
