@@ -69,7 +69,14 @@ async function survivesTheAgent(net: NetworkHosts): Promise<void> {
 }
 
 async function updatesAndUploads(net: NetworkHosts): Promise<void> {
-  const update = (file: string) => ['update', 'web', '--no-setup', '--download', `http://files/${file}:/app`];
+  const update = (file: string) => [
+    'update',
+    'web',
+    '-y',
+    '--no-setup',
+    '--download',
+    `http://files/${file}:/app`,
+  ];
   const broken = await net.skep(update('3.tgz'));
   expect(broken.code).not.toBe(0);
   expect(broken.stdout + broken.stderr).toContain('files answered with status 404');
