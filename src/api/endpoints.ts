@@ -44,6 +44,7 @@ import { lackSchema } from './status/in-force.ts';
 import { ifShownSchema, planRequestSchema, planSchema } from './status/plan-shapes.ts';
 import { statusSchema } from './status/status-shapes.ts';
 import { whySchema } from './status/why-shapes.ts';
+import { storyQuerySchema, storySchema } from './story/story-shapes.ts';
 import { rolloutRoutes } from './updates/rollout-routes.ts';
 import { viewRowsSchema } from './views/view-shapes.ts';
 import { backupRoutes } from './volumes/backup-routes.ts';
@@ -138,6 +139,13 @@ export const routes = {
     query: z.object({ index: indexParam.optional() }),
     response: whySchema,
   },
+  /** What happened to an LRP, a task, a schedule or a cell at a time: the page of `skep why --at`. */
+  story: {
+    ...paths.story,
+    params: z.object({ name: z.string().regex(/^[\w.-]{1,256}$/, 'must be a name') }),
+    query: storyQuerySchema,
+    response: storySchema,
+  },
   /**
    * What a change or a loss would do. It changes nothing. `kind` is `scale`, `drain`, `loseCells`, `loseZone` or
    * `rebalance`.
@@ -224,10 +232,15 @@ export const routes = {
     ...paths.listEvents,
     query: z.object({
       subject: z.string().optional(),
+      /** In ms since 1970. Both ends belong to the period. */
+      since: z.coerce.number().optional(),
+      until: z.coerce.number().optional(),
       limit: z.coerce.number().int().min(1).max(10_000).default(200),
     }),
     response: z.object({
       rows: z.array(journalEventSchema.extend({ id: z.string() })),
+      /** The time of the oldest event that the cluster has. */
+      oldestAt: z.number().optional(),
       revision: z.number(),
     }),
   },

@@ -28,6 +28,7 @@ export const paths = {
   restart: { method: 'POST', path: '/v1/restarts', right: 'change' },
   stopRestart: { method: 'DELETE', path: '/v1/restarts/:guid', right: 'change' },
   why: { method: 'GET', path: '/v1/why/:guid', right: 'read' },
+  story: { method: 'GET', path: '/v1/story/:name', right: 'read' },
   plan: { method: 'POST', path: '/v1/plan', right: 'read' },
   rebalance: { method: 'POST', path: '/v1/rebalance', right: 'change' },
   stopRebalance: { method: 'DELETE', path: '/v1/rebalance', right: 'change' },

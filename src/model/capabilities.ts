@@ -133,6 +133,12 @@ export const capabilities = {
     format: newestFormat,
     fields: { event: ['type=sink.changed'] },
   },
+  droppedEvents: {
+    servers: 'dropped-events',
+    what: 'gaps in the events',
+    format: newestFormat,
+    fields: { event: ['type=events.dropped'] },
+  },
   likeTasks: {
     servers: 'like-tasks',
     cells: 'like-tasks',

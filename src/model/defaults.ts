@@ -134,6 +134,9 @@ export const defaults = {
   annotationMaxBytes: 10_240,
   routesMaxBytes: 131_072,
   eventJournalMax: 10_000,
+  /** From the first number on, repeated events are dropped until the second is left. */
+  eventJournalCrowded: 9_000,
+  eventJournalThinned: 8_000,
   slowConsumerMaxPending: 1_024,
   apiDeadlineMs: 10_000,
   /** How long a server waits for a slow store, to read for a change and again to write it. */

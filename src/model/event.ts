@@ -91,6 +91,7 @@ export const eventTypes = [
   'backup.failed',
   'backup.restored',
   'record.corrupt',
+  'events.dropped',
   'auth.join',
   'auth.token',
   'auth.user',
@@ -109,7 +110,7 @@ export const journalEventSchema = z.object({
   cellId: z.string().optional(),
   /** How many instances it is about, if more than one. */
   count: z.number().int().optional(),
-  /** The reason for programs: the cause of a crash, of a refusal or of a move, with its fields. */
+  /** The reason for programs: the cause of a crash, of a refusal or of a move, with its fields and `EventFacts`. */
   cause: z.looseObject({ code: z.string() }).optional(),
   /** Who asked for it, such as `uid 0 on host-a`. Absent: nobody did. */
   actor: z.string().optional(),

@@ -147,6 +147,23 @@ describe('the journal', () => {
     expect(records.length).toBeLessThanOrEqual(defaults.eventJournalMax + 10);
     expect(records.at(-1)?.value).toContain('cell.joined');
   });
+  test('drops the repeated events of a crash loop before an older event', async () => {
+    const b = await brainBench(onTestFinished, { cells: ['a'] });
+    const puts = Array.from({ length: defaults.eventJournalCrowded }, (_, i) => {
+      const at = builtAt - 3_600_000 + i;
+      const type = i === 0 ? 'lrp.changed' : 'instance.crashed';
+      const value = encode('event', { v: 1, type, at, subject: 'web', message: 'x' });
+      return { compare: [], puts: [{ key: eventKey(at, 'x'), value }] };
+    });
+    await b.bbs.commit(puts, { signal: forever });
+    await b.clock.settle();
+    await b.lead();
+    await b.clock.advance(defaults.convergeSweepMs + soonMs);
+    const types = [...b.state.events.values()].map(({ type }) => type);
+    expect(types.length).toBeLessThanOrEqual(defaults.eventJournalThinned + 10);
+    expect(types[0]).toBe('lrp.changed');
+    expect(types).toContain('events.dropped');
+  });
   test('tells of a record that cannot be read once, also after a change of leader', async () => {
     const b = await brainBench(onTestFinished, { raw: { '/skep/v1/desired/bad': '{}' } });
     const first = await b.lead();

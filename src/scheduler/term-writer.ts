@@ -1,16 +1,20 @@
 /**
  * All writes of one term of leadership. Each write compares the fence. Lines for the journal wait here until `flush`.
  */
+
 import type { Clock } from '../base/clock.ts';
 import { type Rng, randomName } from '../base/core/rng.ts';
+import { capabilities } from '../model/capabilities.ts';
 import { defaultDomain, defaults } from '../model/defaults.ts';
 import type { EventType, JournalEvent } from '../model/event.ts';
 import type { Bbs } from '../store/bbs.ts';
 import { encode } from '../store/core/codec.ts';
 import { domainKey, eventKey, eventPrefix, strayPrefix } from '../store/core/keys.ts';
+import { hasOlderHost } from '../store/core/older-hosts.ts';
 import type { Fence, Mutation, Put } from '../store/core/records.ts';
 import { keepsStrays } from '../store/core/restore-plan.ts';
 import type { ClusterState } from '../store/core/state.ts';
+import { thinJournal } from './core/thin-journal.ts';
 import { RunningWrites } from './running-writes.ts';
 
 export interface TermWriterOptions {
@@ -40,6 +44,8 @@ export class TermWriter {
   /** How many lines of each kind came since the last flush. */
   readonly #noted = new Map<EventType, number>();
   #lineCount = 0;
+  /** The size and the oldest event of the journal when it was last searched for repeated events. */
+  #searched = '';
   #revision: number;
 
   constructor(options: TermWriterOptions) {
@@ -135,12 +141,23 @@ export class TermWriter {
     this.#lines.push({ key, value: encode('event', event) });
   }
 
-  /** Deletes lines that are older than the newest ones that the journal keeps. */
-  async trimJournal({ events }: ClusterState): Promise<void> {
-    const [oldest] = events.keys();
-    if (oldest === undefined || events.size < defaults.eventJournalMax) return;
-    const { bbs, fence, signal } = this.#options;
-    await bbs.deleteRange(eventPrefix, eventPrefix + oldest, { fence, signal });
+  /** Deletes lines that are older than the newest ones that the journal keeps, and repeated ones before it is full. */
+  async trimJournal(state: ClusterState): Promise<void> {
+    const { size } = state.events;
+    const [oldest] = state.events.keys();
+    const { bbs, fence, clock, rng, signal } = this.#options;
+    if (oldest !== undefined && size >= defaults.eventJournalMax)
+      await bbs.deleteRange(eventPrefix, eventPrefix + oldest, { fence, signal });
+    if (size < defaults.eventJournalCrowded || this.#searched === `${size} ${oldest}`) return;
+    if (hasOlderHost(state, capabilities.droppedEvents)) return;
+    this.#searched = `${size} ${oldest}`;
+    const thinnings = thinJournal(state.events, clock.now());
+    await this.commit(thinnings, ({ note }) => ({
+      compare: [],
+      puts: [{ key: eventKey(note.at, randomName(rng)), value: encode('event', note) }],
+    }));
+    const dropped = thinnings.flatMap((one) => one.dropped);
+    await this.commit(dropped, (id) => ({ compare: [], puts: [], deletes: [eventPrefix + id] }));
   }
 
   /** Deletes the notes about unknown containers when nothing is kept because of them any more. */

@@ -8,6 +8,7 @@ import { messageOf, SkepError } from '../base/core/errors.ts';
 import { randomName } from '../base/core/rng.ts';
 import { defaults } from '../model/defaults.ts';
 import type { EventType } from '../model/event.ts';
+import type { EventFacts } from '../model/event-facts.ts';
 import type { Mutation, Put, StoredRecord } from '../store/bbs.ts';
 import { decode, encodeAt, type Noun } from '../store/core/codec.ts';
 import { eventKey, type Key, leaderKey, turnKey } from '../store/core/keys.ts';
@@ -161,6 +162,7 @@ export function journal(
     readonly subject: string;
     readonly message: string;
     readonly cellId?: string;
+    readonly cause?: (EventFacts & { readonly code: string }) | undefined;
   },
 ): Put {
   const at = context.clock.now();

@@ -126,6 +126,7 @@ const commands: readonly string[][] = [
   ['why', 'web'],
   ['why', 'web/1'],
   ['why', 'job'],
+  ['why', 'web', '--at', 'now'],
   ['task', 'ls'],
   ['task', 'show', 'job'],
   ['brain'],

@@ -106,6 +106,7 @@ const pagesOf = (pages: PageFactories): Page[] => [
   pages.consoles(),
   pages.update('shop-api'),
   pages.history('shop-api'),
+  pages.story({ kind: 'lrp', name: 'web', at: 0 }),
   pages.definition('shop-api', spoil(definitions[0] as DefinitionView), spoil(definitions[1])),
 ];
 
@@ -124,6 +125,11 @@ const answers: Readonly<Record<string, unknown>> = {
   alerts: alertsAnswer,
   schedules: { rows: scheduleRows },
   schedule: scheduleRows[1],
+  story: {
+    ...{ subject: 'web', kind: 'lrp', at: now, verdict: 'calm', summary: ['it ran'], states: [] },
+    lines: [{ at: now, name: 'web/0', stream: 'stdout', text: 'its last line' }],
+    ...{ events: [], moreEvents: 0, missing: ['it is away'], next: [] },
+  },
 };
 
 function dataOf(want: Want): readonly Data[] {
@@ -183,6 +189,7 @@ test('the tricks are drawn, made visible', () => {
   expect([...drawn.values()].filter(Boolean).length).toBeGreaterThan(10);
   for (const title of ['images', 'secrets and files', 'volumes', 'applications', 'alerts', 'schedules'])
     expect(drawn.get(title), title).toBe(true);
+  expect(drawn.get('what happened to web')).toBe(true);
 });
 
 test('every kind of page was drawn', () => {

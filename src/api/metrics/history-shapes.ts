@@ -101,7 +101,7 @@ export const historyQuerySchema = z.object({
 });
 export type HistoryQuery = z.infer<typeof historyQuerySchema>;
 
-const seriesSchema = cellSeriesSchema.extend({
+export const seriesSchema = cellSeriesSchema.extend({
   /** The cells that have rows of it in the period. */
   cells: z.array(z.string()),
   /** The whole period as one point. */

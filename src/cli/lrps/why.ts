@@ -1,15 +1,24 @@
 /** `skep why`: explains the state of an LRP, an instance or a task. */
 
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import type { TraceStep } from '../../api/services/service-shapes.ts';
+import { type StoryKind, storyKinds } from '../../api/story/story-command.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
+import { parseTime } from '../core/period.ts';
 import { whyLines } from '../core/prose.ts';
 import { parseTarget } from '../core/target.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { findLrp, findTask } from '../lookup.ts';
+import { askStory, printStory } from './story.ts';
+
+interface Flags {
+  readonly from?: string;
+  readonly at?: string;
+  readonly kind?: StoryKind;
+}
 
 const manual = `
 Says why something does not run, or why it runs where it does. For an instance without a
@@ -18,6 +27,11 @@ ended, and when Skep tries again. For a failing check: what the check said. Whil
 instance starts, its cell tells how far it is: the image, and the check that has not passed
 yet. Below you see the latest events about it.
 
+With --at it tells what happened at a time: the state, the last change before, the crash,
+the last lines, CPU and memory, the neighbours on the host, and what Skep did. NAME may then
+also be a schedule, a cell, or something that was removed. A time is 15m (ago), 03:12 (the
+last one), 2026-11-21T03:12 (local) or 2026-11-21T03:12Z.
+
 With NAME:PORT it follows a connection to a service: from the name to the instances that
 may answer, and says where it ends. With a route or a URL it follows a client: from the
 DNS over the edge hosts and the certificate to the instances.
@@ -25,6 +39,7 @@ DNS over the edge hosts and the certificate to the instances.
 Examples:
   $ skep why hello
   $ skep why hello/2
+  $ skep why hello --at 03:12
   $ skep why nightly-backup
   $ skep why db:5432 --from shop
   $ skep why shop.example.com/cart`;
@@ -35,9 +50,18 @@ export function whyCommand(host: Host): Command {
     .description('Explains why an LRP, one of its instances or a task is as it is.')
     .argument('<name>', 'NAME of an LRP or a task, NAME/INDEX, NAME:PORT of a service, or a route')
     .option('--from <app>', 'with NAME:PORT: the application of the program that connects (default: default)')
+    .option('--at <time>', 'tell what happened at this time')
+    .addOption(
+      new Option('--kind <kind>', 'with --at: what NAME is, if several things have that name').choices(
+        storyKinds,
+      ),
+    )
     .addHelpText('after', manual)
-    .action((name: string, flags: { readonly from?: string }) =>
+    .action((name: string, flags: Flags) =>
       runCli(host, command, async (cli) => {
+        if (flags.at !== undefined) return await tell(cli, name, flags.at, flags);
+        if (flags.kind !== undefined)
+          throw new SkepError('InvalidRequest', '--kind needs a time', { hint: 'add --at now' });
         const visit = flags.from === undefined ? await traceVisit(cli, name) : undefined;
         if (visit !== undefined) return await printSteps(cli, visit);
         if (name.includes(':')) return await trace(cli, name, flags.from);
@@ -55,6 +79,23 @@ export function whyCommand(host: Host): Command {
       }),
     );
   return withGlobals(command);
+}
+
+async function tell(cli: Cli, name: string, time: string, { from, kind }: Flags): Promise<undefined> {
+  if (from !== undefined || name.includes(':')) {
+    const hint = 'name the LRP behind it, such as: skep why web --at 03:12';
+    throw new SkepError('InvalidRequest', '--at cannot follow a connection of the past', { hint });
+  }
+  const at = parseTime('--at', time, { now: cli.io.clock.now(), offsetMinutes: cli.io.offsetMinutes });
+  const target = parseTarget(name);
+  const story = await askStory(cli, target, at, kind).catch(async (error: unknown) => {
+    if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
+    // The whole name comes first, because it may be that of something removed.
+    const whole = await findSubject(cli, target.name).catch(() => target.name);
+    if (whole === target.name) throw error;
+    return await askStory(cli, { ...target, name: whole }, at, kind);
+  });
+  return await printStory(cli, story);
 }
 
 /** Undefined: it is no route. `db.shop:5432` may be a TCP route or a service. */

@@ -1,10 +1,13 @@
 /** `skep events`: shows the journal of the cluster. */
+
 import { Command } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
 import { retried } from '../../client/retry.ts';
 import type { JournalEvent } from '../../model/event.ts';
 import { type Cli, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
+import { formatTime } from '../core/format.ts';
+import { parsePeriod } from '../core/period.ts';
 import { eventLine } from '../core/prose.ts';
 import { parseWhole } from '../core/quantity.ts';
 import { retryOf } from '../feeds.ts';
@@ -13,20 +16,27 @@ import type { Host } from '../io.ts';
 
 interface Flags {
   readonly follow?: boolean;
-  readonly limit: number;
+  readonly limit?: number;
+  readonly since?: string;
+  readonly until?: string;
   readonly utc?: boolean;
   readonly request?: string;
 }
 
 type Row = JournalEvent & { readonly id: string };
 
+const eventsMax = 10_000;
+
 const manual = `
 NAME shows only the events of one LRP, instance (NAME/INDEX), task or cell. The cluster
-keeps a limited number of events and drops the oldest.
+keeps up to 10,000 events. It first drops the repeated ones of crash loops and frequent
+jobs, and then the oldest. A time is 15m (ago), 03:12 (the last one), 2026-11-21T03:12
+(local) or 2026-11-21T03:12Z.
 
 Examples:
   $ skep events
   $ skep events -f hello
+  $ skep events --since 03:00 --until 03:30
   $ skep events -f -o jsonl`;
 
 export function eventsCommand(host: Host): Command {
@@ -37,11 +47,12 @@ export function eventsCommand(host: Host): Command {
     .option('-f, --follow', 'keep running and show events as they happen')
     .option(
       '-n, --limit <count>',
-      'how many of the last events',
-      (text) => parseWhole('-n', text, 1, 10_000),
-      200,
+      'how many of the last events (default: 200, or all with --since)',
+      (text) => parseWhole('-n', text, 1, eventsMax),
     )
     .option('--request <id>', 'only what this request changed, and what followed from it')
+    .option('--since <time>', 'only events from this time on')
+    .option('--until <time>', 'only events up to this time')
     .option('--utc', 'show times in UTC')
     .addHelpText('after', manual)
     .action((subject: string | undefined, flags: Flags) =>
@@ -53,17 +64,8 @@ export function eventsCommand(host: Host): Command {
 }
 
 async function showEvents(cli: Cli, subject: string | undefined, flags: Flags): Promise<undefined> {
-  const { client, signal, format } = cli;
-  const query = {
-    limit: flags.request === undefined ? flags.limit : 10_000,
-    ...(subject === undefined ? {} : { subject }),
-  };
-  const { rows } = await client.call('listEvents', { query }, { signal });
-  const isMeant = ({ requestId }: Row): boolean => flags.request === undefined || requestId === flags.request;
-  const ordered = rows
-    .filter(isMeant)
-    .sort((a, b) => (a.id < b.id ? -1 : 1))
-    .slice(-flags.limit);
+  const { format } = cli;
+  const ordered = await readEvents(cli, subject, flags);
   if (flags.follow !== true && (format === 'json' || format === 'yaml')) {
     await printData(cli, ordered);
     return;
@@ -77,18 +79,53 @@ async function showEvents(cli: Cli, subject: string | undefined, flags: Flags): 
       },
     );
   }
-  const show = (event: Row): void => void (isMeant(event) && cli.print(formatEvent(cli, event, flags)));
+  const show = (event: Row): void =>
+    void (isMeant(event, flags) && cli.print(formatEvent(cli, event, flags)));
   for (const event of ordered) show(event);
   if (ordered.length === 0 && flags.request !== undefined)
     cli.note(`No event that is kept has the request ${escapeText(flags.request)}.`);
   else if (ordered.length === 0 && flags.follow !== true) {
-    cli.note(
-      subject === undefined
-        ? 'Nothing has happened yet.'
-        : `There are no events about ${escapeText(subject)}. Type the whole name.`,
-    );
+    cli.note(noneText(subject, flags));
   }
   if (flags.follow === true) await followEvents(cli, subject, ordered.at(-1)?.id, show);
+}
+
+const isMeant = ({ requestId }: Row, { request }: Flags): boolean =>
+  request === undefined || requestId === request;
+
+/** The oldest first. */
+async function readEvents(cli: Cli, subject: string | undefined, flags: Flags): Promise<Row[]> {
+  const { client, signal, io } = cli;
+  if (flags.follow === true && flags.until !== undefined)
+    throw new SkepError('InvalidRequest', '--follow has no end, but --until names one', {
+      hint: 'leave one of them out',
+    });
+  const period = parsePeriod(flags, { now: io.clock.now(), offsetMinutes: io.offsetMinutes });
+  const { limit = period.since === undefined ? 200 : eventsMax } = flags;
+  // An older server ignores the period, so the limit must not cut its answer.
+  const asked =
+    (period.since ?? period.until ?? flags.request) === undefined
+      ? { limit }
+      : { limit: eventsMax, ...period };
+  const query = { ...asked, ...(subject === undefined ? {} : { subject }) };
+  const { rows, oldestAt = 0 } = await client.call('listEvents', { query }, { signal });
+  if ((period.since ?? period.until ?? Infinity) < oldestAt) {
+    const time = formatTime(oldestAt, flags.utc === true ? undefined : io.offsetMinutes(oldestAt));
+    cli.note(`The oldest event that the cluster has is from ${time}.`);
+  }
+  return rows
+    .filter((row) => isMeant(row, flags))
+    .filter(({ at }) => at >= (period.since ?? at) && at <= (period.until ?? at))
+    .sort((a, b) => (a.id < b.id ? -1 : 1))
+    .slice(-limit);
+}
+
+function noneText(subject: string | undefined, { since, until }: Flags): string {
+  const about = subject === undefined ? '' : ` about ${escapeText(subject)}`;
+  if ((since ?? until) !== undefined) return `There are no events${about} in this period.`;
+  return subject === undefined
+    ? 'Nothing has happened yet.'
+    : `There are no events${about}. Type the whole name.`;
 }
 
 function formatEvent(cli: Cli, event: Row, flags: Flags): string {

@@ -4,6 +4,7 @@ import { someOf } from '../../base/core/text.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { Placement, Unplaced } from '../../model/auction.ts';
 import type { EventType, JournalEvent } from '../../model/event.ts';
+import type { EventFacts } from '../../model/event-facts.ts';
 import { type CellId, instanceName, type Millis } from '../../model/ids.ts';
 import { moveText } from '../../model/move-cause.ts';
 import type { Rollout } from '../../model/rollout.ts';
@@ -20,10 +21,13 @@ interface Line {
   readonly text: string;
   readonly cellId: string | undefined;
   readonly cause?: JournalEvent['cause'];
+  readonly facts?: EventFacts;
 }
 
 /** How many ranges or cells a message names. It counts the rest. */
 const listedMax = 8;
+/** How many indexes the cause of an event lists. */
+const indexesMax = 100;
 
 /** Lines for decisions that were written. */
 export function decisionEvents(decisions: readonly Decision[], now: Millis): JournalEvent[] {
@@ -31,7 +35,7 @@ export function decisionEvents(decisions: readonly Decision[], now: Millis): Jou
 }
 
 function decisionLine(decision: Decision): Line[] {
-  return linesOf(decision).map((line) => ({ ...line, cause: decision.because }));
+  return linesOf(decision).map((line) => ({ ...line, cause: { ...decision.because, ...line.facts } }));
 }
 
 const renewals: ReadonlySet<string> = new Set(['restarted', 'updated', 'returned']);
@@ -114,7 +118,9 @@ function linesOf(decision: Decision): Line[] {
 function rolloutLine({ rollout: { value }, next }: DecisionOf<'stepRollout'>): Line[] {
   const text = value.ended === undefined ? rolloutNews(value, next) : undefined;
   if (text === undefined) return [];
-  return [{ type: 'lrp.changed', guid: value.guid, index: undefined, text, cellId: undefined }];
+  const returnsTo = value.change?.back === undefined && next?.change?.back ? next.change.from : undefined;
+  const facts = returnsTo === undefined ? {} : { returnsTo };
+  return [{ type: 'lrp.changed', guid: value.guid, index: undefined, text, cellId: undefined, facts }];
 }
 
 /** Undefined: it only continues. */
@@ -164,7 +170,8 @@ function cellsLine({ desired, cells, because }: DecisionOf<'assignCells'>): Line
 }
 
 function actualLine(type: EventType, { value }: Versioned<ActualLrp>, text: string): Line {
-  return { type, guid: value.guid, index: value.index, text, cellId: value.cellId };
+  const facts = value.presence === 'ORDINARY' ? {} : { isOld: true };
+  return { type, guid: value.guid, index: value.index, text, cellId: value.cellId, facts };
 }
 
 function taskLine(type: EventType, { task }: TaskDecision, text: string): Line {
@@ -269,7 +276,7 @@ export function rejectedEvents(unplaced: readonly Unplaced[], now: Millis): Jour
 function together(lines: readonly Line[], now: Millis): JournalEvent[] {
   const groups = new Map<string, Line[]>();
   for (const line of lines) {
-    const key = [line.type, line.guid, line.cellId ?? '', line.text].join('\n');
+    const key = [line.type, line.guid, line.cellId ?? '', line.text, line.facts?.isOld].join('\n');
     const group = groups.get(key);
     if (group === undefined) groups.set(key, [line]);
     else group.push(line);
@@ -279,7 +286,12 @@ function together(lines: readonly Line[], now: Millis): JournalEvent[] {
     const indexes = group.flatMap(({ index }) => (index === undefined ? [] : [index]));
     const several = indexes.length > 1 ? `${indexes.length} instances (${rangesText(indexes)}): ` : '';
     const told = event(type, now, subjectOf(guid, indexes), several + text, cellId);
-    return { ...told, ...countOf(indexes), ...(cause === undefined ? {} : { cause }) };
+    const which = indexes.length > 1 && indexes.length <= indexesMax ? { indexes } : {};
+    return {
+      ...told,
+      ...countOf(indexes),
+      ...(cause === undefined ? {} : { cause: { ...cause, ...which } }),
+    };
   });
 }
 

@@ -20,10 +20,11 @@ export const auditEvents = (
   subject: string,
   message: string,
   type: 'alert.changed' | 'alert.sent' = 'alert.changed',
+  cause?: Parameters<typeof journal>[2]['cause'],
 ): Put[] =>
   hasOlderHost(context.replica.state, capabilities.alerts)
     ? []
-    : [journal(context, call, { type, subject, message })];
+    : [journal(context, call, { type, subject, message, cause })];
 
 export const isApplication = (state: ClusterState, name: string): boolean =>
   state.applications.has(name) || [...state.desired.values()].some(({ value }) => value.domain === name);

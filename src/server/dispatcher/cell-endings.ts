@@ -9,6 +9,7 @@ import { actualKey } from '../../store/core/keys.ts';
 import type { Versioned } from '../../store/core/versioned.ts';
 import { type CellContext, type Decision, journalPuts } from '../cell-report.ts';
 import { put } from '../write.ts';
+import { briefCause } from './crash-line.ts';
 
 /**
  * Undefined: it is a crash like any other.
@@ -47,7 +48,12 @@ export function endingDecision(
         ] as const)
       : ([
           { ...crashed.next, state: 'CRASHED', isFinal: true },
-          { type: 'instance.crashed', subject, message: `${reason}; it is not repeated without asking` },
+          {
+            type: 'instance.crashed',
+            subject,
+            message: `${reason}; it is not repeated without asking`,
+            cause: briefCause(crashCause, record.value, { isFinal: true }),
+          },
         ] as const);
   const key = actualKey(guid, index);
   const isSuspect = record.key !== key;

@@ -163,7 +163,9 @@ describe('crashed', () => {
     await s().put(actualKey(web, 0), encode('actual', s().claimed()));
     const crashCause = { code: 'exited', status: 3, said, line: 'cannot open /etc/mailer.conf' };
     expect(await s().ask('crashed', { ...crashed(), crashCause })).toBe('');
-    expect([...s().replica.state.events.values()].map(({ cause }) => cause)).toEqual([kept]);
+    expect([...s().replica.state.events.values()].map(({ cause }) => cause)).toEqual([
+      { ...kept, instanceGuid: 'i-1', definition: 1 },
+    ]);
   });
 
   test('[diego 141] is refused for another instance, and not found where there is none', async () => {

@@ -5,10 +5,8 @@ import { SkepError } from '../../base/core/errors.ts';
 import { spanOf } from '../../base/core/words.ts';
 import { type ActualLrp, awaitingHome, crash, start } from '../../model/actual-lrp.ts';
 import { withPort } from '../../model/address.ts';
-import type { CrashCause } from '../../model/crash-cause.ts';
 import { type InstanceGuid, instanceName, type ProcessGuid } from '../../model/ids.ts';
 import { cellWithData } from '../../model/image-data.ts';
-import { lastWords } from '../../model/last-words.ts';
 import { isStray } from '../../model/restored.ts';
 import { takesOver } from '../../model/trouble.ts';
 import type { Put } from '../../store/bbs.ts';
@@ -28,6 +26,7 @@ import {
 } from '../cell-report.ts';
 import { endingDecision } from './cell-endings.ts';
 import type { CellLine } from './cell-journal.ts';
+import { briefCause } from './crash-line.ts';
 
 interface InstanceRef {
   readonly guid: ProcessGuid;
@@ -131,7 +130,7 @@ function decideStarted(
     );
   } else if (move.next.crashCount !== before.crashCount) {
     const message = `its cell restarted it: ${move.next.crashReason ?? 'it ended'}`;
-    const cause = briefCause(move.next.crashCause);
+    const cause = briefCause(move.next.crashCause, move.next, { isRestarted: true });
     puts.push(...journalPuts(context, { type: 'instance.crashed', subject: name, message, cause }));
   }
   const compare = [{ key: ordinary.key, revision: ordinary.revision }];
@@ -140,15 +139,6 @@ function decideStarted(
   puts.push(...journalPuts(context, { type: 'instance.retired', subject: name, message }));
   compare.push({ key: suspect.key, revision: suspect.revision });
   return { kind: 'write', mutation: { compare, puts, deletes: [suspect.key] } };
-}
-
-/** Without the output, which is in the message already. */
-function briefCause(cause: CrashCause | undefined): CellLine['cause'] {
-  if (cause === undefined) return undefined;
-  const { said = '', line, ...brief } = cause;
-  // The message has the output. The line that says why is kept only if readers would choose another one.
-  if (line !== undefined && line !== lastWords(said.split('\n'))) return { ...brief, line };
-  return brief;
 }
 
 function runsWhere(lrp: ActualLrp): string {
@@ -175,11 +165,14 @@ export function reportCrashed(context: CellContext, params: CellRequestParams<'c
     const ending = last && endingDecision(context, params, last, old);
     if (ending !== undefined) return ending;
     if (suspect !== undefined)
-      return removal(context, name, suspect, crashLine(params, 'ended while suspect'));
+      return removal(context, name, suspect, crashLine(params, suspect.value, 'ended while suspect'));
     const evacuating = claimOf(context, params, slots.evacuating);
     if (evacuating !== undefined) {
       const { retire } = evacuating.value;
-      const told = retire === undefined ? crashLine(params, 'ended while it was being replaced') : undefined;
+      const told =
+        retire === undefined
+          ? crashLine(params, evacuating.value, 'ended while it was being replaced')
+          : undefined;
       return removal(context, name, evacuating, told);
     }
     const ordinary = slots.ordinary;
@@ -197,7 +190,7 @@ export function reportCrashed(context: CellContext, params: CellRequestParams<'c
     }
     if (ordinary.value.retire !== undefined) return removal(context, name, ordinary);
     const message = params.reason;
-    const cause = briefCause(params.crashCause);
+    const cause = briefCause(params.crashCause, ordinary.value);
     const event = { type: 'instance.crashed', subject: name, message, cause } as const;
     const puts = [{ key: ordinary.key, value: encode('actual', move.next) }, ...journalPuts(context, event)];
     const compare = [{ key: ordinary.key, revision: ordinary.revision }];
@@ -221,8 +214,12 @@ export function reportStopped(context: CellContext, params: CellRequestParams<'s
 
 type Told = Omit<CellLine, 'subject'>;
 
-function crashLine({ reason, crashCause }: CellRequestParams<'crashed'>, how: string): Told {
-  return { type: 'instance.crashed', message: `${how}: ${reason}`, cause: briefCause(crashCause) };
+function crashLine({ reason, crashCause }: CellRequestParams<'crashed'>, old: ActualLrp, how: string): Told {
+  return {
+    type: 'instance.crashed',
+    message: `${how}: ${reason}`,
+    cause: briefCause(crashCause, old, { isOld: true }),
+  };
 }
 
 /** Every stop of this instance takes as long, so the user should know why. */

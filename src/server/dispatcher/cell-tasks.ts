@@ -6,6 +6,7 @@
 import type { CellRequestParams } from '../../api/cells/cell-protocol.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { EventType } from '../../model/event.ts';
+import { taskSucceeded } from '../../model/event-facts.ts';
 import type { TaskGuid } from '../../model/ids.ts';
 import { completeTask, rejectTask, startTask, type Task, type TaskMove } from '../../model/task.ts';
 import { encode } from '../../store/core/codec.ts';
@@ -40,7 +41,7 @@ export function reportTaskCompleted(
   context: CellContext,
   params: CellRequestParams<'completeTask'>,
 ): Promise<void> {
-  const message = params.failed ? `failed: ${params.failureReason ?? 'no reason was given'}` : 'completed';
+  const message = params.failed ? `failed: ${params.failureReason ?? 'no reason was given'}` : taskSucceeded;
   return settle(context, params.guid, (task, now) => ({
     move: completeTask(task, context.cellId, params, now),
     event: 'task.completed',

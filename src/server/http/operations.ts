@@ -37,6 +37,7 @@ import { sinkHandlers } from '../sinks/handlers.ts';
 import { debugHandlers } from '../status/debug-state.ts';
 import { questionHandlers } from '../status/questions.ts';
 import { statusHandlers } from '../status/status.ts';
+import { storyHandlers } from '../story/story.ts';
 import { definitionHandlers } from '../updates/definitions.ts';
 import { restartHandlers } from '../updates/restarts.ts';
 import { steerHandlers } from '../updates/steer-update.ts';
@@ -66,6 +67,7 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...drainHandlers,
   ...usageHandlers,
   ...metricHandlers,
+  ...storyHandlers,
   ...imageHandlers,
   ...registryHandlers,
   ...domainHandlers,

@@ -80,7 +80,7 @@ function presentOn(state: ClusterState, query: LogSearch): Map<CellId, string[]>
 /** Undefined: the journal has forgotten a part of the period, or the search is about everything. */
 function cellsInJournal(state: ClusterState, query: LogSearch): Set<string> | undefined {
   const [oldest] = state.events.values();
-  const isFull = state.events.size >= defaults.eventJournalMax;
+  const isFull = state.events.size >= defaults.eventJournalThinned;
   // Who asks only for the last lines does not mean those from before the journal.
   const from = query.since ?? (query.tail === undefined || query.grep !== undefined ? 0 : query.until);
   if (isFull && from !== undefined && from < (oldest?.at ?? 0)) return undefined;

@@ -8,9 +8,12 @@ import { journal, nounOf, put, readBeforeWrite, write } from '../write.ts';
 /** Oldest first. If there are more than `limit`, only the newest. `web` also covers `web/2`. */
 const listEvents: Handler<'listEvents'> = async (context, { query }, call) => {
   const state = await currentState(context, call.signal);
+  const { since = -Infinity, until = Infinity } = query;
   const rows: (JournalEvent & { id: string })[] = [];
-  for (const [id, event] of state.events) if (isAbout(event, query.subject)) rows.push({ ...event, id });
-  return { rows: rows.slice(-query.limit), revision: state.revision };
+  for (const [id, event] of state.events)
+    if (isAbout(event, query.subject) && event.at >= since && event.at <= until) rows.push({ ...event, id });
+  const [oldest] = state.events.values();
+  return { rows: rows.slice(-query.limit), oldestAt: oldest?.at, revision: state.revision };
 };
 
 /** Only domains that are up to date exist. The others ended with their leases. */

@@ -4,6 +4,7 @@ import type { RouteOutput } from '../../api/endpoints.ts';
 import { watchChanges } from '../../api/images/watch-text.ts';
 import { autoscaleChanges } from '../../api/lrps/autoscale-text.ts';
 import { serviceDifferences } from '../../api/services/service-diff.ts';
+import { shownDifferences, shownDifferencesMax } from '../../api/updates/shown-differences.ts';
 import type { UpdateWish } from '../../api/updates/update-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
@@ -94,7 +95,8 @@ export async function beginUpdate(
     const wished = wishedOf(state, desired, running, body, at);
     const { next, isKnown, fields, isDone, from } = wished;
     const message = describe(desired, wished, body);
-    const line = journal(context, call, { type: 'lrp.changed', subject: guid, message });
+    const cause = isDone ? undefined : causeOf(desired, next, body);
+    const line = journal(context, call, { type: 'lrp.changed', subject: guid, message, cause });
     if (isDone) {
       const puts = next === desired ? [] : [put(desiredKey(guid), next), line];
       return { puts, result: { definition: next.generation, fields } };
@@ -176,6 +178,18 @@ function scaledText(before: DesiredLrp, next: DesiredLrp): string[] {
   if (isSwitched && next.everyCell === true) return ['one instance on every cell that fits'];
   if (isSwitched) return [`${next.instances} instances, and no longer one on every cell`];
   return before.instances === next.instances ? [] : [`instances ${before.instances} → ${next.instances}`];
+}
+
+/** The event keeps the diff, because the definitions may go before somebody asks what happened. */
+function causeOf(before: DesiredLrp, next: DesiredLrp, { to }: UpdateWish) {
+  const all = shownDifferences(before, next);
+  return {
+    code: to === undefined ? 'update' : 'rollback',
+    previous: before.generation,
+    definition: next.generation,
+    differences: all.slice(0, shownDifferencesMax),
+    moreDifferences: Math.max(0, all.length - shownDifferencesMax),
+  };
 }
 
 /** It names fields but no values, because these may be secret. */

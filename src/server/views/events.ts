@@ -17,8 +17,8 @@ const whyCrashed = (event: JournalEvent): string =>
   event.type === 'instance.crashed' && event.cause !== undefined ? eventText(event) : '';
 
 export function eventsSource(): ViewSource {
-  /** The ids that were reported, the oldest first. The journal drops old events without saying so. */
-  const told: string[] = [];
+  /** The ids that were reported. The journal drops events without saying so. */
+  let told: string[] = [];
 
   return {
     keyColumn: undefined,
@@ -35,10 +35,10 @@ export function eventsSource(): ViewSource {
         yield id;
       }
       if (told.length <= state.events.size) return;
-      // Events of the same moment can arrive in any order.
-      told.sort((a, b) => (a < b ? -1 : 1));
-      const oldest = state.events.keys().next().value ?? '~';
-      while ((told[0] ?? oldest) < oldest) yield told.shift() ?? '';
+      const { events } = state;
+      const gone = told.filter((id) => !events.has(id));
+      told = [...events.keys()];
+      yield* gone;
     },
     estimate: (state) => state.events.size,
     stateOf(state, id, scope) {

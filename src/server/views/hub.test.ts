@@ -164,6 +164,11 @@ describe('work', () => {
     await clock.advance(10);
     expect(keys(lease)).toEqual([eventKey(4, 'a').slice(eventPrefix.length)]);
     expect(lease.population.size).toBe(1);
+    replica.write({ [eventKey(5, 'a')]: event(5), [eventKey(6, 'a')]: event(6) });
+    await clock.advance(1_000);
+    replica.write({ [eventKey(5, 'a')]: undefined, [eventKey(7, 'a')]: event(7) });
+    await clock.advance(1_000);
+    expect(lease.population.size).toBe(3);
   });
 });
 

@@ -194,9 +194,9 @@ const table = {
   },
   why: {
     hint: 'why',
-    help: 'Explain why it does not run, or why it runs there',
+    help: 'Explain its state, or what happened at an event',
     keys: ['W'],
-    pages: [...objects, 'text', 'update', 'apps'],
+    pages: [...objects, 'text', 'update', 'apps', 'events'],
   },
   tree: {
     hint: 'tree',

@@ -1,4 +1,5 @@
 /** The functions that make pages. Pages use this table to open each other, and do not import each other. */
+import type { StoryQuestion } from '../../api/story/story-command.ts';
 import type { DefinitionView, RolloutView } from '../../api/updates/rollout-routes.ts';
 import type { ViewKind, ViewQuery } from '../../api/views/view-shapes.ts';
 import type { ActionId } from './actions.ts';
@@ -39,6 +40,8 @@ export interface PageFactories {
   tree(subject?: Subject): Page;
   /** Why the subject does not run, or why it runs where it runs. For a cell: what cannot be placed there. */
   why(subject: Subject): Page;
+  /** What happened at a time. */
+  story(question: StoryQuestion): Page;
   /** The same text about several subjects, one below the other. */
   several(what: 'describe' | 'raw' | 'why', subjects: readonly Subject[]): Page;
   /**

@@ -236,6 +236,7 @@ async function readAnswers(): Promise<void> {
   const inputs: Partial<Record<RouteName, object>> = {
     getTask: { params: { guid: 'job' } },
     getDrain: { params: { id: 'b' } },
+    story: { params: { name: 'loud' }, query: { at: Date.now() } },
     getMetricHistory: { query: { kind: 'instance', name: 'db' } },
     getUsage: { query: { guid: 'db' } },
     traceConnection: { query: { to: 'db:80' } },

@@ -77,6 +77,7 @@ function chosenInputs({ lrps, tasks, cell }: Named): Record<string, Input[]> {
   ];
   const wishes = [{ to: 1 }, { to: 2 }, { change: { logging: null } }, { change: { memoryMb: 17 } }];
   return {
+    story: lrps.map((name) => ({ params: { name }, query: { at: Date.now() } })),
     why: lrps.map((guid) => ({ params: { guid }, query: { index: 0 } })),
     traceConnection: lrps.map((guid) => ({ query: { to: `${guid}:80` } })),
     plan: [

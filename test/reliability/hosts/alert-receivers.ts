@@ -28,6 +28,7 @@ export interface Hook {
     readonly subject: string;
     readonly title: string;
     readonly server: string;
+    readonly story: string | null;
     readonly affected: string[];
     readonly lastLines: string[];
   };

@@ -20,6 +20,7 @@ import { allKilled, leaderKilled, leaderPaused, majorityLost, minority, serverFl
 import { serviceHostLost, servicesMove } from './services.ts';
 import { compacted, corruptRecords, memberReplaced, outOfSpace, slowConsumers, upgraded } from './store.ts';
 import { storedLogs } from './stored-logs.ts';
+import { story } from './story.ts';
 import { badUpdates, replaced } from './updates.ts';
 
 export { setUp } from './set-up.ts';
@@ -69,4 +70,5 @@ export const rows: readonly RowDefinition[] = [
   alerts,
   storedLogs,
   metrics,
+  story,
 ];

@@ -1,4 +1,5 @@
 /** Makes the table of pages. Each page gets the whole table, so any page can open any other. */
+
 import type { CompileLinear } from '../../../base/core/expression.ts';
 import { applicationPage } from '../applications/application-pages.ts';
 import { consolesPage } from '../consoles/consoles-page.ts';
@@ -9,6 +10,7 @@ import { instancePage } from '../details/instance-page.ts';
 import { pulsesPage } from '../details/pulses-page.ts';
 import { servicePage } from '../details/service-page.ts';
 import { severalPage } from '../details/several-page.ts';
+import { storyPage } from '../details/story-page.ts';
 import { taskPage } from '../details/task-page.ts';
 import { treePage } from '../details/tree-page.ts';
 import { cordonDialog, uncordonDialog } from '../dialogs/cordon-dialog.ts';
@@ -60,6 +62,7 @@ export function allPages({ yaml, linear }: PageParts): PageFactories {
     tree: (subject) => treePage(subject, pages),
     why: whyPage,
     metrics: metricsPage,
+    story: storyPage,
     several: (what, subjects) => {
       const texts = {
         describe: (subject: Subject) => describeText(subject, pages),

@@ -175,7 +175,7 @@ export const listKinds: Readonly<Record<ViewKind, ListKind>> = {
   },
   events: {
     plural: 'events',
-    actions: ['enter', 'cellOf', 'owner'],
+    actions: ['enter', 'why', 'cellOf', 'owner'],
     subjectOf: subjectOfEvent,
     enter: pageOfSubject,
     command: ({ subject }) => (subject === undefined ? 'skep events -f' : `skep events ${subject} -f`),

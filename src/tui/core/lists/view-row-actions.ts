@@ -2,13 +2,15 @@
  * The actions on rows of a list. They work on all marked rows, or else on the row under the cursor. The few actions
  * that take only one row say so.
  */
+
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import type { ActionId } from '../actions.ts';
+import { questionOfEvent } from '../details/story-page.ts';
 import type { LogRequest } from '../log-request.ts';
 import type { ConsoleRequest, Effect, Page } from '../page.ts';
 import { type PageFactories, pageAbout } from '../pages.ts';
 import { type Subject, subjectName, type Target } from '../subject.ts';
-import { type ListKind, pageOfSubject } from './view-kinds.ts';
+import { type ListKind, listKinds, pageOfSubject } from './view-kinds.ts';
 
 export interface Chosen {
   readonly kind: ListKind;
@@ -35,6 +37,12 @@ const tooMany = (): readonly Effect[] =>
 /** Undefined when the action does not work on rows. */
 export function rowAction(action: ActionId, chosen: Chosen): readonly Effect[] | undefined {
   const { kind, row, rows } = chosen;
+  if (action === 'why' && kind === listKinds.events) {
+    const question = questionOfEvent(row);
+    return question
+      ? open(chosen.pages.story(question))
+      : warn('this key takes an event of an LRP, a task, a schedule or a cell');
+  }
   const here = kind.subjectOf(row);
   const targets = rows.flatMap((each): Target[] => {
     const subject = kind.subjectOf(each);

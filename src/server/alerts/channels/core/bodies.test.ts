@@ -16,7 +16,7 @@ const stringsIn = (value: unknown): string[] =>
 test('a message says what, why, the last lines and the next command', () => {
   const affected = ['shop-web', 'shop-db'];
   const text = 'Exited with status 1; next try at 2026-03-01T03:06:00.000Z';
-  expect(ntfy(anAlert({ affected, text, more: 2 }))).toEqual({
+  expect(ntfy(anAlert({ code: 'lrp.unhealthy', affected, text, more: 2 }))).toEqual({
     topic: 'ops',
     title: 'Error: shop-web is down',
     message: `Exited with status 1; next try at 2026-03-01 03:06 UTC
@@ -30,6 +30,9 @@ Last lines:
 
 Next:
   skep why shop-web
+
+What happened:
+  skep why shop-web --at 2026-03-01T03:00:00Z
 
 Skep, server host-a of cluster prod, 2026-03-01 03:05 UTC`,
     priority: 4,
@@ -55,6 +58,8 @@ test('a storm lists one problem a line, and counts the rest', () => {
 });
 
 test('the JSON of a webhook', () => {
+  const story = 'skep why shop-web --at 2026-03-01T03:00:00Z';
+  expect(webhookBody(anAlert({ code: 'lrp.unhealthy' }))).toMatchObject({ data: { story } });
   expect(webhookBody(anAlert())).toEqual({
     type: 'alert.firing',
     timestamp: '2026-03-01T03:05:00.000Z',
@@ -69,6 +74,7 @@ test('the JSON of a webhook', () => {
       text: 'Exited with status 1',
       hint: 'skep why shop-web',
       affected: [],
+      story: null,
       since: '2026-03-01T03:00:00.000Z',
       lastLines: ['starting', 'no database'],
       more: 0,

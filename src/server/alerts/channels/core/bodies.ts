@@ -1,5 +1,7 @@
 /** An alert for a webhook, for ntfy, and as a mail. */
+
 import type { AlertMessage } from '../../../../api/alerts/alert-message.ts';
+import { alertStory } from '../../../../api/alerts/alert-story.ts';
 import type { NtfySettings } from '../../../../api/alerts/channel-url.ts';
 import { cleanLine, cleanText } from '../../../../base/core/clean-text.ts';
 import { fitted, newestLines, type Parts, partsOf, plainBody, toneOf } from './message-parts.ts';
@@ -23,6 +25,7 @@ export function webhookBody(message: AlertMessage): object {
       title: name(message.title),
       text: cleanText(message.text, 4_000),
       hint: hint === undefined ? null : cleanLine(hint, 1_000),
+      story: alertStory(message) ?? null,
       affected: message.affected.slice(0, 100).map(name),
       since: since === undefined ? null : moment(since),
       lastLines: newestLines(message.lastLines, 6_000),

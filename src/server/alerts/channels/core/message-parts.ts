@@ -1,5 +1,7 @@
 /** An alert as bounded text without control characters. Each channel puts these parts into its own form. */
+
 import type { AlertMessage } from '../../../../api/alerts/alert-message.ts';
+import { alertStory } from '../../../../api/alerts/alert-story.ts';
 import { withTimes } from '../../../../api/moments.ts';
 import { cleanLine, cleanText } from '../../../../base/core/clean-text.ts';
 import { andMore, clipped, plural } from '../../../../base/core/text.ts';
@@ -42,7 +44,7 @@ function affectedText({ affected, code, state }: AlertMessage): string {
   return list + andMore(affected.length - affectedMax);
 }
 
-/** What, why, the last lines, the next command. A `share` below 1 makes the long parts shorter. */
+/** What, why, the last lines, the next commands. A `share` below 1 makes the long parts shorter. */
 export function partsOf(message: AlertMessage, share = 1): Parts {
   const { at, since, more = 0 } = message;
   const room = (chars: number): number => Math.ceil(chars * share);
@@ -62,6 +64,7 @@ export function partsOf(message: AlertMessage, share = 1): Parts {
     { text: facts.filter((fact) => fact !== '').join('\n') },
     { label: 'Last lines:', text: newestLines(message.lastLines, room(2_400)).join('\n') },
     { label: 'Next:', text: cleanLine(hint, Math.max(200, room(600))) },
+    { label: 'What happened:', text: alertStory(message) ?? '' },
     { text: `Skep, ${sender}, ${utc(at)}` },
   ];
   // Mail readers and ntfy decode `=?…?=` in a title, and so would bring control characters back.

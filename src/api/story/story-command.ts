@@ -1,0 +1,20 @@
+/** The command that tells a story. It means the same in every time zone and on every later day. */
+import { shellWord } from '../../base/core/text.ts';
+
+/** In the order in which a name is looked up. */
+export const storyKinds = ['lrp', 'task', 'schedule', 'cell'] as const;
+export type StoryKind = (typeof storyKinds)[number];
+
+export interface StoryQuestion {
+  readonly kind: StoryKind;
+  /** `web`, `web/2`, a task, a schedule or a cell. */
+  readonly name: string;
+  readonly at: number;
+}
+
+/** `2026-03-01T03:12:05Z`. It rounds up, so that what happened at `at` is over by then. */
+export const timeWord = (at: number): string =>
+  `${new Date(Math.ceil(at / 1_000) * 1_000).toISOString().slice(0, -5)}Z`;
+
+export const storyCommand = ({ kind, name, at }: StoryQuestion): string =>
+  `skep why ${shellWord(name)}${kind === 'lrp' ? '' : ` --kind ${kind}`} --at ${timeWord(at)}`;

@@ -1,0 +1,151 @@
+/** The page of `skep why --at`. The command and the terminal UI both show these lines, and escape them. */
+import { clipped, formatBytes, plural } from '../../base/core/text.ts';
+import type { JournalEvent } from '../../model/event.ts';
+import { hidden } from '../../model/shown-command.ts';
+import type { Point, Series } from '../metrics/history-shapes.ts';
+import { withTimes } from '../moments.ts';
+import { eventText } from '../status/event-text.ts';
+import type { Difference } from '../status/plan-shapes.ts';
+import { differenceText, fieldText } from '../updates/definition-diff.ts';
+import type { Change, Story } from './story-shapes.ts';
+
+export interface PageLine {
+  readonly text: string;
+  /** `table`: do not wrap it. `log`: a workload wrote it. */
+  readonly role?: 'title' | 'bad' | 'table' | 'log';
+}
+
+interface Clock {
+  /** `03:12:04`, with the date on another day than that of the story. */
+  readonly time: (at: number) => string;
+  readonly minute: (at: number) => string;
+}
+
+/** @param offsetMinutes `Date.getTimezoneOffset` of the reader, at a time */
+export function storyPage(story: Story, offsetMinutes: (at: number) => number): PageLine[] {
+  const local = (at: number): string =>
+    new Date(at - offsetMinutes(at) * 60_000).toJSON()?.slice(0, 19).replace('T', ' ') ?? '-';
+  const day = local(story.at).slice(0, 11);
+  const clock: Clock = { time: (at) => local(at).replace(day, ''), minute: (at) => local(at).slice(11, 16) };
+  const said = (text: string): PageLine => ({ text: withTimes(text, clock.time) });
+  const { subject, kind, change, usage, host, events, moreEvents, verdict } = story;
+  const name = kind === 'lrp' ? subject : `${kind} ${subject}`;
+  return [
+    { text: `${name} at ${local(story.at)} ${zoneText(offsetMinutes(story.at))}`, role: 'title' },
+    ...story.summary.map((text, place): PageLine => {
+      const line = indented(said(text));
+      return place === 0 && verdict === 'trouble' ? { ...line, role: 'bad' } : line;
+    }),
+    ...section('Last change before', change ? changeLines(change, clock) : []),
+    ...logSection(story, clock),
+    ...section(`CPU and memory of ${usage?.name}`, usage ? usageLines(usage, clock) : []),
+    ...section(`On the host ${host?.cellId}`, host ? hostLines(host, clock) : []),
+    ...section(
+      story.incident ? 'What Skep did, and what followed' : 'What followed',
+      eventLines(events, moreEvents, clock),
+    ),
+    ...section('Missing', story.missing.map(said)),
+    ...section(
+      'More',
+      story.next.map((text) => ({ text })),
+    ),
+  ];
+}
+
+const indented = (line: PageLine): PageLine => ({ ...line, text: `  ${line.text}` });
+
+const section = (title: string, lines: readonly PageLine[]): PageLine[] =>
+  lines.length === 0 ? [] : [{ text: '' }, { text: title, role: 'title' }, ...lines.map(indented)];
+
+function zoneText(offsetMinutes: number): string {
+  if (offsetMinutes === 0) return 'UTC';
+  const span = new Date(Math.abs(offsetMinutes) * 60_000).toISOString().slice(11, 16);
+  return `UTC${offsetMinutes < 0 ? '+' : '-'}${span}`;
+}
+
+const byText = (actor: string | undefined): string => (actor ? `, by ${actor}` : '');
+
+const changedText = (one: Difference): string =>
+  one.before === hidden && one.after === hidden ? `${fieldText(one.field)} changed` : differenceText(one);
+
+function changeLines(
+  { at, by, text, differences, moreDifferences, later }: Change,
+  clock: Clock,
+): PageLine[] {
+  return [
+    { text: `${clock.time(at)}  ${text}${byText(by)}` },
+    ...differences.map((one) => ({ text: `  ${changedText(one)}` })),
+    ...(moreDifferences > 0 ? [{ text: `  and ${plural(moreDifferences, 'more difference')}` }] : []),
+    ...eventLines(later, 0, clock),
+  ];
+}
+
+function logSection({ lines }: Story, clock: Clock): PageLine[] {
+  const names = new Set(lines.map(({ name }) => name));
+  const [only] = names.size === 1 ? names : [];
+  return section(
+    only === undefined ? 'Last lines' : `Last lines of ${only}`,
+    lines.map(({ at, name, stream, text }) => {
+      const said = stream === 'stdout' || stream === 'stderr' ? `| ${text}` : `(${text})`;
+      return { text: `${clock.time(at)} ${only === undefined ? `${name} ` : ''}${said}`, role: 'log' };
+    }),
+  );
+}
+
+const bytes = (count: number | undefined): string => (count === undefined ? '-' : formatBytes(count));
+const whole = (count: number | undefined): string => (count === undefined ? '-' : `${Math.round(count)}`);
+
+function usageLines({ points }: Series, clock: Clock): PageLine[] {
+  const row = (title: string, cell: (point: Point) => string): PageLine => ({
+    text: title.padEnd(7) + points.map((point) => cell(point).padStart(7)).join(''),
+    role: 'table',
+  });
+  return [
+    row('', ({ at }) => clock.minute(at)),
+    row('memory', ({ memoryBytes }) => bytes(memoryBytes)),
+    row('  of', ({ memoryLimitBytes }) => bytes(memoryLimitBytes || undefined)),
+    row('CPU %', ({ cpuPercent }) => whole(cpuPercent)),
+  ];
+}
+
+function peakText({ memoryBytes, memoryLimitBytes, cpuPeakPercent, diskPercent }: Point): string {
+  const limit = memoryLimitBytes ? ` of ${bytes(memoryLimitBytes)}` : '';
+  return [
+    ...(memoryBytes === undefined ? [] : [`memory up to ${bytes(memoryBytes)}${limit}`]),
+    ...(cpuPeakPercent === undefined ? [] : [`CPU up to ${whole(cpuPeakPercent)}%`]),
+    ...(diskPercent === undefined ? [] : [`disk ${whole(diskPercent)}% full`]),
+  ].join(', ');
+}
+
+function hostLines(
+  { usage, neighbours, events, moreEvents }: NonNullable<Story['host']>,
+  clock: Clock,
+): PageLine[] {
+  const rows = [...(usage ? [{ ...usage, name: 'the host' }] : []), ...neighbours];
+  const width = Math.max(0, ...rows.map(({ name }) => name.length));
+  return [
+    ...rows.map(({ name, total }) => ({
+      text: `${name.padEnd(width)}  ${peakText(total) || 'not measured'}`,
+    })),
+    ...eventLines(events, moreEvents, clock),
+  ];
+}
+
+function eventLines(events: readonly JournalEvent[], more: number, clock: Clock): PageLine[] {
+  return [
+    ...events.map((event) => ({
+      text: `${clock.time(event.at)}  ${withTimes(eventWords(event), clock.time)}`,
+    })),
+    ...(more > 0 ? [{ text: `and ${plural(more, 'more event')}` }] : []),
+  ];
+}
+
+function eventWords(event: JournalEvent): string {
+  const { type, subject, actor } = event;
+  const text = clipped(eventText(event), 240);
+  if (type === 'alert.sent') return `alert to ${subject} ${text}`;
+  const what = { 'instance.crashed': ' crashed', 'cell.lost': ' was lost', 'cell.joined': ' joined' }[
+    type as string
+  ];
+  return `${subject}${what ?? ''}: ${text}${byText(actor)}`;
+}

@@ -1,0 +1,19 @@
+/** What differs between two definitions, for everybody who may read events. */
+import type { Defined } from '../../model/definition.ts';
+import { hidden } from '../../model/shown-command.ts';
+import { hiddenDifference, withoutValues } from '../lrps/hidden-values.ts';
+import type { Difference } from '../status/plan-shapes.ts';
+import { differencesOf } from './definition-diff.ts';
+
+/** So many fit an event, and a page. */
+export const shownDifferencesMax = 12;
+
+/** It names each field that differs. The values come only from what a viewer gets of the definitions. */
+export function shownDifferences(before: Defined, after: Defined): Difference[] {
+  const shown = differencesOf(withoutValues(before) as Defined, withoutValues(after) as Defined);
+  return differencesOf(before, after).map(({ field, before: old, after: fresh }) =>
+    hiddenDifference(
+      shown.find((one) => one.field === field) ?? { field, before: old && hidden, after: fresh && hidden },
+    ),
+  );
+}

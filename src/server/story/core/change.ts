@@ -1,0 +1,119 @@
+/** The last change before the time of a story. Kept definitions know the values, and events outlast them. */
+import type { Change } from '../../../api/story/story-shapes.ts';
+import { definitionBefore, differencesOf } from '../../../api/updates/definition-diff.ts';
+import { shownDifferences, shownDifferencesMax } from '../../../api/updates/shown-differences.ts';
+import { type Definition, definitionsKept } from '../../../model/definition.ts';
+import type { JournalEvent } from '../../../model/event.ts';
+import { eventFacts } from '../../../model/event-facts.ts';
+import type { ProcessGuid } from '../../../model/ids.ts';
+import { hidden } from '../../../model/shown-command.ts';
+import { historyOf } from '../../../store/core/definitions.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
+import type { Scene } from './scene.ts';
+
+interface Found {
+  readonly change?: Change | undefined;
+  readonly missing: readonly string[];
+}
+
+const laterMax = 3;
+/** A definition and its event are written together, but read the clock apart. */
+const togetherMs = 1_000;
+const notKept = `Skep keeps the last ${definitionsKept} definitions, and none of a removed LRP`;
+
+const plain = ({ at, actor: by, message: text }: JournalEvent): Change => ({
+  at,
+  by,
+  text,
+  differences: [],
+  moreDifferences: 0,
+  later: [],
+});
+
+export function lastChange(state: ClusterState, scene: Scene, seesValues: boolean): Found {
+  const past = scene.own.filter(({ at }) => at <= scene.focusAt);
+  if (scene.kind === 'lrp') return ofLrp(state, scene, past, seesValues);
+  const last = past.findLast(
+    ({ type, actor }) =>
+      ['task.desired', 'schedule.changed', 'cell.changed'].includes(type) || (scene.kind === 'cell' && actor),
+  );
+  return { change: last && plain(last), missing: [] };
+}
+
+function ofLrp(state: ClusterState, scene: Scene, past: readonly JournalEvent[], seesValues: boolean): Found {
+  const desired = state.desired.get(scene.name as ProcessGuid)?.value;
+  // An LRP of the same name may have been removed before this one was made.
+  const kept = desired && desired.createdAt <= scene.focusAt ? historyOf(state, desired) : [];
+  const changes = past.filter(({ type }) => type.startsWith('lrp.'));
+  const event = changes.findLast(
+    (one) => one.type === 'lrp.desired' || eventFacts(one).previous !== undefined,
+  );
+  const made = kept.find(({ at }) => at <= scene.focusAt);
+  const isTold = event !== undefined && event.at > (made?.at ?? 0) - togetherMs;
+  const { change, missing } = isTold
+    ? told(event, kept, seesValues)
+    : made
+      ? recorded(made, kept, seesValues)
+      : ({ missing: [] } as Found);
+  const later = changes.filter(
+    (one) =>
+      one !== event &&
+      one !== scene.incident &&
+      one.at >= (change?.at ?? 0) + (isTold || !one.actor ? 0 : togetherMs),
+  );
+  if (change !== undefined) return { change: { ...change, later: later.slice(-laterMax) }, missing };
+  const last = later.findLast(({ actor }) => actor !== undefined);
+  const existed = scene.states.length > 0 || past.length > 0;
+  return {
+    change: last && plain(last),
+    missing: existed
+      ? [`the diff of the last update before that time: its event is gone, and ${notKept}`]
+      : [],
+  };
+}
+
+function compared(before: Definition, after: Definition, seesValues: boolean) {
+  const all = (seesValues ? differencesOf : shownDifferences)(before, after);
+  const moreDifferences = Math.max(0, all.length - shownDifferencesMax);
+  return { differences: all.slice(0, shownDifferencesMax), moreDifferences };
+}
+
+const updateText = (word: string, from: number, to: number, message = ''): string =>
+  `${word} from definition ${from} to ${to}${message === '' ? '' : ` (${message})`}`;
+
+function told(event: JournalEvent, kept: readonly Definition[], seesValues: boolean): Found {
+  const { previous, definition, differences = [], moreDifferences = 0 } = eventFacts(event);
+  if (previous === undefined || definition === undefined)
+    return { change: { ...plain(event), text: `created: it ${event.message}` }, missing: [] };
+  const [before, after] = [previous, definition].map((one) => kept.find(({ number }) => number === one));
+  if (before && after) {
+    const word = event.cause?.code ?? 'update';
+    const text = updateText(word, previous, definition, word === 'update' ? after.message : '');
+    return {
+      change: { ...plain(event), text, definition, ...compared(before, after, seesValues) },
+      missing: [],
+    };
+  }
+  const lacksValues = seesValues && differences.some((one) => one.before === hidden || one.after === hidden);
+  return {
+    change: { ...plain(event), definition, differences, moreDifferences },
+    missing: lacksValues ? [`the values of variables and commands in the diff: ${notKept}`] : [],
+  };
+}
+
+function recorded(made: Definition, kept: readonly Definition[], seesValues: boolean): Found {
+  const { number, at, by, message, image } = made;
+  const change = { at, by: by || undefined, differences: [], moreDifferences: 0, later: [] };
+  if (number === 1) return { change: { ...change, text: `created with image ${image}` }, missing: [] };
+  const before = definitionBefore(kept, number);
+  if (before === undefined)
+    return {
+      change: { ...change, definition: number, text: `update to definition ${number}` },
+      missing: [`the diff of definition ${number}: ${notKept}`],
+    };
+  const text = updateText('update', before.number, number, message);
+  return {
+    change: { ...change, text, definition: number, ...compared(before, made, seesValues) },
+    missing: [],
+  };
+}

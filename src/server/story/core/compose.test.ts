@@ -1,0 +1,303 @@
+/** The page of `skep why --at`, from events, records and the answers of cells. */
+import { expect, test } from 'vitest';
+import { buildActual, buildCell, buildDesired, buildState } from '../../../../test/kit/builders.ts';
+import type { Series } from '../../../api/metrics/history-shapes.ts';
+import { storyPage } from '../../../api/story/story-page.ts';
+import { storySchema } from '../../../api/story/story-shapes.ts';
+import type { EventType, JournalEvent } from '../../../model/event.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
+import { composeStory, type Evidence } from './compose.ts';
+import { kindOf, type Question, sceneOf } from './scene.ts';
+
+const at = (time: string): number => Date.parse(`2026-03-01T${time}Z`);
+const event = (
+  time: string,
+  type: EventType,
+  subject: string,
+  more: Partial<JournalEvent> = {},
+): JournalEvent => ({
+  v: 1,
+  at: at(time),
+  type,
+  subject,
+  message: type.split('.')[1] ?? '',
+  ...more,
+});
+const runs = (time: string, name = 'web/0', cellId = 'a') =>
+  event(time, 'instance.running', name, { cellId, message: `running on ${cellId}` });
+const killed = (time: string, facts: object = {}) =>
+  event(time, 'instance.crashed', 'web/0', {
+    cellId: 'a',
+    cause: { code: 'out-of-memory', status: 137, ...facts },
+  });
+const alert = (time: string, subject: string) =>
+  event(time, 'alert.sent', 'ops', {
+    message: `sent: error: ${subject} is down`,
+    cause: { code: 'x', subject },
+  });
+
+const begun = [event('01:00:00', 'lrp.desired', 'web', { actor: 'ann' }), runs('01:00:05')];
+const update = event('03:05:00', 'lrp.changed', 'web', {
+  actor: 'bob',
+  message: 'update to definition 2: env',
+  cause: {
+    code: 'update',
+    previous: 1,
+    definition: 2,
+    differences: [{ field: 'image', before: 'web:1', after: 'web:2' }],
+  },
+});
+
+interface Given {
+  readonly question?: Partial<Question>;
+  readonly records?: Parameters<typeof buildState>[0];
+  readonly state?: Partial<ClusterState>;
+  readonly evidence?: Partial<Evidence>;
+  readonly offsetMinutes?: number;
+}
+
+function tell(events: readonly JournalEvent[], time: string, given: Given = {}) {
+  const journal = new Map(events.toSorted((a, b) => a.at - b.at).map((one, id) => [`${id}`, one]));
+  const state = { ...buildState(given.records ?? {}), events: journal, ...given.state } as ClusterState;
+  const name = given.question?.name ?? 'web';
+  const scene = sceneOf(state, { name, kind: kindOf(state, name) ?? 'lrp', at: at(time), ...given.question });
+  const none = {
+    lines: [],
+    missingLines: [],
+    byMemory: [],
+    byCpu: [],
+    missingMetrics: [],
+    cellId: scene.cellId,
+  };
+  const story = storySchema.parse(composeStory(state, scene, { ...none, ...given.evidence }, true));
+  const page = storyPage(story, () => given.offsetMinutes ?? 0).map(({ text }) => text);
+  return { ...story, scene, page: page.join('\n') };
+}
+
+function series(name: string, ...mb: number[]): Series {
+  const points = mb.map((one, place) => ({
+    at: at('03:10:00') + place * 60_000,
+    minutes: 1,
+    memoryBytes: one * 2 ** 20,
+    memoryLimitBytes: 64 * 2 ** 20,
+    cpuPercent: 12,
+    cpuPeakPercent: 12,
+  }));
+  return { name, cells: ['a'], points, total: points.at(-1) ?? { at: 0, minutes: 0 } };
+}
+
+test('a kill for memory after an update, of a service that was removed since', () => {
+  const log = { id: 0, kind: 'lrp', guid: 'web', index: 0, instanceGuid: 'i', cellId: 'a' } as const;
+  const events = [
+    ...begun,
+    update,
+    event('03:10:00', 'task.started', 'backup', { cellId: 'a' }),
+    event('03:10:00', 'task.started', 'elsewhere', { cellId: 'b' }),
+    killed('03:12:04'),
+    runs('03:12:06'),
+    killed('03:14:00'),
+    event('03:14:01', 'lrp.changed', 'web', {
+      message: 'has failed',
+      cause: { code: 'renewed', returnsTo: 1 },
+    }),
+    runs('03:14:03'),
+    alert('03:14:30', 'web'),
+    alert('03:14:31', 'db'),
+    event('08:00:00', 'lrp.removed', 'web', { actor: 'ann' }),
+  ];
+  const evidence = {
+    lines: [{ at: at('03:12:03'), stream: 'stdout', text: 'at 2026-03-01T03:12:03.000Z full', log }],
+    usage: series('web/0', 20, 41, 63),
+    byMemory: [series('web/0', 63), series('db/0', 30)],
+  } as const;
+  expect(tell(events, '03:12:00', { evidence, offsetMinutes: -60 }).page).toMatchInlineSnapshot(`
+    "web at 2026-03-01 04:12:00 UTC+01:00
+      web/0 was killed for memory at 04:12:04 on a.
+      That was 7 min after the change to definition 2 by bob.
+      web crashed 2 times, first at 04:12:04 and last at 04:14:00.
+      Skep started it again 2 times, began a rollback to definition 1 at 04:14:01, and sent an alert to ops at 04:14:30.
+      The state at 04:12:00: web/0 ran on a since 02:00:05.
+      Now web does not exist: it was removed at 09:00:00 by ann.
+
+    Last change before
+      04:05:00  update to definition 2: env, by bob
+        image web:1 → web:2
+
+    Last lines of web/0
+      04:12:03 | at 2026-03-01T03:12:03.000Z full
+
+    CPU and memory of web/0
+               04:10  04:11  04:12
+      memory     20M    41M    63M
+        of       64M    64M    64M
+      CPU %       12     12     12
+
+    On the host a
+      db/0  memory up to 30M of 64M, CPU up to 12%
+      04:10:00  backup: started
+
+    What Skep did, and what followed
+      04:12:06  web/0: running on a
+      04:14:00  web/0 crashed: out of memory
+      04:14:01  web: has failed
+      04:14:03  web/0: running on a
+      04:14:30  alert to ops sent: error: web is down
+
+    More
+      skep logs web/0 --until 2026-03-01T03:12:04Z
+      skep events web --since 2026-03-01T02:57Z --until 2026-03-01T03:42Z
+      skep top --cell a --at 2026-03-01T03:12Z"
+  `);
+});
+
+test('a calm time says so, and points to the nearest trouble', () => {
+  const story = tell([...begun, killed('03:12:04'), runs('03:12:06')], '06:00:00');
+  expect(story.verdict).toBe('calm');
+  expect(story.page).toContain('The state at 06:00:00: web/0 ran on a since 03:12:06.');
+  expect(story.next[0]).toBe('skep why web --at 2026-03-01T03:12:04Z');
+});
+
+test('a time with an alert is not calm, also without a crash', () =>
+  expect(tell([...begun, alert('03:10:00', 'web')], '03:12:00').summary[0]).toMatch(
+    /^An alert to ops .* web is down/,
+  ));
+
+test('an instance that is still down has its crash from long before', () => {
+  const story = tell([...begun, killed('01:30:00', { isFinal: true })], '06:00:00');
+  expect(story.incident?.at).toBe(at('01:30:00'));
+  expect(story.page).toContain('Skep did not start it again');
+});
+
+test('a start after somebody has changed the LRP is no restart by Skep', () => {
+  const story = tell([...begun, killed('03:04:00'), update, runs('03:05:05')], '03:04:00');
+  expect(story.page).not.toContain('started it again');
+  expect(story.change?.by).toBe('ann');
+});
+
+test('a crash of the old definition is not put on the update', () =>
+  expect(tell([...begun, update, killed('03:06:00', { definition: 1 })], '03:06:00').summary[1]).toContain(
+    'but it ran definition 1',
+  ));
+
+const retired = (time: string, subject: string, cause: JournalEvent['cause']) =>
+  event(time, 'instance.retired', subject, { cellId: 'a', cause });
+const leaves = event('02:00:00', 'instance.evacuating', 'web/0', { cellId: 'a' });
+
+test.each<[string, JournalEvent[], string[]]>([
+  [
+    'an update',
+    [leaves, runs('02:00:05', 'web/0', 'b'), retired('02:00:09', 'web/0', { code: 'updated', isOld: true })],
+    ['running b'],
+  ],
+  ['a replacement that crashes', [leaves, killed('02:00:05')], ['running a', 'crashed a']],
+  ['a restart by the cell', [killed('02:00:00', { isRestarted: true })], ['running a']],
+  [
+    'a stop of two at once',
+    [runs('01:00:06', 'web/1'), retired('02:00:00', 'web', { code: 'scaled', indexes: [0, 1] })],
+    [],
+  ],
+  ['a stop of unnamed instances', [retired('02:00:00', 'web', { code: 'scaled' })], []],
+  ['a removal', [event('02:00:00', 'lrp.removed', 'web')], []],
+])('the state after %s', (_, events, expected) =>
+  expect(tell([...begun, ...events], '02:30:00').states.map((one) => `${one.state} ${one.cellId}`)).toEqual(
+    expected,
+  ),
+);
+
+test('one index leaves the others out', () => {
+  const story = tell([...begun, runs('01:00:06', 'web/1'), killed('03:12:00')], '03:12:00', {
+    question: { index: 1 },
+  });
+  expect(story).toMatchObject({ subject: 'web/1', verdict: 'calm', states: [{ name: 'web/1' }] });
+});
+
+const loss = [
+  ...begun,
+  event('00:30:00', 'cell.joined', 'a', { cellId: 'a' }),
+  event('03:12:00', 'cell.lost', 'a', { cellId: 'a' }),
+  event('03:12:01', 'instance.suspect', 'web/0', { cellId: 'a' }),
+  runs('03:12:04', 'web/0', 'b'),
+  alert('03:12:40', 'a'),
+];
+
+test('a lost host, for its service and for itself', () => {
+  const missingLines = [{ reason: 'away', cellId: 'a', text: 'the host is away' }] as const;
+  const { page, missing } = tell(loss, '03:12:02', {
+    evidence: { missingLines, missingMetrics: ['a is away'] },
+  });
+  expect(page).toContain('web/0 lost its host a at 03:12:01.');
+  expect(page).toContain(
+    'Skep had a replacement running on b at 03:12:04 and sent an alert to ops at 03:12:40.',
+  );
+  expect(missing).toEqual(['lines on a: the host is away', 'a is away']);
+  const host = tell(loss, '03:12:02', { question: { name: 'a' } });
+  expect(host).toMatchObject({ kind: 'cell', incident: { type: 'cell.lost' }, states: [{ state: 'lost' }] });
+  expect(host.events.map(({ type }) => type)).toEqual(['instance.suspect', 'instance.running', 'alert.sent']);
+});
+
+test('a time before the oldest event is unknown, but a record still shows what ran', () => {
+  const running = buildActual({ cellId: 'a', state: 'RUNNING', since: at('01:00:00') });
+  const records = { desired: [buildDesired({ createdAt: 0 })], actual: [running], cells: [buildCell('a')] };
+  const story = tell([event('08:00:00', 'brain.elected', 's')], '03:12:00', { records });
+  expect(story).toMatchObject({ verdict: 'unknown', states: [{ name: 'web/0', state: 'running' }] });
+  expect(story.page).toContain('the cluster has events only since 08:00:00');
+  expect(story.page).not.toContain('recorded no crash');
+});
+
+test('inside a gap the state is not known, and a count is a lower bound', () => {
+  const gap = event('03:50:00', 'events.dropped', 'web', {
+    cause: { code: 'repeated', since: at('03:02:00') },
+  });
+  const { page } = tell(
+    [...begun, killed('03:00:00'), runs('03:00:05'), killed('03:01:00'), runs('03:01:05'), gap],
+    '03:12:00',
+  );
+  expect(page).toContain('The state at 03:12:00 is not known.');
+  expect(page).toContain('crashed at least 2 times');
+  expect(page).toContain('most of the repeated events of web since 03:02:00');
+});
+
+test('a crash loop hides neither the alert nor its end', () => {
+  const loop = Array.from({ length: 20 }, (_, n) => [
+    killed(`03:${12 + n}:00`),
+    runs(`03:${12 + n}:05`),
+  ]).flat();
+  const { events, moreEvents } = tell([...begun, ...loop, alert('03:25:30', 'web')], '03:12:00');
+  expect(events.slice(-2).map((one) => one.at)).toEqual([at('03:25:30'), at('03:31:05')]);
+  expect(events.length + moreEvents).toBe(40);
+});
+
+test('before its creation a service did not exist', () =>
+  expect(tell([event('00:10:00', 'brain.elected', 's'), ...begun], '00:30:00').page).toContain(
+    'it did not exist yet, and was created at 01:00:00',
+  ));
+
+const run = 'dump-20260301-031000';
+
+test.each([
+  ['a task', run, 'task'],
+  ['a schedule', 'dump', 'schedule'],
+])('%s that failed', (_, name, kind) => {
+  const events = [
+    event('03:10:01', 'task.started', run, { cellId: 'a' }),
+    event('03:11:00', 'task.completed', run, { cellId: 'a', message: 'failed: Exited with status 2' }),
+  ];
+  const story = tell(events, '05:00:00', { question: { name } });
+  expect(story).toMatchObject({ kind, scene: { workload: { kind: 'task', name: run } } });
+  expect(story.page).toContain(`${run} at 03:11:00 on a: failed: exit 2.`);
+});
+
+test('the record of a schedule tells of a run whose events are gone', () => {
+  const failed = {
+    at: at('03:10:00'),
+    task: run,
+    endedAt: at('03:11:00'),
+    result: 'failed',
+    reason: 'no space',
+  };
+  const schedules = new Map([
+    ['dump', { value: { runs: [failed] } }],
+  ]) as unknown as ClusterState['schedules'];
+  const story = tell([], '03:12:00', { question: { name: 'dump' }, state: { schedules } });
+  expect(story.incident).toMatchObject({ subject: run, message: 'failed: no space' });
+});

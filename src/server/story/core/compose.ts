@@ -1,0 +1,144 @@
+/** Puts a story together from events, records, and what the cells have answered. */
+import { logName } from '../../../api/logs/log-filter.ts';
+import type { FoundLine, FoundLog, MissingLogs } from '../../../api/logs/log-search.ts';
+import { minuteMs, type Series } from '../../../api/metrics/history-shapes.ts';
+import { atText, sinceText } from '../../../api/moments.ts';
+import { storyCommand, timeWord } from '../../../api/story/story-command.ts';
+import type { Story } from '../../../api/story/story-shapes.ts';
+import { clipped, someLines } from '../../../base/core/text.ts';
+import { eventFacts } from '../../../model/event-facts.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
+import { lastChange } from './change.ts';
+import { beforeMs, gapIn, type Scene } from './scene.ts';
+import { endOf, hostEvents, sequelOf, shownSequel } from './sequel.ts';
+import { otherTrouble, summaryOf, verdictOf } from './summary.ts';
+
+export const storyLinesMax = 8;
+/** So many columns fit a terminal of 80. */
+export const storyMinutes = 9;
+
+export interface Evidence {
+  readonly lines: readonly (Omit<FoundLine, 'log'> & { readonly log: FoundLog })[];
+  readonly missingLines: readonly MissingLogs[];
+  readonly usage?: Series | undefined;
+  /** The host of the incident, or else that of `usage`. */
+  readonly cellId?: string | undefined;
+  readonly hostUsage?: Series | undefined;
+  /** Of the instances and tasks on that host, the heaviest first. */
+  readonly byMemory: readonly Series[];
+  readonly byCpu: readonly Series[];
+  /** Whole sentences. */
+  readonly missingMetrics: readonly string[];
+}
+
+export function composeStory(
+  state: ClusterState,
+  scene: Scene,
+  evidence: Evidence,
+  seesValues: boolean,
+): Story {
+  const { subject, kind, at, incident } = scene;
+  const { usage, cellId, hostUsage } = evidence;
+  const { change, missing } = lastChange(state, scene, seesValues);
+  const sequel = sequelOf(scene);
+  const shown = shownSequel(sequel);
+  const neighbours = neighboursOf(evidence);
+  return {
+    subject,
+    kind,
+    at,
+    verdict: verdictOf(scene),
+    summary: summaryOf(state, scene, change, sequel),
+    states: scene.states.slice(0, 100).map(({ event: _, ...standing }) => standing),
+    incident,
+    change,
+    lines: evidence.lines.map(({ at, log, stream, text }) => ({
+      at,
+      name: logName(log),
+      stream,
+      text: clipped(text, 300),
+    })),
+    usage: kind === 'cell' ? hostUsage : usage,
+    host:
+      cellId === undefined
+        ? undefined
+        : { cellId, usage: hostUsage, neighbours, ...hostEvents(scene, cellId, shown.events) },
+    ...shown,
+    missing: [
+      ...missingEvents(scene),
+      ...missing,
+      ...missingLines(scene, evidence),
+      ...missingUsage(scene, evidence),
+    ],
+    next: nextCommands(scene, cellId),
+  };
+}
+
+function neighboursOf({ byMemory, byCpu, usage }: Evidence): Series[] {
+  const others = (all: readonly Series[]) => all.filter(({ name }) => name !== usage?.name);
+  const busy = others(byCpu).filter(({ total }) => (total.cpuPeakPercent ?? 0) >= 1);
+  const heaviest = [...others(byMemory).slice(0, 3), ...busy.slice(0, 2)];
+  return [...new Map(heaviest.map((one) => [one.name, one])).values()];
+}
+
+function missingEvents(scene: Scene): string[] {
+  const { journal, own, at, focusAt, name } = scene;
+  const since = Math.min(at, focusAt) - beforeMs;
+  const oldestAt = journal[0]?.at;
+  const gap = gapIn(own, since, endOf(scene));
+  // A young cluster has nothing older.
+  const isCut = oldestAt !== undefined && oldestAt > (scene.isJournalCut ? since : at);
+  const why = scene.isJournalCut ? ', because it drops the oldest ones' : '';
+  return [
+    ...(isCut ? [`earlier events: the cluster has events only ${sinceText(oldestAt)}${why}`] : []),
+    ...(gap === undefined
+      ? []
+      : [
+          `most of the repeated events of ${name} ${sinceText(eventFacts(gap).since ?? gap.at)}, the last ${atText(gap.at)}: Skep dropped them to keep room for others`,
+        ]),
+  ];
+}
+
+function missingLines({ workload }: Scene, { lines, missingLines: missing }: Evidence): string[] {
+  if (workload === undefined) return [];
+  // What is missing before a full page of lines would not be on it.
+  const firstAt = lines.length < storyLinesMax ? -Infinity : (lines[0]?.at ?? 0);
+  const texts = missing
+    .filter(({ to = Infinity }) => to >= firstAt)
+    .map(
+      ({ reason, cellId, text }) =>
+        `${reason === 'clock' ? 'the order of lines' : 'lines'} on ${cellId}: ${text}`,
+    );
+  if (texts.length > 0 || lines.length > 0) return [...someLines([...new Set(texts)], 3)];
+  return [`lines of ${workload.name}: the hosts have none from before that time`];
+}
+
+function missingUsage({ kind, workload, incident, subject }: Scene, evidence: Evidence): string[] {
+  const { missingMetrics } = evidence;
+  const usage = kind === 'cell' ? evidence.hostUsage : evidence.usage;
+  if (missingMetrics.length > 0) return [...someLines([...new Set(missingMetrics)], 3)];
+  const { memoryBytes, memoryLimitBytes = 0 } = usage?.total ?? {};
+  if (memoryBytes === undefined) {
+    const name = kind === 'cell' ? subject : workload?.name;
+    return name
+      ? [`CPU and memory of ${name}: no host has a reading from the ${storyMinutes} minutes before`]
+      : [];
+  }
+  const isUnseen =
+    kind !== 'cell' && incident?.cause?.code === 'out-of-memory' && memoryBytes < 0.9 * memoryLimitBytes;
+  return isUnseen
+    ? ['a reading at the limit: Skep reads memory every 15 s at most, and misses a faster rise']
+    : [];
+}
+
+function nextCommands(scene: Scene, cellId: string | undefined): string[] {
+  const { kind, name, subject, workload, focusAt, incident } = scene;
+  const other = incident === undefined ? otherTrouble(scene) : undefined;
+  const minute = (at: number): string => timeWord(at - (at % minuteMs)).replace(':00Z', 'Z');
+  return [
+    ...(other ? [storyCommand({ kind, name: subject, at: other.at })] : []),
+    ...(workload ? [`skep logs ${workload.name} --until ${timeWord(focusAt)}`] : []),
+    `skep events ${name} --since ${minute(Math.max(0, focusAt - beforeMs))} --until ${minute(endOf(scene))}`,
+    ...(cellId ? [`skep top --cell ${cellId} --at ${minute(focusAt)}`] : []),
+  ];
+}

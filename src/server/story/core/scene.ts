@@ -1,0 +1,181 @@
+/** Finds what a story is about: its events, the state at its time, and the incident that is nearest to it. */
+
+import { type StoryKind, storyKinds } from '../../../api/story/story-command.ts';
+import { defaults } from '../../../model/defaults.ts';
+import type { JournalEvent } from '../../../model/event.ts';
+import { eventFacts, isFailedTask, sourceOf } from '../../../model/event-facts.ts';
+import type { Millis } from '../../../model/ids.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
+import { recordedEvents } from './recorded.ts';
+import { instanceStates, type Known, knownBy, namesOf } from './states.ts';
+
+/** People remember a time roughly, and notice trouble after it began. */
+export const beforeMs = 15 * 60_000;
+export const afterMs = 5 * 60_000;
+
+export interface Question {
+  readonly kind: StoryKind;
+  readonly name: string;
+  readonly index?: number | undefined;
+  readonly at: Millis;
+}
+
+export interface Scene extends Question {
+  /** `web` or `web/2`. */
+  readonly subject: string;
+  /** All events of the cluster, and those about the subject. The oldest first. */
+  readonly journal: readonly JournalEvent[];
+  readonly own: readonly JournalEvent[];
+  /** The journal has been full, or nearly so. */
+  readonly isJournalCut: boolean;
+  readonly states: readonly Known[];
+  readonly troubles: readonly JournalEvent[];
+  readonly incident: JournalEvent | undefined;
+  /** The time of the incident, or else `at`. */
+  readonly focusAt: Millis;
+  readonly cellId: string | undefined;
+  /** Whose lines belong to the story. */
+  readonly workload: { readonly kind: 'lrp' | 'task'; readonly name: string } | undefined;
+}
+
+function isOf(event: JournalEvent, kind: StoryKind, name: string): boolean {
+  const [topic] = event.type.split('.');
+  if (kind === 'cell') return topic === 'cell' && event.subject === name;
+  if (kind === 'task') return topic === 'task' && event.subject === name;
+  if (!event.subject.startsWith(name) || sourceOf(event) !== name) return false;
+  if (kind === 'lrp') return topic === 'lrp' || topic === 'instance';
+  return topic === 'schedule' || (topic === 'task' && event.subject !== name);
+}
+
+/** Undefined: neither a record nor an event has the name. */
+export function kindOf(
+  state: ClusterState,
+  name: string,
+  kinds: readonly StoryKind[] = storyKinds,
+): StoryKind | undefined {
+  const records: Record<StoryKind, ReadonlyMap<string, unknown>> = {
+    lrp: state.desired,
+    task: state.tasks,
+    schedule: state.schedules,
+    cell: state.cells,
+  };
+  const events = [...state.events.values()];
+  return (
+    kinds.find((kind) => records[kind].has(name)) ??
+    kinds.find(
+      (kind) =>
+        events.some((event) => isOf(event, kind, name)) || recordedEvents(state, kind, name).length > 0,
+    )
+  );
+}
+
+/** `web` for an alert about `web` or `web:2`. */
+export const alertSubject = (event: JournalEvent): string | undefined =>
+  event.type === 'alert.sent' ? eventFacts(event).subject?.split(':')[0] : undefined;
+
+/** 0 is no trouble. A crash or a loss says more than what follows from it. */
+function weightOf(event: JournalEvent): number {
+  const { type, cellId } = event;
+  if (type === 'cell.lost') return 3;
+  if (['instance.crashed', 'instance.suspect', 'schedule.failed'].includes(type) || isFailedTask(event))
+    return 2;
+  const isRefused = type === 'task.rejected' || (type === 'instance.unplaced' && cellId === undefined);
+  return isRefused || type === 'instance.stuck' || eventFacts(event).returnsTo !== undefined ? 1 : 0;
+}
+
+export function sceneOf(state: ClusterState, question: Question): Scene {
+  const { kind, name, index, at } = question;
+  const subject = index === undefined ? name : `${name}/${index}`;
+  const isMeant = (one: string): boolean => index === undefined || one === subject;
+  const journal = [...state.events.values()];
+  const recorded = recordedEvents(state, kind, name).filter((event) => isMeant(event.subject));
+  const told = journal.filter(
+    (event) =>
+      (isOf(event, kind, name) && (namesOf(event)?.some(isMeant) ?? true)) ||
+      (event.type === 'events.dropped' && event.subject === name),
+  );
+  const own = kind === 'task' || kind === 'schedule' ? withRecorded(told, recorded) : told;
+  const states = statesAt(question, own, recorded).filter((one) => isMeant(one.name));
+  const onCell =
+    kind === 'cell' ? journal.filter((one) => one.type === 'instance.crashed' && one.cellId === name) : [];
+  // A full disk or a failing readiness check leaves no other event.
+  const alerts = journal.filter((event) => alertSubject(event) === name && !eventFacts(event).isResolved);
+  const troubles = [...own.filter((event) => weightOf(event) > 0), ...onCell, ...alerts].sort(
+    (a, b) => a.at - b.at,
+  );
+  const near = troubles.filter((event) => event.at >= at - beforeMs && event.at <= at + afterMs);
+  // What is still down then has its reason in an earlier event.
+  const lasting = states
+    .filter((one) => one.state !== 'running' && weightOf(one.event) > 0)
+    .map(({ event }) => event);
+  const [incident] = [...near, ...lasting].sort(
+    (a, b) => weightOf(b) - weightOf(a) || Math.abs(a.at - at) - Math.abs(b.at - at),
+  );
+  const only = states.length === 1 ? states[0] : undefined;
+  const cellId = kind === 'cell' ? name : (incident?.cellId ?? only?.cellId);
+  // A run that is over has its lines and metrics at its end.
+  const endedAt = kind !== 'lrp' && only?.state === 'completed' ? only.since : undefined;
+  const focusAt = incident?.at ?? endedAt ?? at;
+  const workload = workloadOf(kind, subject, incident, only);
+  const isJournalCut = journal.length >= defaults.eventJournalThinned;
+  return {
+    ...question,
+    subject,
+    isJournalCut,
+    journal,
+    own,
+    states,
+    troubles,
+    incident,
+    focusAt,
+    cellId,
+    workload,
+  };
+}
+
+/** A record and its event are written a moment apart. */
+function withRecorded(told: readonly JournalEvent[], recorded: readonly JournalEvent[]): JournalEvent[] {
+  const isTold = ({ type, subject, at }: JournalEvent): boolean =>
+    told.some(
+      (one) =>
+        one.subject === subject &&
+        (one.type === type || (one.type === 'task.cancelled' && type === 'task.completed')) &&
+        Math.abs(one.at - at) < 10_000,
+    );
+  return [...told, ...recorded.filter((event) => !isTold(event))].sort((a, b) => a.at - b.at);
+}
+
+/** The period of `events.dropped` that reaches into this one. */
+export const gapIn = (own: readonly JournalEvent[], since: Millis, until: Millis): JournalEvent | undefined =>
+  own.find(
+    (one) => one.type === 'events.dropped' && one.at >= since && (eventFacts(one).since ?? one.at) <= until,
+  );
+
+function statesAt(
+  { kind, at }: Question,
+  own: readonly JournalEvent[],
+  recorded: readonly JournalEvent[],
+): Known[] {
+  const past = gapIn(own, at, at) ? [] : own.filter((event) => event.at <= at);
+  const known =
+    kind === 'lrp' ? instanceStates(past) : past.flatMap((event) => knownBy(event) ?? []).slice(-1);
+  if (kind === 'task' || kind === 'schedule') return known;
+  const names = new Set(known.map(({ name }) => name));
+  const lasting = recorded.filter((event) => event.at <= at && !names.has(event.subject));
+  return [...known, ...lasting.flatMap((event) => knownBy(event) ?? [])];
+}
+
+function workloadOf(
+  kind: StoryKind,
+  subject: string,
+  incident?: JournalEvent,
+  only?: Known,
+): Scene['workload'] {
+  if (incident?.type.startsWith('task.')) return { kind: 'task', name: incident.subject };
+  if (incident?.type.startsWith('instance.') && incident.subject.includes('/'))
+    return { kind: 'lrp', name: incident.subject };
+  if (kind === 'lrp' || kind === 'task') return { kind, name: subject };
+  return kind === 'schedule' && incident === undefined && only
+    ? { kind: 'task', name: only.name }
+    : undefined;
+}

@@ -1,0 +1,73 @@
+/** Chooses the events of a story: what followed its incident, and what else happened on its host. */
+import type { EventType, JournalEvent } from '../../../model/event.ts';
+import { isFailedTask, sourceOf } from '../../../model/event-facts.ts';
+import type { Millis } from '../../../model/ids.ts';
+import { afterMs, alertSubject, beforeMs, type Scene } from './scene.ts';
+
+/** The end of the story. An alert or a rollback may take some minutes. */
+export const endOf = ({ at, focusAt }: Scene): Millis => Math.max(at, focusAt) + 30 * 60_000;
+
+/** All that followed the incident, or else the time. */
+export function sequelOf(scene: Scene): JournalEvent[] {
+  const { kind, name, incident, focusAt, cellId, journal, own } = scene;
+  const isLoss = incident?.type === 'instance.suspect' || incident?.type === 'cell.lost';
+  const subjects = [name, incident?.subject, ...(isLoss ? [cellId] : [])];
+  // The brain notes the loss of a cell and of its instances in either order.
+  const since = incident === undefined ? focusAt + 1 : focusAt - (kind === 'cell' && isLoss ? 10_000 : 0);
+  const isThen = (event: JournalEvent): boolean =>
+    event.at >= since && event.at <= endOf(scene) && event !== incident;
+  const then = journal.filter(isThen);
+  const moved =
+    kind === 'cell' ? then.filter((one) => one.type === 'instance.suspect' && one.cellId === name) : [];
+  const movedLrps = new Set(moved.map(sourceOf));
+  const others = then.filter((event) => {
+    if (event.type === 'alert.sent') return subjects.includes(alertSubject(event) ?? '');
+    if (kind !== 'cell') return isLoss && event.type === 'cell.joined' && event.subject === cellId;
+    const isBack = event.type === 'instance.running' || event.type === 'instance.recovered';
+    return isBack && (movedLrps.has(sourceOf(event)) || event.subject === incident?.subject);
+  });
+  return [...own.filter(isThen), ...moved, ...others].sort((a, b) => a.at - b.at);
+}
+
+/** The event after each of these says more. */
+const steps: readonly EventType[] = [
+  'instance.placed',
+  'instance.evacuating',
+  'schedule.started',
+  'events.dropped',
+];
+const isStep = ({ type, cause, actor }: JournalEvent): boolean =>
+  steps.includes(type) || (type === 'instance.retired' && actor === undefined && cause?.code === 'replaced');
+
+const shownMax = 10;
+
+/** A crash loop must not hide the rollback or the alert, or how it ended. */
+export function shownSequel(sequel: readonly JournalEvent[]): { events: JournalEvent[]; moreEvents: number } {
+  const all = sequel.filter((event) => !isStep(event));
+  const rare = all.filter(({ type }) => !type.startsWith('instance.') && !type.startsWith('task.'));
+  const chosen = new Set([...new Set([...rare.slice(0, 6), ...all.slice(-1), ...all])].slice(0, shownMax));
+  return { events: all.filter((event) => chosen.has(event)), moreEvents: all.length - chosen.size };
+}
+
+const hostEventsMax = 4;
+const onHost: readonly EventType[] = ['instance.running', 'task.started', 'volume.backup', 'volume.copied'];
+
+/** Of others on the host. Trouble comes first, and then what is nearest in time. */
+export function hostEvents(scene: Scene, cellId: string, shown: readonly JournalEvent[]) {
+  const { journal, own, incident, focusAt } = scene;
+  const isKnown = new Set([...own, ...shown, incident]);
+  const isGrave = (event: JournalEvent): boolean =>
+    event.type === 'instance.crashed' || event.type.startsWith('cell.') || isFailedTask(event);
+  const all = journal.filter(
+    (event) =>
+      event.at >= focusAt - beforeMs &&
+      event.at <= focusAt + afterMs &&
+      (event.cellId === cellId || event.subject === cellId) &&
+      (isGrave(event) || onHost.includes(event.type)) &&
+      !isKnown.has(event),
+  );
+  const distance = (event: JournalEvent): number =>
+    Math.abs(event.at - focusAt) + (isGrave(event) ? 0 : beforeMs);
+  const events = all.toSorted((a, b) => distance(a) - distance(b)).slice(0, hostEventsMax);
+  return { events: events.sort((a, b) => a.at - b.at), moreEvents: all.length - events.length };
+}

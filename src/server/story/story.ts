@@ -1,0 +1,132 @@
+/** The handler of `skep why --at`. It asks the cells for the lines and the metrics of the time. */
+import { seesValues } from '../../api/access.ts';
+import { type MetricHistory, minuteMs } from '../../api/metrics/history-shapes.ts';
+import { withDeadline } from '../../base/clock.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { didYouMean } from '../../base/core/words.ts';
+import { eventFacts } from '../../model/event-facts.ts';
+import type { CellId } from '../../model/ids.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { currentState, type Handler } from '../context.ts';
+import { type SearchContext, storedLines } from '../logs/search-logs.ts';
+import { noSuchCell } from '../lookup.ts';
+import { metricHistory } from '../metrics/history.ts';
+import { composeStory, type Evidence, storyLinesMax, storyMinutes } from './core/compose.ts';
+import { kindOf, type Scene, sceneOf } from './core/scene.ts';
+
+/** The clock of a client may be so much ahead. */
+const aheadMaxMs = 5 * minuteMs;
+/** A silent cell must not use up the time of the whole request. */
+const linesDeadlineMs = 6_000;
+/** The clock of a cell may be a little ahead, and its last lines come just before the crash. */
+const skewMs = 2_000;
+
+const story: Handler<'story'> = async (context, { params: { name }, query }, { signal, caller }) => {
+  const state = await currentState(context, signal);
+  const now = context.clock.now();
+  if (query.at > now + aheadMaxMs) {
+    const hint = `give an earlier time; the server's clock says ${new Date(now).toISOString()}`;
+    throw new SkepError('InvalidRequest', 'that time is in the future', { field: 'at', hint });
+  }
+  const { index, kind: asked = index === undefined ? undefined : 'lrp' } = query;
+  if (index !== undefined && asked !== 'lrp') {
+    const hint = 'leave the index out';
+    throw new SkepError('InvalidRequest', `a ${asked} has no instances`, { field: 'index', hint });
+  }
+  const kind = kindOf(state, name, asked && [asked]);
+  if (kind === undefined && asked === 'cell') throw noSuchCell(state, name);
+  const scene = sceneOf(state, { kind: kind ?? asked ?? 'lrp', name, index, at: Math.min(query.at, now) });
+  const [lines, metrics] = await Promise.all([
+    linesOf(context, scene, signal),
+    metricsOf(context, state, scene, signal),
+  ]);
+  // Lines and metrics may outlast all events of a removed LRP.
+  if (kind === undefined && lines.lines.length === 0 && metrics.usage === undefined) {
+    const names = [
+      ...state.desired.keys(),
+      ...state.tasks.keys(),
+      ...state.schedules.keys(),
+      ...state.cells.keys(),
+    ];
+    const hint = didYouMean(name, names) ?? '`skep events` shows the names that Skep remembers';
+    const message = `Skep remembers no ${asked ?? 'LRP, task, schedule or cell'} "${name}"`;
+    throw new SkepError('ResourceNotFound', message, { field: 'name', hint });
+  }
+  return composeStory(state, scene, { ...lines, ...metrics }, seesValues(caller));
+};
+
+async function linesOf(
+  context: SearchContext,
+  { workload, incident, cellId, focusAt }: Scene,
+  signal: AbortSignal,
+): Promise<Pick<Evidence, 'lines' | 'missingLines'>> {
+  if (workload === undefined) return { lines: [], missingLines: [] };
+  // During an update the old instance of the index writes too.
+  const { instanceGuid, isRestarted } = incident ? eventFacts(incident) : {};
+  const hasEnded = workload.kind === 'task' || (instanceGuid !== undefined && !isRestarted);
+  const query = {
+    [workload.kind]: [workload.name],
+    cell: incident?.cellId as CellId | undefined,
+    instanceGuid,
+    until: focusAt + (hasEnded ? skewMs : 0),
+    tail: storyLinesMax,
+  };
+  const late = () => new SkepError('Timeout', `no answer within ${linesDeadlineMs / 1_000} s`);
+  try {
+    const { lines, missing } = await withDeadline(context.clock, linesDeadlineMs, signal, late, (within) =>
+      storedLines(context, query, within),
+    );
+    return { lines: lines.slice(-2 * storyLinesMax), missingLines: missing };
+  } catch (error) {
+    signal.throwIfAborted();
+    return {
+      lines: [],
+      missingLines: [{ reason: 'failed', cellId: cellId ?? 'a host', text: messageOf(error) }],
+    };
+  }
+}
+
+async function metricsOf(
+  context: SearchContext,
+  state: ClusterState,
+  { workload, cellId: known, focusAt, states }: Scene,
+  signal: AbortSignal,
+): Promise<Omit<Evidence, 'lines' | 'missingLines'>> {
+  const until = focusAt - (focusAt % minuteMs) + minuteMs;
+  const period = { since: Math.max(0, until - storyMinutes * minuteMs), until, stepMinutes: 1 };
+  const cells = new Set([known, ...states.map(({ cellId }) => cellId)].filter((one) => one !== undefined));
+  const missingMetrics: string[] = [];
+  const ask = async (query: Parameters<typeof metricHistory>[2]): Promise<MetricHistory['series']> => {
+    try {
+      const { series, missing } = await metricHistory(context, state, { ...period, ...query }, signal);
+      for (const { cell, text } of missing)
+        if (cells.size === 0 || cells.has(cell)) missingMetrics.push(text);
+      return series;
+    } catch (error) {
+      if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
+      missingMetrics.push(`the metrics of ${query.cell}: the host is no longer in the cluster`);
+      return [];
+    }
+  };
+  const own =
+    workload &&
+    ask({
+      kind: 'instance',
+      name: workload.name,
+      cell: known as CellId | undefined,
+      sort: 'memory',
+      limit: 1,
+    });
+  const cell = (known ?? (await own)?.[0]?.cells[0]) as CellId | undefined;
+  const ofHost = (kind: 'host' | 'instance', sort: 'cpu' | 'memory') =>
+    cell ? ask({ kind, cell, sort, limit: 4 }) : [];
+  const [usage, [hostUsage], byMemory, byCpu] = await Promise.all([
+    own,
+    ofHost('host', 'cpu'),
+    ofHost('instance', 'memory'),
+    ofHost('instance', 'cpu'),
+  ]);
+  return { usage: usage?.[0], cellId: cell, hostUsage, byMemory, byCpu, missingMetrics };
+}
+
+export const storyHandlers = { story };

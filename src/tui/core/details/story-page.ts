@@ -1,0 +1,43 @@
+/** The page of `skep why --at`, for the time of an event. */
+import { type StoryQuestion, storyCommand, storyKinds } from '../../../api/story/story-command.ts';
+import { storyPage as pageLines } from '../../../api/story/story-page.ts';
+import type { ViewRow } from '../../../api/views/view-shapes.ts';
+import { type Page, poll } from '../page.ts';
+import { instanceNamed } from '../subject.ts';
+import { textPage } from '../text-page.ts';
+import { answerOf, problemLines } from './lines.ts';
+
+/** Each answer makes cells search their files, and the past changes little. */
+const everyMs = 60_000;
+
+/** Undefined: the event is about something that has no story. */
+export function questionOfEvent({ values }: ViewRow): StoryQuestion | undefined {
+  const [topic] = String(values['type']).split('.');
+  const kind = topic === 'instance' ? 'lrp' : storyKinds.find((one) => one === topic);
+  return kind && { kind, name: String(values['subject']), at: Number(values['at']) };
+}
+
+export function storyPage(question: StoryQuestion): Page {
+  const { kind, name, at } = question;
+  const instance = instanceNamed(name);
+  const input = { params: { name: instance?.guid ?? name }, query: { at, kind, index: instance?.index } };
+  return textPage({
+    crumb: `why(${name})`,
+    title: `what happened to ${name}`,
+    wants: [poll('story', 'story', input, everyMs)],
+    lines(facts, { settings }) {
+      const story = answerOf(facts, 'story', 'story');
+      const offsetMinutes = (time: number) =>
+        settings.times === 'utc' ? 0 : new Date(time).getTimezoneOffset();
+      return [
+        ...problemLines(facts),
+        ...(story === undefined ? [] : pageLines(story, offsetMinutes)).map(({ text, role }) => ({
+          text,
+          role: role === 'title' || role === 'bad' ? role : undefined,
+          table: role === 'table',
+        })),
+      ];
+    },
+    command: () => storyCommand(question),
+  });
+}

@@ -1,0 +1,104 @@
+/** Row 89: `skep why --at` tells of a kill for memory after the containers are gone. The row prints each page. */
+import { timeWord } from '../../../src/api/story/story-command.ts';
+import type { JournalEvent } from '../../../src/model/event.ts';
+import { eventually } from '../../kit/e2e-cluster.ts';
+import { startReceivers, urls } from '../hosts/alert-receivers.ts';
+import { image } from '../hosts/load.ts';
+import { clearAway, types } from '../hosts/operator.ts';
+import { must, shell } from '../hosts/rig.ts';
+import type { Row, RowDefinition } from '../row.ts';
+
+const quickly = '--healthy-for 1s --watch-for 2s --yes';
+/** It takes a mebibyte every 1.5 s, until it has CACHE_MB. */
+const fills = `awk "BEGIN { for (s = 1; length(s) < 1048576;) s = s s; while (n < $CACHE_MB) { kept[++n] = n s; print \\"cache has \\" n \\" of $CACHE_MB MB\\"; fflush(); system(\\"sleep 1.5\\") } system(\\"sleep 100000\\") }"`;
+
+async function runs(row: Row, name: string, flags: string, program: string): Promise<string> {
+  const guid = `${row.prefix}-${name}`;
+  row.replaced.add(guid);
+  const command = `sh -c 'trap exit TERM; ${program} & wait $!'`;
+  await must('h1', `skep run ${guid} ${image} --pull never -m 64 ${flags} -- ${command}`);
+  return guid;
+}
+
+const firstEvent = (name: string, type: string): Promise<JournalEvent> =>
+  eventually(`${type} of ${name}`, 240_000, async () => {
+    const events = JSON.parse(await must('h1', `skep events ${name} --since 1h -o json`)) as JournalEvent[];
+    const found = events.find((event) => event.type === type);
+    if (found === undefined) throw new Error('not yet');
+    return found;
+  });
+
+function shows(row: Row, page: string, parts: Readonly<Record<string, RegExp>>): void {
+  for (const [what, pattern] of Object.entries(parts)) row.holds(what, pattern.test(page));
+}
+
+async function killedForMemory(row: Row): Promise<void> {
+  const onHost = '--constraint node.hostname==h4';
+  const db = await runs(row, 'db', `${onHost} -e CACHE_MB=20`, fills);
+  const web = await runs(row, 'web', `${onHost} -e CACHE_MB=4`, fills);
+  await types(row, `skep update ${web} -e CACHE_MB=500 --message 'a larger cache' ${quickly}`);
+  const { at } = await firstEvent(web, 'instance.crashed');
+  await row.untilRunning(web, 1, 60_000);
+  await types(row, `skep update ${web} -m 128 ${quickly}`);
+  await types(row, `skep update ${web} -e CACHE_MB=8 ${quickly}`);
+  const why = `skep why ${web} --at ${timeWord(at)}`;
+  const evidence = {
+    'the page names the kill and its host': /was killed for memory at \S+ on h4/,
+    'it has the last line of the killed container': /\| cache has [4-6]\d of 500 MB\n\n/,
+    'it has the memory beside the limit of that time': /\n +memory +.*\d\dM.*\n +of +64M/,
+    'it names the neighbour': /-db\/0 +memory up to/,
+    'it says that Skep started the instance again': /Skep started it again/,
+  };
+  shows(row, await types(row, why), { ...evidence, 'it has the diff': /env CACHE_MB 4 → 500/ });
+  await clearAway([web, db], []);
+  await eventually('the definitions are gone', 60_000, async () => {
+    if ((await shell('h1', `skep history ${web}`)).code === 0) throw new Error('not yet');
+  });
+  const page = await types(row, why);
+  const parts = [...Object.values(evidence), /env CACHE_MB changed/, /it was removed at/];
+  row.count('parts that the page lacks after the removal', parts.filter((one) => !one.test(page)).length, 0);
+}
+
+async function hostLost(row: Row): Promise<void> {
+  const receivers = await startReceivers();
+  try {
+    await must('h1', `skep alert add ${urls.webhook} 2>&1`);
+    const others = ['h1', 'h2', 'h3'].map((host) => `--constraint node.hostname!=${host}`).join(' ');
+    const api = await runs(row, 'api', `${others} -e CACHE_MB=2`, fills);
+    const { cellId: host = '' } = await firstEvent(api, 'instance.running');
+    shows(row, await types(row, `skep why ${api} --at now`), {
+      'a calm time has no crash': /recorded no crash/,
+    });
+    const start = await row.cutPower(host);
+    const story = await eventually('the alert', 120_000, async () => {
+      const command = receivers.hooks.find(({ data }) => data.code === 'cell.lost')?.data.story;
+      if (!command) throw new Error('not yet');
+      return command;
+    });
+    await firstEvent('webhook', 'alert.sent');
+    shows(row, await types(row, `TZ=Asia/Tokyo ${story}`), {
+      'the command of the alert tells of the loss and the alert': /was lost at[^]*sent an alert to webhook/,
+    });
+    shows(row, await types(row, `skep why ${api} --at now`), {
+      'the page of a moved service has its replacement': /lost its host[^]*had a replacement running on/,
+      'it says which lines are away': /\nMissing\n[^]*the host is away/,
+    });
+    await start();
+    await row.lab.cluster.whole();
+    await clearAway([api], []);
+  } finally {
+    await shell('h1', 'skep alert rm webhook --yes');
+    receivers.stop();
+  }
+}
+
+export const story: RowDefinition = {
+  id: 89,
+  fault:
+    'a service is killed for memory after an update, is replaced twice more and is removed; a host loses power',
+  hasLoad: false,
+  async play(row) {
+    await killedForMemory(row);
+    await hostLost(row);
+  },
+};
