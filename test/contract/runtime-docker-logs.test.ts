@@ -98,7 +98,7 @@ const numbers = (from: number, to: number): string[] =>
 const jsonFile = (options: Record<string, string>) => ({ logging: { driver: 'json-file', options } });
 const onDocker = test.skipIf(because(notOn('podman')));
 
-test.each([
+test.each<readonly [string, ContainerSpec['options']]>([
   ['default', {}],
   ...(notOn('podman') ? [] : [['local', { logging: { driver: 'local', options: {} } }] as const]),
 ])(

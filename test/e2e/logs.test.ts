@@ -6,8 +6,10 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } 
 import type { LocalAgent } from '../../src/cli/run/local-cluster.ts';
 import { type CliChild, startCli } from '../kit/cli/cli-child.ts';
 import { type E2eCluster, e2eCluster, eventually, run as runProgram, testImage } from '../kit/e2e-cluster.ts';
+import { longTest } from '../kit/long-run.ts';
 import { skepProgram } from '../kit/program.ts';
 import { openTerminal } from '../kit/tui/pty.ts';
+import { smallDisk } from '../kit/volumes/small-disk.ts';
 
 let cluster: E2eCluster;
 let server: LocalAgent;
@@ -126,6 +128,41 @@ describe('logs of what crashed', () => {
     await remove('dies');
   });
 });
+
+longTest(
+  'while the disk of the logs is full, an update works, status and doctor say so, and the log has a gap afterwards',
+  async () => {
+    const disk = smallDisk(16);
+    onTestFinished(() => disk.close());
+    const own = await e2eCluster({ cells: 1, servers: 1, elsewhere: { 'cell-1/data/logs': disk.path } });
+    onTestFinished(() => own.stop());
+    const said = async (line: string, ...rest: string[]): Promise<string> => {
+      const { stdout, stderr } = await own.skep([...line.split(' '), ...rest], { deadlineMs: 90_000 });
+      return stdout + stderr;
+    };
+    const shows = (line: string, text: string) =>
+      eventually(`${line} says ${text}`, 60_000, async () => expect(await said(line)).toContain(text));
+    disk.fill();
+    await said(
+      `run web ${testImage} -m 32 -- sh -c`,
+      `${quits}; seq 50000; echo round $ROUND; sleep 1d & wait`,
+    );
+    for (const line of ['status', 'doctor']) await shows(line, 'cannot store the logs of containers');
+    expect(await said('update web -e ROUND=2 --healthy-for 1s --watch-for 1s --yes')).toContain(
+      'run definition 2',
+    );
+    await eventually('the old one is gone', 60_000, async () =>
+      expect(await own.containers({ all: true })).toHaveLength(1),
+    );
+    disk.free();
+    await shows('logs web --since 1h --grep round', 'round 2');
+    await shows('logs web --since 1h --grep round', 'the cell could not write them');
+    await eventually('it is over', 60_000, async () =>
+      expect(await said('status')).not.toContain('cannot store'),
+    );
+  },
+  300_000,
+);
 
 describe('logs -f', () => {
   it('agrees with the stored log about what a rate limit drops', async () => {
