@@ -78,7 +78,6 @@ export const shownFields = words({
   enter: 'request',
   addUser: 'request',
   renewUser: 'request',
-  'socket:logs': 'lrp task instanceGuid sidecar grep',
   'socket:push': 'image',
   'socket:volumeImport': 'cell',
   'socket:image': 'image',
