@@ -1,8 +1,6 @@
 /** Tasks: reference/diego.md 2.1 to 2.3. */
 import type { Section } from './behaviour.ts';
 
-const noCallbacks = 'completed tasks have no callbacks: whoever waits watches the task (`skep task wait`)';
-
 export const taskRuns: Section = {
   title: '2.1 Tasks: create, run, result',
   behaviours: {
@@ -107,7 +105,7 @@ export const taskCancellation: Section = {
     44: { does: 'Cancelling an unknown task is an error' },
     45: { does: 'A PENDING task is cancelled without asking any cell; others are untouched' },
     46: { does: 'Cancelling a COMPLETED or RESOLVING task is an InvalidStateTransition' },
-    47: { does: 'The callback of a cancelled task is called', differs: noCallbacks },
+    47: { does: 'The callback of a cancelled task is called' },
     48: { does: 'Cancelling succeeds although the cell is not there or does not answer' },
     49: { does: 'Removing an LRP that is downloading cancels the download within 5 s' },
   },
@@ -133,32 +131,31 @@ export const taskRetries: Section = {
     },
     58: {
       does: 'A task is deleted 120 s after it completed; a younger one has its callback tried again',
-      differs: `nothing is tried again: ${noCallbacks}`,
+      differs:
+        'a task that failed, or whose callback never arrived, stays with its result and is a problem: nothing is lost in silence',
     },
     59: {
       does: 'A task stuck in RESOLVING is COMPLETED again after 30 s, and deleted once expired',
       differs:
-        'it is deleted after 30 s: whoever resolved it wanted just that, and there is no callback to repeat',
+        'its callback is sent again after 30 s without that step, and at least once however old the task is',
     },
     60: {
       does: 'A task whose record cannot be read is deleted',
       differs:
         'it is left alone, and reported by `skep status`: a later version may understand what this one cannot',
     },
-    61: { does: 'A callback is called once with the guid, then the task is gone', differs: noCallbacks },
-    62: { does: 'A callback that answers 4xx or 500 deletes the task all the same', differs: noCallbacks },
-    63: { does: 'A callback that answers 503 is tried again', differs: noCallbacks },
-    64: {
-      does: 'A callback that always answers 503 or 504 is tried three times; the task stays',
-      differs: noCallbacks,
-    },
-    65: { does: 'Without RESOLVING recorded no callback is made', differs: noCallbacks },
+    61: { does: 'A callback is called once with the guid, then the task is gone' },
+    62: { does: 'A callback that answers 4xx or 500 deletes the task all the same' },
+    63: { does: 'A callback that answers 503 is tried again' },
+    64: { does: 'A callback that always answers 503 or 504 is tried three times; the task stays' },
+    65: { does: 'Without RESOLVING recorded no callback is made' },
     66: { does: 'Without a callback URL a task is not moved to RESOLVING by itself' },
-    67: {
-      does: 'The callback of a task that fits nowhere is called after its retries',
-      differs: noCallbacks,
+    67: { does: 'The callback of a task that fits nowhere is called after its retries' },
+    68: {
+      does: 'Callbacks go over https with the server’s certificate, or http',
+      differs:
+        'the task’s cell sends them without a certificate, so that no user can act as the cluster; put a token into the URL',
     },
-    68: { does: 'Callbacks go over https with the server’s certificate, or http', differs: noCallbacks },
-    69: { does: 'A callback tells of RESOLVING and of the removal', differs: noCallbacks },
+    69: { does: 'A callback tells of RESOLVING and of the removal' },
   },
 };

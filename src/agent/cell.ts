@@ -271,6 +271,7 @@ class RunningCell implements Cell {
       upgrades: new Upgrades({ installer, log, presence }),
       cellId: config.cellId,
       find: (target, previous) => this.#find(target, previous),
+      callback: async (...asked) => (await import('./steps/callback.ts')).sendCallback(this.#cell, ...asked),
       clientOf: (attempt) => this.#tasks.clientOf(attempt),
       outputs: this.#tasks.inside,
       endOf: (container) => this.#instances.endOf(container),

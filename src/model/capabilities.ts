@@ -147,6 +147,17 @@ export const capabilities = {
     fields: { task: ['service', 'interactive'] },
   },
   logSearch: { cells: 'log-search', what: 'searches in stored logs', format: 1 },
+  // As the leader, an older server would delete the task without a word.
+  callbacks: {
+    servers: 'callbacks',
+    cells: 'callbacks',
+    what: 'callbacks of tasks',
+    format: newestFormat,
+    fields: {
+      task: ['completionCallbackUrl', 'callbackError', 'callbackGaveUpAt'],
+      event: ['type=task.callback'],
+    },
+  },
   requestIds: { what: 'the ids of requests', format: 1, fields: { event: ['requestId'] } },
   provedCopies: { cells: 'proved-copies', what: 'copies that are compared by content', format: 1 },
   wholePresence: {

@@ -25,6 +25,7 @@ export const eventTypes = [
   'task.cancelled',
   'task.rejected',
   'task.deleted',
+  'task.callback',
   'schedule.changed',
   'schedule.started',
   'schedule.failed',

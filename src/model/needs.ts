@@ -21,7 +21,8 @@ const known = new WeakMap<DesiredLrp | Task, Needs>();
 /** Undefined for most work. All instances of an LRP share the answer. */
 export function needsOf(work: DesiredLrp | Task): Needs | undefined {
   const limitsEgress = 'service' in work && work.service?.egress !== undefined;
-  const runsSteps = hasSteps(work);
+  const runsSteps =
+    hasSteps(work) || ('completionCallbackUrl' in work && work.completionCallbackUrl !== undefined);
   const hasSidecars = 'sidecars' in work && work.sidecars !== undefined;
   const asked = work.capAdd ?? work.sysctls ?? work.ulimits ?? work.gpus ?? work.devices;
   const option = work.securityOpt ?? work.networkMode ?? work.pidMode ?? work.logging;

@@ -29,7 +29,9 @@ const jobSchema = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('like'),
     service: processGuidSchema,
-    change: likeChangeSchema.omit({ interactive: true }).extend({ env: workloadShape.env }),
+    change: likeChangeSchema
+      .omit({ interactive: true, completionCallbackUrl: true })
+      .extend({ env: workloadShape.env }),
   }),
   /** A command inside one running instance of the service. */
   z.strictObject({
@@ -39,7 +41,10 @@ const jobSchema = z.discriminatedUnion('kind', [
     user: z.string().min(1).max(128).optional(),
   }),
   /** A new container of an image. Secrets without a version are the newest at each run. */
-  z.strictObject({ kind: z.literal('image'), task: taskSpecSchema.omit({ guid: true, interactive: true }) }),
+  z.strictObject({
+    kind: z.literal('image'),
+    task: taskSpecSchema.omit({ guid: true, interactive: true, completionCallbackUrl: true }),
+  }),
 ]);
 export type Job = z.infer<typeof jobSchema>;
 

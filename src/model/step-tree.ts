@@ -82,7 +82,7 @@ function hostOfUrl(url: string): string | undefined {
   return rest.includes('@') ? undefined : host;
 }
 
-function shownUrl(url: string, maskOf: (text: string) => string): string {
+export function shownUrl(url: string, maskOf: (text: string) => string = () => hidden): string {
   const host = hostOfUrl(url);
   const rest = url.replace(/^https?:\/\//, '').slice(host === undefined ? 0 : host.length + 1);
   if (isMask(rest)) return url;

@@ -30,7 +30,14 @@ export const likeChangeSchema = updatedFieldsSchema
     logBytesPerSecond: true,
     priority: true,
   })
-  .extend(taskSpecSchema.pick({ resultFile: true, interactive: true, timeLimitMs: true }).shape);
+  .extend(
+    taskSpecSchema.pick({
+      resultFile: true,
+      interactive: true,
+      timeLimitMs: true,
+      completionCallbackUrl: true,
+    }).shape,
+  );
 export type LikeChange = z.infer<typeof likeChangeSchema>;
 
 export type UnnamedTask = Omit<TaskSpec, 'guid'>;

@@ -1,4 +1,5 @@
 /** A task: it runs an image at most once. This file has its record and how its state may change. */
+
 import { z } from 'zod';
 import { type Refusal, refusalSchema } from './actual-lrp.ts';
 import { type CrashCause, crashCauseSchema, recordedCause } from './crash-cause.ts';
@@ -16,6 +17,7 @@ import { imageReferenceSchema } from './image-reference.ts';
 import { type MoveCause, moveCauseSchema } from './move-cause.ts';
 import { placementSchema } from './placement.ts';
 import { serviceSettingsSchema } from './service.ts';
+import { awaitsCallback } from './task-callback.ts';
 import { clipReason, workloadShape } from './workload.ts';
 
 export const taskStates = ['PENDING', 'RUNNING', 'COMPLETED', 'RESOLVING'] as const;
@@ -31,6 +33,15 @@ const specShape = {
   resultFile: z.string().startsWith('/', 'must be an absolute path').optional(),
   /** It fails when it has run for so long, in ms. */
   timeLimitMs: z.number().int().min(1).optional(),
+  /** Gets a POST when the task has ended. Then the task is deleted. See docs/jobs.md. */
+  completionCallbackUrl: z
+    .string()
+    .max(8_192)
+    .regex(
+      /^(https?:\/\/[^\s/]|\$\{[\w.-]+\})\S*$/,
+      'must begin with http:// or https://, or with a reference to a secret, and hold no space',
+    )
+    .optional(),
   /** Where it may connect to, as in the `service` of an LRP. */
   service: serviceSettingsSchema.pick({ mayReach: true, egress: true }).optional(),
   /**
@@ -47,7 +58,7 @@ export type TaskInput = z.input<typeof taskSpecSchema>;
 export const taskSchema = z.object({
   ...specShape,
   v: z.literal(1),
-  /** `PENDING` waits or starts, `RUNNING` runs, `COMPLETED` has ended, `RESOLVING` is being removed. */
+  /** `PENDING` waits or starts, `RUNNING` runs, `COMPLETED` has ended, `RESOLVING` is sending its callback. */
   state: z.enum(taskStates),
   /** The schedule that started it. That schedule reports its failure, and decides how long its log stays. */
   schedule: z.string().optional(),
@@ -78,6 +89,10 @@ export const taskSchema = z.object({
   cause: moveCauseSchema.optional(),
   /** When somebody read the log of the failed task. Then it is no news any more. */
   seenAt: z.number().optional(),
+  /** Why the last round of its callback failed. */
+  callbackError: z.string().optional(),
+  /** When Skep stopped trying its callback, in ms since 1970. */
+  callbackGaveUpAt: z.number().optional(),
   /** Exit status of its command. */
   exitCode: z.number().int().optional(),
   /** Content of `resultFile`. */
@@ -157,7 +172,8 @@ export interface TaskOutcome {
 
 /** RUNNING → COMPLETED, by the cell that runs it. Completing it again changes nothing. */
 export function completeTask(task: Task, cellId: CellId, outcome: TaskOutcome, now: Millis): TaskMove {
-  if (task.state === 'COMPLETED' && task.cellId === cellId) return { ok: true, changed: false, next: task };
+  if ((task.state === 'COMPLETED' || awaitsCallback(task)) && task.cellId === cellId)
+    return { ok: true, changed: false, next: task };
   if (task.state !== 'RUNNING') return illegal(task, 'COMPLETED');
   if (task.cellId !== cellId) return otherCell(task, cellId);
   return completed(task, outcome, now);
@@ -188,13 +204,19 @@ export function failTask(task: Task, reason: string, now: Millis, cause?: MoveCa
 /** A server that `knows` this lets a new task have the name of a failed one that is kept. Others refuse the name. */
 export const keptFailures = 'kept-failures';
 
+/** It or its callback has failed, and nothing more will happen to it. It stays so that somebody can look. */
+export const isKeptFailure = (task: Task): boolean =>
+  task.state === 'COMPLETED' &&
+  task.schedule === undefined &&
+  (task.completionCallbackUrl === undefined ? task.failed : task.callbackGaveUpAt !== undefined);
+
 /** Whether it failed long enough ago that a new task may have its name. */
-export const givesUpName = ({ state, failed, schedule, firstCompletedAt = 0 }: Task, now: Millis): boolean =>
-  state === 'COMPLETED' && failed && schedule === undefined && now - firstCompletedAt >= defaults.taskKeptMs;
+export const givesUpName = (task: Task, now: Millis): boolean =>
+  isKeptFailure(task) && now - (task.firstCompletedAt ?? 0) >= defaults.taskKeptMs;
 
 /** Whether it has ended, and its cell is to keep its log. */
-export const keepsLog = ({ state, failed, schedule }: Task): boolean =>
-  state === 'COMPLETED' && (failed || schedule !== undefined);
+export const keepsLog = (task: Task): boolean =>
+  awaitsCallback(task) || isKeptFailure(task) || (task.state === 'COMPLETED' && task.schedule !== undefined);
 
 export const isOpenTask = ({ state }: Task): boolean => state === 'PENDING' || state === 'RUNNING';
 

@@ -2,7 +2,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { FakeSender } from '../../test/kit/alerts/fake-sender.ts';
 import { buildService, buildShop, knowingCell } from '../../test/kit/applications/application-world.ts';
-import { buildDesired } from '../../test/kit/builders.ts';
+import { buildDesired, buildTask } from '../../test/kit/builders.ts';
 import { CellRequests } from '../../test/kit/cells/cell-requests.ts';
 import { testVault } from '../../test/kit/secrets/vault.ts';
 import { routes } from '../api/endpoints.ts';
@@ -16,7 +16,14 @@ import type { Volume } from '../model/volume.ts';
 import { createPlanner } from '../scheduler/planner.ts';
 import type { Bbs } from '../store/bbs.ts';
 import { encode } from '../store/core/codec.ts';
-import { desiredKey, leaderKey, presenceKey, routeCertificateKey, volumeKey } from '../store/core/keys.ts';
+import {
+  desiredKey,
+  leaderKey,
+  presenceKey,
+  routeCertificateKey,
+  taskKey,
+  volumeKey,
+} from '../store/core/keys.ts';
 import type { ApiContext, Call } from './context.ts';
 import { operations } from './http/operations.ts';
 import { leaderLoops } from './leader-loops.ts';
@@ -71,6 +78,11 @@ const work: Record<string, (context: ApiContext, call: Call) => Promise<unknown>
   'image-watch': (context, call) => {
     const lrp = buildDesired({ watchImage: {} });
     return seed(context, call, desiredKey(lrp.guid), lrp);
+  },
+  // No cell is connected, and that is stored.
+  callbacks: (context, call) => {
+    const task = buildTask({ state: 'COMPLETED', completionCallbackUrl: 'http://a.test' });
+    return seed(context, call, taskKey(task.guid), task);
   },
   async 'secret-updates'(context, call) {
     const secret = { params: { name: 'db' }, query: { kind: 'secret' } } as const;

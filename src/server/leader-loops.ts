@@ -1,7 +1,9 @@
 /** What the leader does beside the brain. The daemon and the simulation run every loop of this list. */
+
 import { alerter } from './alerts/loop.ts';
 import { applier } from './applications/applier.ts';
 import { autoscaler } from './autoscale/loop.ts';
+import { callbackSender } from './callbacks/loop.ts';
 import { imageWatcher } from './images/watch/loop.ts';
 import type { LeaderLoop } from './leader-loop.ts';
 import { certificateKeeper } from './routes/https/keeper.ts';
@@ -20,4 +22,5 @@ export const leaderLoops: readonly LeaderLoop<Issuing>[] = [
   alerter,
   scheduleRunner,
   imageWatcher,
+  callbackSender,
 ];

@@ -6,6 +6,7 @@ import type { ImageWatch } from '../../src/model/image-watch.ts';
 import type { Route } from '../../src/model/route.ts';
 import type { RouteCertificate } from '../../src/model/route-certificate.ts';
 import type { Secret } from '../../src/model/secret.ts';
+import { awaitsCallback } from '../../src/model/task-callback.ts';
 import {
   applicationKey,
   revisionKey,
@@ -51,8 +52,14 @@ export function applicationProblems(cluster: Cluster): string[] {
     watchProblems,
     certificateProblems,
     scheduleProblems,
+    callbackProblems,
   ].flatMap((of) => of(cluster));
 }
+
+const callbackProblems = ({ checker }: Cluster): string[] =>
+  [...checker.tasks.values()]
+    .filter((task) => awaitsCallback(task) && task.callbackError === undefined)
+    .map(({ guid }) => `nobody has tried the callback of ${guid}`);
 
 function applyProblems(cluster: Cluster): string[] {
   const shop = shopOf(cluster);

@@ -27,6 +27,7 @@ export class ApplicationWorkload {
   readonly #client: Client;
   #wish: ApplicationInput | undefined;
   #values = 0;
+  #tasks = 0;
   #mendedAt = 0;
 
   constructor(client: Client) {
@@ -40,6 +41,7 @@ export class ApplicationWorkload {
     while (await pause(cluster.world.clock, 1_000 + Math.floor(rng.next() * 2 * meanMs), signal)) {
       const chance = rng.next();
       if (chance < 0.2 && !this.#has('feed')) this.#run('feed', { image: 'feed:1.1', watchImage });
+      if (chance > 0.6 && chance < 0.7) this.#callBack();
       if (chance < 0.4) this.#up(this.#nextShop());
       else if (chance < 0.65) this.#setToken();
       else if (chance < 0.85) this.#setTarget();
@@ -132,6 +134,17 @@ export class ApplicationWorkload {
   #run(guid: string, lrp: object): void {
     const body = desiredLrpSpecSchema.parse({ guid, image: 'web', ...size, ...lrp });
     this.#client.call(`run ${guid}`, (context, call) => operations.desireLrp(context, { body }, call));
+  }
+
+  /** No cell may use the network of its host, so none sends the callback, and the loop stores that. */
+  #callBack(): void {
+    const guid = `calls-${++this.#tasks}`;
+    const own = { networkMode: 'host', completionCallbackUrl: 'http://receiver.test' };
+    const body = routes.desireTask.body.parse({ guid, image: 'web', ...own });
+    this.#client.call(`task run ${guid}, and cancel it`, async (context, call) => {
+      await operations.desireTask(context, { body }, call);
+      await operations.cancelTask(context, { params: { guid: body.guid } }, call);
+    });
   }
 
   #renew(): void {

@@ -128,9 +128,10 @@ export function taskFault(change: TaskChange): string | undefined {
     case 'PENDING → COMPLETED':
       return after.failed ? undefined : `${move} with success`;
     case 'COMPLETED → RESOLVING':
+    case 'RESOLVING → COMPLETED':
       return undefined;
     case 'COMPLETED → COMPLETED':
-      return after.seenAt === undefined ? `${move} without a reason` : undefined;
+      return (after.seenAt ?? after.callbackError) === undefined ? `${move} without a reason` : undefined;
     case 'COMPLETED → PENDING': {
       const kept = now - (before.firstCompletedAt ?? 0);
       return isRenamed && kept >= defaults.taskKeptMs ? undefined : `lost its name ${kept} ms after its end`;

@@ -47,6 +47,7 @@ export class SimSteps {
       },
       withRunner: async (spec) => spec,
       asSleeper: unused,
+      emptyImage: unused,
       http: unused,
       run: async (place, step) => {
         await change(place.signal, () => this.#start(place, step));

@@ -1,5 +1,8 @@
 /** Reads the commands of images and containers, for containers whose first process is Skep's own. */
+import { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { SkepError } from '../../base/core/errors.ts';
+import { limit } from '../limit.ts';
 import type { Commands } from '../steps/ports.ts';
 import type { DockerRuntimeOptions } from './docker-runtime.ts';
 import { connectEngine, findEngine } from './engine.ts';
@@ -11,9 +14,23 @@ interface Config {
   readonly StopSignal?: string;
 }
 
+/** Podman would put `localhost/` before a shorter name. */
+const empty = { repo: 'localhost/skep-empty', tag: '1' };
+
 export function dockerCommands({ dockerHost, clock, log }: DockerRuntimeOptions): Commands {
   const engine = connectEngine({ address: findEngine(dockerHost), clock, log });
+  const imports = limit(1);
   return {
+    emptyImage: (signal) =>
+      imports.run(async () => {
+        if ((await findImage(engine, `${empty.repo}:${empty.tag}`, signal)) === undefined)
+          await engine.call({ what: 'make an empty image', signal }, async (docker, abortSignal) => {
+            // Two blocks of zeros are a tar archive without files.
+            const archive = Readable.from([Buffer.alloc(1_024)]);
+            await text(await docker.importImage(archive, { ...empty, abortSignal }));
+          });
+        return `${empty.repo}:${empty.tag}`;
+      }, signal),
     async ofImage(image, signal) {
       const found = await findImage(engine, image, signal);
       if (found === undefined) throw new SkepError('ResourceNotFound', `no such image: ${image}`);

@@ -3,6 +3,7 @@
  * connection to that server.
  */
 
+import type { CallbackAnswer, CallbackRequest } from '../../api/cells/callback-shapes.ts';
 import { cellStreamPath, type StreamRequest } from '../../api/cells/cell-protocol.ts';
 import type { LogEnd } from '../../api/cells/log-end.ts';
 import { controlSchema, packFrame, unpackFrame } from '../../api/cells/stream-frames.ts';
@@ -63,6 +64,7 @@ export interface StreamsOptions {
   readonly witness?: Witness | undefined;
   /** The logs of tasks that have no container. */
   readonly outputs?: { outputOf(attempt: string): StreamService<LogsRequest> | undefined };
+  callback?(request: CallbackRequest, signal: AbortSignal): Promise<CallbackAnswer>;
   readonly cellId: string;
   find(query: StreamTarget, previous: boolean): Container | undefined;
   /** Undefined unless it is the attempt of an interactive task. */
@@ -183,6 +185,8 @@ async function serveKind(
       return await options.images?.serve(socket, request, signal);
     case 'volume':
       return await options.volumes?.serve(socket, request.ask, signal);
+    case 'callback':
+      return await sendData(socket, await options.callback?.(request, signal));
     case 'connections':
       return await sendData(socket, await routerOf(options).connections({ signal }));
     case 'requests':

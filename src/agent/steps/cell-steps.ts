@@ -98,8 +98,7 @@ export class CellSteps {
   }
 
   /**
-   * Sends requests as the container of a task would, also when that has ended. The image of the task must be on this
-   * host, and `use` has two minutes.
+   * Sends requests as the container of a task would, also when that has ended. `use` has two minutes.
    */
   async httpAs<T>(task: Task, signal: AbortSignal, use: (send: SendHttp) => Promise<T>): Promise<T> {
     const { withStandIn } = await import('./stand-in.ts');

@@ -56,6 +56,7 @@ export interface StepTools {
   withRunner(spec: ContainerSpec, signal: AbortSignal): Promise<ContainerSpec>;
   /** The container with a first process that only sleeps, for `http`. */
   asSleeper(spec: ContainerSpec, seconds: number): ContainerSpec;
+  readonly emptyImage: Commands['emptyImage'];
   /** Starts the process unless it has begun, and returns its exit status. When the signal aborts, it runs on. */
   run(place: StepPlace, step: RunStep): Promise<number>;
   /** A process that has not begun then never does. */
@@ -89,6 +90,8 @@ export interface Commands {
     readonly args: string[];
     readonly stopSignal: string | undefined;
   }>;
+  /** Makes sure that the engine has an image without files, and returns its name. */
+  readonly emptyImage: (signal: AbortSignal) => Promise<string>;
   /** Without its entrypoint. */
   ofContainer(id: string, signal: AbortSignal): Promise<string[]>;
 }

@@ -27,12 +27,13 @@ export async function withStandIn<T>(
   const owner = { clusterId: cell.owner().clusterId, cellId: `${cell.config.cellId}+http` };
   for (const left of await runtime.list({ ...owner, signal }))
     if (left.state === 'exited') await runtime.remove(left.id, { signal });
-  const { identity, image, hostAddress, options = {} } = taskSpec(cell.owner(), task, randomName(cell.rng));
+  const { identity, hostAddress, options = {} } = taskSpec(cell.owner(), task, randomName(cell.rng));
   const { networkMode, extraHosts, dns, dnsSearch, dnsOptions } = options;
   const spec = tools.asSleeper(
     {
       identity: { ...identity, ...owner },
-      image,
+      // A task may have failed because its own image is missing.
+      image: await tools.emptyImage(signal),
       hostAddress,
       ...program,
       ...limits,

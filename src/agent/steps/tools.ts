@@ -54,6 +54,7 @@ export async function stepTools(options: ToolsOptions): Promise<StepTools> {
   return {
     journal: journalIn(journal),
     http,
+    emptyImage: commands.emptyImage,
     async withRunner(spec, signal) {
       const image = await commands.ofImage(spec.image, signal);
       const ownArgs = spec.args.length > 0 || spec.entrypoint !== undefined ? spec.args : image.args;

@@ -26,6 +26,7 @@ import { servicesMessageSchema } from '../services/service-list.ts';
 import { sinkListSchema, sinkRequest, sinkTestRequest } from '../sinks/sink-protocol.ts';
 import { volumeAskSchema } from '../volumes/volume-asks.ts';
 import { toldVolumesSchema, volumeRequests } from '../volumes/volume-protocol.ts';
+import { callbackRequestSchema } from './callback-shapes.ts';
 import { consoleSessionSchema } from './console-shapes.ts';
 import { usageRowsMax } from './usage-shapes.ts';
 
@@ -306,6 +307,7 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
   logSearchRequestSchema,
   ...imageQuestions,
   ...useQuestions,
+  callbackRequestSchema,
   sinkTestRequest,
   /** `list`: one frame that says which of the images the cell has. The others move one image: see base/image-wire.ts. */
   z.object({

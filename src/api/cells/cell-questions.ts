@@ -2,6 +2,7 @@
  * What servers ask cells: the request that opens a stream, and the schema of the one frame that answers it. Some
  * questions travel under another kind, because the first cells disconnect when they get a kind that they do not know.
  */
+
 import { z } from 'zod';
 import { adoptedSetSchema, engineSurveySchema, type ForeignAsk } from '../applications/foreign-shapes.ts';
 import { copiesSchema } from '../images/image-copies.ts';
@@ -18,6 +19,7 @@ import { listenersAnswerSchema } from '../services/listener-shapes.ts';
 import { sinkTestAnswerSchema } from '../sinks/sink-protocol.ts';
 import { type KeptAsk, keptOnCellSchema } from '../volumes/kept-data.ts';
 import type { VolumeAsk } from '../volumes/volume-asks.ts';
+import { callbackAnswerSchema } from './callback-shapes.ts';
 import type { StreamRequest } from './cell-protocol.ts';
 import { consoleListSchema } from './console-shapes.ts';
 import { statsSampleSchema } from './stats-shapes.ts';
@@ -80,6 +82,9 @@ export const cellQuestions = {
   },
   /** The cell refuses when the registry does not accept the login. */
   login: { request: ownKind('login'), answer: z.object({}) },
+
+  /** The cell refuses when it cannot ask the receiver. */
+  callback: { request: ownKind('callback'), answer: callbackAnswerSchema },
 
   connections: { request: ownKind('connections'), answer: connectionsAnswerSchema },
   listening: { request: ownKind('listening'), answer: listeningAnswerSchema },

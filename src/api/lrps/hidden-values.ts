@@ -5,7 +5,7 @@ import type { ContainerOptions } from '../../model/container-options.ts';
 import type { Definition } from '../../model/definition.ts';
 import type { ForwardAuth } from '../../model/route.ts';
 import { hidden, shownCommand, shownLine, shownPath } from '../../model/shown-command.ts';
-import { type Step, shownSteps, type WithSteps } from '../../model/step-tree.ts';
+import { type Step, shownSteps, shownUrl, type WithSteps } from '../../model/step-tree.ts';
 import type { EnvVar } from '../../model/workload.ts';
 import { loginShells } from '../cells/console-shapes.ts';
 import type { Difference } from '../status/plan-shapes.ts';
@@ -71,10 +71,12 @@ export function hiddenWords(work: Commands): string[] {
 
 /** An LRP, a definition or a task. The options of a log driver may hold the token of a log service. */
 function workWithoutValues(work: Parts, env: readonly EnvVar[]): Parts {
+  const url = work['completionCallbackUrl'];
   const logging = work['logging'] as ContainerOptions['logging'];
   return {
     ...work,
     ...shownCommands(work),
+    ...(typeof url === 'string' && { completionCallbackUrl: shownUrl(url) }),
     ...(env.length > 0 && { env: env.map(({ name }) => ({ name, value: '' })), envHidden: true }),
     ...(logging?.options && { logging: withoutOptions(logging) }),
     ...(Array.isArray(work['sidecars']) && { sidecars: withoutValues(work['sidecars']) }),

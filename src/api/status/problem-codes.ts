@@ -154,6 +154,12 @@ const kinds = {
     warning: 'jobs cannot run',
     means: 'its service is gone or stopped, or the clock went back behind its last run',
   },
+  'task.callback': {
+    subject: 'task',
+    list: 'tasks',
+    warning: 'callbacks were given up',
+    means: 'its receiver never got its end. It lasts until the task is removed, at most a day',
+  },
   'task.unplaced': {
     subject: 'task',
     list: 'tasks',

@@ -15,6 +15,7 @@ import { instanceName } from '../../model/instance-name.ts';
 import { noNewContainers } from '../../model/new-containers.ts';
 import { nextStartOf } from '../../model/restart-policy.ts';
 import type { Task } from '../../model/task.ts';
+import { callbackTrouble } from '../../model/task-callback.ts';
 import { isBound } from '../../model/trouble.ts';
 import { formatAge, formatDuration } from './format.ts';
 import type { Column } from './table.ts';
@@ -276,7 +277,9 @@ function tookOf(task: Task, now: number): string {
 
 /** Why it failed, or why it does not run yet. */
 export function taskReason(task: TaskView): string {
-  if (task.failed) return taskFailureText(task);
+  const callback = callbackTrouble(task);
+  if (task.failed) return taskFailureText(task) + (callback === undefined ? '' : `; ${callback}`);
+  if (callback !== undefined) return callback;
   if (task.state !== 'PENDING') return task.step ?? pullingWords(task.pulling);
   return task.placementError?.message ?? task.rejectionReason ?? '';
 }

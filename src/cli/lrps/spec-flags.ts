@@ -102,6 +102,7 @@ export function withSpecFlags(command: Command): Command {
 const fieldFlags: Readonly<Record<string, string>> = {
   guid: 'NAME',
   image: 'IMAGE',
+  completionCallbackUrl: '--callback',
   'change.image': '--image',
   memoryMb: '--memory in MiB',
   diskMb: '--disk in MiB',

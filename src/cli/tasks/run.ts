@@ -24,6 +24,7 @@ import { type WatchOptions, watchTask } from './watch.ts';
 interface RunFlags extends SpecFlags, PlacementFlags, WaitFlags {
   readonly app?: string;
   readonly resultFile?: string;
+  readonly callback?: string;
   readonly timeLimit?: number;
   readonly upload?: readonly string[];
   readonly like?: string;
@@ -54,6 +55,7 @@ Examples:
   $ skep task run night registry.local/backup:3 -d -- backup --full
   $ skep task run sum python:3 --download https://files.example/sum.tgz:/app --time-limit 5m \\
       --upload /tmp/sum.csv=https://files.example/sums -- python3 /app/sum.py
+  $ skep task run scan scanner:2 --result-file /out.json --callback https://ci.example/done
   $ skep task run --like shop_web -- rake db:migrate
   $ skep task run -it --like shop_db -- psql -h db -U postgres`;
 
@@ -77,6 +79,7 @@ export function taskRunCommand(host: Host): Command {
     .option('--time-limit <duration>', 'end the task when it has run for so long; 0: never', (text) =>
       parseDurationMs('--time-limit', text),
     )
+    .option('--callback <url>', 'POST its end and its result there, then delete it; implies --detach')
     .option('--app <app>', 'the application whose volumes and services it uses (default: default)');
   withSpecFlags(withUploadFlag(command));
   withPlacementFlags(command);
@@ -138,6 +141,7 @@ async function create(cli: Cli, { name, source, args, flags }: Input): Promise<T
   const { client, signal } = cli;
   const fields = {
     ...(flags.resultFile !== undefined && { resultFile: flags.resultFile }),
+    ...(flags.callback !== undefined && { completionCallbackUrl: flags.callback }),
     ...(flags.interactive === true && { interactive: true }),
     ...(flags.timeLimit && { timeLimitMs: flags.timeLimit }),
     ...uploadsOf(flags.upload),
@@ -175,7 +179,8 @@ async function run(cli: Cli, input: Input): Promise<number> {
   const task = await create(cli, input);
   if (flags.interactive === true) return await joinTask(cli, task, flags.timeout);
   if (cli.format === 'name') cli.print(task.guid);
-  if (flags.detach !== true) {
+  // The task may be deleted before a client has read its output.
+  if (flags.detach !== true && flags.callback === undefined) {
     const showsOutput = flags.resultFile === undefined && cli.format === 'table';
     const output = showsOutput ? new TaskOutput(cli, task.guid, 'For the exact output, add -i.') : undefined;
     const isLike = flags.like !== undefined;
@@ -187,6 +192,8 @@ async function run(cli: Cli, input: Input): Promise<number> {
     return exitCodes.partial;
   }
   if (isData(cli)) await printData(cli, task);
+  else if (flags.callback !== undefined)
+    cli.note(`${task.guid} was accepted. To see its end and its callback: skep events -f ${task.guid}`);
   else cli.note(`${task.guid} was accepted: skep task wait ${task.guid} waits for its end.`);
   return exitCodes.done;
 }

@@ -3,6 +3,7 @@
 import { Command } from 'commander';
 import { stepsText } from '../../api/lrps/steps-text.ts';
 import { formatMb } from '../../base/core/text.ts';
+import { shownUrl } from '../../model/step-tree.ts';
 import type { Task } from '../../model/task.ts';
 import { isData, printData, printListing, runCli } from '../cli.ts';
 import { escapeLines, escapeText } from '../core/escape.ts';
@@ -132,6 +133,7 @@ function taskLines(task: Task, now: number): string[] {
     ['Set-up', task.setup && stepsText(task.setup)],
     ['Steps', task.main && stepsText(task.main)],
     ['Time limit', task.timeLimitMs === undefined ? undefined : formatDuration(task.timeLimitMs)],
+    ['Callback', task.completionCallbackUrl && shownUrl(task.completionCallbackUrl)],
     ['Memory', formatMb(task.memoryMb)],
     ['Age', formatAge(task.createdAt, now)],
     ['Took', started === undefined ? undefined : formatDuration((task.firstCompletedAt ?? now) - started)],

@@ -6,7 +6,8 @@
 import { defaults } from '../../model/defaults.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import type { MoveCause, MoveCode } from '../../model/move-cause.ts';
-import type { Task } from '../../model/task.ts';
+import { isKeptFailure, type Task } from '../../model/task.ts';
+import { awaitsCallback } from '../../model/task-callback.ts';
 import { volumesOf } from '../../model/volume-use.ts';
 import type { Versioned } from '../../store/core/versioned.ts';
 import { isLost } from './cell-watch.ts';
@@ -25,6 +26,8 @@ export interface TaskVerdict {
 
 export function convergeTask(context: ConvergeContext, task: Versioned<Task>): TaskVerdict {
   const { now } = context;
+  // The loop that sends callbacks deletes it.
+  if (awaitsCallback(task.value)) return { pending: false };
   switch (task.value.state) {
     case 'PENDING':
       return pending(context, task);
@@ -33,7 +36,7 @@ export function convergeTask(context: ConvergeContext, task: Versioned<Task>): T
     case 'COMPLETED': {
       if (task.value.schedule !== undefined) return { pending: false };
       // An interactive task has no log to keep.
-      const isKept = task.value.failed && !task.value.interactive && context.keepsFailures;
+      const isKept = isKeptFailure(task.value) && !task.value.interactive && context.keepsFailures;
       const keptMs = isKept ? defaults.failedTaskKeptMs : defaults.taskKeptMs;
       return deleteAt(task, endOf(task.value) + keptMs, now, 'task-kept');
     }

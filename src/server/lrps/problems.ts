@@ -1,4 +1,5 @@
 /** The problems of LRPs, instances and tasks. They come from counts that follow each write: nothing walks all instances. */
+
 import {
   type FoundProblem,
   firstFew,
@@ -11,6 +12,7 @@ import {
   withFewLines,
 } from '../../api/status/problem.ts';
 import { plural } from '../../base/core/text.ts';
+import { defaults } from '../../model/defaults.ts';
 import { wantedInstances } from '../../model/desired-lrp.ts';
 import { instanceName, type Millis, type ProcessGuid } from '../../model/ids.ts';
 import { hasFailedLately, type Task } from '../../model/task.ts';
@@ -215,6 +217,25 @@ export function taskProblems(state: ClusterState, now: Millis): FoundProblem[] {
           ),
   );
   return problems.map((one, at) => ({ ...one, text: `${one.text}${failureWords(failed[at])}` }));
+}
+
+export function callbackProblems({ counts, tasks }: ClusterState, now: Millis): FoundProblem[] {
+  const lost = [...counts.tasksFailed]
+    .flatMap((guid) => tasks.get(guid)?.value ?? [])
+    .filter(({ callbackGaveUpAt = -Infinity }) => now - callbackGaveUpAt < defaults.taskFailureNewsMs);
+  return sharingLine(
+    'task.callback',
+    lost,
+    ({ guid, callbackGaveUpAt: since }) => ({
+      subject: guid,
+      since,
+      short: `the callback of task ${guid} was given up`,
+    }),
+    (some, { guid }) =>
+      some.length === 1
+        ? withCommand(`the callback of task ${guid} was given up`, `skep task show ${guid}`)
+        : withCommand(`the callbacks of ${some.length} tasks were given up`, 'skep task ls'),
+  );
 }
 
 function failureWords({ cause, crashCause, failureReason }: Partial<Task> = {}): string {

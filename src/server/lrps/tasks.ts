@@ -23,6 +23,7 @@ import {
 } from '../../model/task.ts';
 import { taskKey } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
+import { admitCallback } from '../callbacks/admit.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { taskWithPull } from '../images/pulls.ts';
 import { pushedId } from '../images/pushed.ts';
@@ -77,6 +78,7 @@ export async function admitTask(context: ApiContext, body: TaskSpec, signal: Abo
   if (body.timeLimitMs !== undefined)
     refuseOlderHosts(context.replica.state, capabilities.schedules, 'time limits');
   refuseInputToSteps(body);
+  admitCallback(context.replica.state, body);
   refuseSignals(body);
   refuseLostResult(body);
   if (body.pull !== undefined)

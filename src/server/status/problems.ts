@@ -10,6 +10,7 @@ import { drainProblems, lostCellProblems, reachProblems, zoneProblems } from '..
 import type { ApiContext } from '../context.ts';
 import { watchProblems } from '../images/watch/view.ts';
 import {
+  callbackProblems,
   instanceProblems,
   lrpProblems,
   memoryProblems,
@@ -63,6 +64,7 @@ export function findProblems(
     ...lrpProblems(state, now),
     ...memoryProblems(state, figures),
     ...taskProblems(state, now),
+    ...callbackProblems(state, now),
     ...scheduleProblems(state, now),
     ...recordProblems([...state.corrupt.keys()]),
     ...loginProblems(state),

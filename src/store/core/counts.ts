@@ -5,7 +5,8 @@
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { type DesiredLrp, wantedInstances } from '../../model/desired-lrp.ts';
 import type { CellId, TaskGuid } from '../../model/ids.ts';
-import type { Task } from '../../model/task.ts';
+import { isKeptFailure, type Task } from '../../model/task.ts';
+import { awaitsCallback } from '../../model/task-callback.ts';
 import type { ActualSlot } from './keys.ts';
 
 export interface ClusterCounts {
@@ -31,8 +32,10 @@ export interface ClusterCounts {
   readonly tasksCompleted: number;
   /** Keys of tasks without a place. */
   readonly tasksUnplaced: ReadonlySet<string>;
-  /** Tasks that have ended without success. */
+  /** Tasks that have ended without success, or whose callback was given up. */
   readonly tasksFailed: ReadonlySet<TaskGuid>;
+  /** Tasks that have ended, and whose callback is still to be sent. */
+  readonly tasksCalling: ReadonlySet<TaskGuid>;
 }
 
 export class Counts implements ClusterCounts {
@@ -51,6 +54,7 @@ export class Counts implements ClusterCounts {
   tasksCompleted = 0;
   readonly tasksUnplaced = new Set<string>();
   readonly tasksFailed = new Set<TaskGuid>();
+  readonly tasksCalling = new Set<TaskGuid>();
 
   desired(before: DesiredLrp | undefined, after: DesiredLrp | undefined): void {
     const had = before === undefined ? 0 : wantedInstances(before);
@@ -95,8 +99,8 @@ export class Counts implements ClusterCounts {
     if (task.state === 'PENDING') this.tasksPending += sign;
     else if (task.state === 'RUNNING') this.tasksRunning += sign;
     else this.tasksCompleted += sign;
-    if (task.state === 'COMPLETED' && task.failed && task.schedule === undefined)
-      this.#mark(this.tasksFailed, task.guid, sign);
+    if (awaitsCallback(task)) this.#mark(this.tasksCalling, task.guid, sign);
+    if (isKeptFailure(task)) this.#mark(this.tasksFailed, task.guid, sign);
     if (task.state === 'PENDING' && task.placementError !== undefined)
       this.#mark(this.tasksUnplaced, key, sign);
   }

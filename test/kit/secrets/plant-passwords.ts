@@ -220,6 +220,11 @@ export class Planter {
       this.tasks.push(`task-${name}`);
       await this.#call('desireTask', { body: { ...task, ...work, guid: `task-${name}` } });
     }
+    this.tasks.push('task-callback');
+    const completionCallbackUrl = `http://ann:${mark('login')}@127.0.0.1:9/${mark('callback')}?key=\${PW}`;
+    const calling = { ...task, action: sh('true'), completionCallbackUrl, guid: 'task-callback' };
+    await this.#call('desireTask', { body: calling });
+    await this.#until('why', { params: { guid: 'task-callback' } }, 'cannot connect');
     const check = { ...sh('echo ${PW}; exit 1'), kind: 'command' as const };
     await this.#run('check', { checks: [check], startTimeoutMs: 3_000 });
     const http = { kind: 'http' as const, port: 80, path: `/up?key=${mark('path')}` };

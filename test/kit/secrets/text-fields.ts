@@ -15,7 +15,7 @@ const words = (groups: Readonly<Record<string, string>>): string[] =>
 /** They can hold a password. `plant-passwords.ts` must put a marker into each. */
 export const hiddenFields = words({
   work: `env.value logging.options.* setup main action.args entrypoint checks.path checks.args healthcheck.test
-    readinessChecks.path readinessChecks.args`,
+    readinessChecks.path readinessChecks.args completionCallbackUrl`,
   update: 'before',
   volume: 'driver.options.*',
   route: 'users.hash requestHeaders.value forwardAuth.path',

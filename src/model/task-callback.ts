@@ -1,0 +1,64 @@
+/** The callback of a task: Diego's rules for when it is sent again, and what it says. */
+import type { Millis } from './ids.ts';
+
+export const callbackRules = {
+  /** In one round. */
+  tries: 3,
+  /** Until the head of the answer is there. */
+  tryMs: 10_000,
+  pauseMs: 1_000,
+  /** Between two rounds. */
+  againMs: 30_000,
+  /** From the end of the task. */
+  givesUpMs: 120_000,
+  /** The same while no cell can send it. That is not the fault of the receiver. */
+  waitsForCellMs: 1_800_000,
+} as const;
+
+interface Calling {
+  readonly state: string;
+  readonly updatedAt: Millis;
+  readonly firstCompletedAt?: Millis | undefined;
+  readonly completionCallbackUrl?: string | undefined;
+  readonly callbackError?: string | undefined;
+  readonly callbackGaveUpAt?: Millis | undefined;
+}
+
+/** It has ended, and Skep still tries to tell its receiver. */
+export const awaitsCallback = ({ state, completionCallbackUrl, callbackGaveUpAt }: Calling): boolean =>
+  completionCallbackUrl !== undefined &&
+  callbackGaveUpAt === undefined &&
+  (state === 'COMPLETED' || state === 'RESOLVING');
+
+/** A task is `RESOLVING` without a round when the leader has changed during one. */
+export const callbackDueAt = ({ state, callbackError, updatedAt }: Calling): Millis =>
+  state === 'COMPLETED' && callbackError === undefined ? 0 : updatedAt + callbackRules.againMs;
+
+export const isBusyStatus = (status: number): boolean => status === 503 || status === 504;
+
+/** How a round has ended. `unsent`: no cell could ask the receiver. */
+export type RoundEnd =
+  | { readonly kind: 'answered'; readonly status: number }
+  | { readonly kind: 'failed' | 'unsent'; readonly reason: string };
+
+/** `delivered`: the task is deleted. As in Diego, also after 404 or 500. */
+export function afterRound(
+  { firstCompletedAt = 0 }: Calling,
+  end: RoundEnd,
+  now: Millis,
+): { readonly next: 'delivered' | 'again' | 'giveUp'; readonly text: string } {
+  const limitMs = end.kind === 'unsent' ? callbackRules.waitsForCellMs : callbackRules.givesUpMs;
+  const next = now - firstCompletedAt < limitMs ? 'again' : 'giveUp';
+  if (end.kind !== 'answered') return { next, text: end.reason };
+  const text = `the receiver answered with status ${end.status}`;
+  if (isBusyStatus(end.status)) return { next, text };
+  if (end.status >= 300 && end.status < 400)
+    return { next: 'giveUp', text: `${text}, and Skep follows no redirect` };
+  return { next: 'delivered', text };
+}
+
+/** Undefined unless a round has failed. */
+export function callbackTrouble({ callbackError, callbackGaveUpAt }: Calling): string | undefined {
+  if (callbackError === undefined) return undefined;
+  return `its callback ${callbackGaveUpAt === undefined ? 'is tried again' : 'was given up'}: ${callbackError}`;
+}

@@ -1,0 +1,36 @@
+/** Which cells may send the callback of a task. */
+import { capabilities, cellKnows } from '../../model/capabilities.ts';
+import type { CellPresence } from '../../model/cell.ts';
+import { cellLabels } from '../../model/cell-labels.ts';
+import { meets, parseConstraint } from '../../model/constraint.ts';
+import { isAllowed, rightsOf } from '../../model/container-rights.ts';
+import type { CellId } from '../../model/ids.ts';
+import type { Task } from '../../model/task.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+
+/**
+ * The task's own cell comes first, then those that its placement allows. The others follow, because a task that no cell
+ * takes must still report that. A cell that is reserved by a tag sends only for tasks with that tag.
+ */
+export function sendersOf({ cells, cellSpecs }: ClusterState, task: Task): CellId[] {
+  const { tags, constraints = [] } = task.placement;
+  const conditions = constraints.flatMap((text) => parseConstraint(text) ?? []);
+  const rights = rightsOf({ privileged: false, networkMode: task.networkMode });
+  const can = (cell: CellPresence): boolean =>
+    cell.engine.ok &&
+    cellKnows(cell, capabilities.callbacks) &&
+    cellKnows(cell, capabilities.stepTools) &&
+    (task.service?.egress === undefined || cellKnows(cell, capabilities.services)) &&
+    rights.every((right) => cell.allowed !== undefined && isAllowed(right, cell.allowed)) &&
+    cell.requiredTags.every((tag) => tags.includes(tag));
+  const rankOf = (cell: CellPresence): number => {
+    if (cell.cellId === task.cellId) return 0;
+    const labelled = { ...cell, labels: cellLabels(cell, cellSpecs.get(cell.cellId)?.value) };
+    const hasTags = tags.every((tag) => cell.requiredTags.includes(tag) || cell.optionalTags.includes(tag));
+    return hasTags && conditions.every((one) => meets(labelled, one)) ? 1 : 2;
+  };
+  return [...cells.values()]
+    .flatMap(({ value }) => (can(value) ? { cellId: value.cellId, rank: rankOf(value) } : []))
+    .sort((a, b) => a.rank - b.rank)
+    .map(({ cellId }) => cellId);
+}
