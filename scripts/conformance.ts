@@ -1,11 +1,15 @@
 /**
  * `npm run conformance`: prints which of the behaviours that Diego's tests verify Skep has, differs from or lacks, each
  * with its tests. Status 1 when the table contradicts itself or the tests. docs/diego.md has the differences in short.
+ * `--write` puts the counts into that page.
  */
+import { readFileSync, writeFileSync } from 'node:fs';
 import { sources, withoutComments } from '../test/repo/sources.ts';
 import { findMarkers, type Markers } from './conformance/markers.ts';
-import { problemsOf, renderReport } from './conformance/report.ts';
+import { problemsOf, renderReport, withCounts } from './conformance/report.ts';
 import { sections } from './conformance/sections.ts';
+
+export const diegoPage = new URL('../docs/diego.md', import.meta.url);
 
 /** The markers in all tests of the repository but those of this table itself. */
 export function repositoryMarkers(): Markers {
@@ -18,6 +22,8 @@ export function repositoryMarkers(): Markers {
 if (import.meta.main) {
   const markers = repositoryMarkers();
   process.stdout.write(renderReport(sections, markers));
+  const page = withCounts(readFileSync(diegoPage, 'utf8'), sections, markers);
+  if (page !== undefined && process.argv.includes('--write')) writeFileSync(diegoPage, page);
   const problems = problemsOf(sections, markers);
   for (const problem of problems) process.stderr.write(`conformance: ${problem}\n`);
   if (problems.length > 0) process.exitCode = 1;

@@ -57,10 +57,7 @@ export const environment: Section = {
     },
     184: { does: 'Without an IPv6 address its variable is absent' },
     185: { does: 'A server in the container is reached from outside at CF_INSTANCE_ADDR' },
-    186: {
-      does: 'Variables that the agent’s operator sets are in every container',
-      notYet: 'later: a setting of the agent',
-    },
+    186: { does: 'The variables of the container reach each run action' },
     187: { does: 'Ports keep their order and lose their repeats; host ports are recorded' },
     188: {
       does: 'Trusted certificates are mounted where the LRP asks for them',

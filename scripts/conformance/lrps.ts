@@ -1,14 +1,11 @@
 /** LRPs and how many of each run: reference/diego.md 2.4 and 2.5. */
 import type { Section } from './behaviour.ts';
 
-const traffic = 'later: traffic, a router that follows routes and instances';
-
 export const lrpOperations: Section = {
   title: '2.4 LRPs: create, read, update, delete',
   behaviours: {
     70: {
       does: 'A valid LRP is visible by get, in its domain’s lists, with its annotation; its route answers',
-      partly: `${traffic}; until then it answers at its host ports`,
     },
     71: {
       does: 'An LRP made of a cached dependency runs and serves',
@@ -48,7 +45,7 @@ export const lrpOperations: Section = {
       differs: 'it is never pruned: status reports it, and what it is about is left alone',
     },
     87: { does: 'The annotation can be updated' },
-    88: { does: 'A host that is added to the routes serves, and the old one still does', partly: traffic },
+    88: { does: 'A host that is added to the routes serves, and the old one still does' },
     89: { does: 'Instances, routes and annotation can change in one update' },
     90: { does: 'The modification tag changes with updates only: same epoch, larger index' },
     91: {
@@ -57,11 +54,12 @@ export const lrpOperations: Section = {
     },
     92: {
       does: 'An update of the metric tags replaces them as a whole',
-      notYet: 'later: metric tags of LRPs',
+      differs:
+        'there is no Loggregator whose messages need tags: metrics and logs are found by application, LRP and index',
     },
     93: {
       does: 'An update of image user and password changes both or is refused',
-      notYet: 'later: image credentials',
+      differs: '`skep registry login` replaces both for all LRPs of a registry, and none needs an update',
     },
     94: { does: 'An update with routes that are no routes is refused' },
     95: { does: 'Updating an unknown guid is ResourceNotFound' },
@@ -112,9 +110,9 @@ export const scaling: Section = {
     111: { does: 'Scaled from 1 to 2, both indexes run' },
     112: { does: 'Scaled to 0, nothing runs' },
     113: { does: 'Scaled 2, 3, 1, 0, 1: each time exactly the lowest indexes run' },
-    114: { does: 'Scaled from 5 to 1, only index 0 answers within 2 s and later', notYet: traffic },
-    115: { does: 'A request under way when the LRP is scaled to 0 is not aborted for 5 s', notYet: traffic },
-    116: { does: 'While scaled 3, 1, 3 four times, fewer than 1 % of the requests fail', notYet: traffic },
+    114: { does: 'Scaled from 5 to 1, only index 0 answers within 2 s and later' },
+    115: { does: 'A request under way when the LRP is scaled to 0 is not aborted for 5 s' },
+    116: { does: 'While scaled 3, 1, 3 four times, fewer than 1 % of the requests fail' },
     117: { does: 'A scale-down whose stops were lost is completed by convergence' },
     118: { does: 'Of three instances on two cells all run on one when the other is drained' },
     119: {

@@ -9,15 +9,13 @@ export const logsAndMetrics: Section = {
   behaviours: {
     333: {
       does: 'Lines carry source, index and tags; without a log guid nothing is logged',
-      differs: 'the engine keeps each container’s log, and `skep logs` reads it by instance and stream',
+      differs:
+        'each cell keeps the lines of all its containers, by LRP, index and stream; there is no log guid to leave out',
     },
     334: {
       does: 'Lines are split at newlines and at 61,440 bytes between characters; partial ones are joined',
     },
-    335: {
-      does: 'Limits of bytes and lines a second drop the rest and say so once',
-      notYet: 'later: log rate limits',
-    },
+    335: { does: 'Limits of bytes and lines a second drop the rest and say so once' },
     336: {
       does: 'Writing after the stream was stopped is no error',
       differs: 'nothing is written for a workload: its log is read',
@@ -34,7 +32,8 @@ export const logsAndMetrics: Section = {
     },
     341: {
       does: 'Metrics of each container, by LRP and task',
-      differs: 'metrics have no series for each container; `skep top` shows what it uses',
+      differs:
+        '`/metrics` has series for each LRP. Cells keep those of each container, for `skep top` and the API',
     },
     342: { does: 'Metrics of a cell’s capacity; what was used returns' },
     343: {
@@ -88,11 +87,13 @@ export const controlPlane: Section = {
     },
     361: {
       does: 'Data are encrypted at rest, and readable through a change of keys',
-      differs: 'records are plain in etcd, readable by root only; disks are encrypted below it',
+      differs:
+        'secrets, passwords and keys are encrypted, and stay readable through a rotation; root can read the other records',
     },
     362: {
       does: 'Migrations are applied in order at the start, once',
-      notYet: 'every record carries its version, and there is only the first',
+      differs:
+        'nothing is migrated, so an upgrade can be taken back: each record names its format, and a release reads all older ones',
     },
     363: {
       does: 'The list of cells is every presence in full; without a lock service the server does not start',

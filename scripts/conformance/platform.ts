@@ -1,8 +1,6 @@
 /** Placement, images, networks: reference/diego.md 2.18 to 2.20. */
 import type { Section } from './behaviour.ts';
 
-const traffic = 'later: traffic, a router that follows routes and instances';
-const egress = 'later: egress rules';
 const rootfs = 'there are images, no root file systems that some cells have and others do not';
 
 export const placement: Section = {
@@ -40,10 +38,7 @@ export const placement: Section = {
 export const images: Section = {
   title: '2.19 Images, registries, privileged, users, volumes',
   behaviours: {
-    312: {
-      does: 'An LRP of a Docker image runs and serves; of an OCI index too',
-      partly: 'the test registry serves no OCI index',
-    },
+    312: { does: 'An LRP of a Docker image runs and serves; of an OCI index too' },
     313: { does: 'Images of private registries run with credentials' },
     314: { does: 'A further preloaded rootfs of the cell can be used', differs: rootfs },
     315: { does: 'A preloaded rootfs with a further layer runs', differs: rootfs },
@@ -57,11 +52,15 @@ export const images: Section = {
     },
     318: {
       does: 'Privileged work succeeds only in privileged containers',
-      partly: 'that it succeeds there is looked at, not run: not every machine that runs tests may',
+      differs:
+        'privileged is Docker’s own, and needs a cell whose operator allows it. Its test runs only on a machine with all capabilities',
     },
-    319: { does: 'FUSE can be mounted in a privileged LRP', notYet: 'no test' },
+    319: {
+      does: 'FUSE can be mounted in a privileged LRP',
+      differs: 'privileged is Docker’s own (number 318)',
+    },
     320: { does: 'A file on a volume persists and is seen outside' },
-    321: { does: 'A shared volume stays for the others when one leaves', notYet: 'no test' },
+    321: { does: 'A shared volume stays for the others when one leaves' },
     322: {
       does: 'The volume manager mounts, unmounts and purges',
       differs: 'the container engine mounts, and only an operator deletes a volume',
@@ -80,19 +79,32 @@ export const images: Section = {
 export const networking: Section = {
   title: '2.20 Networking, routing, egress',
   behaviours: {
-    325: {
-      does: 'A port without a route does not answer; adding one makes it, undisturbed',
-      notYet: traffic,
+    325: { does: 'A port without a route does not answer; adding one makes it, undisturbed' },
+    326: { does: 'Routes to several ports and hosts come and go, the first fine all along' },
+    327: { does: 'Sticky sessions' },
+    328: {
+      does: 'Every change of instances or routes is in the router within 1 s',
+      differs:
+        'no time is promised: a command ends only when the edge hosts serve its change, or says which do not',
     },
-    326: { does: 'Routes to several ports and hosts come and go, the first fine all along', notYet: traffic },
-    327: { does: 'Sticky sessions', notYet: traffic },
-    328: { does: 'Every change of instances or routes is in the router within 1 s', notYet: traffic },
-    329: { does: 'An LRP reaches outside only what its egress rules allow', notYet: egress },
-    330: { does: 'A task likewise', notYet: egress },
-    331: { does: 'Each form of a destination yields its rules; an invalid one fails', notYet: egress },
+    329: {
+      does: 'An LRP reaches outside only what its egress rules allow',
+      differs:
+        'rules hold as in Diego, but without any it reaches everything, as Docker images expect; `--egress none` is Diego’s default',
+    },
+    330: {
+      does: 'A task likewise',
+      differs: 'the same (number 329); a task gets rules through the API or `--like`',
+    },
+    331: {
+      does: 'Each form of a destination yields its rules; an invalid one fails',
+      differs:
+        'addresses, CIDR ranges and lists of them; write FIRST-LAST as CIDR ranges. An invalid one is refused at once',
+    },
     332: {
       does: 'Network properties reach the container',
-      notYet: 'later: networks of one’s own, with traffic',
+      differs:
+        'they are input for the network plugin of Garden. Skep is its own: a workload names its networks and whom it may reach',
     },
   },
 };

@@ -4,17 +4,14 @@ import type { Section } from './behaviour.ts';
 export const evacuation: Section = {
   title: '2.13 Evacuation',
   behaviours: {
-    236: {
-      does: 'A drained cell’s single instance runs elsewhere first; its route answers throughout',
-      partly: 'its port answers throughout; routes come with traffic',
-    },
+    236: { does: 'A drained cell’s single instance runs elsewhere first; its route answers throughout' },
     237: {
       does: 'A drain ends in time although the engine hangs',
       differs: 'the agent does not end with a drain; what the engine does not stop is reported (ten minutes)',
     },
     238: {
       does: 'With one of two cells drained, all three indexes are routable within 1 s of the new one',
-      partly: 'their records say so; routes come with traffic',
+      differs: 'no time is promised: an old instance stops only when all hosts route to the new one',
     },
     239: {
       does: 'Without a drain an interrupt ends the agent immediately',
@@ -92,7 +89,7 @@ export const convergence: Section = {
     275: { does: 'A suspect beside a RUNNING instance goes, beside another it stays' },
     276: {
       does: 'Changed internal routes and metric tags are pushed to the cell',
-      notYet: 'later: traffic, and metric tags of LRPs',
+      differs: 'names and routes reach every cell without a restart; there are no metric tags (number 92)',
     },
     277: {
       does: 'Expired domains are deleted and logged',

@@ -64,6 +64,15 @@ function totalsOf(sections: readonly Section[], { tests }: Markers): Totals {
   };
 }
 
+const countSentence = /\d+ are the same, \d+ differ on purpose, and \d+ are not there yet/;
+
+/** The text of docs/diego.md with the numbers of the table. Undefined: it has no such sentence. */
+export function withCounts(page: string, sections: readonly Section[], markers: Markers): string | undefined {
+  const { passes, differs, notYet } = totalsOf(sections, markers);
+  const counts = `${passes} are the same, ${differs} differ on purpose, and ${notYet} are not there yet`;
+  return countSentence.test(page) ? page.replace(countSentence, counts) : undefined;
+}
+
 export function renderReport(sections: readonly Section[], markers: Markers): string {
   const { passes, differs, differsTested, notYet, partly } = totalsOf(sections, markers);
   const totals = [

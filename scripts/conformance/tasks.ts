@@ -24,10 +24,7 @@ export const taskRuns: Section = {
     9: { does: 'A process runs in the directory that its action names' },
     10: { does: 'A process runs as the user that its action names' },
     11: { does: 'A result file that only its owner may read is returned all the same' },
-    12: {
-      does: 'The same from an image with an OCI index',
-      notYet: 'no test: the test registry serves no OCI index',
-    },
+    12: { does: 'The same from an image with an OCI index' },
     13: { does: 'The result is exactly the content of the file, its newline included' },
     14: { does: 'A result of just the limit is returned whole, however it arrives' },
     15: { does: 'A result over 51,200 bytes fails the task with "failed to fetch result"' },
@@ -82,14 +79,20 @@ export const taskRuns: Section = {
     },
     38: {
       does: 'Network properties become properties of the container',
-      notYet: 'later: networks of one’s own, with traffic',
+      differs:
+        'they are input for the network plugin of Garden. Skep is its own: a workload names its networks and whom it may reach',
     },
     39: {
       does: 'An image of a private registry is pulled with the user and password given',
-      differs: 'with those that `docker login` left on the host: none are sent with a task, or stored',
+      differs:
+        'the cluster holds one encrypted login for each registry or path (`skep registry login`), so no task has a password',
     },
-    40: { does: 'An image of AWS ECR is pulled with an AWS key', notYet: 'later: image credentials' },
-    41: { does: 'A task writes to a volume that it mounts', notYet: 'no test' },
+    40: {
+      does: 'An image of AWS ECR is pulled with an AWS key',
+      differs:
+        'Skep holds no AWS key: it asks Docker’s credential helper on the host, such as docker-credential-ecr-login',
+    },
+    41: { does: 'A task writes to a volume that it mounts' },
   },
 };
 

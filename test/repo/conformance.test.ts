@@ -1,13 +1,29 @@
 /** The table of conformance with Diego is complete, and neither it nor the markers in tests contradict each other. */
+import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import type { Behaviour, Section } from '../../scripts/conformance/behaviour.ts';
 import { findMarkers } from '../../scripts/conformance/markers.ts';
-import { problemsOf, renderReport } from '../../scripts/conformance/report.ts';
+import { problemsOf, renderReport, withCounts } from '../../scripts/conformance/report.ts';
 import { sections } from '../../scripts/conformance/sections.ts';
-import { repositoryMarkers } from '../../scripts/conformance.ts';
+import { diegoPage, repositoryMarkers } from '../../scripts/conformance.ts';
+
+const markers = repositoryMarkers();
 
 test('all 366 behaviours are there, and nothing contradicts itself', () => {
-  expect(problemsOf(sections, repositoryMarkers())).toEqual([]);
+  expect(problemsOf(sections, markers)).toEqual([]);
+});
+
+test('only the rows of port forwarding and copying files may be missing', () => {
+  const rows = sections.flatMap(({ behaviours }) => Object.entries(behaviours));
+  const missing = rows.flatMap(([number, { notYet, partly }]) => ((notYet ?? partly) ? Number(number) : []));
+  expect(missing.filter((number) => number < 230 || number > 233)).toEqual([]);
+});
+
+test('docs/diego.md has the counts of the table: npm run conformance -- --write', () => {
+  const page = readFileSync(diegoPage, 'utf8');
+  expect(withCounts(page, sections, markers)).toBe(page);
+  const wrong = page.replace(/\d+ are the same/, '1 are the same');
+  expect(withCounts(wrong, sections, markers)).not.toBe(wrong);
 });
 
 describe('markers', () => {

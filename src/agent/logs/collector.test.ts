@@ -247,7 +247,7 @@ describe('the API of the engine', () => {
   });
 });
 
-test('a rate limit drops the rest of each second and says so once, also across a restart', async () => {
+test('[diego 335] a rate limit drops the rest of each second and says so once, also across a restart', async () => {
   const world = new LogWorld();
   const web = world.run('a', {}, { logLimit: { lines: 3, bytes: 30 } });
   web.write(lines(0, 2), 'stdout', 1_100);

@@ -27,7 +27,7 @@ test('a field counts only in its own kind of record', () => {
   expect(formatOf('route', { sidecars: [] })).toBe(1);
 });
 
-test('this release reads each format up to its own, and leaves later ones alone', () => {
+test('[diego 362] this release reads each format up to its own, and leaves later ones alone', () => {
   const domain = { name: 'd', ttlSeconds: 0, updatedAt: 1 };
   const read = (v: number) => decode('domain', JSON.stringify({ ...domain, v }));
   expect(read(newestFormat)).toEqual({ ok: true, value: { ...domain, v: 1 } });

@@ -303,7 +303,7 @@ it('fails no request and keeps a WebSocket while routes and certificates change,
   expect(await ask('lastWord', 'still here')).toBe('still here');
 });
 
-it('keeps a visitor with an instance, and follows instances without a reload', async () => {
+it('[diego 327] keeps a visitor with an instance, and follows instances without a reload', async () => {
   const runs = async (...indexes: number[]) => {
     expect(await ask('services', [service('a', 1, indexes)])).toBe(true);
     await soon(async () => expect((await ask('state')).isBehind).toBe(false));

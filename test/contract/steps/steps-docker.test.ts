@@ -139,22 +139,25 @@ longTest('an image with one static program and no shell gets downloads and runs 
   }
 });
 
-longTest('[diego 7, 80, 169] a step has its own variables, user, directory and limit of files', async () => {
-  const env = (text: string) =>
-    text.split(' ').map((one) => ({ name: one.split('=')[0] ?? '', value: one.slice(-1) }));
-  const own = { env: env('C=c OVERRIDE=d'), user: 'app', dir: '/etc', resourceLimits: { nofile: 790 } };
-  const task = await cell.task('own', {
-    env: env('A=a OVERRIDE=b a.b=e'),
-    readOnly: true,
-    main: serial(
-      sh('echo $A $C $OVERRIDE $(id -un) $PWD $(ulimit -n)', own),
-      sh('echo hidden', { suppressLogOutput: true }),
-      { kind: 'run', path: 'grep', args: ['-zc', '-e', '^a.b=e$', '-e', '^skep_', '/proc/self/environ'] },
-      sh('grep SigIgn /proc/self/status | cut -f2'),
-    ),
-  });
-  expect(task.output.join().replaceAll('\0', '')).toBe('a c d app /etc 790,1,0000000000000000');
-});
+longTest(
+  '[diego 7, 80, 169, 186] a step has its own variables, user, directory and limit of files',
+  async () => {
+    const env = (text: string) =>
+      text.split(' ').map((one) => ({ name: one.split('=')[0] ?? '', value: one.slice(-1) }));
+    const own = { env: env('C=c OVERRIDE=d'), user: 'app', dir: '/etc', resourceLimits: { nofile: 790 } };
+    const task = await cell.task('own', {
+      env: env('A=a OVERRIDE=b a.b=e'),
+      readOnly: true,
+      main: serial(
+        sh('echo $A $C $OVERRIDE $(id -un) $PWD $(ulimit -n)', own),
+        sh('echo hidden', { suppressLogOutput: true }),
+        { kind: 'run', path: 'grep', args: ['-zc', '-e', '^a.b=e$', '-e', '^skep_', '/proc/self/environ'] },
+        sh('grep SigIgn /proc/self/status | cut -f2'),
+      ),
+    });
+    expect(task.output.join().replaceAll('\0', '')).toBe('a c d app /etc 790,1,0000000000000000');
+  },
+);
 
 longTest('[diego 194] over its limit of open files a step fails with the reason', async () => {
   const args = Array.from({ length: 11 }, () => '/etc/passwd');

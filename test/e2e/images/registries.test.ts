@@ -38,7 +38,7 @@ describe.skipIf(because(noRegistry))('registries', () => {
   const push = (name: string, label: string) =>
     pushImage(`${host}/${name}`, { label, change: `ENV MADE=${label}`, loggedIn: registry.loggedIn });
 
-  test('a login is tested, and then serves the lookup of the digest and the pull', async () => {
+  test('[diego 39, 313] a login is tested, and then serves the lookup of the digest and the pull', async () => {
     const digest = await push('web:1', 'first');
     expect(await login('-u ann', 2, 'wrong')).toContain('refuses the login of ann');
     await login(`-u ann --ca ${registry.ca}`);
@@ -54,7 +54,7 @@ describe.skipIf(because(noRegistry))('registries', () => {
     await pins(await push('web:1', 'second'));
   });
 
-  test('an expired login is named, and the next pull uses the new one', async () => {
+  test('[diego 93] an expired login is named, and the next pull uses the new one', async () => {
     await push('job:1', 'old');
     registry.allowOnly('bob');
     onTestFinished(() => registry.allowOnly('ann'));

@@ -74,17 +74,20 @@ hostTest('status and doctor name the program that has port 80', async () => {
   await answers('shop.test');
 });
 
-hostTest('no request fails while an LRP scales and is updated, and HAProxy reloads', async () => {
-  await skep('route add sticky.test web --https off --sticky');
-  const met = await underLoad(['shop.test', 'sticky.test'], async () => {
-    await skep('scale web 4');
-    await skep('route add more.test web --https off');
-    await answers('more.test');
-    await skep('scale web 2');
-    await update('web', 'two');
-  });
-  expect(met).toEqual(['one', 'two']);
-});
+hostTest(
+  '[diego 88, 116] no request fails while an LRP scales and is updated, and HAProxy reloads',
+  async () => {
+    await skep('route add sticky.test web --https off --sticky');
+    const met = await underLoad(['shop.test', 'sticky.test'], async () => {
+      await skep('scale web 4');
+      await skep('route add more.test web --https off');
+      await answers('more.test');
+      await skep('scale web 2');
+      await update('web', 'two');
+    });
+    expect(met).toEqual(['one', 'two']);
+  },
+);
 
 hostTest('requests wait while the only instance stops before the new one starts', async () => {
   // A second one would need the same port of the same host.

@@ -119,6 +119,14 @@ test('a task gets an allowed host folder, but not what a link in it leads to', a
   );
 }, 600_000);
 
+test('[diego 41, 321] a task writes to a volume, which stays for the instance that shares it', async () => {
+  await skep(`run sharing ${testImage} -v both:/data --stop-grace 0s`, 'exec sleep 3600');
+  await skep(`task run writes ${testImage} -v both:/out`, 'echo from the task >/out/note');
+  await skep('task rm writes --yes');
+  expect(await skep('exec sharing/0', 'cat /data/note')).toBe('from the task\n');
+  expect(readFileSync(await fileOf('both', 'note'), 'utf8')).toBe('from the task\n');
+}, 600_000);
+
 /** The data of the image lies in a `VOLUME` of its own, below the directory that people mount. */
 const imageData = '/var/lib/db/data';
 const appends = `echo start >>${imageData}/log; exec sleep 3600`;

@@ -44,6 +44,8 @@ interface Oddities {
   readonly stalls?: boolean;
   /** More settings of the image, such as `Volumes`. */
   readonly settings?: object;
+  /** Its tag names an OCI index with the image in it. */
+  readonly isIndex?: boolean;
   /** `user:password` */
   readonly login?: string;
 }
@@ -59,7 +61,7 @@ export async function startRegistry(oddities: Oddities = {}): Promise<Registry> 
   let layerFetches = 0;
   const server = createServer((request: IncomingMessage, response: ServerResponse) => {
     const path = request.url ?? '';
-    const { manifest, config, layer, below } = made;
+    const { manifest, index, config, layer, below } = made;
     requests.push(`${request.method} ${path}`);
     if (failure !== undefined) return void response.writeHead(failure).end();
     if (login !== undefined && request.headers.authorization !== `Basic ${btoa(login)}`)
@@ -75,11 +77,11 @@ export async function startRegistry(oddities: Oddities = {}): Promise<Registry> 
     const status = /^\/v2\/page\/(\d+)\//.exec(path)?.[1];
     if (status)
       return void response.writeHead(Number(status), { 'content-type': 'text/html' }).end(errorPage);
-    const blob = [manifest, config, layer, ...below].find(
+    const blob = [manifest, index, config, layer, ...below].find(
       ({ digest }) =>
         path === `/v2/team/tiny/blobs/${digest}` || path === `/v2/team/tiny/manifests/${digest}`,
     );
-    const found = path === '/v2/team/tiny/manifests/1' ? manifest : blob;
+    const found = path === '/v2/team/tiny/manifests/1' ? (oddities.isIndex ? index : manifest) : blob;
     if (found === undefined) return refuse(response, 404, 'MANIFEST_UNKNOWN', 'manifest unknown');
     if (found === layer && request.method === 'GET') layerFetches += 1;
     response.writeHead(200, {
@@ -153,7 +155,10 @@ async function tinyImage({
     }),
     manifestType,
   );
-  return { manifest, config, layer, below: lower };
+  const mediaType = 'application/vnd.oci.image.index.v1+json';
+  const manifests = [{ ...describe(manifest), platform: { os: 'linux', architecture } }];
+  const index = blob(JSON.stringify({ schemaVersion: 2, mediaType, manifests }), mediaType);
+  return { manifest, index, config, layer, below: lower };
 }
 
 function blob(content: string | Buffer, type: string): Blob {

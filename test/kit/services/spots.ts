@@ -26,6 +26,7 @@ const programs = {
   'connection-load': './connection-load.ts',
   'udp-talk': './udp-talk.ts',
   'stream-talk': './stream-talk.ts',
+  receiver: './receiver.ts',
   visitors: '../routes/visitors.ts',
 };
 type Program = keyof typeof programs;
