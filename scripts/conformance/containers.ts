@@ -45,15 +45,16 @@ export const environment: Section = {
     },
     181: {
       does: 'CF_INSTANCE_INTERNAL_IP is there',
-      differs: 'Docker gives a container its address when it starts, after its environment is fixed',
+      differs:
+        'it is, except on a host without service addresses, where Docker chooses the address too late, and in a container that joins another one’s network',
     },
     182: {
       does: 'A task has an empty CF_INSTANCE_ADDR and PORT, PORTS "[]", its host’s IP, and INTERNAL_IP',
-      differs: 'no INTERNAL_IP (number 181)',
+      differs: 'INTERNAL_IP is not everywhere (number 181)',
     },
     183: {
       does: 'An LRP has ADDR and PORT of its first port, IP, PORTS, and INTERNAL_IP as recorded',
-      differs: 'no INTERNAL_IP in the environment (number 181); the record has it',
+      differs: 'INTERNAL_IP is not everywhere (number 181)',
     },
     184: { does: 'Without an IPv6 address its variable is absent' },
     185: { does: 'A server in the container is reached from outside at CF_INSTANCE_ADDR' },

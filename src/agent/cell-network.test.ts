@@ -70,6 +70,19 @@ test('an instance gets a place, and the ports that others reach it at', async ()
   await stopAgent();
 });
 
+test('[diego 181-183] instances and tasks find the address of their place in CF_INSTANCE_INTERNAL_IP', async () => {
+  const { runtime, servers, run, until, stopAgent } = await routedWorld();
+  servers.desire({ guid: 'web', image: 'app' });
+  await run('web', 0);
+  servers.task({ guid: 'job', image: 'app' });
+  await until(() => runtime.running().length === 2);
+  const told = runtime
+    .running()
+    .map(({ spec }) => spec.env.find(({ name }) => name === 'CF_INSTANCE_INTERNAL_IP')?.value);
+  expect(told).toEqual([servers.actual('web').netInfo?.instanceAddress, '198.19.128.3']);
+  await stopAgent();
+});
+
 test('a task that is like a service has its network rules', async () => {
   const { router, servers, until, stopAgent } = await routedWorld();
   const rules = { egress: [], mayReach: ['bank'] };

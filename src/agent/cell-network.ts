@@ -3,6 +3,7 @@
  * other hosts reach them, and tells which containers there are. Without a router, containers go where the engine puts
  * them.
  */
+
 import type { CellRequestResult } from '../api/cells/cell-protocol.ts';
 import type { Clock } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
@@ -19,6 +20,7 @@ import { containersOf } from '../model/sidecar-use.ts';
 import type { Task } from '../model/task.ts';
 import type { LocalContainer, LocalPort, Newcomer, Router } from '../router/ports.ts';
 import type { Container, ContainerSpec } from './core/container.ts';
+import { withInternalIp } from './core/container-spec.ts';
 import { exposedRange, portsInTurn, portsToExpose } from './core/exposed-ports.ts';
 import type { Links } from './links/links.ts';
 import type { Runtime } from './runtime.ts';
@@ -152,7 +154,8 @@ export class CellNetwork {
         ...(mac && { mac }),
         ...(newcomer.egress && { isLimited: true }),
       };
-      return await create({ ...spec, identity, place, exposed });
+      const env = newcomer.isOnHost ? spec.env : withInternalIp(spec.env, address);
+      return await create({ ...spec, env, identity, place, exposed });
     } catch (error) {
       this.forget(instanceGuid);
       throw error;

@@ -22,10 +22,7 @@ interface InstanceFacts {
   readonly ports: readonly PortMapping[];
 }
 
-/**
- * These variables replace those of the workload. CF_INSTANCE_INTERNAL_IP is missing, because an engine gives a
- * container its address only after its environment is set.
- */
+/** These variables replace those of the workload. */
 export function lrpEnvironment(env: readonly EnvVar[], facts: InstanceFacts): EnvVar[] {
   const index = String(facts.index);
   return lastWins([
@@ -37,6 +34,10 @@ export function lrpEnvironment(env: readonly EnvVar[], facts: InstanceFacts): En
     ...network(facts.address, facts.ports),
   ]);
 }
+
+/** Only when Skep chooses the address. An engine does so after the environment is set. */
+export const withInternalIp = (env: readonly EnvVar[], address: string): EnvVar[] =>
+  lastWins([{ name: 'CF_INSTANCE_INTERNAL_IP', value: address }, ...env]);
 
 /** A task has no ports and no index. */
 function taskEnvironment(env: readonly EnvVar[], address: string): EnvVar[] {

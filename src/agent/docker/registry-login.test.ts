@@ -49,7 +49,7 @@ test('without a login, or with a file that cannot be read, the pull is anonymous
   expect(await loginFor('app', silentLog, folderWith('{'))).toBeUndefined();
 });
 
-test('a program that keeps the secrets is asked; one that is not there is passed over', async () => {
+test('[diego 40] a program that keeps the secrets is asked; one that is not there is passed over', async () => {
   const folder = folderWith({
     credHelpers: { 'a.example.org': 'skep-test' },
     credsStore: 'skep-not-there',
