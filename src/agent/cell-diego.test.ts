@@ -53,7 +53,7 @@ test('[diego 180, 183] what an instance is told of its address and ports is what
   await world.stopAgent();
 });
 
-test('[diego 181, 184] no variable tells an inner address, of whichever kind', async () => {
+test('[diego 181, 184] without service addresses, no variable tells an inner address, of whichever kind', async () => {
   const world = await webOf({});
   await world.until(() => world.runtime.running().length === 1);
   expect(Object.keys(envOf(world)).filter((name) => name.includes('INTERNAL'))).toEqual([]);

@@ -21,7 +21,7 @@ import type { Task } from '../model/task.ts';
 import type { LocalContainer, LocalPort, Newcomer, Router } from '../router/ports.ts';
 import type { Container, ContainerSpec } from './core/container.ts';
 import { withInternalIp } from './core/container-spec.ts';
-import { exposedRange, portsInTurn, portsToExpose } from './core/exposed-ports.ts';
+import { exposedRange, noPorts, portsInTurn, portsToExpose } from './core/exposed-ports.ts';
 import type { Links } from './links/links.ts';
 import type { Runtime } from './runtime.ts';
 
@@ -391,12 +391,3 @@ const isThere = ({ state, ipAddress, network }: Container): boolean =>
 const notYet = Number.MAX_SAFE_INTEGER;
 const byStart = (a: HeldContainer, b: HeldContainer): number =>
   (a.container.startedAt ?? notYet) - (b.container.startedAt ?? notYet);
-
-const noPorts = (count: number): SkepError =>
-  new SkepError(
-    'InsufficientResources',
-    `no ${count} free ports between ${exposedRange.from} and ${exposedRange.to}`,
-    {
-      hint: 'run fewer instances with exposed ports on this cell',
-    },
-  );

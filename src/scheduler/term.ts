@@ -37,7 +37,7 @@ import {
 import { nextRoster, pausedCells, stormEvents } from './core/storm.ts';
 import { Placer } from './placer.ts';
 import type { BrainObserver, CellEar, RouteWatch } from './ports.ts';
-import { withRequest } from './request-trace.ts';
+import { placedTasks, withRequest } from './request-trace.ts';
 import { TermWriter } from './term-writer.ts';
 
 export interface TermOptions {
@@ -133,7 +133,7 @@ export class Term {
       caughtUp,
       signal,
       unheard,
-      observers,
+      observers: [...observers, placedTasks(replica, options.log, clock)],
       decided,
     });
   }

@@ -1,4 +1,5 @@
 /** Which ports of a container get a port of the host that only hosts of the cluster reach. */
+import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ExposedPort } from '../../model/service.ts';
 import { exposedPorts } from '../../router/core/rules.ts';
@@ -40,3 +41,12 @@ export function portsInTurn(from: number, count: number, taken: ReadonlySet<numb
   }
   return picked;
 }
+
+export const noPorts = (count: number): SkepError =>
+  new SkepError(
+    'InsufficientResources',
+    `no ${count} free ports between ${exposedRange.from} and ${exposedRange.to}`,
+    {
+      hint: 'run fewer instances with exposed ports on this cell',
+    },
+  );

@@ -27,7 +27,7 @@ import { sinkListSchema, sinkRequest, sinkTestRequest } from '../sinks/sink-prot
 import { volumeAskSchema } from '../volumes/volume-asks.ts';
 import { toldVolumesSchema, volumeRequests } from '../volumes/volume-protocol.ts';
 import { callbackRequestSchema } from './callback-shapes.ts';
-import { consoleSessionSchema } from './console-shapes.ts';
+import { consoleSessionSchema, sizeSchema } from './console-shapes.ts';
 import { usageRowsMax } from './usage-shapes.ts';
 
 export const cellProtocolVersion = 1;
@@ -214,11 +214,6 @@ export const assignedLrpSchema = z.object({
   secretsStamp: z.string().optional(),
 });
 export type AssignedLrp = z.infer<typeof assignedLrpSchema>;
-
-const sizeSchema = z.object({
-  columns: z.number().int().min(1).max(10_000),
-  rows: z.number().int().min(1).max(10_000),
-});
 
 /** Which stream to open. An instance guid or an attempt names the container. */
 export const streamRequestSchema = z.discriminatedUnion('kind', [

@@ -59,3 +59,9 @@ export type ConsoleList = Readonly<z.infer<typeof consoleListSchema>>;
 
 /** What the audit says of a console without a command: in a container, and on a host. */
 export const loginShells = ['a login shell', 'a login shell on the host itself'];
+
+/** Of a terminal. */
+export const sizeSchema = z.object({
+  columns: z.number().int().min(1).max(10_000),
+  rows: z.number().int().min(1).max(10_000),
+});

@@ -37,7 +37,11 @@ async function visit(url: string, times = 1, flags = ''): Promise<string[]> {
 
 async function underLoad(hosts: readonly string[], work: () => Promise<unknown>): Promise<string[]> {
   const load = await net.start('client', 'visitors', net.rig.addressOf('h1'), ...hosts);
-  await work().finally(() => load.stop());
+  try {
+    await work();
+  } finally {
+    await load.stop();
+  }
   return Object.keys(JSON.parse(await load.stop()) as Visits).sort();
 }
 
