@@ -306,3 +306,17 @@ longTest('a task without a container sends a request from its own kind of networ
   expect(files.requestsOf('/done')).toMatchObject([{ body: '{}', headers: { 'content-length': '2' } }]);
   expect(await docker('ps', '-aq', '-f', `label=skep.cluster=${cellId}`)).toBe('');
 });
+
+longTest('a download reaches a sidecar, and the instance runs after its set-up', async () => {
+  const serves = 'cd /www; echo from-sidecar >f; tar cf a.tar f; exec httpd -f -p 8080';
+  const checks = [{ kind: 'command' as const, args: ['wget', '-qO-', 'localhost:8080/f'] }];
+  const lrp = startLrp('beside', {
+    ...command('sh', '-c', `cat /app/f; ${forever}`),
+    sidecars: [{ name: 'files', image: testImage, ...command('sh', '-c', serves), checks }],
+    setup: { kind: 'download', from: 'http://localhost:8080/a.tar', to: '/app' },
+  });
+  await until(() => lrp().state === 'RUNNING');
+  const [main = ''] = await cell.containers('skep.guid=beside', 'skep.kind=lrp');
+  await until(async () => (await docker('logs', main)) === 'from-sidecar');
+  expect(lrp().crashCount).toBe(0);
+});

@@ -85,8 +85,8 @@ export async function dockerCell() {
     startAgent: () => void (agent = start()),
     async close(): Promise<void> {
       await agent.stop();
-      const ids = await containers();
-      if (ids.length > 0) await docker('rm', '-f', '-v', ...ids);
+      // The newest first: Podman keeps a container whose network another one has joined.
+      for (const id of await containers()) await docker('rm', '-f', '-v', id);
       rmSync(directory, { recursive: true, force: true });
     },
   };
