@@ -69,7 +69,7 @@ export const leavesOf = (step: Step | null | undefined): Leaf[] =>
 
 export const allLeaves = ({ setup, main }: WithSteps): Leaf[] => [...leavesOf(setup), ...leavesOf(main)];
 
-export function mapLeaves(step: Step, change: (leaf: Leaf) => Leaf): Step {
+function mapLeaves(step: Step, change: (leaf: Leaf) => Leaf): Step {
   if (isLeaf(step)) return change(step);
   if ('action' in step) return { ...step, action: mapLeaves(step.action, change) };
   return { ...step, actions: step.actions.map((one) => mapLeaves(one, change)) };

@@ -37,7 +37,7 @@ export class SimSteps {
     const ask = asker(gate);
     const never = gate.process.death;
     const change = <T>(signal: AbortSignal, work: () => T): Promise<T> =>
-      ask(signal, () => Promise.try(work).finally(gate.done));
+      ask(signal, () => new Promise<T>((resolve) => resolve(work())).finally(gate.done));
     const tools: StepTools = {
       journal: {
         read: (id) => ask(never, async () => this.#journal.get(id)),

@@ -17,7 +17,7 @@ interface Found extends ArchiveEntry {
   readonly content: AsyncIterable<Buffer>;
 }
 
-export interface Unpacking {
+interface Unpacking {
   readonly file: string;
   /** The directory in the container. */
   readonly to: string;

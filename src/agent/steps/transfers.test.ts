@@ -34,7 +34,7 @@ async function start(
   [, host = '', port]: readonly string[],
 ): Promise<ProcessStream> {
   const socket = connect({ host, port: Number(port), signal }).on('error', () => undefined);
-  async function* output() {
+  async function* output(): AsyncGenerator<object, void, void> {
     if (containerId === 'walled') return yield { stream: 'stderr', data: Buffer.from('nc: timed out') };
     await once(socket, 'connect');
     yield { stream: 'stdout', data: Buffer.from('+') };

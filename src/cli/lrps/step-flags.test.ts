@@ -36,7 +36,7 @@ test('a wrong flag is refused without its URL', () => {
 });
 
 test('an update replaces the downloads or the commands, and no part of another tree', () => {
-  const after = (setup: Step, given: object, ...reset: string[]) =>
+  const after = (setup: Step, given: Record<string, Step>, ...reset: string[]) =>
     changeOf(buildDesired({ setup }), { given, reset, envRm: [], labelRm: [] }).setup;
   const [before, next] = [serial(download('http://a/1'), sh('make')), download('http://a/2')];
   expect(after(before, { setup: next })).toEqual(serial(next, sh('make')));

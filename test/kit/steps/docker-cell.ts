@@ -46,7 +46,11 @@ export async function dockerCell() {
       log,
       signal: stop.signal,
     });
-    return { host, stop: () => Promise.all([stop.abort(), done]) };
+    const end = (): Promise<void> => {
+      stop.abort();
+      return done;
+    };
+    return { host, stop: end };
   };
   let agent = start();
   const containers = async (...filters: string[]) =>
@@ -62,8 +66,11 @@ export async function dockerCell() {
   const outputOf = async (guid: string): Promise<string[]> => {
     const [id] = await containers(`skep.guid=${guid}`);
     const how = { follow: false, signal: new AbortController().signal };
-    const lines = id === undefined ? [] : await Array.fromAsync(runtime.logs(id, how));
-    return lines.map(({ stream, text }) => (stream === 'stderr' ? `! ${text}` : text));
+    const lines: string[] = [];
+    if (id === undefined) return lines;
+    for await (const { stream, text } of runtime.logs(id, how))
+      lines.push(stream === 'stderr' ? `! ${text}` : text);
+    return lines;
   };
   const ended = async (guid: string) => {
     await until(() => servers.taskOf(guid).state === 'COMPLETED' || servers.taskOf(guid).rejectionCount > 0);
