@@ -23,7 +23,7 @@ export function skipBlocksWithout(hasText: (bytes: Buffer) => boolean): SkipBloc
     const bodies = run.flatMap(({ body, marks }) => (marks > 0 ? [] : (body ?? [])));
     // The usual way turns a damaged block into a gap.
     const has = await turns.run(() => someHas(bodies, hasText), signal).catch(() => true);
-    return has ? run : run.map((block) => (block.marks > 0 ? block : { ...block, text: () => nothing }));
+    return has ? run : run.map((block) => (block.marks > 0 ? block : emptied(block)));
   }
   return async function* (blocks) {
     const ahead: Promise<readonly ReadBlock[]>[] = [];
@@ -34,6 +34,13 @@ export function skipBlocksWithout(hasText: (bytes: Buffer) => boolean): SkipBloc
     }
     for (const rest of [...ahead, checked(run)]) yield* await rest;
   };
+}
+
+const noText = (): Buffer => nothing;
+
+/** Without its body, which would keep its whole file in memory. */
+function emptied({ first, count, marks, from, to }: ReadBlock): ReadBlock {
+  return { first, count, marks, from, to, text: noText };
 }
 
 async function someHas(bodies: readonly Buffer[], hasText: (bytes: Buffer) => boolean): Promise<boolean> {
