@@ -126,9 +126,17 @@ const answers: Readonly<Record<string, unknown>> = {
   schedules: { rows: scheduleRows },
   schedule: scheduleRows[1],
   story: {
-    ...{ subject: 'web', kind: 'lrp', at: now, verdict: 'calm', summary: ['it ran'], states: [] },
+    subject: 'web',
+    kind: 'lrp',
+    at: now,
+    verdict: 'calm',
+    summary: ['it ran'],
+    states: [],
     lines: [{ at: now, name: 'web/0', stream: 'stdout', text: 'its last line' }],
-    ...{ events: [], moreEvents: 0, missing: ['it is away'], next: [] },
+    events: [],
+    moreEvents: 0,
+    missing: ['it is away'],
+    next: [],
   },
 };
 

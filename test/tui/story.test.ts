@@ -59,7 +59,7 @@ test('W on an event shows its story, with the conclusion on the first screen', a
   terminal.type('W');
   const screen = await terminal.untilScreen(/web\/0 was killed for memory at 04:12:04 on a/);
   expect(screen).toContain('image web:1 → web:2');
-  await terminal.untilScreen(/skep logs web\/0 --until 2020-03-01T03:12:04Z/);
+  await terminal.untilScreen(/skep logs web\/0 -n 100 --until 2020-03-01T03:12:04Z/);
   terminal.type('\u001b');
   await terminal.untilScreen(/instance\.crashed/);
 });

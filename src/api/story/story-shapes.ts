@@ -16,7 +16,7 @@ export const storyQuerySchema = z.object({
 
 const standingSchema = z.object({
   name: z.string(),
-  /** `running`, `starting`, `waiting`, `crashed`, `lost`, `completed` or `failed`; for a cell `present` or `lost`. */
+  /** `running`, `starting`, `waiting`, `crashed`, `lost`, `completed`, `failed` or `cancelled`; a cell is `present` or `lost`. */
   state: z.string(),
   since: z.number(),
   cellId: z.string().optional(),

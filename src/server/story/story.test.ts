@@ -1,8 +1,10 @@
 /** The story through the real API: who sees what, and what outlasts the definitions. */
+
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { refusal } from '../../../test/kit/refusal.ts';
 import { startTlsServer, type TlsServer } from '../../../test/kit/tls-server.ts';
 import type { Client } from '../../client/client.ts';
+import type { ProcessGuid } from '../../model/ids.ts';
 import { definitionKey, desiredKey } from '../../store/core/keys.ts';
 
 let server: TlsServer;
@@ -43,7 +45,8 @@ test('only those who may change an LRP see the values in its diff, and no event 
 });
 
 test('the diff outlasts the LRP and its definitions', async () => {
-  const deletes = [desiredKey('gone'), definitionKey('gone', 1), definitionKey('gone', 2)];
+  const guid = 'gone' as ProcessGuid;
+  const deletes = [desiredKey(guid), definitionKey(guid, 1), definitionKey(guid, 2)];
   await server.bbs.commit([{ compare: [], puts: [], deletes }], limits);
   await server.clock.settle();
   const { change, missing } = await ask(operator, 'gone');

@@ -58,7 +58,8 @@ interface Given {
 
 function tell(events: readonly JournalEvent[], time: string, given: Given = {}) {
   const journal = new Map(events.toSorted((a, b) => a.at - b.at).map((one, id) => [`${id}`, one]));
-  const state = { ...buildState(given.records ?? {}), events: journal, ...given.state } as ClusterState;
+  const built: ClusterState = buildState(given.records ?? {});
+  const state = { ...built, events: journal, ...given.state } as ClusterState;
   const name = given.question?.name ?? 'web';
   const scene = sceneOf(state, { name, kind: kindOf(state, name) ?? 'lrp', at: at(time), ...given.question });
   const none = {
@@ -144,7 +145,7 @@ test('a kill for memory after an update, of a service that was removed since', (
       04:14:30  alert to ops sent: error: web is down
 
     More
-      skep logs web/0 --until 2026-03-01T03:12:04Z
+      skep logs web/0 -n 100 --until 2026-03-01T03:12:04Z
       skep events web --since 2026-03-01T02:57Z --until 2026-03-01T03:42Z
       skep top --cell a --at 2026-03-01T03:12Z"
   `);
@@ -255,6 +256,14 @@ test('inside a gap the state is not known, and a count is a lower bound', () => 
   expect(page).toContain('The state at 03:12:00 is not known.');
   expect(page).toContain('crashed at least 2 times');
   expect(page).toContain('most of the repeated events of web since 03:02:00');
+});
+
+test('a state from before the oldest event is missing, with the reason', () => {
+  const others = Array.from({ length: 8_000 }, () => event('02:00:00', 'brain.elected', 's'));
+  const { page } = tell([...others, runs('08:00:00')], '03:12:00');
+  expect(page).toContain('The state at 03:12:00 is not known.');
+  expect(page).toContain('only since 02:00:00, because it drops the oldest ones');
+  expect(tell([...others, runs('08:00:00')], '02:05:00').verdict).toBe('unknown');
 });
 
 test('a crash loop hides neither the alert nor its end', () => {

@@ -9,7 +9,7 @@ import { clipped, someLines } from '../../../base/core/text.ts';
 import { eventFacts } from '../../../model/event-facts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { lastChange } from './change.ts';
-import { beforeMs, gapIn, type Scene } from './scene.ts';
+import { beforeMs, gapIn, isBeforeEvents, type Scene } from './scene.ts';
 import { endOf, hostEvents, sequelOf, shownSequel } from './sequel.ts';
 import { otherTrouble, summaryOf, verdictOf } from './summary.ts';
 
@@ -82,12 +82,17 @@ function neighboursOf({ byMemory, byCpu, usage }: Evidence): Series[] {
 }
 
 function missingEvents(scene: Scene): string[] {
-  const { journal, own, at, focusAt, name } = scene;
+  const { journal, own, states, at, focusAt, name } = scene;
   const since = Math.min(at, focusAt) - beforeMs;
   const oldestAt = journal[0]?.at;
-  const gap = gapIn(own, since, endOf(scene));
-  // A young cluster has nothing older.
-  const isCut = oldestAt !== undefined && oldestAt > (scene.isJournalCut ? since : at);
+  const names = new Set(states.map((one) => one.name));
+  // An instance that had a state then may have got it long before.
+  const lacksState =
+    names.size === 0 || own.some(({ subject }) => subject.includes('/') && !names.has(subject));
+  const gap = gapIn(own, since, endOf(scene)) ?? (lacksState ? gapIn(own, 0, at) : undefined);
+  const hasBeginning = own[0]?.type === 'lrp.desired' || own[0]?.type === 'task.desired';
+  const isCut =
+    oldestAt !== undefined && (isBeforeEvents(scene) || (scene.isJournalCut && lacksState && !hasBeginning));
   const why = scene.isJournalCut ? ', because it drops the oldest ones' : '';
   return [
     ...(isCut ? [`earlier events: the cluster has events only ${sinceText(oldestAt)}${why}`] : []),
@@ -137,7 +142,7 @@ function nextCommands(scene: Scene, cellId: string | undefined): string[] {
   const minute = (at: number): string => timeWord(at - (at % minuteMs)).replace(':00Z', 'Z');
   return [
     ...(other ? [storyCommand({ kind, name: subject, at: other.at })] : []),
-    ...(workload ? [`skep logs ${workload.name} --until ${timeWord(focusAt)}`] : []),
+    ...(workload ? [`skep logs ${workload.name} -n 100 --until ${timeWord(focusAt)}`] : []),
     `skep events ${name} --since ${minute(Math.max(0, focusAt - beforeMs))} --until ${minute(endOf(scene))}`,
     ...(cellId ? [`skep top --cell ${cellId} --at ${minute(focusAt)}`] : []),
   ];

@@ -145,9 +145,13 @@ function withRecorded(told: readonly JournalEvent[], recorded: readonly JournalE
   return [...told, ...recorded.filter((event) => !isTold(event))].sort((a, b) => a.at - b.at);
 }
 
+/** A young cluster has nothing older, so there the minutes before the time need no events. */
+export const isBeforeEvents = ({ journal, isJournalCut, at }: Scene): boolean =>
+  at - (isJournalCut ? beforeMs : 0) < (journal[0]?.at ?? Infinity);
+
 /** The period of `events.dropped` that reaches into this one. */
 export const gapIn = (own: readonly JournalEvent[], since: Millis, until: Millis): JournalEvent | undefined =>
-  own.find(
+  own.findLast(
     (one) => one.type === 'events.dropped' && one.at >= since && (eventFacts(one).since ?? one.at) <= until,
   );
 

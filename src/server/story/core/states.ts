@@ -20,7 +20,7 @@ const states: Partial<Record<EventType, string>> = {
   'task.rejected': 'waiting',
   'task.started': 'running',
   'task.completed': 'completed',
-  'task.cancelled': 'failed',
+  'task.cancelled': 'cancelled',
   'cell.joined': 'present',
   'cell.lost': 'lost',
 };

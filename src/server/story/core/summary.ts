@@ -9,13 +9,14 @@ import { isAbout, type JournalEvent } from '../../../model/event.ts';
 import { eventFacts } from '../../../model/event-facts.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
-import { afterMs, beforeMs, gapIn, type Scene } from './scene.ts';
+import { afterMs, beforeMs, gapIn, isBeforeEvents, type Scene } from './scene.ts';
 import { endOf } from './sequel.ts';
 import type { Known } from './states.ts';
 
-export function verdictOf({ incident, journal, own, at }: Scene): Story['verdict'] {
+export function verdictOf(scene: Scene): Story['verdict'] {
+  const { incident, own, at } = scene;
   if (incident !== undefined) return 'trouble';
-  return at < (journal[0]?.at ?? Infinity) || gapIn(own, at - beforeMs, at + afterMs) ? 'unknown' : 'calm';
+  return isBeforeEvents(scene) || gapIn(own, at - beforeMs, at + afterMs) ? 'unknown' : 'calm';
 }
 
 export function summaryOf(
@@ -130,6 +131,7 @@ const phrases: Readonly<Record<string, (where: string, when: number) => string>>
   lost: (where, when) => `was lost${where} ${sinceText(when)}`,
   completed: (where, when) => `had completed${where} ${atText(when)}`,
   failed: (where, when) => `had failed${where} ${atText(when)}`,
+  cancelled: (_, when) => `had been cancelled ${atText(when)}`,
   present: (_, when) => `was present ${sinceText(when)}`,
 };
 
