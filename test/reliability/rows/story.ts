@@ -44,7 +44,7 @@ async function killedForMemory(row: Row): Promise<void> {
   const why = `skep why ${web} --at ${timeWord(at)}`;
   const evidence = {
     'the page names the kill and its host': /was killed for memory at \S+ on h4/,
-    'it has the last line of the killed container': /\| cache has [4-6]\d of 500 MB\n\n/,
+    'it has the last lines of the killed container': /\| cache has [4-6]\d of 500 MB\n.*\| Killed\n\n/,
     'it has the memory beside the limit of that time': /\n +memory +.*\d\dM.*\n +of +64M/,
     'it names the neighbour': /-db\/0 +memory up to/,
     'it says that Skep started the instance again': /Skep started it again/,

@@ -215,6 +215,7 @@ test('one index leaves the others out', () => {
 const loss = [
   ...begun,
   event('00:30:00', 'cell.joined', 'a', { cellId: 'a' }),
+  runs('03:11:55'),
   event('03:12:00', 'cell.lost', 'a', { cellId: 'a' }),
   event('03:12:01', 'instance.suspect', 'web/0', { cellId: 'a' }),
   runs('03:12:04', 'web/0', 'b'),

@@ -12,13 +12,14 @@ export function sequelOf(scene: Scene): JournalEvent[] {
   const { kind, name, incident, focusAt, cellId, journal, own } = scene;
   const isLoss = incident?.type === 'instance.suspect' || incident?.type === 'cell.lost';
   const subjects = [name, incident?.subject, ...(isLoss ? [cellId] : [])];
-  // The brain notes the loss of a cell and of its instances in either order.
-  const since = incident === undefined ? focusAt + 1 : focusAt - (kind === 'cell' && isLoss ? 10_000 : 0);
+  const since = incident === undefined ? focusAt + 1 : focusAt;
   const isThen = (event: JournalEvent): boolean =>
     event.at >= since && event.at <= endOf(scene) && event !== incident;
   const then = journal.filter(isThen);
-  const moved =
-    kind === 'cell' ? then.filter((one) => one.type === 'instance.suspect' && one.cellId === name) : [];
+  // The brain notes the loss of a cell and of its instances in either order.
+  const isMoved = ({ type, cellId: from, at }: JournalEvent): boolean =>
+    type === 'instance.suspect' && from === name && at >= since - 10_000 && at <= endOf(scene);
+  const moved = kind === 'cell' ? journal.filter(isMoved) : [];
   const movedLrps = new Set(moved.map(sourceOf));
   const others = then.filter((event) => {
     if (event.type === 'alert.sent') return subjects.includes(alertSubject(event) ?? '');
