@@ -32,7 +32,7 @@ export const crashes: Section = {
     },
     134: { does: 'A check that never passes is a crash after the start timeout; with none it stays CLAIMED' },
     135: { does: 'An instance that never gets healthy ends up CRASHED' },
-    136: { does: 'A sidecar that exits crashes the instance', notYet: 'later: sidecars' },
+    136: { does: 'A sidecar that exits crashes the instance' },
     137: { does: 'A container that is destroyed behind the agent’s back is a crash, and runs again' },
     138: { does: 'A set-up download with a wrong checksum crashes, up to CRASHED' },
     139: { does: 'A dependency or download with a wrong checksum crashes, up to CRASHED' },

@@ -14,8 +14,7 @@ export const lrpOperations: Section = {
     },
     72: { does: 'Cached dependencies and set-up downloads with a right checksum run and serve' },
     73: {
-      does: 'Two sidecars beside the main process, each with its port and route, all answer',
-      notYet: 'later: sidecars',
+      does: 'Two sidecars beside the main process, each with its port, all answer',
     },
     74: { does: 'A process guid with a space, "/", ",", "." or a non-ASCII character is an InvalidRequest' },
     75: {

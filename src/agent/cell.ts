@@ -251,7 +251,7 @@ class RunningCell implements Cell {
       cellId: this.#options.config.cellId,
       containersPath: () => this.#engine.status.containersPath,
       volumes: () => this.#volumes.sizes(),
-      running: () => this.#running().filter(({ identity }) => identity.sidecar === undefined),
+      running: () => this.#running(),
       tell: (message) => this.#links.tellFigures(message),
     });
   }

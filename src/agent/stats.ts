@@ -8,7 +8,8 @@ import { messageOf, SkepError } from '../base/core/errors.ts';
 import type { Log } from '../base/log.ts';
 import type { Socket } from '../base/socket.ts';
 import { instanceName } from '../model/instance-name.ts';
-import type { Container } from './core/container.ts';
+import { withSidecarName } from '../model/sidecar-use.ts';
+import { type Container, containerKey } from './core/container.ts';
 import { type ContainerReading, containerSample, type HostReading, hostSample } from './core/stats-rates.ts';
 import type { Meter } from './host.ts';
 import { drain, sendControl, sendData } from './links/send.ts';
@@ -128,7 +129,7 @@ export class Stats implements StreamService<StatsRequest> {
     const running = this.#options.running();
     if (looks.some(({ instanceGuid }) => instanceGuid === undefined)) return running;
     const guids = new Set(looks.map(({ instanceGuid }) => instanceGuid));
-    return running.filter(({ identity }) => guids.has(identity.instanceGuid));
+    return running.filter(({ identity }) => guids.has(containerKey(identity)));
   }
 
   async #read(looks: readonly Look[]): Promise<Round> {
@@ -151,9 +152,9 @@ export class Stats implements StreamService<StatsRequest> {
       const [first, last] = [before.containers.get(id), after.containers.get(id)];
       if (first === undefined || last === undefined) return [];
       note(last.problem);
-      const { kind, guid, index, instanceGuid } = identity;
-      const name = kind === 'lrp' ? instanceName(guid, index) : guid;
-      return [containerSample({ name, instanceGuid }, first, last)];
+      const { kind, guid, index, sidecar } = identity;
+      const name = kind === 'lrp' ? withSidecarName(instanceName(guid, index), sidecar) : guid;
+      return [containerSample({ name, instanceGuid: containerKey(identity) }, first, last)];
     });
     const isWhole = look.instanceGuid === undefined;
     const hasHost = isWhole && before.host !== undefined && after.host !== undefined;

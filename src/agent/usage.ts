@@ -14,9 +14,10 @@ import type { Log } from '../base/log.ts';
 import { type Loop, startLoop } from '../base/loop.ts';
 import type { Socket } from '../base/socket.ts';
 import { instanceName } from '../model/instance-name.ts';
+import { withSidecarName } from '../model/sidecar-use.ts';
 import type { Edge } from '../router/edge.ts';
 import { countRoutes } from './cell-edge.ts';
-import type { Container } from './core/container.ts';
+import { type Container, containerKey } from './core/container.ts';
 import { figuresMessage, hostFigures } from './core/figures-message.ts';
 import type { HostReading } from './core/stats-rates.ts';
 import { type Measured, UsageHistory } from './core/usage-history.ts';
@@ -161,10 +162,12 @@ export class Usage implements StreamService<StatsRequest> {
     return containers.flatMap(({ id, identity, startedAt }): Measured[] => {
       const reading = readings.get(id);
       if (reading === undefined) return [];
-      const { kind, guid, index, instanceGuid } = identity;
-      const name = kind === 'lrp' ? instanceName(guid, index) : guid;
+      const { kind, guid, index, sidecar } = identity;
+      const name = kind === 'lrp' ? withSidecarName(instanceName(guid, index), sidecar) : guid;
       const since = startedAt === undefined ? undefined : startedAt - offset;
-      return [{ name, instanceGuid, startedAt: since, reading }];
+      // All containers of an instance show the traffic of its one network.
+      const own = sidecar === undefined ? reading : { ...reading, rxBytes: undefined, txBytes: undefined };
+      return [{ name, instanceGuid: containerKey(identity), startedAt: since, reading: own }];
     });
   }
 }

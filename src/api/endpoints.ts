@@ -370,6 +370,8 @@ export const streamQuerySchema = z.object({
    * servers ignore it.
    */
   instanceGuid: z.string().max(256).optional(),
+  /** For logs and exec: this sidecar of the instance. */
+  sidecar: z.string().max(63).optional(),
   task: z.stringbool().default(false),
   /** For stats, consoles, upgrade and doctor. For console: a shell on the host of this cell. */
   cell: cellIdSchema.optional(),

@@ -8,6 +8,7 @@ import { SkepError } from '../base/core/errors.ts';
 import { someOf } from '../base/core/text.ts';
 import { nearest } from '../base/core/words.ts';
 import type { ActualLrp } from '../model/actual-lrp.ts';
+import { lrpNameOf } from '../model/application-names.ts';
 import type { ProcessGuid, TaskGuid } from '../model/ids.ts';
 import { instanceName } from '../model/instance-name.ts';
 import type { Task } from '../model/task.ts';
@@ -57,12 +58,38 @@ const mayBeGuid = (name: string): boolean => /^[a-zA-Z0-9_-]{1,128}$/.test(name)
 
 /** Throws `ResourceNotFound`, or `InvalidRequest` when several names fit. */
 export async function findLrp(cli: Cli, name: string): Promise<LrpView> {
+  const { view, sidecar } = await findContainer(cli, name);
+  if (sidecar === undefined) return view;
+  const { guid } = view.desired;
+  throw new SkepError(
+    'InvalidRequest',
+    `${name} is a sidecar of ${guid}, and this command is for a whole LRP`,
+    {
+      field: 'name',
+      hint: `name ${guid} instead. skep logs, exec and update reach the sidecar alone`,
+    },
+  );
+}
+
+export interface FoundContainer {
+  readonly view: LrpView;
+  /** Absent: the main container. */
+  readonly sidecar?: string | undefined;
+}
+
+/** The same, but `shop_proxy` may also be a service of a Compose file that runs as a sidecar. */
+export async function findContainer(cli: Cli, name: string): Promise<FoundContainer> {
   const { client, signal } = cli;
   const exact = await orUndefined(name, () =>
     client.call('getLrp', { params: { guid: name as ProcessGuid } }, { signal }),
   );
-  if (exact !== undefined) return exact;
+  if (exact !== undefined) return { view: exact };
   const views = await listLrps(cli);
+  for (const view of views) {
+    const { domain, sidecars = [] } = view.desired;
+    const sidecar = sidecars.find((one) => lrpNameOf(domain, one.name) === name)?.name;
+    if (sidecar !== undefined) return { view, sidecar };
+  }
   if (!views.some((view) => view.desired.guid.startsWith(name))) await refuseUnknown(cli, name);
   const guid = resolveName(
     'LRP',
@@ -70,7 +97,7 @@ export async function findLrp(cli: Cli, name: string): Promise<LrpView> {
     views.map((view) => view.desired.guid),
     nearest,
   );
-  return views.find((view) => view.desired.guid === guid) ?? gone('LRP', guid);
+  return { view: views.find((view) => view.desired.guid === guid) ?? gone('LRP', guid) };
 }
 
 /** A container of an LRP that a restored state does not know. */

@@ -25,6 +25,8 @@ export interface LogQuery {
   readonly target: string;
   /** Which instance of that name. Absent: the one that counts. */
   readonly instanceGuid?: string | undefined;
+  /** Absent: the main container. */
+  readonly sidecar?: string | undefined;
   readonly task: boolean;
   readonly follow: boolean;
   /** How many of the last lines. Undefined: all. */

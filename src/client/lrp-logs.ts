@@ -5,12 +5,14 @@ import type { ActualLrp } from '../model/actual-lrp.ts';
 import { instanceName } from '../model/instance-name.ts';
 import { type LogListener, type LogQuery, type LogReader, readLog } from './log-source.ts';
 import { type Retry, watchRows } from './retry.ts';
+import { type ContainerChoice, sidecarNames } from './sidecar-names.ts';
 
 export interface FollowedInstance {
   /** `web/2`. During an update, an instance and its replacement have one name. */
   readonly name: string;
-  /** The instance's guid. */
+  /** The instance's guid. That of a sidecar has its name behind it. */
   readonly id: string;
+  readonly sidecar?: string | undefined;
   readonly cellId: string;
   readonly definition: number;
 }
@@ -26,10 +28,11 @@ export interface LrpLogs {
   /** Undefined: all LRPs. */
   readonly guid: string | undefined;
   readonly isAsked: (instance: ActualLrp) => boolean;
+  readonly sidecar?: ContainerChoice;
   /** For the instances that are there at the start. Later ones are read from their first line. */
   readonly range: Pick<LogQuery, 'tail' | 'since'>;
   /** Takes the place of `range` for an instance whose stored lines are known. */
-  readonly rangeOf?: (instanceGuid: string) => LrpLogs['range'] | undefined;
+  readonly rangeOf?: (instanceGuid: string, sidecar: string | undefined) => LrpLogs['range'] | undefined;
   /** How many logs are read at once. The lowest indexes come first, and the others when there is room. */
   readonly streamsMax: number;
   /** Called once before the first log opens, also with the instances that have no container. */
@@ -61,6 +64,7 @@ export async function followLrpLogs(retry: Retry, logs: LrpLogs): Promise<void> 
 class Follower {
   readonly #logs: LrpLogs;
   readonly #reader: LogReader;
+  readonly #sidecarsOf: (instance: ActualLrp) => Promise<string[]>;
   #instances: readonly ActualLrp[] = [];
   /** By instance guid: those that have a container. */
   #current = new Map<string, ActualLrp>();
@@ -73,6 +77,7 @@ class Follower {
   constructor(logs: LrpLogs, reader: LogReader) {
     this.#logs = logs;
     this.#reader = reader;
+    this.#sidecarsOf = sidecarNames(reader, logs.sidecar);
   }
 
   see(instances: readonly ActualLrp[]): void {
@@ -93,31 +98,47 @@ class Follower {
       .filter(([id]) => !this.#opened.has(id))
       .sort(([, a], [, b]) => a.index - b.index);
     for (const [id, actual] of waiting.splice(0, this.#logs.streamsMax - this.#reading.size))
-      void this.#read(id, actual, isNew);
+      void this.#readAll(id, actual, isNew);
     if (waiting.length > 0 && waiting.length !== this.#waiting)
       this.#logs.onCrowd(this.#reading.size, waiting.length);
     this.#waiting = waiting.length;
   }
 
-  async #read(id: string, actual: ActualLrp, isNew: boolean): Promise<void> {
+  async #readAll(id: string, actual: ActualLrp, isNew: boolean): Promise<void> {
+    this.#opened.add(id);
+    this.#reading.add(id);
+    const main = this.#logs.sidecar ? undefined : this.#read(id, actual, undefined, isNew);
+    const sidecars = await this.#sidecarsOf(actual);
+    // One note of a new instance is enough.
+    await Promise.all([main, ...sidecars.map((name) => this.#read(id, actual, name, isNew && !main))]);
+    this.#reading.delete(id);
+    if (!this.#reader.signal.aborted) this.#fill(true);
+  }
+
+  async #read(id: string, actual: ActualLrp, sidecar: string | undefined, isNew: boolean): Promise<void> {
     const { guid, index, cellId = '', definition = 1 } = actual;
     const name = instanceName(guid, index);
     const range =
-      this.#logs.rangeOf?.(id) ??
+      this.#logs.rangeOf?.(id, sidecar) ??
       (this.#atStart?.has(id) ? this.#logs.range : { tail: undefined, since: undefined });
-    const query = { target: name, instanceGuid: id, task: false, follow: true, previous: false, ...range };
-    const listener = this.#logs.open({ name, id, cellId, definition }, isNew);
-    this.#opened.add(id);
-    this.#reading.add(id);
+    const query = {
+      target: name,
+      instanceGuid: id,
+      task: false,
+      follow: true,
+      previous: false,
+      ...range,
+      ...(sidecar && { sidecar }),
+    };
+    const own = sidecar && { id: `${id}.${sidecar}`, sidecar };
+    const listener = this.#logs.open({ name, id, cellId, definition, ...own }, isNew);
     const outcome = await readLog(this.#reader, query, listener, () => this.#current.has(id)).then(
       (end) => ({ end }),
       (error: unknown) => (this.#current.has(id) ? { error } : { end: {} }),
     );
-    this.#reading.delete(id);
     if (this.#reader.signal.aborted) return;
     const record = this.#instances.find((each) => each.index === index && each.presence === 'ORDINARY');
     if ('end' in outcome) listener.ended(outcome.end, record);
     else listener.failed(outcome.error);
-    this.#fill(true);
   }
 }

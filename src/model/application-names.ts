@@ -4,6 +4,17 @@
 export const lrpNameOf = (application: string, service: string): string =>
   `${application}_${service.replaceAll('.', '-')}`;
 
+/** The name of a service, and those of the services that run as its sidecars. */
+export const serviceNamesOf = ({
+  name,
+  lrp,
+}: {
+  readonly name: string;
+  readonly lrp: {
+    readonly sidecars?: readonly { readonly name: string; readonly after?: string | undefined }[] | undefined;
+  };
+}): string[] => [name, ...(lrp.sidecars ?? []).flatMap((one) => (one.after === undefined ? [] : one.name))];
+
 /** A name for a volume or a file out of a path: `./conf/my app` gives `conf-my-app`. */
 export function slugOf(path: string): string {
   const slug = path

@@ -1,5 +1,6 @@
-/** A sidecar as a definition of its own, for code that deals with one container. It loads no schema. */
-import type { Defined } from './definition.ts';
+/** A sidecar as a definition of its own, for code that deals with one container. */
+import { type Defined, withoutDefinition } from './definition.ts';
+import { type DesiredLrp } from './desired-lrp.ts';
 import type { Sidecar } from './sidecar.ts';
 
 /** The fields of a definition that count for all containers of an instance. */
@@ -9,12 +10,19 @@ const shared = new Set(
 );
 
 export function definitionOfSidecar(defined: Defined, sidecar: Sidecar): Defined {
-  const { name: _name, after: _after, ...own } = sidecar;
+  const { name: _name, after: _after, waitsFor: _waitsFor, ...own } = sidecar;
   const common = Object.entries(defined).filter(([field]) => shared.has(field));
   return { ...Object.fromEntries(common), ...own } as Defined;
 }
 
-export const startText = ({ after }: Pick<Sidecar, 'after'>): string =>
-  after === undefined
-    ? 'before the main container'
-    : `when the containers before it ${after === 'started' ? 'have started' : 'are healthy'}`;
+/** The LRP as if the sidecar were its only container. */
+export const lrpOfSidecar = (lrp: DesiredLrp, sidecar: Sidecar): DesiredLrp => ({
+  ...withoutDefinition(lrp),
+  ...definitionOfSidecar(lrp, sidecar),
+});
+
+export function startText({ after, waitsFor }: Pick<Sidecar, 'after' | 'waitsFor'>): string {
+  if (after === undefined) return 'before the main container';
+  const others = waitsFor === undefined ? '' : `, and after the checks of ${waitsFor.join(', ')}`;
+  return `when the main container ${after === 'started' ? 'has started' : 'is healthy'}${others}`;
+}

@@ -4,6 +4,7 @@ import { checkSchema, healthcheckSchema } from './check.ts';
 import { containerOptionsShape, devicesShape } from './container-options.ts';
 import { defaults } from './defaults.ts';
 import { imageReferenceSchema } from './image-reference.ts';
+import { logRateSchema } from './log-limit.ts';
 import { sidecarNamePattern, sidecarsMax } from './sidecar-use.ts';
 import { runActionSchema, workloadShape as shape } from './workload.ts';
 
@@ -38,10 +39,12 @@ export const sidecarShape = {
     .regex(/^sha256:[a-f0-9]{64}$/)
     .optional(),
   /**
-   * Absent: it starts before the main container, and stops after it. Otherwise it starts when the main container and the
-   * sidecars before it have `started` or are `healthy`, and stops before them.
+   * Absent: it starts before the main container, and stops after it. Otherwise it starts when the main container has
+   * `started` or is `healthy`, and stops before it.
    */
   after: z.enum(['started', 'healthy']).optional(),
+  /** With `after`: earlier sidecars that must be healthy before it starts. */
+  waitsFor: z.array(sidecarNameSchema).min(1).max(sidecarsMax).optional(),
   /** With `after`: status 0 is no crash. `must`: it counts as healthy only when it has ended. */
   completes: z.enum(['must', 'may']).optional(),
   pull: shape.pull,
@@ -60,6 +63,8 @@ export const sidecarShape = {
   ...ownOptions,
   ...devicesShape,
   labels: shape.labels,
+  logLinesPerSecond: logRateSchema,
+  logBytesPerSecond: logRateSchema,
   checks: z.array(checkSchema).max(16).default([]),
   healthcheck: healthcheckSchema.optional(),
   readinessChecks: z.array(checkSchema).max(16).default([]),
@@ -85,4 +90,13 @@ export const sidecarsSchema = z
     const twice = names.find((name, at) => names.indexOf(name) !== at);
     if (twice !== undefined)
       context.addIssue({ code: 'custom', message: `must name each sidecar once, but has "${twice}" twice` });
+    for (const [at, { after, waitsFor = [] }] of all.entries()) {
+      const wrong = waitsFor.find((name) => after === undefined || !names.slice(0, at).includes(name));
+      if (wrong !== undefined)
+        context.addIssue({
+          code: 'custom',
+          path: [at, 'waitsFor'],
+          message: `needs "after", and must name sidecars that are listed earlier, but has "${wrong}"`,
+        });
+    }
   });

@@ -30,7 +30,7 @@ export type VolumeMount = Extract<Mount, { kind: 'volume' }>;
 export interface Mounting {
   readonly domain: string;
   readonly mounts?: readonly Mount[] | undefined;
-  readonly sidecars?: readonly Pick<Mounting, 'mounts'>[] | undefined;
+  readonly sidecars?: readonly (Pick<Mounting, 'mounts'> & { readonly name: string })[] | undefined;
   readonly everyCell?: boolean | undefined;
 }
 

@@ -112,7 +112,11 @@ export async function tellEntered(context: ApiContext, query: StreamQuery, call:
       ? 'asked to attach to it'
       : `asked to run ${JSON.stringify(query.arg).slice(0, 300)} in it`;
   try {
-    const event = journal(context, call, { type: 'console.entered', subject: query.target, message });
+    const event = journal(context, call, {
+      type: 'console.entered',
+      subject: query.target,
+      message: query.sidecar === undefined ? message : `in sidecar ${query.sidecar}: ${message}`,
+    });
     await write(context, call, [], () => ({ puts: [event], result: undefined }));
   } catch (error) {
     context.log.warn('api.journal_failed', {

@@ -14,6 +14,7 @@ import type { Retry } from '../client/retry.ts';
 import type { ActualLrp } from '../model/actual-lrp.ts';
 import type { Millis, TaskGuid } from '../model/ids.ts';
 import { instanceName } from '../model/instance-name.ts';
+import { withSidecarName } from '../model/sidecar-use.ts';
 import type { Task } from '../model/task.ts';
 import type { ClusterConnection } from './connection.ts';
 import { isAsked, type LogRequest, mayHaveWritten, standingNote } from './core/log-request.ts';
@@ -148,9 +149,9 @@ class LogFeed {
       },
       onCrowd: (shown, waiting) =>
         this.#note(`-- this shows ${shown} instances; to see one of the other ${waiting}, open it --`),
-      open: ({ name, id, cellId: cell }, isNew) => {
+      open: ({ name, id, cellId: cell, sidecar }, isNew) => {
         if (isNew && !isBrief) this.#note(`-- new instance: ${name} on ${cell} --`);
-        return this.#listen({ name, id, cell }, false);
+        return this.#listen({ name: withSidecarName(name, sidecar), id, cell }, false);
       },
     }).catch((error: unknown) => this.#note(`-- ${messageOf(error)} --`));
   }
@@ -243,8 +244,16 @@ class LogFeed {
     const task = kind === 'task';
     const range =
       kind === 'lastWords' ? { tail: Math.min(tail, lastWordsLines), since: undefined } : { tail, since };
-    const query = { target: source.name, task, follow: task, previous: !task, ...range };
-    const listener = this.#listen(source, !task);
+    const sidecar = record?.crashCause?.sidecar;
+    const query = {
+      target: source.name,
+      task,
+      follow: task,
+      previous: !task,
+      ...range,
+      ...(sidecar && { sidecar }),
+    };
+    const listener = this.#listen({ ...source, name: withSidecarName(source.name, sidecar) }, !task);
     await readLog(this.#reader, query, listener, () => task && this.#isTaskOpen(source.id)).then(
       (end) => listener.ended(end, record),
       (error: unknown) => listener.failed(error),

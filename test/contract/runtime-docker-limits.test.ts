@@ -62,6 +62,23 @@ test('a container that somebody pauses says so, and its cell hears of it', async
   await following;
 });
 
+test('a sidecar joins the network of another container, and has a kind that older releases skip', async () => {
+  const owner = await containers.run(
+    sh('mkdir /w; echo inside > /w/index.html; httpd -f -p 127.0.0.1:80 -h /w'),
+  );
+  const main = (await runtime.inspect(owner, { signal })) ?? expect.unreachable();
+  const identity = { ...main.identity, sidecar: 'proxy', turn: 1 };
+  const spec = containers.spec(sh('until wget -qO- http://127.0.0.1/; do sleep 0.1; done'));
+  const id = await runtime.create(
+    { ...spec, identity, networkOf: { id: owner, isBound: false } },
+    { signal },
+  );
+  await runtime.start(id, { signal });
+  expect(await containers.exited(id)).toMatchObject({ exitCode: 0, identity });
+  expect((await docker('inspect', '-f', '{{index .Config.Labels "skep.kind"}}', id)).trim()).toBe('sidecar');
+  await runtime.remove(id, { signal });
+});
+
 describe('limits', () => {
   test('[diego 196] of memory hold, swap included', async () => {
     const memory = await outputOf(cgroup('memory/memory.limit_in_bytes', 'memory.max'), { memoryMb: 48 });

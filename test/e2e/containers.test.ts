@@ -4,7 +4,7 @@ import { chownSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { taskGuidSchema } from '../../src/model/ids.ts';
+import { processGuidSchema, taskGuidSchema } from '../../src/model/ids.ts';
 import { type E2eCluster, e2eCluster, eventually, testImage } from '../kit/e2e-cluster.ts';
 import { skepProgram } from '../kit/program.ts';
 import { openTerminal } from '../kit/tui/pty.ts';
@@ -166,3 +166,63 @@ test('each container gets a device of its own, also from the next agent', async 
   await skep('scale reader 3 -d');
   await shows('why reader', 'free 1 device "stick" on cell-2');
 }, 300_000);
+
+const serves = (port: number, text: string): string =>
+  `trap exit TERM; mkdir /w; echo ${text} > /w/index.html; echo ${text} is up; httpd -f -p ${port} -h /w & wait`;
+const sidecar = (name: string, script: string) => ({
+  name,
+  image: testImage,
+  memoryMb: 16,
+  entrypoint: ['/bin/sh', '-c', script],
+});
+const limits = () => ({ signal: AbortSignal.timeout(60_000) });
+
+test('[diego 73] two sidecars answer at their ports, and logs, exec and update reach each', async () => {
+  const guid = processGuidSchema.parse('trio');
+  const checks = [{ kind: 'tcp' as const, port: 8090 }];
+  const { name: _name, ...main } = sidecar('', serves(8080, 'main'));
+  const sidecars = [
+    { ...sidecar('first', serves(8090, 'first')), checks, capAdd: ['NET_ADMIN'] },
+    { ...sidecar('second', serves(8100, 'second$MARK')), after: 'started' as const },
+  ];
+  await cluster
+    .client()
+    .call('desireLrp', { body: { guid, ...main, ports: [8080, 8090, 8100], sidecars } }, limits());
+  const answers = (texts: readonly string[]) =>
+    eventually('all three answer', 60_000, async () => {
+      const { rows } = await cluster.client().call('listInstances', { query: { guid } }, limits());
+      const { address, ports = [] } = rows[0]?.netInfo ?? {};
+      const pages = ports.map(async ({ hostPort }) => (await fetch(`http://${address}:${hostPort}/`)).text());
+      expect((await Promise.all(pages)).join('').trim().split('\n').sort()).toEqual(texts);
+    });
+  await answers(['first', 'main', 'second']);
+  expect((await skep('ps')).stdout).toContain(`${testImage} +first +second`);
+  expect((await skep('exec trio:first -- ip link set lo mtu 9000')).code).toBe(0);
+  expect((await skep('exec trio/0:second -- cat /w/index.html /sys/class/net/lo/mtu')).stdout).toBe(
+    'second\n9000\n',
+  );
+  expect((await skep('exec trio:third -- true')).stderr).toContain('its sidecars: first, second');
+  const lines = async (words: string) => (await skep(`logs ${words}`)).stdout.match(/\w+(?= is up)/g)?.sort();
+  expect(await lines('trio')).toEqual(['first', 'main', 'second']);
+  expect(await lines('trio --main')).toEqual(['main']);
+  const update = await skep('update trio:second -e MARK=2 --healthy-for 0s --watch-for 0s --yes');
+  expect(update.code, update.stderr).toBe(0);
+  await answers(['first', 'main', 'second2']);
+  expect(await lines('trio:second')).toEqual(['second', 'second2']);
+  await skep('rm trio --yes');
+}, 240_000);
+
+test('[diego 136] a sidecar that exits crashes its instance, which backs off, and the problem names it', async () => {
+  const body = {
+    guid: 'looping',
+    image: testImage,
+    stopGraceMs: 0,
+    entrypoint: ['sleep', '10000'],
+    sidecars: [sidecar('vpn', 'echo no such country; exit 7')],
+  };
+  await cluster.client().call('desireLrp', { body }, limits());
+  await shows('why looping', 'crashed 3 times, last: sidecar vpn: exit 7: no such country');
+  await shows('status -o json', 'sidecar vpn: exit 7');
+  expect((await skep('logs --previous looping')).stdout).toMatch(/looping\/0:vpn.*no such country/);
+  await skep('rm looping --yes');
+}, 180_000);

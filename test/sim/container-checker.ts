@@ -25,6 +25,8 @@ export class ContainerChecker {
   readonly #hosts: SimHost[] = [];
   readonly #seen = new Map<SimHost, number>();
   /** How often each task's action was started, over all hosts. */
+  /** By instance guid: the containers that were created for it. Undefined is the main one. */
+  readonly #made = new Map<string, Set<string | undefined>>();
   readonly #taskStarts = new Map<string, number>();
 
   constructor(options: ContainerCheckerOptions) {
@@ -75,9 +77,11 @@ export class ContainerChecker {
   #done(host: SimHost, call: string): void {
     const [verb, id = ''] = call.split(' ');
     const container = host.engine.containers.get(id);
-    const { kind, guid, index, instanceGuid } = container?.spec.identity ?? {};
+    const { kind, guid, index, instanceGuid, sidecar } = container?.spec.identity ?? {};
     const name = container === undefined ? '' : ` ${guid}/${index} ${instanceGuid?.slice(0, 4)}`;
     this.#options.log.add(host.name, `engine: ${verb} ${id}${name}`);
+    if (verb === 'create' && instanceGuid !== undefined)
+      this.#made.set(instanceGuid, (this.#made.get(instanceGuid) ?? new Set()).add(sidecar));
     if (verb === 'start' && container !== undefined) this.#options.ledger?.started(host, container);
     if (verb !== 'start' || kind !== 'task' || guid === undefined) return;
     // A new task may have the name of an old one.
@@ -116,6 +120,8 @@ export class ContainerChecker {
   #mayEnd(host: SimHost, verb: string, { identity, image }: ContainerSpec): void {
     if (mayBeUnwell(image) || this.#options.ledger?.isCutOff(identity) === true) return;
     const { guid, index, instanceGuid, kind } = identity;
+    // The containers of an instance end together.
+    if (hasLostContainer(host, identity, this.#made.get(instanceGuid)?.size ?? 0)) return;
     const isHeld = kind === 'lrp' ? this.#isClaimed(host, identity) : this.#isGranted(host, identity);
     if (isHeld)
       this.#options.fail(`${host.name} would ${verb} ${guid}/${index} ${instanceGuid}: the store wants it`);
@@ -137,4 +143,12 @@ export class ContainerChecker {
     const task = this.#options.store.tasks.get(`/skep/v1/task/${guid}`);
     return task?.state === 'RUNNING' && task.attempt === instanceGuid && task.cellId === host.cellId;
   }
+}
+
+/** Whether another container of the instance has ended, or was removed. */
+function hasLostContainer({ engine }: SimHost, { instanceGuid }: ContainerIdentity, count: number): boolean {
+  const own = [...engine.containers.values()].filter(
+    ({ spec }) => spec.identity.instanceGuid === instanceGuid,
+  );
+  return own.length < count || own.some(({ state }) => state === 'exited');
 }

@@ -84,3 +84,32 @@ test('an agent dies after each deed of its engine in turn', async () => {
     }
   }
 });
+
+test('an agent dies after each call of its engine, while an instance with sidecars starts and crashes', async () => {
+  const small = { image: 'web', memoryMb: 10, diskMb: 10 };
+  const sidecars = [
+    { ...small, name: 'vpn' },
+    { ...small, name: 'proxy', after: 'started' },
+  ];
+  let hasDied = true;
+  for (let count = 1; hasDied; count++) {
+    const scene = await Scene.open({ servers: 1, cells: 1 });
+    const host = scene.host('c1');
+    const { agent, engine } = host;
+    const revive = (): void => {
+      if (host.agent === undefined) host.startAgent();
+      scene.after(1_000, revive);
+    };
+    revive();
+    host.dieAfterEngineCalls(count);
+    await scene.want(1, 'web', scene.leader, { sidecars });
+    await scene.until(() => scene.running.length === 1, 60_000);
+    engine.exit(engine.running()[0]?.id ?? '', 1);
+    await scene.until(() => scene.running[0]?.crashCount === 1, 90_000);
+    hasDied = host.agent !== agent;
+    if (count === 1) expect(hasDied).toBe(true);
+    host.dieAfterEngineCalls(Number.POSITIVE_INFINITY);
+    await scene.until(() => situation(scene.cluster).problems.length === 0, 90_000);
+    expect(engine.running().map(({ spec }) => spec.identity.sidecar)).toEqual(['vpn', undefined, 'proxy']);
+  }
+});

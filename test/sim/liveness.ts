@@ -160,7 +160,9 @@ function runsOnce(cluster: Cluster, record: ActualLrp): boolean {
   const mine = host?.engine
     .running()
     .filter(({ spec }) => spec.identity.instanceGuid === record.instanceGuid);
-  return mine?.length === 1 && mine[0]?.id === record.containerId;
+  const main = mine?.filter(({ spec }) => spec.identity.sidecar === undefined);
+  const { sidecars = [] } = cluster.checker.desired.get(`/skep/v1/desired/${record.guid}`) ?? {};
+  return mine?.length === 1 + sidecars.length && main?.length === 1 && main[0]?.id === record.containerId;
 }
 
 /** Whether something that is there must not share its cell with it. */

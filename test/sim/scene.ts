@@ -82,7 +82,7 @@ export class Scene extends Stage {
     await this.until(() => this.running.length === instances, 30_000);
   }
 
-  async want(instances: number, image = 'web', server = this.leader): Promise<void> {
+  async want(instances: number, image = 'web', server = this.leader, more: object = {}): Promise<void> {
     const api = server.running?.api;
     if (api === undefined) throw new Error('no server to ask');
     const body = desiredLrpSpecSchema.parse({
@@ -91,6 +91,7 @@ export class Scene extends Stage {
       instances,
       memoryMb: 10,
       diskMb: 10,
+      ...more,
     });
     await this.asked(operations.desireLrp(api, { body }, call));
   }

@@ -48,6 +48,8 @@ export const containerKey = ({
 }: Pick<ContainerIdentity, 'instanceGuid' | 'sidecar'>): string =>
   sidecar === undefined ? instanceGuid : `${instanceGuid}.${sidecar}`;
 
+export const instanceOfKey = (key: string): string => key.split('.', 1)[0] ?? key;
+
 export interface MountedSet {
   readonly volumeId: string;
   readonly setId: string;

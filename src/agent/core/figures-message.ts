@@ -2,27 +2,37 @@
 
 import type { NamedFigures } from '../../api/cells/figures-message.ts';
 import type { HostFigures } from '../../api/cells/usage-shapes.ts';
+import { instanceOfKey } from './container.ts';
 import { type HostReading, hostSample } from './stats-rates.ts';
 import type { ContainerNow } from './usage-history.ts';
 
-/** @param isAll these are all containers of the cell */
+/**
+ * The figures of an instance include its sidecars. Its share of the memory limit is that of its fullest container.
+ * @param isAll these are all containers of the cell
+ */
 export function figuresMessage(
   containers: readonly ContainerNow[],
   host: HostFigures | undefined,
   isAll: boolean,
 ): NamedFigures {
+  const byInstance = Map.groupBy(containers, ({ instanceGuid }) => instanceOfKey(instanceGuid));
+  const all = [...byInstance.values()];
+  const shareOf = ({ memoryBytes, memoryLimitBytes }: ContainerNow): number =>
+    memoryLimitBytes === undefined ? -1 : tenths(memoryBytes, memoryLimitBytes / 100);
   return {
     type: 'figures',
     isAll,
     ...(host === undefined ? {} : { host }),
-    of: containers.map(({ instanceGuid }) => instanceGuid),
-    cpu: containers.map(({ cpuPercent }) => tenths(cpuPercent)),
-    memoryMb: containers.map(({ memoryBytes }) => tenths(memoryBytes, 2 ** 20)),
-    memoryPercent: containers.map(({ memoryBytes, memoryLimitBytes }) =>
-      memoryLimitBytes === undefined ? -1 : tenths(memoryBytes, memoryLimitBytes / 100),
-    ),
+    of: [...byInstance.keys()],
+    cpu: all.map((own) => tenths(sumOf(own, 'cpuPercent'))),
+    memoryMb: all.map((own) => tenths(sumOf(own, 'memoryBytes'), 2 ** 20)),
+    memoryPercent: all.map((own) => Math.max(...own.map(shareOf))),
   };
 }
+
+/** NaN when one of them was not measured. */
+const sumOf = (containers: readonly ContainerNow[], name: 'cpuPercent' | 'memoryBytes'): number =>
+  containers.reduce((sum, one) => sum + (one[name] ?? Number.NaN), 0);
 
 function tenths(value: number | undefined, unit = 1): number {
   const count = value === undefined ? -1 : Math.round((10 * value) / unit);

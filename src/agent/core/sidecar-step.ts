@@ -63,6 +63,12 @@ const isHealthy = ({ sidecar, view, isDone }: Member): boolean =>
   isDone ||
   (sidecar?.completes !== 'must' && view.container?.state === 'running' && view.health?.phase === 'healthy');
 
+/** Whether a container waits until an earlier one is healthy. Undefined is the main container. */
+function waitsFor(own: Sidecar | undefined, earlier: Sidecar | undefined): boolean {
+  if (own?.after === undefined) return true;
+  return earlier === undefined ? own.after === 'healthy' : own.waitsFor?.includes(earlier.name) === true;
+}
+
 /** The one that stops next, or that is removed next. Podman removes no container whose network another one uses. */
 function lastContainer(seen: InstanceView): Container | undefined {
   const all = containersIn(seen);
@@ -87,7 +93,9 @@ function nextWanted(members: readonly Member[], now: number): PartStep {
     // A container whose check has failed must wait for its turn to stop.
     if (step.kind === 'stop')
       return { kind: 'crash', container: view.container, reason: step.because, sidecar: sidecar?.name };
-    const mayStart = members.slice(0, at).every(sidecar?.after === 'started' ? hasStarted : isHealthy);
+    const mayStart = members
+      .slice(0, at)
+      .every((one) => (waitsFor(sidecar, one.sidecar) ? isHealthy : hasStarted)(one));
     const isStart = step.kind === 'launch' || step.kind === 'start';
     return isStart && !mayStart ? { kind: 'none' } : { ...step, sidecar: sidecar?.name };
   });

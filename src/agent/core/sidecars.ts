@@ -2,10 +2,9 @@
  * The containers of one instance. They start one after the other, and stop in the reverse order. The first one has the
  * address and the ports, and the others join its network.
  */
-import { withoutDefinition } from '../../model/definition.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { Sidecar } from '../../model/sidecar.ts';
-import { definitionOfSidecar } from '../../model/sidecar-definition.ts';
+import { lrpOfSidecar } from '../../model/sidecar-definition.ts';
 import { withoutSidecars } from '../../model/sidecar-use.ts';
 import type { Container, ContainerSpec } from './container.ts';
 import type { Health } from './health.ts';
@@ -33,7 +32,7 @@ export const startOrder = ({ sidecars = [] }: Pick<DesiredLrp, 'sidecars'>): (Si
 /** The LRP as if it had only this container. */
 export function lrpOfPart(lrp: DesiredLrp, sidecar: string | undefined): DesiredLrp {
   const own = lrp.sidecars?.find(({ name }) => name === sidecar);
-  return own ? { ...withoutDefinition(lrp), ...definitionOfSidecar(lrp, own) } : withoutSidecars(lrp);
+  return own ? lrpOfSidecar(lrp, own) : withoutSidecars(lrp);
 }
 
 export const byTurn = (a: Container, b: Container): number => (a.identity.turn ?? 0) - (b.identity.turn ?? 0);

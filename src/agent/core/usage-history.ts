@@ -30,6 +30,7 @@ export interface UsageReading {
 export interface Measured {
   /** `web/0`, or the name of a task. */
   readonly name: string;
+  /** For a sidecar it is its `containerKey`. */
   readonly instanceGuid: string;
   /** Since when it runs, by the clock of the reading. Undefined: the engine has not said it. */
   readonly startedAt: number | undefined;

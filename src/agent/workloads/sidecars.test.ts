@@ -95,7 +95,7 @@ test('the main container waits for the check of a VPN, and clients wait for that
 test('a sidecar may wait until the main container is healthy, or until another one has completed', async () => {
   const setup = { name: 'setup', image: 'setup', after: 'healthy', completes: 'must' } as const;
   const world = await scene(
-    { checks: tcp(8080), sidecars: [setup, { ...proxy, after: 'healthy' }] },
+    { checks: tcp(8080), sidecars: [setup, { ...proxy, waitsFor: ['setup'] }] },
     { images: { app: listens(8080, 3_000), setup: { exits: { afterMs: 2_000, code: 0 } } } },
   );
   await world.run();

@@ -20,6 +20,7 @@ export const logQuerySchema = z.object({
   definition: z.coerce.number().int().min(1).optional(),
   /** One instance, or one attempt of a task. */
   instanceGuid: z.string().max(256).optional(),
+  /** Empty: only main containers. */
   sidecar: z.string().max(256).optional(),
   /** In ms since 1970, by the clocks of the cells. Both ends belong to the period. */
   since: z.coerce.number().optional(),

@@ -182,6 +182,8 @@ const checksMaxChars = 200;
 /** A cell reports a start only when it has succeeded. Until then, the definition says what the start waits for. */
 function startingText(defined: Defined | undefined): string {
   const { checks = [], startTimeoutMs = 0, healthcheck } = defined ?? {};
+  if (defined?.sidecars !== undefined)
+    return 'its images are being pulled, or one of its containers has not passed its checks yet';
   if (healthcheck !== undefined)
     return 'its image is being pulled, or it has not passed its health check yet';
   if (checks.length === 0) return 'its image is being pulled, or its container is being created';

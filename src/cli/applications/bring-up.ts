@@ -82,12 +82,13 @@ function narrowed(loaded: Loaded): Loaded {
   const mounted = only.flatMap(({ lrp }) => volumeMounts(lrp).map(({ volume }) => volume));
   const builders = new Set(builds.map(({ service }) => service));
   // A service without `build` may name the image of one that has it.
-  const named = only.flatMap(({ name, lrp }) => (builders.has(name) ? [] : fullImageName(lrp.image)));
+  const containers = only.flatMap(({ name, lrp }) => [{ name, image: lrp.image }, ...(lrp.sidecars ?? [])]);
+  const named = containers.flatMap(({ name, image }) => (builders.has(name) ? [] : fullImageName(image)));
   return {
     ...loaded,
     builds: builds.filter(
       ({ service, image }) =>
-        only.some(({ name }) => name === service) || named.includes(fullImageName(image)),
+        containers.some(({ name }) => name === service) || named.includes(fullImageName(image)),
     ),
     fills: fills.filter(({ volume }) => mounted.includes(volume)),
     backups: backups.filter(({ volume }) => mounted.includes(volume)),

@@ -9,7 +9,8 @@ import {
   processorFor,
 } from '../../compose/translate/build-platform.ts';
 import type { Build } from '../../compose/translate/builds.ts';
-import type { ApplicationSpec } from '../../model/application.ts';
+import { type ApplicationService, type ApplicationSpec } from '../../model/application.ts';
+import { serviceNamesOf } from '../../model/application-names.ts';
 import { cellLabels } from '../../model/cell-labels.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import { fullImageName, splitImage } from '../../model/image-name.ts';
@@ -78,30 +79,45 @@ export async function buildImages(
   const byService = new Map<string, Built>();
   // A service without `build` may name the image of one that has it.
   const byImage = new Map<string, Built>();
-  for (const { name, lrp } of spec.services) {
+  const containers = spec.services.flatMap((one) =>
+    serviceNamesOf(one).map((name) => ({ ...one, name, main: one.name })),
+  );
+  for (const { name, lrp, main } of containers) {
     const build = builds.find(({ service }) => service === name);
-    if (build === undefined) continue;
-    const before = running?.find((one) => one.name === name)?.lrp;
+    if (build === undefined || byService.has(name)) continue;
+    const before = running?.find((one) => one.name === main)?.lrp;
+    const ran = name === main ? before : before?.sidecars?.find((one) => one.name === name);
     const { platform, arch } = platformOf(
       cli,
       build,
       processorFor(lrp.placement, cells, before?.placement.arch),
     );
-    const built = { image: await provide(site, build, platform, before?.image), arch };
+    const built = { image: await provide(site, build, platform, ran?.image), arch };
     byService.set(name, built);
     byImage.set(fullImageName(build.image), built);
   }
   const services = spec.services.map((one) => ({
     ...one,
-    lrp: withImage(one.lrp, byService.get(one.name) ?? byImage.get(fullImageName(one.lrp.image))),
+    lrp: withImages(one, (name, image) => byService.get(name) ?? byImage.get(fullImageName(image))),
   }));
   return { spec: { ...spec, services }, warnings: [...site.warnings] };
 }
 
-function withImage(lrp: DesiredLrpSpec, built: Built | undefined): DesiredLrpSpec {
-  if (built === undefined) return lrp;
-  const { image, arch } = built;
-  return { ...lrp, image, placement: { ...(arch !== undefined && { arch }), ...lrp.placement } };
+function withImages(
+  { name, lrp }: ApplicationService,
+  builtFor: (service: string, image: string) => Built | undefined,
+): DesiredLrpSpec {
+  const main = builtFor(name, lrp.image);
+  // Only a sidecar with `after` can be a service of the file.
+  const others = lrp.sidecars?.map((one) => builtFor(one.after ? one.name : '', one.image)) ?? [];
+  const arch = [main, ...others].find((one) => one?.arch !== undefined)?.arch;
+  const sidecars = lrp.sidecars?.map((one, at) => ({ ...one, image: others[at]?.image ?? one.image }));
+  return {
+    ...lrp,
+    image: main?.image ?? lrp.image,
+    ...(sidecars && { sidecars }),
+    placement: { ...(arch !== undefined && { arch }), ...lrp.placement },
+  };
 }
 
 function platformOf(cli: Cli, { service, platforms }: Build, { arch, isPinned }: Processor) {

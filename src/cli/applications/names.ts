@@ -4,6 +4,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { didYouMean } from '../../base/core/words.ts';
 import type { Reading } from '../../compose/read/reading.ts';
 import { type ApplicationSpec, withNeeded } from '../../model/application.ts';
+import { serviceNamesOf } from '../../model/application-names.ts';
 import type { Cli } from '../cli.ts';
 import { ifAny } from './find.ts';
 
@@ -51,9 +52,14 @@ export function refuseOddName(name: string | undefined): void {
 
 /** The named services, and those that they depend on. */
 export function chosenServices({ name, services }: ApplicationSpec, typed: readonly string[]) {
-  const names = services.map((one) => one.name);
+  const names = services.flatMap(serviceNamesOf);
   const unknown = typed.find((one) => !names.includes(one));
-  if (unknown === undefined) return withNeeded(services, typed);
+  const meant = services.filter((one) => serviceNamesOf(one).some((own) => typed.includes(own)));
+  if (unknown === undefined)
+    return withNeeded(
+      services,
+      meant.map((one) => one.name),
+    );
   throw new SkepError('InvalidRequest', `${name} has no service ${JSON.stringify(unknown)} that Skep runs`, {
     hint: didYouMean(unknown, names) ?? `its services: ${names.join(', ')}`,
   });

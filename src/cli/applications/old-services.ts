@@ -13,6 +13,7 @@ import {
 } from '../../compose/take-over/old.ts';
 import { titleOf } from '../../compose/take-over/review.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
+import { serviceNamesOf } from '../../model/application-names.ts';
 import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { type EngineInfo, listContainers, noManager, readContainers, readSwarm } from '../local-engine.ts';
@@ -30,7 +31,7 @@ export class OldServices {
   constructor(cli: Cli, project: Project, { services }: ApplicationSpec) {
     this.#cli = cli;
     this.#project = project;
-    this.#keys = services.map(({ name }) => name);
+    this.#keys = services.flatMap(serviceNamesOf);
   }
 
   /** `elsewhere`: its stack runs here, but only a manager can see and stop it. */

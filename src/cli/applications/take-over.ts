@@ -26,6 +26,7 @@ import {
 import type { ApplicationSpec } from '../../model/application.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { routeName } from '../../model/route.ts';
+import { allMounts } from '../../model/volume-use.ts';
 import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
@@ -159,7 +160,7 @@ class TakeOver {
     const { wish, flags, besides } = this.#move;
     const [cli, scene, spec] = [this.#cli, this.#scene, this.#spec];
     // While an old service ran, its directory had the newest data.
-    const mounted = this.#up('first').flatMap((old) => serviceFor(spec, old)?.lrp.mounts ?? []);
+    const mounted = this.#up('first').flatMap((old) => allMounts(serviceFor(spec, old)?.lrp ?? {}));
     const refill = spec.volumes.flatMap(({ name, fill }) =>
       fill && mounted.some((one) => one.kind === 'volume' && one.volume === name) ? name : [],
     );

@@ -1,13 +1,14 @@
 /** `skep exec`: runs a command in a running instance. */
 import { Command } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
+import { withSidecarName } from '../../model/sidecar-use.ts';
 import { utf8Length } from '../../model/workload.ts';
 import { type Cli, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { openOrFail, pickInstance } from './pick-instance.ts';
+import { openOrFail, pickContainer } from './pick-instance.ts';
 import { joinConsole, terminalSize } from './terminal.ts';
 
 interface Flags {
@@ -28,14 +29,15 @@ survives this terminal: skep console.
 Examples:
   $ skep exec -it hello
   $ skep exec hello/2 -- cat /etc/hosts
+  $ skep exec hello:proxy -- nginx -s reload
   $ tar c data | skep exec -i hello -- tar x -C /srv`;
 
 export function execCommand(host: Host): Command {
   const command = new Command('exec')
     .summary('run a command in an instance')
     .description('Runs a command in a running instance.')
-    .usage('[OPTIONS] NAME[/INDEX] [-- COMMAND ARGUMENTS…]')
-    .argument('<name>', 'NAME of an LRP, or NAME/INDEX')
+    .usage('[OPTIONS] NAME[/INDEX][:SIDECAR] [-- COMMAND ARGUMENTS…]')
+    .argument('<name>', 'NAME of an LRP, or NAME/INDEX; with :SIDECAR, that sidecar of it')
     .argument('[command...]', 'what to run (default: sh)')
     .option('-i, --interactive', 'pass standard input to the command')
     .option('-t, --tty', 'give the command a terminal')
@@ -79,11 +81,11 @@ async function exec(cli: Cli, name: string, args: readonly string[], flags: Flag
     });
   }
   checkLengths(args);
-  const target = await pickInstance(cli, name);
+  const picked = await pickContainer(cli, name);
   const arg = args.length === 0 ? ['sh'] : [...args];
   const query = {
     kind: 'exec' as const,
-    target,
+    ...picked,
     arg,
     tty,
     stdin,
@@ -93,7 +95,7 @@ async function exec(cli: Cli, name: string, args: readonly string[], flags: Flag
   const socket = await openOrFail(cli, () => cli.client.openStream(query, { signal: cli.signal }));
   if (socket === undefined) return exitCodes.transport;
   return await joinConsole(cli, socket, {
-    name: target,
+    name: withSidecarName(picked.target, picked.sidecar),
     stdin,
     tty,
     detachable: false,

@@ -3,14 +3,29 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
-import { parseTarget } from '../core/target.ts';
-import { findLrp, findTask, listInstances } from '../lookup.ts';
+import { parseTarget, splitSidecar } from '../core/target.ts';
+import { findContainer, findLrp, findTask, listInstances } from '../lookup.ts';
 
 /** Uses the given index, else the lowest one that runs, else 0; then the server says why it does not run. */
 export async function pickInstance(cli: Cli, text: string): Promise<string> {
-  const target = parseTarget(text);
-  const { guid } = (await findLrp(cli, target.name)).desired;
-  if (target.index !== undefined) return instanceName(guid, target.index);
+  const { name, index } = parseTarget(text);
+  return await instanceOf(cli, (await findLrp(cli, name)).desired.guid, index);
+}
+
+/** The same where `NAME:SIDECAR` and `NAME/INDEX:SIDECAR` are possible. */
+export async function pickContainer(cli: Cli, text: string): Promise<{ target: string; sidecar?: string }> {
+  const [rest, typed] = splitSidecar(text);
+  const { name, index } = parseTarget(rest);
+  const found = await findContainer(cli, name);
+  const sidecar = typed ?? found.sidecar;
+  return {
+    target: await instanceOf(cli, found.view.desired.guid, index),
+    ...(sidecar !== undefined && { sidecar }),
+  };
+}
+
+async function instanceOf(cli: Cli, guid: string, index: number | undefined): Promise<string> {
+  if (index !== undefined) return instanceName(guid, index);
   const instances = await listInstances(cli, guid);
   const running = instances.find((lrp) => lrp.state === 'RUNNING' && lrp.presence === 'ORDINARY');
   return instanceName(guid, running?.index ?? instances[0]?.index ?? 0);

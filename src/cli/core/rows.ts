@@ -6,6 +6,7 @@ import type { CellView, InstanceView, LrpView } from '../../api/endpoints.ts';
 import { asleepWords, isAsleep } from '../../api/lrps/autoscale-text.ts';
 import { lastCrashText, taskFailureText } from '../../api/lrps/crash-text.ts';
 import type { TaskView } from '../../api/lrps/row-shapes.ts';
+import { imageWithSidecars } from '../../api/lrps/sidecar-text.ts';
 import { wantedPorts } from '../../api/services/service-text.ts';
 import { formatMb } from '../../base/core/text.ts';
 import { pullingWords } from '../../base/core/words.ts';
@@ -13,6 +14,7 @@ import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { withPort } from '../../model/address.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { noNewContainers } from '../../model/new-containers.ts';
+import { reservedDiskMb, reservedMb } from '../../model/resources.ts';
 import { nextStartOf } from '../../model/restart-policy.ts';
 import type { Task } from '../../model/task.ts';
 import { callbackTrouble } from '../../model/task-callback.ts';
@@ -48,16 +50,16 @@ export function lrpColumns(now: number): Column<LrpView>[] {
     { title: 'NAME', cell: (v) => v.desired.guid },
     { title: 'READY', align: 'right', cell: (v) => `${v.counts.ready}/${v.desired.instances}` },
     { title: 'STATE', cell: lrpState },
-    { title: 'IMAGE', cell: (v) => v.desired.image },
+    { title: 'IMAGE', cell: (v) => imageWithSidecars(v.desired) },
     ...usageColumns<LrpView>(),
     {
       title: 'LIMIT',
       align: 'right',
       wideOnly: true,
-      cell: (v) => (v.desired.memoryMb === 0 ? '-' : formatMb(v.desired.memoryMb)),
+      cell: (v) => (v.desired.memoryMb === 0 ? '-' : formatMb(reservedMb(v.desired))),
     },
     { title: 'PORTS', cell: (v) => wantedPorts(v.desired).join(',') },
-    { title: 'DISK', align: 'right', wideOnly: true, cell: (v) => formatMb(v.desired.diskMb) },
+    { title: 'DISK', align: 'right', wideOnly: true, cell: (v) => formatMb(reservedDiskMb(v.desired)) },
     { title: 'APP', wideOnly: true, cell: (v) => v.desired.domain },
     { title: 'COMMAND', wideOnly: true, cell: (v) => v.desired.action.args.join(' ') },
     { title: 'AGE', align: 'right', cell: (v) => formatAge(v.desired.createdAt, now) },

@@ -18,6 +18,12 @@ export function parseTarget(text: string): Target {
   return { name: text.slice(0, slash), index };
 }
 
+/** Cuts `web:proxy` and `web/0:proxy` before the name of the sidecar. */
+export function splitSidecar(text: string): readonly [target: string, sidecar: string | undefined] {
+  const colon = text.indexOf(':');
+  return colon < 0 ? [text, undefined] : [text.slice(0, colon), text.slice(colon + 1)];
+}
+
 const maxListed = 10;
 
 /**

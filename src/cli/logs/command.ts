@@ -3,10 +3,12 @@
 import { Command } from 'commander';
 import { lastCrashText } from '../../api/lrps/crash-text.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { type ContainerChoice, sidecarNames } from '../../client/sidecar-names.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { neverRan } from '../../model/crash-cause.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { lastCrash } from '../../model/old-reason.ts';
+import { withSidecarName } from '../../model/sidecar-use.ts';
 import { type Cli, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodeOf, exitCodes } from '../core/exit-codes.ts';
@@ -16,7 +18,14 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { endNote } from './end-note.ts';
 import { printLrpLogs } from './follow-lrp-logs.ts';
-import { engineRange, type LogFlags, printerOptionsOf, rangeOf, withLogFlags } from './log-flags.ts';
+import {
+  engineRange,
+  type LogFlags,
+  logReader,
+  printerOptionsOf,
+  rangeOf,
+  withLogFlags,
+} from './log-flags.ts';
 import { type LogOrigin, LogPrinter } from './log-printer.ts';
 import { cellOf, findTargets, type TargetFlags } from './log-targets.ts';
 import { type Reading, readRest } from './read-rest.ts';
@@ -43,6 +52,7 @@ Examples:
   $ skep logs -f -n 20 hello worker/0
   $ skep logs -f --app shop
   $ skep logs --previous hello/2
+  $ skep logs hello:proxy
   $ skep logs hello --since 15m --stream err --grep 'timeout|refused'
   $ skep logs hello --since 03:00 --until 03:20
   $ skep logs --cell host-b --since 10m
@@ -52,7 +62,7 @@ export function logsCommand(host: Host): Command {
   const command = new Command('logs')
     .summary('print what instances write')
     .description('Prints what instances write to standard output and standard error.')
-    .argument('[name...]', 'NAME of an LRP or a task, or NAME/INDEX')
+    .argument('[name...]', 'NAME of an LRP or a task, or NAME/INDEX; with :SIDECAR, only that sidecar')
     .usage('[OPTIONS] NAME...');
   withLogFlags(command)
     .option('--app <name>', 'all LRPs of this application; with NAME, only these of its services')
@@ -63,6 +73,7 @@ export function logsCommand(host: Host): Command {
       (text) => parseWhole('--definition', text, 1, 999_999_999),
     )
     .option('--sidecar <name>', 'only this sidecar of the instances')
+    .option('--main', 'only the main container, without its sidecars')
     .option('--previous', 'print what the previous container wrote, the one that crashed')
     .addHelpText('after', manual)
     .action((names: string[], flags: Flags) =>
@@ -89,8 +100,12 @@ export async function logs(cli: Cli, names: readonly string[], flags: Flags): Pr
     : await openStored(cli, printer, range, about, isAll ? undefined : isCurrent);
   try {
     if (flags.follow !== true)
-      return await readAll({ cli, printer, stored, range }, instances, lrps, previous);
-    const following = { range: engineRange(range), stored, isAsked };
+      return await readAll({ cli, printer, stored, range }, instances, {
+        lrps,
+        previous,
+        choice: about.sidecar,
+      });
+    const following = { range: engineRange(range), stored, isAsked, sidecar: about.sidecar };
     // The others go on when the search breaks off.
     const past = stored.print().catch((error: unknown) => cli.warn(`-- ${escapeText(messageOf(error))} --`));
     await Promise.all([past, ...(lrps ?? [{}]).map((lrp) => printLrpLogs(cli, printer, lrp, following))]);
@@ -100,6 +115,21 @@ export async function logs(cli: Cli, names: readonly string[], flags: Flags): Pr
   }
 }
 
+interface Asked {
+  readonly lrps: readonly Target[] | undefined;
+  readonly previous: boolean;
+  readonly choice: ContainerChoice;
+}
+
+/** The containers to read. Undefined is the main container. Of a crash, the one that has crashed counts. */
+function containersToRead(cli: Cli, { previous, choice }: Pick<Asked, 'previous' | 'choice'>) {
+  const sidecarsOf = sidecarNames(logReader(cli), choice);
+  return async (lrp: ActualLrp): Promise<(string | undefined)[]> => {
+    if (previous || lrp.instanceGuid === undefined) return [(choice ?? lrp.crashCause?.sidecar) || undefined];
+    return [...(choice ? [] : [undefined]), ...(await sidecarsOf(lrp))];
+  };
+}
+
 /**
  * Returns 9 when it could not read some of the logs. When it could read none, it returns the status of the first
  * failure.
@@ -107,8 +137,7 @@ export async function logs(cli: Cli, names: readonly string[], flags: Flags): Pr
 async function readAll(
   reading: Reading,
   all: readonly ActualLrp[],
-  lrps: readonly Target[] = [],
-  previous = false,
+  { lrps = [], previous, choice }: Asked,
 ): Promise<number> {
   const { cli, printer, stored, range } = reading;
   const isNamed = (lrp: ActualLrp): boolean =>
@@ -118,13 +147,22 @@ async function readAll(
     (lrp) =>
       lrp.instanceGuid !== undefined || lrp.crashCount > 0 || lrp.state === 'COMPLETED' || isNamed(lrp),
   );
+  // The printer must know all streams before its first line, or it cannot sort them.
+  const containers = await Promise.all(instances.map(containersToRead(cli, { previous, choice })));
   const printed = stored.print();
   const notes: string[] = [];
-  const read = async (lrp: ActualLrp, i: number): Promise<() => number> => {
+  const read = async (lrp: ActualLrp, i: number, sidecar: string | undefined): Promise<() => number> => {
     const { guid, index, instanceGuid, definition = 1 } = lrp;
     const name = instanceName(guid, index);
-    const origin = { name, cellId: cellOf(lrp) ?? '(last cell)', id: instanceGuid ?? `${i}`, definition };
-    const query = { target: name, task: false, follow: false, previous };
+    const origin = {
+      name,
+      cellId: cellOf(lrp) ?? '(last cell)',
+      id: withSidecarName(instanceGuid ?? `${i}`, sidecar),
+      definition,
+      sidecar,
+    };
+    const named = { ...origin, name: withSidecarName(name, sidecar) };
+    const query = { target: name, task: false, follow: false, previous, ...(sidecar && { sidecar }) };
     try {
       const end = await readRest(reading, printed, {
         origin,
@@ -132,13 +170,17 @@ async function readAll(
         instanceGuid,
         isRunning: lrp.state === 'RUNNING',
       });
-      if (end.at !== undefined) notes.push(endNote(cli, origin, end, lrp));
+      if (end.at !== undefined) notes.push(endNote(cli, named, end, lrp));
       return () => exitCodes.done;
     } catch (error) {
-      return () => tellFailure(cli, origin, whySilent(lrp, error));
+      // Its turn to start has not come yet.
+      const isEarly = sidecar !== choice && sidecar !== undefined && !previous && lrp.state === 'CLAIMED';
+      if (isEarly && error instanceof SkepError && error.code === 'NotRunning') return () => exitCodes.done;
+      return () => tellFailure(cli, named, whySilent(lrp, error));
     }
   };
-  const [{ code, counts }, outcomes] = await Promise.all([printed, Promise.all(instances.map(read))]);
+  const reads = instances.flatMap((lrp, i) => (containers[i] ?? []).map((one) => read(lrp, i, one)));
+  const [{ code, counts }, outcomes] = await Promise.all([printed, Promise.all(reads)]);
   printer.finish();
   const codes = outcomes.map((tell) => tell());
   for (const note of notes.slice(0, notesMax)) cli.note(note);

@@ -3,6 +3,7 @@
 import { messageOf } from '../../base/core/errors.ts';
 import { rangeAfter } from '../../client/log-source.ts';
 import { followLrpLogs, type LrpLogs } from '../../client/lrp-logs.ts';
+import { withSidecarName } from '../../model/sidecar-use.ts';
 import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import type { Target } from '../core/target.ts';
@@ -14,7 +15,7 @@ import type { StoredLogs } from './stored-logs.ts';
 /** Of one LRP. A cell serves 256 streams, and consoles need some too. */
 const streamsMax = 200;
 
-interface Following extends Pick<LrpLogs, 'range' | 'isAsked'> {
+interface Following extends Pick<LrpLogs, 'range' | 'isAsked' | 'sidecar'> {
   readonly stored: StoredLogs;
 }
 
@@ -23,16 +24,17 @@ export const printLrpLogs = (
   cli: Cli,
   printer: LogPrinter,
   { name: guid, index }: Partial<Target>,
-  { range, stored, isAsked }: Following,
+  { range, stored, isAsked, sidecar }: Following,
 ): Promise<void> =>
   followLrpLogs(
     { ...retryOf(cli), hasAnswered: true },
     {
       guid,
       range,
+      sidecar,
       streamsMax,
-      rangeOf(id) {
-        const present = stored.presentOf(id);
+      rangeOf(id, name) {
+        const present = stored.presentOf(id, name);
         return present && rangeAfter(present.last, range.since);
       },
       isAsked: (instance) => (index === undefined || instance.index === index) && isAsked(instance),
@@ -42,15 +44,16 @@ export const printLrpLogs = (
         ),
       open(origin, isNew) {
         if (isNew) cli.note(`-- new instance: ${origin.name} on ${origin.cellId} --`);
+        const name = withSidecarName(origin.name, origin.sidecar);
         return {
           ...printer.add(origin, stored.isSearched(origin.cellId), true),
           ended(end, record) {
             printer.end(origin);
-            cli.note(endNote(cli, origin, end, record));
+            cli.note(endNote(cli, { ...origin, name }, end, record));
           },
           failed(error) {
             printer.end(origin);
-            cli.warn(`-- ${origin.name}: ${escapeText(messageOf(error))} --`);
+            cli.warn(`-- ${name}: ${escapeText(messageOf(error))} --`);
           },
         };
       },

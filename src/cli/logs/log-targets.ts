@@ -1,14 +1,22 @@
 /** Finds what the names and flags of `skep logs` mean: what to search for, and which instances there are now. */
 import type { FoundLog, LogSearch } from '../../api/logs/log-search.ts';
+import { requireSidecar } from '../../api/lrps/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { nearest } from '../../base/core/words.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
-import type { CellId, ProcessGuid } from '../../model/ids.ts';
+import type { CellId } from '../../model/ids.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import type { Cli } from '../cli.ts';
-import { parseTarget, resolveName, type Target } from '../core/target.ts';
-import { allPages, findLrp, listInstances, listLrps, noSuchInstance } from '../lookup.ts';
+import { parseTarget, resolveName, splitSidecar, type Target } from '../core/target.ts';
+import {
+  allPages,
+  type FoundContainer,
+  findContainer,
+  listInstances,
+  listLrps,
+  noSuchInstance,
+} from '../lookup.ts';
 import { hasStored } from './stored-logs.ts';
 
 export interface TargetFlags {
@@ -16,6 +24,7 @@ export interface TargetFlags {
   readonly cell?: string;
   readonly definition?: number;
   readonly sidecar?: string;
+  readonly main?: boolean;
   readonly follow?: boolean;
 }
 
@@ -46,6 +55,8 @@ export async function findTargets(
   const { app, definition } = flags;
   const cell = flags.cell === undefined ? undefined : await findCell(cli, flags.cell);
   const { about, lrps } = await namesOf(cli, names, app, cell);
+  const sidecar = flags.main === true ? '' : (flags.sidecar ?? about.sidecar);
+  if (sidecar && lrps?.length) await requireInSome(cli, lrps, { ...about, sidecar });
   const all: ActualLrp[] = lrps === undefined ? await instancesOn(cli, cell) : [];
   for (const target of lrps ?? []) all.push(...(await instancesOf(cli, target, flags)));
   const isAsked = (instance: ActualLrp): boolean =>
@@ -53,7 +64,7 @@ export async function findTargets(
     (definition === undefined || (instance.definition ?? 1) === definition);
   const current = new Set(all.flatMap(({ guid, index }) => [guid, instanceName(guid, index)]));
   return {
-    about: { ...about, cell, definition, sidecar: flags.sidecar },
+    about: { ...about, cell, definition, sidecar },
     lrps,
     instances: all.filter(isAsked),
     isAsked,
@@ -74,15 +85,20 @@ async function namesOf(
 ): Promise<Pick<LogTargets, 'about' | 'lrps'>> {
   if (names.length > 0) {
     const [lrps, task]: [Target[], string[]] = [[], []];
-    for (const text of names) {
+    const sidecars = new Set<string | undefined>();
+    for (const [text, typed] of names.map(splitSidecar)) {
       const found = await findName(
         cli,
         parseTarget(application === undefined ? text : lrpNameOf(application, text)),
       );
       if (typeof found === 'string') task.push(found);
-      else lrps.push(found);
+      else if (!lrps.some((one) => textOf(one) === textOf(found)))
+        lrps.push({ name: found.name, index: found.index });
+      sidecars.add(typeof found === 'string' ? undefined : (typed ?? found.sidecar));
     }
-    return { about: { lrp: lrps.map(textOf), task }, lrps };
+    // Names that mean different containers get all of them.
+    const [sidecar] = sidecars.size === 1 ? sidecars : [];
+    return { about: { lrp: lrps.map(textOf), task, sidecar }, lrps };
   }
   if (application === undefined) {
     if (cell !== undefined) return { about: {}, lrps: undefined };
@@ -100,19 +116,36 @@ async function namesOf(
 }
 
 /** The whole name of a removed LRP counts before the beginning of another name. Text is the name of a task. */
-async function findName(cli: Cli, target: Target): Promise<Target | string> {
+async function findName(
+  cli: Cli,
+  target: Target,
+): Promise<(Target & Pick<FoundContainer, 'sidecar'>) | string> {
   const { name } = target;
-  const found = await findLrp(cli, name).then(
-    ({ desired }): ProcessGuid | SkepError => desired.guid,
-    (error: unknown) => {
-      if (error instanceof SkepError && (isNotFound(error) || error.code === 'InvalidRequest')) return error;
-      throw error;
-    },
-  );
-  if (found === name || (await hasStored(cli, { lrp: [name] }))) return target;
-  if (typeof found === 'string') return { ...target, name: found };
+  const found = await findContainer(cli, name).catch((error: unknown) => {
+    if (error instanceof SkepError && (isNotFound(error) || error.code === 'InvalidRequest')) return error;
+    throw error;
+  });
+  const lrp =
+    found instanceof SkepError
+      ? undefined
+      : { ...target, name: found.view.desired.guid, sidecar: found.sidecar };
+  if (lrp !== undefined && (lrp.name === name || lrp.sidecar !== undefined)) return lrp;
+  if (await hasStored(cli, { lrp: [name] })) return target;
+  if (lrp !== undefined) return lrp;
   if (target.index === undefined && (await hasStored(cli, { task: [name] }, false))) return name;
   throw found;
+}
+
+/** Throws `ResourceNotFound` when none of the LRPs has the sidecar, and no stored log is from it. */
+async function requireInSome(
+  cli: Cli,
+  lrps: readonly Target[],
+  about: LogSearch & { sidecar: string },
+): Promise<void> {
+  const all = await Promise.all(lrps.map(({ name }) => findContainer(cli, name).catch(() => undefined)));
+  const sidecars = all.flatMap((found) => found?.view.desired.sidecars ?? []);
+  if (sidecars.some(({ name }) => name === about.sidecar) || (await hasStored(cli, about))) return;
+  requireSidecar(lrps.map(textOf).join(' or '), { sidecars }, about.sidecar);
 }
 
 async function findCell({ client, signal }: Cli, name: string): Promise<CellId> {

@@ -37,7 +37,7 @@ export async function readRest(
       printer.add(origin, isSearched, query.follow),
       () => isOpen,
     ).finally(() => printer.end(origin));
-  const present = stored.presentOf(instanceGuid);
+  const present = stored.presentOf(instanceGuid, query.sidecar);
   if (!isSearched) return await read(engineRange(range));
   if (present !== undefined && (present.isLate === true || (query.follow && isOpen)))
     return await read(rangeAfter(present.last, range.since));

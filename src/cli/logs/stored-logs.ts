@@ -2,6 +2,7 @@
 import { isMark, missingText, ownerName } from '../../api/logs/log-filter.ts';
 import type { FoundLog, LogMessage, LogSearch, MissingLogs, PresentLog } from '../../api/logs/log-search.ts';
 import { olderServerText, searchLogs } from '../../client/log-search.ts';
+import { withSidecarName } from '../../model/sidecar-use.ts';
 import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
@@ -15,7 +16,7 @@ export interface StoredLogs {
   /** False: the cell is older or does not answer, so only its engine has lines. */
   isSearched(cellId: string | undefined): boolean;
   /** Undefined: the store does not have this container. */
-  presentOf(instanceGuid: string | undefined): PresentLog | undefined;
+  presentOf(instanceGuid: string | undefined, sidecar?: string): PresentLog | undefined;
   /** Prints the lines. */
   print(): Promise<Printed>;
 }
@@ -49,13 +50,11 @@ export async function openStored(
   const begun = first.done !== true && first.value.type === 'begun' ? first.value : undefined;
   if (begun === undefined && range.isSearch && !cli.signal.aborted) cli.warn(`-- ${olderServerText} --`);
   if (begun === undefined) return nothingStored;
-  const present = new Map(
-    begun.present.filter(({ sidecar }) => sidecar === about.sidecar).map((log) => [log.instanceGuid, log]),
-  );
+  const present = new Map(begun.present.map((log) => [withSidecarName(log.instanceGuid, log.sidecar), log]));
   printer.beginStored();
   return {
     isSearched: (cellId) => cellId !== undefined && begun.cells?.includes(cellId) === true,
-    presentOf: (instanceGuid) => present.get(instanceGuid ?? ''),
+    presentOf: (instanceGuid, sidecar) => present.get(withSidecarName(instanceGuid ?? '', sidecar)),
     async print() {
       const { counts, missing } = await printAll(printer, messages, isShown).finally(() =>
         printer.endStored(),

@@ -9,6 +9,7 @@ import { parseCheck } from './check-flag.ts';
 import { containerFlagFields } from './container-flags.ts';
 import { type LrpPlacementFlags, lrpPlacementOf, withLrpPlacementFlags } from './placement-flags.ts';
 import { type ServiceFlags, serviceFieldsOf, withServiceFlags } from './service-flags.ts';
+import { collectSidecars, type NamedSidecar } from './sidecar-flag.ts';
 import { collect, collectMounts, type SpecFlags, specOf, withSpecFlags } from './spec-flags.ts';
 
 export interface LrpFlags extends SpecFlags, LrpPlacementFlags, ServiceFlags {
@@ -19,6 +20,7 @@ export interface LrpFlags extends SpecFlags, LrpPlacementFlags, ServiceFlags {
   readonly logLines?: number;
   readonly logBytes?: number;
   readonly volumeEach?: readonly Mount[];
+  readonly sidecar?: readonly NamedSidecar[];
 }
 
 export function withLrpFlags(command: Command): Command {
@@ -48,6 +50,11 @@ export function withLrpFlags(command: Command): Command {
     'mount a volume of its own in each instance: NAME.0, NAME.1, …',
     collectMounts('--volume-each'),
   );
+  command.option(
+    '--sidecar <name=image>',
+    'run this container too, in the network of each instance; may be repeated',
+    collectSidecars,
+  );
   return withLrpPlacementFlags(command);
 }
 
@@ -73,6 +80,7 @@ export function lrpFieldsOf(cli: Pick<Cli, 'io' | 'note'>, flags: LrpFlags, args
     ...(flags.logBytes === undefined ? {} : { logBytesPerSecond: flags.logBytes }),
     ...specOf(cli, flags, args),
     ...(flags.volumeEach === undefined ? {} : { mounts: [...(flags.volume ?? []), ...flags.volumeEach] }),
+    ...(flags.sidecar === undefined ? {} : { sidecars: [...flags.sidecar] }),
     ...lrpPlacementOf(flags, reached.ports ?? []),
   };
 }
@@ -101,6 +109,7 @@ export const flagFields: Readonly<Record<Exclude<keyof LrpFlags, 'allowFrom'>, s
     volumeEach: 'mounts',
     download: 'setup.download',
     setup: 'setup.run',
+    sidecar: 'sidecars',
     pull: 'pull',
     memory: 'memoryMb',
     disk: 'diskMb',

@@ -2,6 +2,7 @@
 import { Command } from 'commander';
 import type { LrpView } from '../../api/endpoints.ts';
 import { asleepWords, isAsleep } from '../../api/lrps/autoscale-text.ts';
+import { sidecarsText } from '../../api/lrps/sidecar-text.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
 import { instanceName } from '../../model/instance-name.ts';
@@ -11,7 +12,7 @@ import { parseTarget } from '../core/target.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { liveTable } from '../live-table.ts';
-import { findLrp, listInstances, listLrps, noSuchInstance } from '../lookup.ts';
+import { findContainer, listInstances, listLrps, noSuchInstance } from '../lookup.ts';
 
 const manual = `
 Without NAME, each line is an LRP, with how many of its instances are ready. With NAME,
@@ -20,8 +21,9 @@ run as it should. SINCE is how long it has been in its state. While two definiti
 LRP run, DEFINITION is the number of each one's: see 'skep history'.
 
 CPU%: 100 is one core. MEM leaves out caches that the kernel can free. MEM% is the share of
-the memory limit; for an LRP, that of its fullest instance. Cells report these metrics every
-15 seconds. "-" means that the cell has not reported any.
+the memory limit; for an LRP, that of its fullest container. CPU% and MEM include sidecars,
+which IMAGE lists as +NAME. Cells report these metrics every 15 seconds. "-" means that the
+cell has not reported any.
 
 Examples:
   $ skep ps
@@ -64,7 +66,7 @@ async function listAll(cli: Cli, watch: boolean, app: string | undefined): Promi
 
 async function listOne(cli: Cli, name: string, watch: boolean): Promise<undefined> {
   const target = parseTarget(name);
-  const { desired } = await findLrp(cli, target.name);
+  const { desired } = (await findContainer(cli, target.name)).view;
   const { guid } = desired;
   const nameOf = (lrp: ActualLrp): string => instanceName(lrp.guid, lrp.index);
   const isMeant = (lrp: ActualLrp): boolean => target.index === undefined || lrp.index === target.index;
@@ -80,5 +82,6 @@ async function listOne(cli: Cli, name: string, watch: boolean): Promise<undefine
     ? `${guid} ${asleepWords}: skep why ${guid}`
     : `${guid} has no instance. To start some: skep scale ${guid} N`;
   await printListing(cli, { columns, rows, nameOf, none });
+  if (desired.sidecars !== undefined) cli.note(`Sidecars of each instance: ${sidecarsText(desired)}`);
   return undefined;
 }

@@ -55,11 +55,15 @@ NAME.APP.skep.internal, on the ports of -p and --expose and on those that the im
 -p 8080:80 answers on port 8080 of every host, wherever the instances run. -p 80 takes a free
 port of the host that runs the instance: 'skep ps NAME' shows which.
 
+A sidecar starts before the main container and stops after it. When it ends, the instance
+has crashed. To give it variables, limits or checks: skep update NAME:SIDECAR.
+
 Examples:
   $ skep run hello nginx:1.27 -n 3 -p 80 --check http:80/
   $ skep run worker registry.local/worker:7 -m 512 -e QUEUE=mail -- worker --verbose
   $ skep run db postgres:17 --expose 5432 --env-file db.env --ready tcp:5432 -d
   $ skep run shop nginx:1.27 -n 2 -p 8080:80 --allow-from 10.0.0.0/8
+  $ skep run api registry.local/api:4 --sidecar cache=redis:7
   $ skep run blog ghost:5 --route blog.example.com
   $ skep run mail postfix:3 --app office -p 25:25 --egress tcp:0.0.0.0/0:25
   $ skep run edge haproxy:3 -n 3 --tag edge --max-per-cell 1 --host-port 80:80 --spread-by rack

@@ -138,6 +138,8 @@ const fieldFlags: Readonly<Record<string, string>> = {
   'readinessChecks.timeoutMs': '--ready timeout in ms',
   'readinessChecks.intervalMs': '--ready every in ms',
   'readinessChecks.path': '--ready path',
+  sidecars: '--sidecar',
+  'sidecars.image': '--sidecar image',
   mounts: '--volume',
   'mounts.volume': '--volume name',
   'mounts.source': '--volume directory',

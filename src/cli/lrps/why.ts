@@ -11,7 +11,7 @@ import { whyLines } from '../core/prose.ts';
 import { parseTarget } from '../core/target.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { findLrp, findTask } from '../lookup.ts';
+import { findContainer, findTask } from '../lookup.ts';
 import { askStory, printStory } from './story.ts';
 
 interface Flags {
@@ -127,7 +127,7 @@ async function printSteps(cli: Cli, found: { readonly steps: readonly TraceStep[
 /** Looks for an LRP, then for a task. If there is neither, it throws the error about the LRP. */
 async function findSubject(cli: Cli, name: string): Promise<string> {
   try {
-    return (await findLrp(cli, name)).desired.guid;
+    return (await findContainer(cli, name)).view.desired.guid;
   } catch (error) {
     if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
     const task = await findTask(cli, name).catch((cause: unknown) => {

@@ -9,6 +9,7 @@ import type { Step } from '../../model/step-tree.ts';
 import type { EnvVar } from '../../model/workload.ts';
 import { mergeMounts, namesOfMount } from '../lrps/mount-flag.ts';
 import { mergeUses } from '../lrps/secret-flag.ts';
+import { mergeSidecars, type NamedSidecar } from '../lrps/sidecar-flag.ts';
 import { changedSetup } from '../lrps/step-flags.ts';
 
 export interface NamedFields {
@@ -21,6 +22,7 @@ export interface NamedFields {
   readonly secretRm?: readonly string[];
   readonly fileRm?: readonly string[];
   readonly volumeRm?: readonly string[];
+  readonly sidecarRm?: readonly string[];
 }
 
 type Named = EnvVar | SecretUse;
@@ -30,7 +32,7 @@ type Change = UpdatedFields & { readonly service?: ServiceSettings };
 
 /** Each field is whole, because the server replaces whole fields. First what is removed goes, then what is given comes. */
 export function changeOf(desired: DesiredLrp, named: NamedFields): Change {
-  const { given, reset, envRm, labelRm, secretRm = [], fileRm = [], volumeRm = [] } = named;
+  const { given, reset, envRm, labelRm, secretRm = [], fileRm = [], volumeRm = [], sidecarRm = [] } = named;
   const { guid, image } = desired;
   const usual: Fields = desiredLrpSpecSchema.parse({ guid, image });
   const next: Record<string, unknown> = {};
@@ -41,7 +43,12 @@ export function changeOf(desired: DesiredLrp, named: NamedFields): Change {
     // Null: the image's own.
     next[field] = part === undefined ? (usual[field] ?? null) : withoutPart(now(field), usual[field], part);
   }
-  for (const [field, names] of Object.entries({ env: envRm, secrets: secretRm, files: fileRm })) {
+  for (const [field, names] of Object.entries({
+    env: envRm,
+    secrets: secretRm,
+    files: fileRm,
+    sidecars: sidecarRm,
+  })) {
     if (names.length > 0)
       next[field] = ((now(field) ?? []) as Named[]).filter(({ name }) => !names.includes(name));
   }
@@ -70,6 +77,7 @@ function merged(field: string, before: unknown, value: unknown): unknown {
   if (field === 'secrets' || field === 'files')
     return mergeUses((before ?? []) as SecretUse[], value as SecretUse[]);
   if (field === 'mounts') return mergeMounts((before ?? []) as Mount[], value as Mount[]);
+  if (field === 'sidecars') return mergeSidecars((before ?? []) as NamedSidecar[], value as NamedSidecar[]);
   if (field === 'env') {
     const all = [...(before as EnvVar[]), ...(value as EnvVar[])];
     return [...new Map(all.map((variable) => [variable.name, variable])).values()];
@@ -82,7 +90,7 @@ function merged(field: string, before: unknown, value: unknown): unknown {
 export function unknownNames(desired: DesiredLrp, named: NamedFields): string[] {
   const { env, labels, secrets, files, mounts = [] } = desired;
   const { envRm, labelRm, secretRm = [], fileRm = [], volumeRm = [] } = named;
-  const namesOf = (all: readonly Named[] = []): string[] => all.map(({ name }) => name);
+  const namesOf = (all: readonly { readonly name: string }[] = []): string[] => all.map(({ name }) => name);
   const missing = (flag: string, names: readonly string[], known: readonly string[]): string[] =>
     names
       .filter((name) => !known.includes(name))
@@ -94,6 +102,7 @@ export function unknownNames(desired: DesiredLrp, named: NamedFields): string[] 
     ...missing('--secret-rm', secretRm, namesOf(secrets)),
     ...missing('--file-rm', fileRm, namesOf(files)),
     ...missing('--volume-rm', volumeRm, mounts.flatMap(namesOfMount)),
+    ...missing('--sidecar-rm', named.sidecarRm ?? [], namesOf(desired.sidecars)),
     ...missing('--label-rm', labelRm, Object.keys(labels)),
   ];
 }

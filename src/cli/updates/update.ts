@@ -5,11 +5,13 @@ import type { RouteInput } from '../../api/endpoints.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { maxInstances } from '../../model/instance-name.ts';
+import { lrpOfSidecar } from '../../model/sidecar-definition.ts';
 import { type Cli, runCli } from '../cli.ts';
 import { parseWhole, wrongValue } from '../core/quantity.ts';
+import { splitSidecar } from '../core/target.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { findLrp, requireWholeName } from '../lookup.ts';
+import { findContainer, requireWholeName } from '../lookup.ts';
 import {
   type AutoscaleFlags,
   autoscaleOf,
@@ -30,6 +32,7 @@ import { refuseStandby, standbyFlag, thenKeepStandby } from '../volumes/standby.
 import { carryOut } from './begin.ts';
 import { type PolicyFlags, policyOf, withPolicyFlags } from './policy-flags.ts';
 import { resetFields, withResetFlags } from './reset-flags.ts';
+import { sidecarChange, sidecarNamed } from './sidecar-change.ts';
 import { type SteerFlags, steer, withSteerFlags } from './steer.ts';
 import { changeOf, unknownNames } from './update-change.ts';
 
@@ -43,6 +46,7 @@ interface Flags extends AutoscaleFlags, LrpFlags, RouteOption, PolicyFlags, Stee
   readonly fileRm?: readonly string[];
   readonly volumeRm?: readonly string[];
   readonly labelRm?: readonly string[];
+  readonly sidecarRm?: readonly string[];
   readonly canary?: number;
   readonly before?: string;
 }
@@ -55,6 +59,7 @@ image's own command again.
 --secret and --file add or replace one too, in its newest version. NAME alone keeps its options.
 --download replaces all downloads, and --setup all commands of the set-up.
 --volume adds a mount, or replaces the one at its path. An instance that writes to one stops first.
+--sidecar adds a sidecar, or gives it another image. NAME:SIDECAR with --image adds one too.
 Names, -p 8080:80, --may-reach, --egress and --autoscale change at once, and replace no instance.
 So do --watch-image and --auto-update. 'skep image watched' shows what the registries said.
 --route adds a route when the update is done. 'skep route' changes and removes routes.
@@ -74,6 +79,7 @@ Examples:
   $ skep update web --image registry.local/web:8
   $ skep update web -e LEVEL=debug --env-rm TRACE -m 512 --message "find the leak"
   $ skep update web --image registry.local/web:9 --canary 1 --before 'bin/migrate'
+  $ skep update web:vpn --image gluetun:3 --cap-add NET_ADMIN --check http:9999/
   $ skep update web --no-every-cell -n 3
   $ skep update web -p 8080:80 --allow-from 10.0.0.0/8
   $ skep update web --autoscale 0..10 --requests 50 --sleep-after 30m
@@ -83,8 +89,8 @@ export function updateCommand(host: Host): Command {
   const command = new Command('update')
     .summary('change what an LRP runs, without an interruption')
     .description('Changes the image, the command or any option of an LRP, and replaces its instances.')
-    .usage('[OPTIONS] NAME [-- COMMAND ARGUMENTS…]')
-    .argument('<name>', 'NAME of an LRP')
+    .usage('[OPTIONS] NAME[:SIDECAR] [-- COMMAND ARGUMENTS…]')
+    .argument('<name>', 'NAME of an LRP; with :SIDECAR, the options change that sidecar of it')
     .argument('[command...]', 'run this from now on')
     .option('--image <image>', 'run this image; for the same name, Skep asks the registry for its newest')
     .option('-n, --instances <n>', 'how many instances to run', (text) =>
@@ -100,6 +106,7 @@ export function updateCommand(host: Host): Command {
     .option('--secret-rm <name>', 'take this secret away; may be repeated', collect)
     .option('--file-rm <name>', 'take this file away; may be repeated', collect)
     .option('--volume-rm <path>', 'remove the mount at this path, or of this volume; its data stays', collect)
+    .option('--sidecar-rm <name>', 'remove this sidecar; may be repeated', collect)
     .option('--label-rm <name>', 'remove this label; may be repeated', collect);
   withPolicyFlags(command)
     .option('--canary <n>', 'replace this many instances, then wait for --continue or --abort', (text) =>
@@ -113,10 +120,14 @@ export function updateCommand(host: Host): Command {
     );
   withSteerFlags(command)
     .addHelpText('after', manual)
-    .action((name: string, args: string[], flags: Flags) =>
+    .action((target: string, args: string[], flags: Flags) =>
       runCli(host, command, async (cli) => {
-        const { desired } = await findLrp(cli, name);
-        const wish = wishOf(cli, desired, args, flags);
+        const [typed, typedSidecar] = splitSidecar(target);
+        const { view, sidecar } = await findContainer(cli, typed);
+        const { desired } = view;
+        // The name of a service that runs as a sidecar is found only when it is whole.
+        const name = sidecar === undefined ? typed : desired.guid;
+        const wish = wishOf(cli, desired, typedSidecar ?? sidecar, args, flags);
         const steered = await steer(cli, desired.guid, flags, {
           name,
           changes: (wish ?? flags.route ?? flags.standby) !== undefined,
@@ -142,6 +153,7 @@ async function update(
       guid,
       everyCell: flags.everyCell ?? desired.everyCell,
       mounts: wish?.change?.mounts ?? desired.mounts,
+      sidecars: desired.sidecars,
     });
   const routes = await checkRoutes(cli, guid, flags);
   if (wish === undefined && routes.length === 0 && !standby) throw nothingNamed(guid);
@@ -166,7 +178,13 @@ function parseScript(text: string): string {
 }
 
 /** Undefined when the operator named no change. */
-function wishOf(cli: Cli, desired: DesiredLrp, args: readonly string[], flags: Flags) {
+function wishOf(
+  cli: Cli,
+  desired: DesiredLrp,
+  name: string | undefined,
+  args: readonly string[],
+  flags: Flags,
+) {
   refuseImage(desired.guid, args);
   const {
     image,
@@ -177,13 +195,17 @@ function wishOf(cli: Cli, desired: DesiredLrp, args: readonly string[], flags: F
     secretRm = [],
     fileRm = [],
     volumeRm = [],
+    sidecarRm = [],
     canary,
     before,
   } = flags;
   const given = { ...(image === undefined ? {} : { image }), ...lrpFieldsOf(cli, flags, args) };
-  const named = { given, reset: resetFields(flags), envRm, labelRm, secretRm, fileRm, volumeRm };
-  for (const line of unknownNames(desired, named)) cli.warn(line);
-  const { service, ...change } = changeOf(desired, named);
+  const named = { given, reset: resetFields(flags), envRm, labelRm, secretRm, fileRm, volumeRm, sidecarRm };
+  const sidecar = name === undefined ? undefined : sidecarNamed(desired, name, image);
+  const changed = sidecar ? lrpOfSidecar(desired, sidecar) : desired;
+  for (const line of unknownNames(changed, named)) cli.warn(line);
+  const { service, ...own } = changeOf(changed, named);
+  const change = sidecar ? sidecarChange(desired, sidecar, own) : own;
   const autoscale = autoscaleOf(flags, desired.autoscale);
   const isSame = Object.keys(change).length === 0 && service === undefined && autoscale === undefined;
   const watchImage = watchImageOf(flags, desired.watchImage);

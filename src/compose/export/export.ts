@@ -16,19 +16,20 @@ import { type DesiredLrp, desiredLrpSpecSchema } from '../../model/desired-lrp.t
 import { holdsPassword } from '../../model/passwords.ts';
 import { imagePort, routeName } from '../../model/route.ts';
 import { scheduleDefaults } from '../../model/schedule.ts';
-import { usesOf } from '../../model/secret-use.ts';
+import { usesOf, withoutVersions } from '../../model/secret-use.ts';
 import { serviceNames } from '../../model/service.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 import { readProject } from '../read/read-project.ts';
-import { distinct, isObject } from '../translate/spot.ts';
+import { distinct, isObject, some } from '../translate/spot.ts';
 import { translate } from '../translate/translate.ts';
 import { composeService, Interpolated, isMountedAsFile, variablesOf } from './service.ts';
+import { composeSidecar, sidecarServices } from './sidecars.ts';
 
 type Data = Record<string, unknown>;
 
 /** The file holds the names of secrets and files, and never their content. */
 export function exportApplication(running: ApplicationSpec): string {
-  const spec = { ...running, services: running.services.map(withoutVersions).map(withoutLargeCanary) };
+  const spec = { ...running, services: running.services.map(withoutPins).map(withoutLargeCanary) };
   let problem = '';
   // Compose has no valid keys for some LRPs that were changed by hand. Then `x-skep` says all but the image.
   for (const keysOf of [composeService, bareService]) {
@@ -45,12 +46,13 @@ export function exportApplication(running: ApplicationSpec): string {
   throw new SkepError('Internal', `Skep cannot write ${spec.name} as a Compose file. ${problem}`);
 }
 
-/** The server chooses the versions. Under `x-skep`, the list would override every password that somebody adds to the file. */
-function withoutVersions(service: ApplicationService): ApplicationService {
-  const { secrets, files } = service.lrp;
-  const newest = (uses: NonNullable<typeof secrets>) => uses.map(({ version: _version, ...use }) => use);
-  const lists = { ...(secrets && { secrets: newest(secrets) }), ...(files && { files: newest(files) }) };
-  return { ...service, lrp: { ...service.lrp, ...lists } };
+/**
+ * The server chooses versions and digests. Under `x-skep`, the list of secrets would override every password that somebody
+ * adds to the file.
+ */
+function withoutPins(service: ApplicationService): ApplicationService {
+  const sidecars = service.lrp.sidecars?.map(({ imageDigest: _digest, ...sidecar }) => sidecar);
+  return { ...service, lrp: withoutVersions({ ...service.lrp, ...(sidecars && { sidecars }) }) };
 }
 
 /** After somebody scaled a service down by hand, `skep up` would refuse its canary. */
@@ -82,7 +84,7 @@ export function exportLrps(name: string, lrps: readonly DesiredLrp[]): string {
 }
 
 const isComplete = ({ services }: ApplicationSpec, read: ApplicationSpec): boolean =>
-  services.every((service) => isSame(extraOf(service, read), {}));
+  services.every((service) => isSame(extraOf(service, read), { lrp: {} }));
 
 /**
  * Other programs read YAML 1.1, where `no` is false. Text beyond ASCII may look like a mistake without quotes. The
@@ -119,7 +121,7 @@ function fileOf(
   before?: ApplicationSpec,
 ): unknown {
   const lrps = spec.services.map(({ lrp }) => lrp);
-  const services = spec.services.map((service) => {
+  const services = spec.services.flatMap((service) => {
     const { priority, autoscale, watchImage, guid } = service.lrp;
     const own = {
       routes: routesOf(spec, guid),
@@ -131,14 +133,32 @@ function fileOf(
       schedules: schedulesOf(service),
       watchImage: watchImage && (Object.values(watchImage).some(Boolean) ? watchImage : true),
     };
-    const extra = before && extraOf(service, before);
-    return [service.name, { ...keysOf(service), 'x-skep': { ...own, ...extra } }];
+    const joined = keysOf === composeService ? sidecarServices(spec, service) : [];
+    const others = some(service.lrp.sidecars?.filter((one) => !joined.includes(one)));
+    const { lrp, ...extra } = extraOf(service, before);
+    const { sidecars: _all, ...differing } = before ? lrp : {};
+    const fields = keptIfAny({ ...differing, ...(others && { sidecars: others }) });
+    const read = before?.services.find(({ name }) => name === service.name)?.lrp.sidecars;
+    return [
+      [service.name, { ...keysOf(service), 'x-skep': { ...own, ...(before && extra), lrp: fields } }],
+      ...joined.map((sidecar) => {
+        const got = read?.find(({ name }) => name === sidecar.name);
+        return [
+          sidecar.name,
+          {
+            ...composeSidecar(service, sidecar),
+            'x-skep': { lrp: got && keptIfAny(differences(sidecar, got)) },
+          },
+        ];
+      }),
+    ];
   });
   const networks = distinct(lrps.flatMap((lrp) => lrp.networks?.map(({ name }) => name) ?? []));
   const plain = lrps.flatMap((lrp) => {
     const refs = variablesOf(lrp).map((ref) => `\${${ref}}`);
     const isSpelled = (value: string) => !refs.some((ref) => value.includes(ref));
-    return lrp.env
+    return [lrp, ...(lrp.sidecars ?? [])]
+      .flatMap(({ env }) => env)
       .filter(({ name, value }) => isSpelled(value) && holdsPassword(name, value))
       .map(({ name }) => name);
   });
@@ -236,7 +256,10 @@ function contentsOf({ services, secrets }: ApplicationSpec, kind: 'secret' | 'fi
 }
 
 /** What `x-skep` must add so that the service in `read` becomes `wanted`. */
-function extraOf(wanted: ApplicationService, read: ApplicationSpec | undefined): Data {
+function extraOf(
+  wanted: ApplicationService,
+  read: ApplicationSpec | undefined,
+): { update?: Data; lrp: Data } {
   const got = read?.services.find(({ name }) => name === wanted.name);
   // Skep counts the instances of such an LRP itself.
   const lrp: Data = differences({ ...wanted.lrp, ...(wanted.lrp.everyCell && { instances: 1 }) }, got?.lrp);
@@ -245,9 +268,12 @@ function extraOf(wanted: ApplicationService, read: ApplicationSpec | undefined):
   const update = differences({ stopFirst: false, ...wanted.update }, { stopFirst: false, ...got?.update });
   return {
     ...(Object.keys(update).length > 0 && { update }),
-    ...(Object.keys(lrp).length > 0 && { lrp: new Kept(lrp) }),
+    lrp,
   };
 }
+
+const keptIfAny = (fields: Data): Kept | undefined =>
+  Object.keys(fields).length > 0 ? new Kept(fields) : undefined;
 
 /** Null removes a field. */
 function differences(wanted: Data, got: Data = {}): Data {

@@ -1,10 +1,12 @@
 /** An LRP in the keys of a Compose service, as far as they reach. */
 import type { ApplicationService } from '../../model/application.ts';
+import { lrpNameOf, serviceNamesOf } from '../../model/application-names.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import type { Mount } from '../../model/mount.ts';
 import { fillReferences } from '../../model/references.ts';
 import type { SecretUse } from '../../model/secret.ts';
-import { pathOf } from '../../model/secret-use.ts';
+import { pathOf, usesOf } from '../../model/secret-use.ts';
+import { withoutSidecars } from '../../model/sidecar-use.ts';
 import { durationText } from '../read/units.ts';
 
 /** Text in which a variable is meant as one. In all other text, the export doubles each `$`. */
@@ -17,9 +19,9 @@ export class Interpolated {
 }
 
 /** The references that can be written as variables: `${NAME}` stands for the secret `APPLICATION_NAME`. */
-export const variablesOf = ({ secrets = [], domain }: DesiredLrpSpec): string[] =>
-  secrets.flatMap(({ name, ref = '' }) =>
-    name === `${domain}_${ref}` && /^[a-z_]\w*$/i.test(ref) ? ref : [],
+export const variablesOf = (lrp: DesiredLrpSpec): string[] =>
+  usesOf(lrp).flatMap(({ kind, name, ref = '' }) =>
+    kind === 'secret' && name === `${lrp.domain}_${ref}` && /^[a-z_]\w*$/i.test(ref) ? ref : [],
   );
 
 export const isMountedAsFile = ({ env, ref }: SecretUse): boolean => (env ?? ref) === undefined;
@@ -34,7 +36,7 @@ export function composeService({
   dependsOn,
 }: ApplicationService): Record<string, unknown> {
   // No definition holds a zero byte, so it can mark the places of variables.
-  const marks = new Map(variablesOf(lrp).map((ref) => [ref, `\0${ref}\0`]));
+  const marks = new Map(variablesOf(withoutSidecars(lrp)).map((ref) => [ref, `\0${ref}\0`]));
   const text = (plain: string): Interpolated => {
     const pieces = fillReferences(plain, marks).split('\0');
     return new Interpolated(
@@ -116,7 +118,11 @@ function mountOf(mount: Mount): unknown {
 function networkKeys(name: string, lrp: DesiredLrpSpec): Record<string, unknown> {
   const { service: { publish = [], aliases = [] } = {}, networks = [], networkMode, fixedPorts } = lrp;
   const suffix = (protocol: string | undefined) => (protocol === 'udp' ? '/udp' : '');
-  const implied = [lrp.guid.toLowerCase(), ...networks.flatMap((one) => one.aliases ?? [])];
+  const names = serviceNamesOf({ name, lrp });
+  const ofServices = names
+    .flatMap((one) => [one, lrpNameOf(lrp.domain, one)])
+    .map((one) => one.toLowerCase());
+  const implied = [...ofServices, ...networks.flatMap((one) => one.aliases ?? [])];
   const own = aliases.filter((alias) => !implied.includes(alias));
   const isOnHost = networkMode === 'host';
   const open = isOnHost
@@ -148,7 +154,7 @@ function networkKeys(name: string, lrp: DesiredLrpSpec): Record<string, unknown>
     hostname: lrp.hostname,
     domainname: lrp.domainname,
     extra_hosts: lrp.extraHosts
-      ?.filter((one) => one.address !== 'self' || one.name !== name)
+      ?.filter((one) => one.address !== 'self' || !names.includes(one.name))
       .map((one) => `${one.name}=${one.address}`),
     dns: lrp.dns,
     dns_search: lrp.dnsSearch,

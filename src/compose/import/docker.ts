@@ -97,7 +97,10 @@ function configOf(draft: Draft, key: string, container: Container, image: Contai
     entrypoint: hasEntrypoint ? (Entrypoint?.[0] ? Entrypoint : none) : undefined,
     // Another entrypoint does not get the command of the image.
     command: hasEntrypoint ? Cmd : own(Cmd, image.Cmd),
-    hostname: container.Id.startsWith(Hostname ?? '') || NetworkMode === 'host' ? undefined : Hostname,
+    hostname:
+      container.Id.startsWith(Hostname ?? '') || /^(host$|container:)/.test(NetworkMode ?? '')
+        ? undefined
+        : Hostname,
     domainname: Domainname || undefined,
     working_dir: own(WorkingDir, image.WorkingDir) || undefined,
     user: own(User, image.User) || undefined,
@@ -190,6 +193,11 @@ function hostOf(draft: Draft, key: string, { HostConfig }: Container): Data {
 
 function networksOf(draft: Draft, key: string, container: Container, facts: DockerFacts): Data {
   const { NetworkMode: mode = '' } = container.HostConfig;
+  const owner = facts.containers.find((one) =>
+    [one.Id, nameOf(one)].some((name) => mode === `container:${name}`),
+  );
+  if (owner !== undefined && projectOf(owner) === projectOf(container))
+    return { network_mode: `service:${serviceOf(owner)}` };
   if (/^(host$|none$|container:)/.test(mode)) return { network_mode: mode };
   const given = [key, nameOf(container), container.Id.slice(0, 12), container.Config.Hostname];
   const uses = Object.entries(container.NetworkSettings?.Networks ?? {}).flatMap(

@@ -1,8 +1,9 @@
 /** Decides when each old service stops, and what Skep runs until then. */
 import type { ApplicationService, ApplicationSpec } from '../../model/application.ts';
+import { serviceNamesOf } from '../../model/application-names.ts';
 import { systemPath } from '../../model/host-mounts.ts';
 import { rolloutAtOnceMax } from '../../model/rollout.ts';
-import { volumeMounts } from '../../model/volume-use.ts';
+import { allMounts, volumeMounts } from '../../model/volume-use.ts';
 import type { Project } from '../read/project.ts';
 import { textsOf } from '../translate/dialled.ts';
 import type { Old, OldMount } from './old.ts';
@@ -15,7 +16,7 @@ import type { Old, OldMount } from './old.ts';
 export type Turn = 'first' | 'volume' | 'port' | 'last';
 
 export const serviceFor = ({ services }: ApplicationSpec, { key }: Old): ApplicationService | undefined =>
-  services.find(({ name }) => name === key);
+  services.find(({ name }) => name === key) ?? services.find((one) => serviceNamesOf(one).includes(key));
 
 const withoutSpaces = (text: string | undefined) => text?.replace(/\s/g, '');
 
@@ -57,7 +58,7 @@ export function turnOf(spec: ApplicationSpec, old: Old): Turn {
     !isAdopted(mount) &&
     (mount.isVolume
       ? entryOf(spec, mount) !== undefined
-      : own?.mounts?.some(({ path }) => path === mount.target) === true);
+      : allMounts(own ?? {}).some(({ path }) => path === mount.target));
   const hasPorts = heldPorts(spec, old).length > 0;
   if (old.mounts.some(isShared) || own?.networkMode === 'host') return 'first';
   // Swarm could start an instance that is missing now, just after the cell has looked.
@@ -90,8 +91,10 @@ export function withOrder(spec: ApplicationSpec, project: Project, olds: readonl
       return;
     needs.set(name, [...own.filter((one) => one.service !== service), { service, condition: 'healthy' }]);
   };
-  for (const { name, dependsOn } of spec.services) {
-    const text = textsOf(project.services[name] ?? {}).join(' ');
+  for (const { name, lrp, dependsOn } of spec.services) {
+    const text = serviceNamesOf({ name, lrp })
+      .flatMap((one) => textsOf(project.services[one] ?? {}))
+      .join(' ');
     for (const other of withData) {
       const names = [other.name, ...(other.lrp.service?.aliases ?? [])];
       if (mentions(text, names) || dependsOn.some(({ service }) => service === other.name))

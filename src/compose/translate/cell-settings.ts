@@ -1,6 +1,7 @@
 /** What the services of a file need of a cell's settings, as the lines for agent.yaml. */
 import { Document, visit } from 'yaml';
 import type { ApplicationSpec } from '../../model/application.ts';
+import { serviceNamesOf } from '../../model/application-names.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { type ContainerRight, isAllowed, rightsOf } from '../../model/container-rights.ts';
 import {
@@ -10,7 +11,7 @@ import {
   isWithin,
   noHostMounts,
 } from '../../model/host-mounts.ts';
-import { volumeMounts } from '../../model/volume-use.ts';
+import { allMounts, volumeMounts } from '../../model/volume-use.ts';
 import type { Project } from '../read/project.ts';
 import { deviceNameOf } from './container.ts';
 import { distinct, some } from './spot.ts';
@@ -75,18 +76,20 @@ function needsOf(project: Project, { services, volumes }: ApplicationSpec): Need
     service: name,
     rights: rightsOf(lrp),
     folders: [
-      ...(lrp.mounts ?? []).filter((mount) => mount.kind === 'host'),
+      ...allMounts(lrp).filter((mount) => mount.kind === 'host'),
       ...volumeMounts(lrp).flatMap(({ volume, readOnly }) => {
         const bound = boundFolder({ driver: volumes.find((one) => one.name === volume)?.driver });
         return bound === undefined ? [] : { ...bound, readOnly: bound.readOnly || readOnly };
       }),
     ],
-    devices: (project.services[name]?.devices ?? []).map(({ source, target = source }) => ({
-      name: deviceNameOf(source),
-      path: source,
-      containerPath: target === source ? undefined : target,
-      shares: Math.max(1, lrp.instances),
-    })),
+    devices: serviceNamesOf({ name, lrp })
+      .flatMap((one) => project.services[one]?.devices ?? [])
+      .map(({ source, target = source }) => ({
+        name: deviceNameOf(source),
+        path: source,
+        containerPath: target === source ? undefined : target,
+        shares: Math.max(1, lrp.instances),
+      })),
   }));
 }
 

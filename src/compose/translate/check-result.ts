@@ -5,22 +5,26 @@ import { type ApplicationSpec, applicationSpecSchema, specProblem } from '../../
 import { applicationLimits } from '../../model/application-names.ts';
 import { howToAllow, rightsOf } from '../../model/container-rights.ts';
 import { usesOf } from '../../model/secret-use.ts';
-import type { Job } from './job.ts';
+import { type Job, type Member } from './job.ts';
 import { refuseField } from './origins.ts';
-import type { Spot } from './spot.ts';
+import { isObject, type Spot } from './spot.ts';
 import type { Volumes } from './volumes.ts';
 
 export function checked(
   job: Job,
   volumes: Volumes,
-  input: { readonly services: readonly { readonly lrp: unknown }[]; readonly [more: string]: unknown },
+  input: {
+    readonly services: readonly { readonly name: string; readonly lrp: Made }[];
+    readonly [more: string]: unknown;
+  },
 ): ApplicationSpec | undefined {
   const { data, error } = applicationSpecSchema.safeParse(input, { error: phrase });
   for (const issue of error?.issues ?? []) {
     const [section, at] = issue.path;
-    const member = section === 'services' && typeof at === 'number' ? job.members[at] : undefined;
+    const made = section === 'services' && typeof at === 'number' ? input.services[at] : undefined;
+    const member = job.members.find(({ name }) => name === made?.name);
     const volume = section === 'volumes' && typeof at === 'number' ? volumes.list()[at] : undefined;
-    if (member !== undefined) refuseField(member, input.services[Number(at)], issue);
+    if (made && member) refuseService(job, member, made, issue);
     else if (volume !== undefined) refuseVolume(volume.spot, issue);
     // A wrong name of a secret is also wrong in the service that uses it.
     else if (section !== 'secrets' || at === undefined) refuseSection(job, issue);
@@ -42,12 +46,32 @@ export function checked(
       .refuse(
         `Its files and secrets have more than ${applicationLimits.contentBytes / 2 ** 20} MiB together. Put large files into the images.`,
       );
-  for (const [at, { lrp }] of spec.services.entries()) {
+  for (const { name, lrp } of spec.services) {
     const rights = rightsOf(lrp).filter(({ isDockers }) => !isDockers);
     if (rights.length > 0)
-      job.members[at]?.spot.note(`It runs only on cells whose settings allow it: ${howToAllow(rights)}.`);
+      job.top
+        .at('services', name)
+        .note(`It runs only on cells whose settings allow it: ${howToAllow(rights)}.`);
   }
   return spec;
+}
+
+type Made = Readonly<Record<string, unknown>>;
+
+/** A complaint about a sidecar that is a service belongs to the lines of that service. */
+function refuseService(
+  job: Job,
+  member: Member,
+  made: { readonly lrp: Made },
+  issue: z.core.$ZodIssue,
+): void {
+  const [section, place, , field, at, ...rest] = issue.path;
+  const lrp: unknown =
+    field === 'sidecars' && typeof at === 'number' ? Object(made.lrp[field])[at] : undefined;
+  const isGiven = Number(at) < (Object(member.extension.lrp['sidecars']).length ?? 0);
+  const own = isObject(lrp) && !isGiven && job.members.find(({ name }) => name === lrp['name']);
+  if (own) refuseField(own, { lrp }, { ...issue, path: [section ?? '', place ?? 0, 'lrp', ...rest] });
+  else refuseField(member, made, issue);
 }
 
 function refuseVolume(spot: Spot, { path: [, , field, inner], message }: z.core.$ZodIssue): void {

@@ -165,11 +165,15 @@ const conditions = {
   service_completed_successfully: 'completed',
 } as const;
 
-export function dependenciesOf({ project }: Job, { service, spot }: Member): ApplicationService['dependsOn'] {
+/** Without the containers of its own instance. */
+export function dependenciesOf({ project, members }: Job, member: Member): ApplicationService['dependsOn'] {
+  const { service, spot, guid } = member;
   return Object.entries(service.depends_on ?? {}).flatMap(([name, { condition, required, restart }]) => {
     const place = spot.at('depends_on', name);
     if (project.services[name] === undefined)
       return place.note(`${name} does not run, so nothing waits for it.`) ?? [];
+    if (members.some((other) => other.name === name && other.guid === guid && (member.main ?? other.main)))
+      return [];
     const isImplied = service.links?.some((link) => link.split(':')[0] === name);
     if (restart === true && !isImplied)
       place

@@ -18,7 +18,10 @@ export interface Job {
 /** A service of the project. */
 export interface Member {
   readonly name: string;
+  /** Of the LRP that runs it. */
   readonly guid: string;
+  /** The service whose network it shares, as a sidecar. */
+  readonly main?: Member | undefined;
   readonly service: Service;
   readonly spot: Spot;
   readonly extension: ServiceExtension;

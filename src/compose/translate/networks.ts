@@ -1,10 +1,12 @@
 /** The names of services, their networks, and who may reach whom. */
 import { withoutDockerParts } from '../../api/services/network-names.ts';
+import { lrpNameOf } from '../../model/application-names.ts';
 import { serviceNameSchema } from '../../model/service.ts';
 import { withoutTemplates } from '../../model/templates.ts';
 import type { Project, Service } from '../read/project.ts';
 import { textsOf } from './dialled.ts';
 import { type Fields, isGlobal, type Job, type Member, replicasOf } from './job.ts';
+import { sharesNetwork, sidecarsOf } from './sidecars.ts';
 import { cut, distinct, type Spot, some } from './spot.ts';
 
 /** A stack has no `network_mode`. It names Docker's own network `host` or `none` as an external one. */
@@ -28,7 +30,8 @@ export function withNetworkMode({ networks }: Project, service: Service, spot: S
 export function ownersOf(job: Job, dotted: ReadonlySet<string>): Map<string, Member> {
   const { members } = job;
   const owners = new Map<string, Member>();
-  const claim = (given: string | undefined, member: Member | undefined, spot: Spot | undefined): void => {
+  const claim = (given: string | undefined, named: Member | undefined, spot: Spot | undefined): void => {
+    const member = named?.main ?? named;
     if (given === undefined || member === undefined) return;
     const name = given.toLowerCase();
     const other = owners.get(name);
@@ -40,14 +43,16 @@ export function ownersOf(job: Job, dotted: ReadonlySet<string>): Map<string, Mem
         `${name} is a name of service ${other.name} already, and leads only there. Rename one of them.`,
       );
   };
-  for (const member of members) {
-    const twin = members.find((other) => other.guid.toLowerCase() === member.guid.toLowerCase());
+  const guidOf = ({ name }: Member): string => lrpNameOf(job.project.name, name);
+  // The first name of an LRP is that of its main service.
+  for (const member of members.toSorted((a, b) => Number(Boolean(a.main)) - Number(Boolean(b.main)))) {
+    const twin = members.find((other) => guidOf(other).toLowerCase() === guidOf(member).toLowerCase());
     if (twin !== member)
       member.spot.refuse(`The name is too close to that of service ${twin?.name}. Rename one of them.`);
     else claim(member.name, member, member.spot);
   }
   for (const member of members) {
-    const { service, spot, guid } = member;
+    const { service, spot } = member;
     for (const [network, use] of Object.entries(service.networks ?? {}))
       for (const [at, alias] of (use?.aliases ?? []).entries())
         claim(alias, member, spot.at('networks', network, 'aliases', at));
@@ -60,7 +65,7 @@ export function ownersOf(job: Job, dotted: ReadonlySet<string>): Map<string, Mem
         spot.at('links', at),
       );
     }
-    claim(guid, member, undefined);
+    claim(guidOf(member), member, undefined);
   }
   for (const member of members) {
     const { hostname = '' } = member.service;
@@ -173,12 +178,10 @@ export function networkFields(
   const { service, spot } = member;
   const { network_mode: mode = 'default', dns_opt: options = [], deploy } = service;
   const networkMode = mode === 'host' || mode === 'none' ? mode : undefined;
-  if (networkMode === undefined && mode !== 'default' && mode !== 'bridge')
+  if (networkMode === undefined && mode !== 'default' && mode !== 'bridge' && !sharesNetwork(mode))
     spot
       .at('network_mode')
-      .refuse(
-        'Containers share no network stack, so its traffic would not pass the other container. Remove this, and dial that service by its name.',
-      );
+      .refuse('This must be host, none, bridge or service:NAME. For another network, use networks.');
   if (!['vip', 'dnsrr'].includes(deploy?.endpoint_mode ?? 'vip'))
     spot.at('deploy', 'endpoint_mode').refuse('This must be vip or dnsrr.');
   const hosts = (service.extra_hosts ?? []).map((line) => {
@@ -187,7 +190,11 @@ export function networkFields(
   });
   // As with Docker, a container reaches itself by its name: on every port, and before it is ready.
   const knowsItself = networkMode === undefined && deploy?.endpoint_mode !== 'dnsrr';
-  const selves = (knowsItself ? checkedNames(member, names) : [])
+  const selves = (
+    knowsItself
+      ? distinct([member, ...sidecarsOf(job, member)].flatMap((one) => checkedNames(one, names)))
+      : []
+  )
     .filter((name) => !hosts.some((one) => one.name === name))
     .map((name) => ({ name, address: 'self' }));
   const needsDots = dialsDotted && !options.some((option) => option.startsWith('ndots:'));

@@ -41,6 +41,12 @@ export function routesOf(services: Services): RouteSpec[] {
         spot.refuse('Write shop.example.com or shop.example.com/api. For TCP: :5432 or db.example.com:443.');
         continue;
       }
+      if (port === imagePort && member.main !== undefined) {
+        spot.refuse(
+          'The service shares its ports with others, so the route must name one. Add expose: [PORT].',
+        );
+        continue;
+      }
       if (port === undefined) {
         spot.refuse(
           `The service has ${known.length} ports, so the route must name one: {name: ${name}, port: ${known[0]}}.`,

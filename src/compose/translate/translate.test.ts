@@ -162,7 +162,7 @@ test.each([
     '  b: {image: b, ports: ["80:81"]}',
     '3 refused services.b.ports[0]: Service a has port 80 too',
   ],
-  ['network_mode: "service:b"', '  b: {image: b}', '2 refused services.a.network_mode'],
+  ['network_mode: "container:b"', '  b: {image: b}', '2 refused services.a.network_mode'],
   ['', '  A: {image: b}', '3 refused services.A: The name is too close'],
   [
     'container_name: b',

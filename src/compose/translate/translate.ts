@@ -1,13 +1,14 @@
 /** Turns a Compose project into an application, and says what happens to everything that it cannot honour. */
 import type { ApplicationSpec } from '../../model/application.ts';
 import { applicationLimits, lrpNameOf } from '../../model/application-names.ts';
+import { sidecarsMax } from '../../model/sidecar-use.ts';
 import { type Finding, isRefused } from '../read/finding.ts';
 import type { Reading } from '../read/reading.ts';
 import { type Build, buildOf } from './builds.ts';
 import { checked } from './check-result.ts';
 import { limitFields, optionFields, textFields } from './container.ts';
 import { Contents } from './contents.ts';
-import { dependenciesOf, deployFields, updateOf } from './deploy.ts';
+import { deployFields, updateOf } from './deploy.ts';
 import { dialsInPairs, scan, textsOf } from './dialled.ts';
 import type { Earlier } from './directory-names.ts';
 import type { Disk } from './disk.ts';
@@ -31,6 +32,7 @@ import { Passwords } from './passwords.ts';
 import { type Ports, portsOf, type Taken } from './ports.ts';
 import { routesOf } from './routes.ts';
 import { schedulesOf } from './schedules.ts';
+import { dependenciesByService, sidecarOf, sidecarsOf, withMains } from './sidecars.ts';
 import { distinct, isObject, Spot, some } from './spot.ts';
 import { Volumes } from './volumes.ts';
 
@@ -62,7 +64,7 @@ export function translate(
 ): Translation {
   const findings: Finding[] = [];
   const top = new Spot(sources, findings);
-  const members = Object.entries(project.services).map(([name, service]): Member => {
+  const plain = Object.entries(project.services).map(([name, service]): Member => {
     const spot = top.at('services', name);
     const extension = extensionOf(serviceExtensionSchema, service, spot);
     return {
@@ -73,12 +75,13 @@ export function translate(
       extension,
     };
   });
-  if (members.length > applicationLimits.services) {
+  if (plain.length > applicationLimits.services) {
     top
       .at('services')
       .refuse(`An application has at most ${applicationLimits.services} services. Split the file.`);
     return { findings, builds: [] };
   }
+  const members = withMains(plain);
   const extension = extensionOf(projectExtensionSchema, project, top);
   const job: Job = { project, top, extension, disk, members, contents: new Contents(project.name) };
   reportKeys(job);
@@ -92,7 +95,7 @@ export function translate(
     const carried = [...namedFilesOf(job, passwords, member), ...mounted.carried];
     const jobs = Object.values(member.extension.schedules).map(({ command = [] }) => command.join(' '));
     const texts = [...textsOf(member.service), ...jobs, ...carried.map((one) => one.text), ...mounted.texts];
-    const ports = portsOf(member, isInternal(job, member), taken);
+    const ports = portsOf(member, isInternal(job, member.main ?? member), taken);
     return { member, build: buildOf(job, member), text, mounted, carried, ports, texts };
   });
   const routes = routesOf(drafts);
@@ -133,7 +136,7 @@ function servicesOf(job: Job, drafts: readonly Draft[], passwords: Passwords) {
     [...(found[at] ?? []).flatMap((one) => one.dials), ...dialsInPairs(member.service)].flatMap(
       ({ host, port, protocol }) => {
         const to = ownerOf(job, owners, host);
-        return to === undefined ? [] : [{ to, port, protocol, by: member.name }];
+        return to === undefined ? [] : [{ to, port, protocol, by: (member.main ?? member).name }];
       },
     ),
   );
@@ -147,8 +150,14 @@ function servicesOf(job: Job, drafts: readonly Draft[], passwords: Passwords) {
   ]);
   const mentions = found.map((all) => dotted.filter((name) => all.some((one) => one.dotted.has(name))));
   const mentioned = new Set(mentions.flat());
-  return drafts.map((draft, at) => {
-    const { member, ports } = draft;
+  const dependencies = dependenciesByService(job);
+  return drafts.flatMap((main) => {
+    const { member } = main;
+    if (member.main !== undefined) return [];
+    const sidecars = sidecarsOf(job, member).flatMap((one) => drafts.filter((other) => other.member === one));
+    const draft = together(main, sidecars);
+    const { ports } = draft;
+    const dialsDotted = [main, ...sidecars].some((one) => some(mentions[drafts.indexOf(one)]));
     const names = [...owners].filter(([, owner]) => owner === member).map(([name]) => name);
     const own = dials.filter(({ to }) => to === member);
     const dialled = distinct(own.map(({ port, by }) => ({ port, by })));
@@ -161,17 +170,49 @@ function servicesOf(job: Job, drafts: readonly Draft[], passwords: Passwords) {
     const fields = {
       ...lrpOf(job, draft),
       ...reachFields(job, draft, names, isAskedForTasks),
-      ...networkFields(job, member, names, some(mentions[at]) !== undefined),
+      ...networkFields(job, member, names, dialsDotted),
     };
     return {
       name: member.name,
-      lrp: overridden(job, member, fields),
+      lrp: withSidecars(job, overridden(job, member, fields), sidecars),
       update: updateOf(member),
-      dependsOn: dependenciesOf(job, member),
+      dependsOn: dependencies.get(member.name),
       schedules: schedulesOf(member, passwords),
       dialled: dialled.filter(({ by }) => by !== member.name).slice(0, 256),
     };
   });
+}
+
+/** The ports of sidecars are those of the instance. So is the host that one of them writes to. */
+function together(main: Draft, sidecars: readonly Draft[]): Draft {
+  const all = [main, ...sidecars];
+  const of = <T>(list: (ports: Ports) => T[]): T[] => distinct(all.flatMap(({ ports }) => list(ports)));
+  const ports = {
+    ports: of((one) => one.ports),
+    fixedPorts: of((one) => one.fixedPorts),
+    publish: of((one) => one.publish),
+    expose: of((one) => one.expose),
+  };
+  return {
+    ...main,
+    ports,
+    mounted: { ...main.mounted, isSticky: all.some(({ mounted }) => mounted.isSticky) },
+  };
+}
+
+/** Those of `x-skep.lrp.sidecars` come first. */
+function withSidecars(
+  job: Job,
+  lrp: Record<string, unknown>,
+  drafts: readonly Draft[],
+): Record<string, unknown> {
+  const { sidecars: given = [] } = lrp;
+  if (drafts.length === 0 || !Array.isArray(given)) return lrp;
+  const members = drafts.map(({ member }) => member);
+  const services = drafts.map((draft) =>
+    sidecarOf(draft.member, overridden(job, draft.member, lrpOf(job, draft)), members),
+  );
+  return { ...lrp, sidecars: [...given, ...services].slice(0, given.length + sidecarsMax) };
 }
 
 function lrpOf(job: Job, { member, build, text, mounted, carried }: Draft): Fields {
@@ -241,8 +282,10 @@ function overridden(job: Job, { extension }: Member, fields: Fields): Record<str
   }
   const stored = job.extension.stored.map((name) => `${job.project.name}_${name}`);
   for (const kind of ['secret', 'file'] as const) {
-    const uses = extension.lrp[`${kind}s`];
-    for (const use of Array.isArray(uses) ? uses : [])
+    const uses = [extension.lrp, extension.lrp['sidecars']]
+      .flat()
+      .flatMap((one) => (isObject(one) ? one[`${kind}s`] : []));
+    for (const use of uses)
       if (isObject(use) && typeof use['name'] === 'string')
         job.contents.keep(kind, use['name'], stored.includes(use['name']));
   }

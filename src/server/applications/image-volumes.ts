@@ -9,10 +9,12 @@ import { unnamedVolumeOf } from '../../model/application-names.ts';
 import type { Revision } from '../../model/application-record.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
+import { type CellId } from '../../model/ids.ts';
 import { plainFolder, volumeAbove, writesAlone } from '../../model/image-data.ts';
 import { imageToRun } from '../../model/image-name.ts';
 import { mountsSchema } from '../../model/mount.ts';
 import { pathOf, usesOf } from '../../model/secret-use.ts';
+import { type Sidecar } from '../../model/sidecar.ts';
 import { withoutSidecars } from '../../model/sidecar-use.ts';
 import { unmounted, volumeMounts } from '../../model/volume-use.ts';
 import { hasOlderHost } from '../../store/core/older-hosts.ts';
@@ -98,8 +100,8 @@ const lrpBefore = ({ state, current, target }: Comparing, { name, lrp }: Applica
   ownLrp(state, target.name, lrp.guid) ?? current?.services.find((one) => one.name === name)?.lrp;
 
 /** Those of the directories whose data goes with the container. */
-export function unkept(folders: readonly string[], lrp: DesiredLrpSpec): string[] {
-  const carried = usesOf(withoutSidecars(lrp)).map(pathOf);
+export function unkept(folders: readonly string[], lrp: DesiredLrpSpec | Sidecar): string[] {
+  const carried = usesOf({ secrets: lrp.secrets, files: lrp.files }).map(pathOf);
   const paths = unmounted(folders, lrp).map((folder) => folder.replace(/\/+$/, ''));
   return [...new Set(paths)].filter((path) => !carried.includes(path)).sort();
 }
@@ -111,11 +113,21 @@ async function askImage(
   signal: AbortSignal,
 ): Promise<Declared> {
   // Nothing reads what a job leaves there, and a volume would tie it to one cell.
-  if (context.images === undefined || lrp.completes === 'must') return [];
+  if (lrp.completes === 'must') return [];
   const { state } = context.replica;
   const image = imageToRun({ image: lrp.image, imageDigest: digests[lrp.guid] });
   const runner = runningImages(state, lrp).find(([, running]) => running === image)?.[0];
-  let silent = runner ? [runner] : askable(context, state);
+  return await declaredBy(context, image, runner ? [runner] : askable(context, state), signal);
+}
+
+export async function declaredBy(
+  context: ApiContext,
+  image: string,
+  cells: readonly CellId[],
+  signal: AbortSignal,
+): Promise<Declared> {
+  if (context.images === undefined) return [];
+  let silent = cells;
   for (let tries = 0; tries < triesMax && silent.length > 0; tries++) {
     const held = await context.images.held(silent, image, signal);
     const found = [...held.values()].filter((one) => one !== undefined);

@@ -45,7 +45,7 @@ import {
 import { asHostsKnowIt, rightsWarnings } from './rights.ts';
 import { compareSchedules, type ScheduleChange, scheduleDifference } from './schedules.ts';
 import { type ComparedSecret, compareSecrets, secretsAfter, withVersions } from './secrets.ts';
-import { sidecarWarnings, withSidecarDigests } from './sidecars.ts';
+import { sidecarWarnings, withWholeSidecars } from './sidecars.ts';
 import { compareVolumes, outdatedWarnings, type VolumeChange, volumesAfter } from './volumes.ts';
 
 type Wish = HandlerInput<'planApplication'>['body'];
@@ -95,7 +95,7 @@ export async function prepare(
   refuseOwnedSecrets(state, name, secrets);
   const images = { last: lastImages(current, running, updated), kept, pull: wish.pull };
   const digests = earlier?.digests ?? (await digestsOf(context, spec, images, signal));
-  const known = asHostsKnowIt(state, await withSidecarDigests(context, spec, images, signal), running);
+  const known = asHostsKnowIt(state, await withWholeSidecars(context, spec, images, signal), running);
   const asked = revisionOf(known.spec, (current?.number ?? 0) + 1, { running, secrets, digests, kept });
   const adoptions = await adoptionsFor(context, withoutKeptVolumes(asked, kept), wish, signal);
   const withVolumes = withParts(state, {

@@ -1,13 +1,21 @@
-/** The images of the sidecars of an application. A revision has their digests in its services. */
+/** The images of the sidecars of an application, and the data in their `VOLUME`s. A revision has both in its services. */
 import type { ApplicationSpec } from '../../model/application.ts';
+import { unnamedVolumeOf } from '../../model/application-names.ts';
 import type { Defined } from '../../model/definition.ts';
+import { plainFolder, volumeAbove } from '../../model/image-data.ts';
+import { imageToRun } from '../../model/image-name.ts';
+import { type Mount, mountsSchema } from '../../model/mount.ts';
+import type { Sidecar } from '../../model/sidecar.ts';
+import { volumeMounts } from '../../model/volume-use.ts';
 import type { ApiContext } from '../context.ts';
+import { askable } from '../images/images.ts';
 import { pinSidecars, sidecarNotes } from '../images/sidecars.ts';
 import type { ServiceChange } from './compare-services.ts';
+import { declaredBy, unkept } from './image-volumes.ts';
 import type { Kept } from './kept.ts';
 
 /** @param last by LRP: what runs, or ran last */
-export async function withSidecarDigests(
+export async function withWholeSidecars(
   context: ApiContext,
   spec: ApplicationSpec,
   { last, kept, pull }: { last: ReadonlyMap<string, Defined>; kept: Kept; pull: boolean },
@@ -15,14 +23,60 @@ export async function withSidecarDigests(
 ): Promise<ApplicationSpec> {
   const services = spec.services.map(async (service) => {
     const { lrp } = service;
-    if (kept.lrps.has(lrp.guid)) return service;
-    const pinned = await pinSidecars(context, last.get(lrp.guid), lrp, signal, !pull);
-    return { ...service, lrp: { ...lrp, ...pinned } };
+    if (kept.lrps.has(lrp.guid) || lrp.sidecars === undefined) return service;
+    const before = last.get(lrp.guid);
+    const { sidecars = [] } = await pinSidecars(context, before, lrp, signal, !pull);
+    const whole = sidecars.map(async (sidecar) => {
+      const image = imageToRun(sidecar);
+      const declared = await declaredBy(context, image, askable(context, context.replica.state), signal);
+      return withImageVolumes(
+        sidecar,
+        before?.sidecars?.find(({ name }) => name === sidecar.name),
+        declared,
+      );
+    });
+    return { ...service, lrp: { ...lrp, sidecars: await Promise.all(whole) } };
   });
   return { ...spec, services: await Promise.all(services) };
 }
 
-export const sidecarWarnings = (context: ApiContext, services: readonly ServiceChange[]): string[] =>
-  services.flatMap(({ guid, action, update, next }) =>
-    action === 'create' || update ? sidecarNotes(context, guid, next) : [],
+/**
+ * As for a service, a `VOLUME` of the image gets a volume without a name. Only a new sidecar gets one, because a new mount
+ * would hide the data of one that runs. Those that it has stay.
+ */
+function withImageVolumes(
+  sidecar: Sidecar,
+  before: Sidecar | undefined,
+  declared: readonly string[] = [],
+): Sidecar {
+  const mountAt = (path: string): Mount => ({
+    kind: 'volume',
+    volume: unnamedVolumeOf(sidecar.name, path),
+    each: true,
+    path,
+  });
+  const had = volumeMounts(before ?? {}).flatMap(({ volume, path, each }) =>
+    each === true && volume === unnamedVolumeOf(sidecar.name, path) ? path : [],
   );
+  const isNew = before === undefined && sidecar.completes !== 'must';
+  const fresh = isNew
+    ? declared.map(plainFolder).filter((path) => volumeAbove(sidecar, path) === undefined)
+    : [];
+  const more = unkept([...had, ...fresh], sidecar).map(mountAt);
+  const mounts = [...(sidecar.mounts ?? []), ...more];
+  // An image may name a path that cannot be mounted, or too many.
+  return more.length > 0 && mountsSchema.safeParse(mounts).success ? { ...sidecar, mounts } : sidecar;
+}
+
+export function sidecarWarnings(context: ApiContext, services: readonly ServiceChange[]): string[] {
+  const starting = services.filter(({ action, update }) => action === 'create' || update);
+  const unknown = starting
+    .flatMap(({ next }) => next?.sidecars ?? [])
+    .filter((one) => context.images?.volumesOf(imageToRun(one)) === undefined)
+    .map(({ name }) => name);
+  const unseen = `Skep cannot see the VOLUMEs of the image of sidecar ${unknown.join(', ')}: no cell that answered has it yet. Data in a VOLUME that the file does not list under \`volumes\` may stay behind when an instance is replaced`;
+  return [
+    ...starting.flatMap(({ guid, next }) => sidecarNotes(context, guid, next)),
+    ...(unknown.length > 0 ? [unseen] : []),
+  ];
+}

@@ -8,6 +8,7 @@ import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
 import { cellOfConsole } from '../../api/cells/console-shapes.ts';
 import { hostShellIsOff, mayNotEnterHost } from '../../api/cells/host-shell.ts';
 import type { StreamQuery } from '../../api/endpoints.ts';
+import { requireSidecar } from '../../api/lrps/sidecar-text.ts';
 import { withSpans } from '../../api/moments.ts';
 import { explainInstance } from '../../api/status/why-instance.ts';
 import { explainTask } from '../../api/status/why-task.ts';
@@ -15,6 +16,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { type CellId, instanceName, type Millis, type ProcessGuid, type TaskGuid } from '../../model/ids.ts';
 import type { Task } from '../../model/task.ts';
+import { lrpOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ActualSlots } from '../../store/core/versioned.ts';
 import { noSuchCell, noSuchInstance, noSuchTask } from '../lookup.ts';
@@ -66,12 +68,20 @@ export function streamTarget(
   return query.task ? taskTarget(state, call) : instanceTarget(state, call);
 }
 
-function checkQuery({ kind, arg, argsFollow, watch, session, cell, target, user }: StreamQuery): void {
+function checkQuery(query: StreamQuery): void {
+  const { kind, arg, argsFollow, watch, session, cell, target, user } = query;
   const refuse = (message: string, field: string, hint: string): never => {
     throw new SkepError('InvalidRequest', message, { field, hint });
   };
   if (argsFollow && (kind !== 'exec' || arg.length > 0)) {
     refuse('only the arguments of exec may follow, and then all of them', 'argsFollow', 'send them as arg');
+  }
+  if (query.sidecar !== undefined && (query.task || (kind !== 'logs' && kind !== 'exec'))) {
+    refuse(
+      'only logs and exec reach a sidecar, and a task has none',
+      'sidecar',
+      'for a shell: skep exec -it web/0:NAME',
+    );
   }
   if (kind === 'exec' && arg.length === 0 && !argsFollow) {
     refuse('exec needs a command', 'arg', 'name the command after "--": skep exec web/0 -- sh');
@@ -126,6 +136,9 @@ function instanceTarget(state: ClusterState, call: Call): StreamTarget {
       hint: `skep logs ${query.target}`,
     });
   }
+  // The container before may have had another definition.
+  if (query.sidecar !== undefined && !query.previous)
+    requireSidecar(query.target, lrpOf(state, lrp) ?? {}, query.sidecar);
   const { cellId, instanceGuid } = lrp;
   const crashedOn = (lrp.state === 'COMPLETED' ? lrp.completed : lrp.crashes?.at(-1))?.cellId;
   if (query.previous && crashedOn !== undefined && crashedOn !== cellId && state.cells.has(crashedOn))
@@ -239,6 +252,7 @@ function requestOf(
       return {
         kind: 'exec',
         instanceGuid: instanceGuid ?? '',
+        ...sidecarOf(query),
         args: query.arg,
         tty: query.tty,
         stdin: query.stdin,
@@ -283,8 +297,11 @@ function logsRequest(
     ...(query.tail === undefined ? {} : { tail: query.tail }),
     ...(query.since === undefined ? {} : { since: query.since }),
     ...(instance === undefined ? {} : { instance }),
+    ...sidecarOf(query),
   };
 }
+
+const sidecarOf = ({ sidecar }: StreamQuery) => (sidecar === undefined ? {} : { sidecar });
 
 function terminalOf({ user, columns, rows }: StreamQuery) {
   return {

@@ -155,19 +155,28 @@ export async function imageOutlook(
   const { images } = context;
   if (images === undefined || hasOlderHost(state, capabilities.definitions))
     return { warnings: [], deletes: [] };
-  const isFree = after.imageDigest === undefined && !isExact(after.image);
-  const [held, running] = await Promise.all([
-    images.held(isFree ? askable(context, state) : [], after.image, signal),
+  const platforms = [...state.cells.values()].map(({ value: { os, arch } }) => ({ os, arch }));
+  const factsOf = async (named: Pick<Defined, 'image' | 'imageDigest'>) => {
+    const isFree = named.imageDigest === undefined && !isExact(named.image);
+    const held = await images.held(isFree ? askable(context, state) : [], named.image, signal);
+    const said = images.said(named.image);
+    const isAbout = said === undefined || !('digest' in said) || said.digest === named.imageDigest;
+    return { guid: before.guid, after: named, held, found: isAbout ? said : undefined, platforms };
+  };
+  const [main, sidecars, running] = await Promise.all([
+    factsOf(after),
+    Promise.all((after.sidecars ?? []).map(factsOf)),
     Promise.all(
       runningImages(state, before).map(async ([cellId, image]) =>
         (await images.held([cellId], image, signal)).get(cellId),
       ),
     ),
   ]);
-  const said = images.said(after.image);
-  const isAbout = said === undefined || !('digest' in said) || said.digest === after.imageDigest;
-  const platforms = [...state.cells.values()].map(({ value: { os, arch } }) => ({ os, arch }));
-  return outlookOf({ guid: before.guid, after, held, found: isAbout ? said : undefined, running, platforms });
+  const { warnings, deletes } = outlookOf({ ...main, running });
+  return {
+    warnings: [...warnings, ...sidecars.flatMap((facts) => outlookOf({ ...facts, running: [] }).warnings)],
+    deletes,
+  };
 }
 
 /** The cells with instances of an LRP, and what they run. */

@@ -2,12 +2,15 @@
 import type { UpdateWish } from '../../api/updates/update-shapes.ts';
 import { unkeptText } from '../../api/volumes/kept-data.ts';
 import { capabilities } from '../../model/capabilities.ts';
+import { type DesiredLrp } from '../../model/desired-lrp.ts';
+import { type CellId } from '../../model/ids.ts';
 import { plainFolder, volumeAbove } from '../../model/image-data.ts';
+import { imageToRun } from '../../model/image-name.ts';
 import type { Sidecar } from '../../model/sidecar.ts';
 import { unmounted } from '../../model/volume-use.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ApiContext } from '../context.ts';
-import { pinImage, pinNotes } from './images.ts';
+import { cellsWithout, pinImage, pinNotes } from './images.ts';
 import { pushedId } from './pushed.ts';
 
 interface Work {
@@ -64,11 +67,39 @@ export async function withPinnedSidecars<T extends UpdateWish>(
 export function sidecarNotes(context: ApiContext, guid: string, work: Work | undefined): string[] {
   return (work?.sidecars ?? []).flatMap((sidecar) => {
     const { name, image, imageDigest } = sidecar;
-    const declared = (context.images?.volumesOf(image) ?? []).map(plainFolder);
+    const declared = (
+      context.images?.volumesOf(imageToRun(sidecar)) ??
+      context.images?.volumesOf(image) ??
+      []
+    ).map(plainFolder);
     const folders = unmounted(declared, sidecar).filter((path) => volumeAbove(sidecar, path) === undefined);
     return [
       ...pinNotes(context, image, imageDigest),
       ...(folders.length === 0 ? [] : [unkeptText(`sidecar ${name} of ${guid}`, folders.sort())]),
     ];
   });
+}
+
+/** The cells that lack a new image of any container, when no registry gave it. They must not stop their instances first. */
+export async function cellsWithoutImages(
+  context: ApiContext,
+  before: DesiredLrp,
+  wish: UpdateWish,
+  mainDigest: string | undefined,
+  signal: AbortSignal,
+): Promise<CellId[]> {
+  const isOld = ({ image }: Sidecar): boolean => before.sidecars?.some((one) => one.image === image) === true;
+  const fresh = (wish.change?.sidecars ?? []).filter((one) => !isOld(one));
+  const asked = fresh.map(({ image, pull = null, imageDigest }) =>
+    cellsWithout(
+      context,
+      context.replica.state,
+      before,
+      { ...wish, change: { image, pull } },
+      imageDigest,
+      signal,
+    ),
+  );
+  const main = cellsWithout(context, context.replica.state, before, wish, mainDigest, signal);
+  return [...new Set((await Promise.all([main, ...asked])).flat())];
 }

@@ -2,6 +2,7 @@
 
 import { isAsleep } from '../../api/lrps/autoscale-text.ts';
 import { lrpHealth, type RowHealth } from '../../api/lrps/row-health.ts';
+import { imageWithSidecars } from '../../api/lrps/sidecar-text.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { wantedInstances } from '../../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
@@ -107,7 +108,7 @@ export function lrpsSource(context: SourceContext): ViewSource {
         suspect: counts.suspect,
         leaving: counts.evacuating + counts.stopping,
         memoryMb: desired.memoryMb,
-        image: clipText(desired.image),
+        image: clipText(imageWithSidecars(desired)),
         domain: desired.domain,
         labels: clipText(labelText(desired.labels)),
         since: desired.createdAt,

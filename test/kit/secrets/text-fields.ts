@@ -41,7 +41,7 @@ export const shownFields = words({
     placement.os placement.arch
     placement.tags placement.runtime placement.volumeDrivers placement.spreadBy placement.constraints
     annotation service.name service.aliases service.publish.allowFrom service.egress.destinations routes.*
-    sidecars.name sidecars.imageDigest resultFile watchImage.autoUpdate watchImage.timeZone`,
+    sidecars.name sidecars.waitsFor sidecars.imageDigest resultFile watchImage.autoUpdate watchImage.timeZone`,
   update: 'zone message',
   cordonCell: 'reason',
   labelCell: 'set.* remove',
@@ -112,8 +112,8 @@ const groups: readonly (readonly [RegExp, string])[] = [
 function fieldOf(route: string, path: readonly string[]): string {
   const text = `${route}:${path.join('.')}`;
   const [pattern = /^/, group = ''] = groups.find(([one]) => one.test(text)) ?? [];
-  // The fields of a sidecar are those of the main container. test/e2e/sidecars.test.ts looks for their passwords.
-  return text.replace(pattern, group).replace(/^work:sidecars\.(?!name|imageDigest)/, 'work:');
+  // The fields of a sidecar are those of the main container. src/server/applications/sidecars.test.ts hides passwords in them.
+  return text.replace(pattern, group).replace(/^work:sidecars\.(?!name|imageDigest|waitsFor)/, 'work:');
 }
 
 type Place = readonly [path: readonly string[], value: unknown];

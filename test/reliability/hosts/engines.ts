@@ -34,6 +34,7 @@ export function followEngines(hosts: readonly string[]): Engines {
     const guid = labels['skep.guid'];
     // The daemon tells again what it told before a stream broke.
     const id = `${containerId} ${event.Action} ${event.timeNano}`;
+    if (labels['skep.kind'] === 'sidecar') return;
     if (guid === undefined || seen.has(id) || (event.Action !== 'start' && event.Action !== 'die')) return;
     seen.add(id);
     events.push({

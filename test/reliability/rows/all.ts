@@ -18,6 +18,7 @@ import { restored, restoredWithout } from './restore.ts';
 import { edgeHostLost, loginMoves, routesMove, visitorsWait } from './routes.ts';
 import { allKilled, leaderKilled, leaderPaused, majorityLost, minority, serverFlaps } from './servers.ts';
 import { serviceHostLost, servicesMove } from './services.ts';
+import { sidecars } from './sidecars.ts';
 import { compacted, corruptRecords, memberReplaced, outOfSpace, slowConsumers, upgraded } from './store.ts';
 import { storedLogs } from './stored-logs.ts';
 import { story } from './story.ts';
@@ -71,4 +72,5 @@ export const rows: readonly RowDefinition[] = [
   storedLogs,
   metrics,
   story,
+  sidecars,
 ];

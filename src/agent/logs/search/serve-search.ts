@@ -103,7 +103,7 @@ function definitionOf({ definition }: StoredLog): number | undefined {
 }
 
 function isAsked(query: LogSearch, log: StoredLog): boolean {
-  const { application, instanceGuid, sidecar } = log;
+  const { application, instanceGuid, sidecar = '' } = log;
   const own = { application, instanceGuid, sidecar, definition: definitionOf(log) };
   const fits = (field: keyof typeof own): boolean =>
     query[field] === undefined || query[field] === own[field];

@@ -12,7 +12,7 @@ import {
   type RolloutProblem,
   type RolloutProblemCode,
 } from '../../../model/rollout.ts';
-import { stopTimeMs } from '../../../model/sidecar-use.ts';
+import { containersOf, stopTimeMs } from '../../../model/sidecar-use.ts';
 import { isOpen } from '../../../store/core/claims.ts';
 import { lrpOf, runsOnce } from '../../../store/core/definitions.ts';
 import { hasNoPlace, takesPart } from '../../../store/core/rollouts.ts';
@@ -122,7 +122,9 @@ function crowdedBy(
 function whyKept({ state, rollout, desired }: Work, old: ActualLrp): string {
   const cell = `cell ${old.cellId}`;
   if (lacksImage(rollout, old))
-    return `${cell} does not have image ${desired.image}, and no registry gave it`;
+    return `${cell} does not have image ${containersOf<{ image: string }>(desired)
+      .map(({ image }) => image)
+      .join(' or ')}, and no registry gave it`;
   const work = lrpToPlace(state, desired, old.index, old.home);
   const refusal = work.storage && refusalInsteadOf(state, old, work);
   if (refusal !== undefined) return refusal.message;

@@ -81,7 +81,12 @@ function crashed(
   return {
     // Its cell may still keep the container of an earlier crash.
     cellId: neverRan(cause) ? undefined : cellId,
-    request: { instanceGuid: '', previous: true, instance: { guid, index } },
+    request: {
+      instanceGuid: '',
+      previous: true,
+      instance: { guid, index },
+      ...(cause?.sidecar && { sidecar: cause.sidecar }),
+    },
     hadSecrets: secretLrps.has(guid) || all.some(({ value }) => hasSecrets(value)),
     recorded: cause?.said,
   };

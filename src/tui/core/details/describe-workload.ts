@@ -5,6 +5,7 @@ import { watchText } from '../../../api/images/watch-text.ts';
 import { asleepWords, autoscaleText, isAsleep } from '../../../api/lrps/autoscale-text.ts';
 import { shownEnv } from '../../../api/lrps/hidden-values.ts';
 import { healthcheckText, optionFacts } from '../../../api/lrps/option-facts.ts';
+import { sidecarsText } from '../../../api/lrps/sidecar-text.ts';
 import { stepsText } from '../../../api/lrps/steps-text.ts';
 import { serviceDifferences } from '../../../api/services/service-diff.ts';
 import { formatMb, shellWord } from '../../../base/core/text.ts';
@@ -13,7 +14,11 @@ import type { Check } from '../../../model/check.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import { logLimitText } from '../../../model/log-limit.ts';
 import type { PlacementRules } from '../../../model/placement.ts';
+import { reservedMb } from '../../../model/resources.ts';
 import { secretFacts } from '../../../model/secret-use.ts';
+import { type Sidecar } from '../../../model/sidecar.ts';
+import { startText } from '../../../model/sidecar-definition.ts';
+import { withoutSidecars } from '../../../model/sidecar-use.ts';
 import type { Task } from '../../../model/task.ts';
 import { mountText } from '../../../model/volume-use.ts';
 import { grouped } from '../columns-format.ts';
@@ -44,14 +49,29 @@ export function lrpLines({ desired, counts }: LrpView, context: PageContext): re
     fact('last step', desired.autoscaled?.text),
     fact('watch image', desired.watchImage && watchText(desired.watchImage)),
     ...workloadLines(desired),
-    { key: 'all together', text: `${amount(memoryMb * instances)} of memory` },
+    fact('sidecars', sidecarsText(desired)),
+    { key: 'all together', text: `${amount(memoryMb && reservedMb(desired) * instances)} of memory` },
     ...lrpOnlyLines(desired),
     { key: 'domain', text: domain },
     { key: 'generation', text: String(generation) },
     { key: 'made', text: timeText(createdAt, context) },
     { key: 'changed', text: timeText(updatedAt, context) },
-    ...longLines(desired),
+    ...longLines(withoutSidecars(desired)),
+    ...(desired.sidecars ?? []).flatMap(sidecarLines),
   ]);
+}
+
+function sidecarLines(own: Sidecar): readonly (TextLine | undefined)[] {
+  return [
+    gap,
+    heading(`Sidecar ${own.name}`),
+    { key: 'starts', text: startText(own) },
+    ...workloadLines(own),
+    fact('health checks', own.checks.map(checkText).join('; ')),
+    fact('healthcheck', own.healthcheck && healthcheckText(own.healthcheck)),
+    fact('readiness checks', own.readinessChecks.map(checkText).join('; ')),
+    ...longLines({ ...own, annotation: '' }, ` of ${own.name}`),
+  ];
 }
 
 export function taskLines(task: Task, context: PageContext): readonly TextLine[] {
@@ -120,7 +140,9 @@ function countsLine(counts: LrpView['counts']): TextLine | undefined {
   return fact('of them', parts.join(', '));
 }
 
-function workloadLines(work: DesiredLrp | Task): readonly (TextLine | undefined)[] {
+function workloadLines(
+  work: (DesiredLrp | Task | Sidecar) & Pick<Task, 'setup' | 'main'>,
+): readonly (TextLine | undefined)[] {
   const { action, cpuWeight, cpuMilli, maxPids, memoryMb, diskMb } = work;
   const cores = cpuMilli === 0 ? 'no limit' : `at most ${cpuMilli / 1_000} cores`;
   return [
@@ -202,10 +224,13 @@ function longLines(
   work: Pick<DesiredLrp, 'env' | 'secrets' | 'files' | 'mounts' | 'labels' | 'annotation'> & {
     readonly routes?: object;
   },
+  whose = '',
 ): readonly TextLine[] {
   const { labels, annotation, routes = {} } = work;
   const listed = (title: string, entries: readonly (readonly [string, string])[]): readonly TextLine[] =>
-    entries.length === 0 ? [] : [gap, heading(title), ...entries.map(([key, text]) => ({ key, text }))];
+    entries.length === 0
+      ? []
+      : [gap, heading(`${title}${whose}`), ...entries.map(([key, text]) => ({ key, text }))];
   return [
     ...listed(
       'Mounts',

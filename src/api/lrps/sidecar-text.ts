@@ -1,0 +1,24 @@
+/** Sidecars in words. */
+import { SkepError } from '../../base/core/errors.ts';
+
+interface Work {
+  readonly sidecars?: readonly { readonly name: string; readonly image: string }[] | undefined;
+}
+
+/** `proxy (nginx:1.27), vpn (gluetun:3)`. */
+export const sidecarsText = ({ sidecars = [] }: Work): string =>
+  sidecars.map(({ name, image }) => `${name} (${image})`).join(', ');
+
+/** `app:7 +proxy +vpn`, for lists. */
+export const imageWithSidecars = ({ image, sidecars = [] }: Work & { readonly image: string }): string =>
+  [image, ...sidecars.map(({ name }) => `+${name}`)].join(' ');
+
+/** Throws `ResourceNotFound`. */
+export function requireSidecar(owner: string, { sidecars = [] }: Work, name: string): void {
+  const names = sidecars.map((one) => one.name);
+  if (names.includes(name)) return;
+  throw new SkepError('ResourceNotFound', `${owner} has no sidecar ${JSON.stringify(name)}`, {
+    field: 'sidecar',
+    hint: names.length === 0 ? 'it has only its main container' : `its sidecars: ${names.join(', ')}`,
+  });
+}

@@ -1,0 +1,36 @@
+/** `skep update NAME:SIDECAR`: the options that say what a container runs change that sidecar. */
+import { requireSidecar } from '../../api/lrps/sidecar-text.ts';
+import { validate } from '../../api/validation.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { DesiredLrp, UpdatedFields } from '../../model/desired-lrp.ts';
+import { type Sidecar, sidecarShape, sidecarsSchema } from '../../model/sidecar.ts';
+
+/** The sidecar that the LRP has under this name. With an image it may be a new one. */
+export function sidecarNamed(desired: DesiredLrp, name: string, image: string | undefined): Sidecar {
+  const known = desired.sidecars?.find((one) => one.name === name);
+  if (image === undefined) requireSidecar(desired.guid, desired, name);
+  return known ?? (validate(sidecarsSchema, [{ name, image }], 'sidecar')[0] as Sidecar);
+}
+
+/** The change of the LRP that makes this change of its sidecar. */
+export function sidecarChange(desired: DesiredLrp, sidecar: Sidecar, change: UpdatedFields): UpdatedFields {
+  const fields = Object.keys(change);
+  if (fields.length === 0) return {};
+  const shared = fields.find((field) => !Object.hasOwn(sidecarShape, field));
+  if (shared !== undefined)
+    throw new SkepError('InvalidRequest', `a sidecar has no "${shared}" of its own`, {
+      hint: `change that for the whole instance: skep update ${desired.guid}`,
+    });
+  // Null removes a field. Without its digest, the server pins the image again.
+  const unpinned = (change.image ?? change.pull) !== undefined && { imageDigest: null };
+  const entries = Object.entries({ ...sidecar, ...change, ...unpinned }).filter(
+    ([, value]) => value !== null,
+  );
+  const next = Object.fromEntries(entries) as Sidecar;
+  const { sidecars = [] } = desired;
+  return {
+    sidecars: sidecars.includes(sidecar)
+      ? sidecars.map((one) => (one === sidecar ? next : one))
+      : [...sidecars, next],
+  };
+}

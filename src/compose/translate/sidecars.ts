@@ -1,0 +1,183 @@
+/** A service with `network_mode: service:NAME` becomes a sidecar of that service. */
+import { type ApplicationService, inDependencyOrder } from '../../model/application.ts';
+import { sidecarShape } from '../../model/sidecar.ts';
+import { sidecarsMax } from '../../model/sidecar-use.ts';
+import type { Path } from '../read/finding.ts';
+import { dependenciesOf } from './deploy.ts';
+import { isGlobal, type Job, type Member, replicasOf } from './job.ts';
+import { isObject, some } from './spot.ts';
+
+type Dependency = ApplicationService['dependsOn'][number];
+
+export const sharesNetwork = (mode: string | undefined): boolean => /^(service|container):/.test(mode ?? '');
+
+/** Gives each service that shares a network its `main`. As in Docker, a chain ends at the service that has the network. */
+export function withMains(members: readonly Member[]): Member[] {
+  const next = ({ service: { network_mode: mode } }: Member): Member | undefined =>
+    members.find(
+      ({ name, service: { container_name: own } }) =>
+        mode === `service:${name}` || (own && mode === `container:${own}`),
+    );
+  return members.map((member) => {
+    const place = member.spot.at('network_mode');
+    const chain = [member];
+    for (let last = member; sharesNetwork(last.service.network_mode); chain.push(last)) {
+      const other = next(last);
+      // Without the other container its traffic would pass no VPN.
+      if (other === undefined)
+        return (
+          place.refuse(
+            'Containers share a network only with a service that this file runs. Move that service into this file, and write service:NAME.',
+          ) ?? member
+        );
+      if (chain.includes(other)) {
+        const circle = [...chain, other].map(({ name }) => name).join(' -> ');
+        return (
+          place.refuse(`None of these has a network of its own: ${circle}. Remove one network_mode.`) ??
+          member
+        );
+      }
+      last = other;
+    }
+    const main = chain.at(-1) ?? member;
+    return main === member ? member : { ...member, main, guid: main.guid };
+  });
+}
+
+/** The services that run as sidecars of this one, in the order of their starts. */
+export function sidecarsOf({ members }: Job, main: Member): Member[] {
+  const own = members.filter((one) => one.main === main && replicasOf(one.service) > 0);
+  // The order in the file must not replace instances. Who waits for a check must not hold up those who do not.
+  const sorted = own.toSorted(
+    (a, b) => Number(waitsForMain(a)) - Number(waitsForMain(b)) || (a.name < b.name ? -1 : 1),
+  );
+  const ordered: Member[] = [];
+  const add = (member: Member): void => {
+    if (ordered.includes(member)) return;
+    // The reader has refused circles.
+    for (const other of sorted) if (member.service.depends_on?.[other.name] !== undefined) add(other);
+    ordered.push(member);
+  };
+  for (const member of sorted) add(member);
+  return ordered;
+}
+
+const waitsFor = ({ service }: Member, { name }: Member): boolean =>
+  (service.depends_on?.[name]?.condition ?? 'service_started') !== 'service_started';
+
+const waitsForMain = (member: Member): boolean => member.main !== undefined && waitsFor(member, member.main);
+
+/** @param lrp what the service would be as an LRP of its own */
+export function sidecarOf(member: Member, lrp: Readonly<Record<string, unknown>>, all: readonly Member[]) {
+  const { name, main = member, spot } = member;
+  const place = spot.at('network_mode');
+  if (all.indexOf(member) === sidecarsMax)
+    place.refuse(
+      `At most ${sidecarsMax} services can share the network of ${main.name}. Give the others a second one.`,
+    );
+  place.note(
+    `It runs as a sidecar of ${main.name}. They start, stop and are updated together, and when one of them crashes, all restart.`,
+  );
+  warnOfSharedKeys(member, main, lrp);
+  return {
+    ...Object.fromEntries(Object.entries(lrp).filter(([field]) => Object.hasOwn(sidecarShape, field))),
+    name,
+    after: waitsForMain(member) ? 'healthy' : 'started',
+    waitsFor: some(all.filter((other) => waitsFor(member, other)).map((other) => other.name)),
+  };
+}
+
+const sharedKeys =
+  `hostname domainname extra_hosts dns dns_search dns_opt runtime platform deploy.placement deploy.update_config
+  deploy.rollback_config deploy.endpoint_mode x-skep.canary x-skep.priority x-skep.autoscale x-skep.update`.split(
+    /\s+/,
+  );
+
+function warnOfSharedKeys(
+  { service, spot, extension }: Member,
+  main: Member,
+  lrp: Readonly<Record<string, unknown>>,
+): void {
+  const textAt = (from: unknown, path: Path): string | undefined =>
+    JSON.stringify(path.reduce((value, key) => (isObject(value) ? value[key] : undefined), from));
+  const ofLrp = Object.keys(extension.lrp).filter((field) => !Object.hasOwn(sidecarShape, field));
+  for (const key of [...sharedKeys, ...ofLrp.map((field) => `x-skep.lrp.${field}`)]) {
+    const path = key.split('.');
+    if (![undefined, textAt(main.service, path)].includes(textAt(service, path)))
+      spot
+        .at(...path)
+        .warn(`A sidecar gets this from ${main.name}, so Skep leaves it out here. Move it there.`);
+  }
+  const count = service.deploy?.replicas === undefined ? ['scale'] : ['deploy', 'replicas'];
+  const isOwnCount = replicasOf(service) !== 1 && replicasOf(service) !== replicasOf(main.service);
+  if (isOwnCount || (isGlobal(service) && !isGlobal(main.service)))
+    spot
+      .at(...(isOwnCount ? count : ['deploy', 'mode']))
+      .warn(`It runs once in each instance of ${main.name}. Give the number there.`);
+  const isOwnPolicy =
+    lrp['noRestart'] === true ||
+    (lrp['completes'] === 'must' ? !lrp['restart'] : lrp['restart'] !== undefined);
+  if (isOwnPolicy)
+    spot
+      .at(
+        ...(service.deploy?.restart_policy
+          ? ['deploy', 'restart_policy']
+          : service.restart
+            ? ['restart']
+            : ['network_mode']),
+      )
+      .warn(
+        `When it fails, it restarts with ${main.name}, by the policy of that service. If it must run only once, let it exit with 0.`,
+      );
+  if (extension.watchImage !== undefined)
+    spot
+      .at('x-skep', 'watchImage')
+      .warn('Skep watches only the image of the main container. For a newer one, use skep up --pull.');
+  if (Object.keys(extension.schedules).length > 0)
+    spot
+      .at('x-skep', 'schedules')
+      .warn(
+        `A sidecar has no jobs, so these never run. Move them to ${main.name}, with "in: true" for its network.`,
+      );
+}
+
+/**
+ * By the name of each service with an LRP: what it waits for. An instance starts as a whole, so it waits for all that one of
+ * its containers depends on.
+ */
+export function dependenciesByService(job: Job): Map<string, Dependency[]> {
+  const byName = new Map(job.members.map((member) => [member.name, member]));
+  const mains = job.members.filter(({ main }) => main === undefined);
+  const waits = new Map(mains.map(({ name }) => [name, [] as Dependency[]]));
+  const isCircle = (): boolean =>
+    inDependencyOrder([...waits].map(([name, dependsOn]) => ({ name, dependsOn }))).length < waits.size;
+  for (const member of [...mains, ...mains.flatMap((main) => sidecarsOf(job, main))]) {
+    const { name } = member.main ?? member;
+    for (const asked of dependenciesOf(job, member)) {
+      const main = byName.get(asked.service)?.main;
+      // A sidecar that must complete counts as healthy when it has.
+      const condition = main && asked.condition === 'completed' ? 'healthy' : asked.condition;
+      const before = waits.get(name) ?? [];
+      waits.set(name, merged(before, { ...asked, service: main?.name ?? asked.service, condition }));
+      if ((main ?? member.main) === undefined || !isCircle()) continue;
+      waits.set(name, before);
+      member.spot
+        .at('depends_on', asked.service)
+        .warn(
+          `It does not wait for ${asked.service}, because sidecars start with their service, and the two would wait for each other. Let the program try again until ${asked.service} answers.`,
+        );
+    }
+  }
+  return waits;
+}
+
+const strength = ['started', 'healthy', 'completed'];
+
+function merged(all: readonly Dependency[], next: Dependency): Dependency[] {
+  const same = all.find(({ service }) => service === next.service);
+  if (same === undefined) return [...all, next];
+  const { condition } = strength.indexOf(next.condition) > strength.indexOf(same.condition) ? next : same;
+  return all.map((one) =>
+    one === same ? { ...one, condition, optional: same.optional && next.optional } : one,
+  );
+}

@@ -1,0 +1,186 @@
+/** What servers do with sidecars: their images, secrets, volumes and room, and what a viewer sees of them. */
+import { expect, test } from 'vitest';
+import {
+  ApplicationWorld,
+  buildSecret,
+  buildService,
+  buildShop,
+  knowingCell,
+} from '../../../test/kit/applications/application-world.ts';
+import { hiddenDifference, withEnvSince, withoutValues } from '../../api/lrps/hidden-values.ts';
+import { differencesOf, differenceText } from '../../api/updates/definition-diff.ts';
+import { wordsOf } from '../../model/capabilities.ts';
+import type { CellId, ProcessGuid } from '../../model/ids.ts';
+import { type SidecarInput, sidecarsSchema } from '../../model/sidecar.ts';
+import { encode } from '../../store/core/codec.ts';
+import { historyOf } from '../../store/core/definitions.ts';
+import { presenceKey } from '../../store/core/keys.ts';
+import { imagesOfCell } from '../../store/core/needed-images.ts';
+import { cellView } from '../rows.ts';
+
+const guid = 'shop_web' as ProcessGuid;
+const vpn = { name: 'vpn', image: 'hub.example.org/vpn:1' };
+const digest = (letter: string): string => `sha256:${letter.repeat(64)}`;
+const shop = (sidecar: Partial<SidecarInput> = {}, secret = 'one') =>
+  buildShop([buildService('web', { sidecars: [{ ...vpn, ...sidecar }] })], {
+    secrets: sidecar.secrets ? [buildSecret('shop_key', secret)] : [],
+  });
+
+async function begin() {
+  const world = await ApplicationWorld.begin();
+  world.registry.set(vpn.image, { digest: digest('a') });
+  const { state } = world.server.replica;
+  const lrp = () => state.desired.get(guid)?.value;
+  const instance = () => state.actual.get(guid)?.get(0)?.ordinary?.value;
+  return { world, state, lrp, instance, sidecar: () => lrp()?.sidecars?.[0] };
+}
+
+async function makeOlder(world: ApplicationWorld, id: string): Promise<void> {
+  const knows = wordsOf('cells').filter((word) => word !== 'sidecars');
+  await world.server.put(presenceKey(id as CellId), encode('presence', { ...knowingCell(id), knows }));
+  await world.pass(250);
+}
+
+test('the image of a sidecar is pinned, stays until --pull, and belongs to its cell', async () => {
+  const { world, state, sidecar, instance } = await begin();
+  await world.up(shop());
+  expect(sidecar()?.imageDigest).toBe(digest('a'));
+  expect(imagesOfCell(state, instance()?.cellId as CellId)).toContain(`${vpn.image}@${digest('a')}`);
+  world.registry.set(vpn.image, { digest: digest('b') });
+  expect((await world.plan(shop())).hasChanges).toBe(false);
+  await world.up({ spec: shop(), pull: true });
+  expect(sidecar()?.imageDigest).toBe(digest('b'));
+});
+
+test('an update with another image does not keep the digest that a client left in it', async () => {
+  const { world, sidecar } = await begin();
+  await world.up(shop());
+  const image = 'hub.example.org/vpn:2';
+  world.registry.set(image, { digest: digest('c') });
+  await world.call('startUpdate', {
+    params: { guid },
+    body: { change: { sidecars: [{ ...vpn, ...sidecar(), image }] } },
+  });
+  await world.pass(250);
+  expect(sidecar()).toMatchObject({ image, imageDigest: digest('c') });
+});
+
+test('its memory and disk count, and its volume keeps the instance on a cell', async () => {
+  const { world, state, instance } = await begin();
+  await world.up(
+    shop({ memoryMb: 500, diskMb: 100, mounts: [{ kind: 'volume', volume: 'keys', path: '/keys' }] }),
+  );
+  const cellId = instance()?.cellId as CellId;
+  expect(cellView(state, cellId)?.used).toEqual({ memoryMb: 628, diskMb: 612, containers: 1 });
+  expect([...state.volumes.all.values()].map(({ value }) => [value.name, value.home])).toEqual([
+    ['keys', cellId],
+  ]);
+});
+
+test.each<[Partial<SidecarInput>, string]>([
+  [{ memoryMb: 2_000 }, 'no-room'],
+  [{ capAdd: ['NET_ADMIN'] }, 'rights'],
+  [{ devices: ['tun'] }, 'devices'],
+])('a sidecar with %j finds no place', async (sidecar, code) => {
+  const { world, instance } = await begin();
+  await world.call('desireLrp', { body: { guid, image: 'web', sidecars: [{ ...vpn, ...sidecar }] } });
+  await world.pass(2_000);
+  expect(instance()?.placementError?.cause?.code).toBe(code);
+});
+
+test('a cell of an older release keeps new sidecars out, and gets no instance that has some', async () => {
+  const { world, instance } = await begin();
+  await world.call('desireLrp', { body: { guid, image: 'web', instances: 0, sidecars: [vpn] } });
+  for (const id of ['a', 'b']) await makeOlder(world, id);
+  await expect(
+    world.call('desireLrp', { body: { guid: 'other', image: 'web', sidecars: [vpn] } }),
+  ).rejects.toThrow(/older release, which does not know sidecars/);
+  await world.call('updateLrp', { params: { guid }, query: {}, body: { instances: 1 } });
+  await world.pass(2_000);
+  expect(instance()?.placementError?.cause?.code).toBe('sidecars');
+});
+
+test('a new value of its secret updates the instance', async () => {
+  const { world, sidecar } = await begin();
+  const uses = { secrets: [{ name: 'shop_key' }] };
+  await world.up(shop(uses));
+  await world.up(shop(uses, 'two'));
+  expect(sidecar()?.secrets).toEqual([{ name: 'shop_key', version: 2 }]);
+  await world.call('setSecret', { params: { name: 'shop_key' }, query: {}, body: { base64: btoa('three') } });
+  await world.pass(2_000);
+  expect(sidecar()?.secrets).toEqual([{ name: 'shop_key', version: 3 }]);
+});
+
+test('a plan names what changes in a sidecar, and a VOLUME of its image that nothing keeps', async () => {
+  const { world } = await begin();
+  await world.up(shop());
+  world.imageVolumes.set(`${vpn.image}@${digest('a')}`, ['/state']);
+  expect((await world.plan(shop())).hasChanges).toBe(false);
+  const { services, warnings } = await world.plan(shop({ memoryMb: 64, after: 'started' }));
+  expect(services.flatMap(({ differences }) => differences.map(differenceText))).toEqual([
+    'sidecar vpn memory 128 MiB → 64 MiB',
+    'sidecar vpn start before the main container → when the main container has started',
+  ]);
+  expect(warnings).toContainEqual(expect.stringContaining('sidecar vpn of shop_web has data in /state'));
+});
+
+test('a VOLUME of the image of a new sidecar gets a volume, which stays', async () => {
+  const { world, sidecar } = await begin();
+  const image = 'local:1';
+  world.imageVolumes.set(image, ['/state/']);
+  await world.up(shop({ image }));
+  expect(sidecar()?.mounts).toEqual([{ kind: 'volume', volume: 'vpn-state', each: true, path: '/state' }]);
+  world.imageVolumes.set(image, undefined);
+  expect((await world.plan(shop({ image }))).hasChanges).toBe(false);
+});
+
+test('an instance that stops first keeps running when no cell has the new image of its sidecar', async () => {
+  const { world, instance } = await begin();
+  const mounts = [{ kind: 'volume' as const, volume: 'keys', path: '/keys' }];
+  await world.up(shop({ mounts }));
+  const before = instance()?.instanceGuid;
+  world.imageVolumes.set('typo:1', undefined);
+  expect((await world.up(shop({ mounts, image: 'typo:1' }))).state).not.toBe('up');
+  expect(instance()).toMatchObject({ state: 'RUNNING', instanceGuid: before });
+});
+
+test('a viewer sees no value of a sidecar, in a record, a history or a plan', async () => {
+  const { world, state, lrp } = await begin();
+  const spelled = (mark: string): Partial<SidecarInput> => ({
+    env: [{ name: 'KEY', value: mark }],
+    entrypoint: ['run', mark],
+    action: { kind: 'run', args: [mark] },
+    checks: [{ kind: 'command', args: ['ask', mark] }],
+    readinessChecks: [{ kind: 'http', port: 1, path: `/?key=${mark}` }],
+    healthcheck: { test: ['CMD', 'ask', mark] },
+    logging: { driver: 'json-file', options: { tag: mark } },
+  });
+  await world.up(shop(spelled('MARK-one')));
+  await world.up(shop(spelled('MARK-two')));
+  const history = historyOf(state, lrp() ?? expect.unreachable());
+  const [after = expect.unreachable(), before = after] = history;
+  const differences = differencesOf(before, after);
+  expect(JSON.stringify(differences).match(/MARK-two/g)).toHaveLength(7);
+  const shown = [
+    withoutValues({ desired: lrp() }),
+    withoutValues(withEnvSince(history)),
+    differences.map(hiddenDifference),
+  ];
+  expect(JSON.stringify(shown)).not.toContain('MARK');
+});
+
+test.each<[unknown[], RegExp]>([
+  [[vpn, vpn], /"vpn" twice/],
+  [Array.from({ length: 17 }, (_none, at) => ({ ...vpn, name: `s${at}` })), /at most 16/],
+  [[{ ...vpn, name: '../x' }], /letters, digits/],
+  [[{ ...vpn, ports: [80] }], /ports/],
+  [[{ ...vpn, completes: 'may' }], /needs "after"/],
+  [[{ ...vpn, after: 'started', waitsFor: ['vpn'] }], /listed earlier/],
+])('bad sidecars are refused (%#)', (sidecars, why) => {
+  expect(
+    sidecarsSchema
+      .safeParse(sidecars)
+      .error?.issues.map(({ message }) => message)
+      .join(),
+  ).toMatch(why);
+});
