@@ -111,14 +111,16 @@ describe('tasks', () => {
     );
   });
 
-  it('[diego 61] report their end to a callback, also without their image, and are then gone', async () => {
+  it('[diego 61] report their end to a callback, also without their image or a cell, and are then gone', async () => {
     const images = { told: testImage, absent: '127.0.0.1:1/absent:1' };
     for (const [name, image] of Object.entries(images)) {
       const flags = ['--callback', `${counterUrl}/back-${name}`, '--pull', 'never'];
       expect((await skep('task', 'run', `back-${name}`, image, ...flags, '--', 'true')).code).toBe(0);
     }
+    await skep('task', 'run', 'back-huge', testImage, '-m', '900G', '--callback', `${counterUrl}/back-huge`);
+    expect((await skep('task', 'cancel', 'back-huge')).code).toBe(0);
     await eventually('they are gone', 180_000, async () => expect(await tasksNamed('back-')).toEqual([]));
-    expect([ran.get('back-told'), ran.get('back-absent')]).toEqual([1, 1]);
+    expect([ran.get('back-told'), ran.get('back-absent'), ran.get('back-huge')]).toEqual([1, 1, 1]);
   }, 300_000);
 
   it('[diego 42] are cancelled at once and stop soon', async () => {

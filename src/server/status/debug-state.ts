@@ -4,6 +4,7 @@
  */
 
 import { withoutValues } from '../../api/lrps/hidden-values.ts';
+import { shownUrl } from '../../model/step-tree.ts';
 import {
   eventPrefix,
   leaderKey,
@@ -86,6 +87,9 @@ function valueAt(state: ClusterState, text: string): unknown {
   if (key?.kind === 'event') return state.events.get(key.id);
   // Nobody needs the options of a driver or the commands of a backup here, and both may hold a password.
   if (key?.kind === 'volume') return withoutValues(state.volumes.all.get(text)?.value);
+  const task = key?.kind === 'task' ? state.tasks.get(key.guid)?.value : undefined;
+  if (task?.completionCallbackUrl)
+    return { ...task, completionCallbackUrl: shownUrl(task.completionCallbackUrl) };
   return key === undefined ? undefined : recordAt(state, key)?.value;
 }
 
