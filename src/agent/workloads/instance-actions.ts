@@ -189,7 +189,7 @@ export class InstanceActions {
       instance.desired?.completes !== undefined &&
       container.state === 'exited' &&
       (container.finishedAt ?? 0) < this.#cell.engine.answersSince;
-    const texts = lines.map(({ text }) => text);
+    const texts = lines.flatMap(({ text }) => (text === end.reason ? [] : text));
     this.#crashed(
       instance,
       withLastLines(end.reason, texts),
