@@ -97,6 +97,8 @@ function answerOf(
       path: url.pathname + url.search,
       headers: { host: url.host, 'user-agent': 'skep', ...headers },
       ...login,
+      // CGI scripts end lines without CR. A connection has one request, so no second answer can be smuggled in.
+      insecureHTTPParser: true,
       createConnection: () => socket as Socket,
     });
     request.on('response', resolve).on('error', reject);

@@ -204,3 +204,8 @@ test('an upload is repeated after a status of 500, and not when nobody knows whe
   const sent = { method: 'PUT', body: 'report', headers: { 'content-length': '6' } };
   expect(files.requestsOf('/up')).toMatchObject([sent, sent]);
 });
+
+test('an answer whose lines end without CR counts, as for curl', async () => {
+  const url = files.serve('/cgi', (response) => response.socket?.end('HTTP/1.1 200 OK\r\n\n'));
+  expect(await cell().upload(url)).toBe(6);
+});
