@@ -179,7 +179,7 @@ longTest(
 test('a writer makes lines of bytes, hides a secret that two writes split, and a second one continues its log', async () => {
   const world = new LogWorld();
   world.secrets = [{ name: 'db', text: 'hünter2' }];
-  const source = logSource({ instanceGuid: 'a', step: 'setup' });
+  const source = logSource({ instanceGuid: 'a' });
   const first = world.logs.writer(source);
   for (const byte of Buffer.from('is hünter2\nopen')) first.write('stdout', Uint8Array.of(byte));
   await first.end();
@@ -187,7 +187,7 @@ test('a writer makes lines of bytes, hides a secret that two writes split, and a
   world.logs.writer(source).write('stderr', 'again\n');
   await world.observe();
   await world.restart();
-  expect(await world.texts('a+setup')).toEqual(['is [secret db]', 'open', 'again', '[gap restart]']);
+  expect(await world.texts('a')).toEqual(['is [secret db]', 'open', 'again', '[gap restart]']);
 });
 
 test('a sidecar has a log of its own', async () => {

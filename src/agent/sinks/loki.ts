@@ -28,9 +28,9 @@ const idleMs = 4_000;
 function labelsOf({ source, entry }: SinkLine, host: string) {
   const stream = streamOf(entry);
   if (source === undefined) return { service: 'skep', host, stream };
-  const { application, guid: service, kind, sidecar, step } = source;
+  const { application, guid: service, kind, sidecar } = source;
   const index = kind === 'lrp' ? String(source.index) : undefined;
-  return { application, service, index, sidecar, step, host, container: logKey(source), stream };
+  return { application, service, index, sidecar, host, container: logKey(source), stream };
 }
 
 /** Loki takes equal lines with equal times for one. So the position gives the nanoseconds, the same at each try. */

@@ -32,8 +32,8 @@ const withoutControls = (text: string): string =>
 
 function originOf(source: SinkLine['source']): string {
   if (source === undefined) return 'skep -';
-  const { kind, guid, index, application = '', sidecar, step } = source;
-  const process = [application, kind === 'task' ? 'task' : index, sidecar ?? step ?? []].flat().join('/');
+  const { kind, guid, index, application = '', sidecar } = source;
+  const process = [application, kind === 'task' ? 'task' : index, sidecar ?? []].flat().join('/');
   return `${field(guid, 48)} ${field(process, 128)}`;
 }
 

@@ -45,7 +45,7 @@ export const logSearchRequestSchema = z.object({
   present: z.array(z.string()),
 });
 
-/** The log of one container, or of one of its steps. */
+/** The log of one container. */
 const foundLogSchema = z.object({
   /** Its lines have this number in `log`. */
   id: z.number().int(),
@@ -56,7 +56,6 @@ const foundLogSchema = z.object({
   cellId: z.string(),
   definition: z.number().optional(),
   sidecar: z.string().optional(),
-  step: z.string().optional(),
   /** With `tail`, from a cell: how many of its lines follow. */
   count: z.number().optional(),
 });

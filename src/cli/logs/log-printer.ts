@@ -22,7 +22,6 @@ export interface LogOrigin {
   /** The number of the definition that an instance runs. */
   readonly definition?: number | undefined;
   readonly sidecar?: string | undefined;
-  readonly step?: string | undefined;
 }
 
 interface Line extends MergedLine {
@@ -156,8 +155,8 @@ export class LogPrinter {
   /** `web/2 host-a`, and with logs of several definitions also which one this is. */
   #sourceOf(origin: LogOrigin): string {
     const isMixed = (this.#definitions.get(guidOf(origin))?.size ?? 0) > 1;
-    const { cellId, definition, step } = origin;
-    const more = `${isMixed && definition !== undefined ? ` definition ${definition}` : ''}${step === undefined ? '' : ` ${step}`}`;
+    const { cellId, definition } = origin;
+    const more = isMixed && definition !== undefined ? ` definition ${definition}` : '';
     return `${nameOf(origin)} ${cellId}${more}`;
   }
 
@@ -221,7 +220,7 @@ export class LogPrinter {
       return this.#warn(markText(nameOf(origin), mark, (at) => secondOf(this.#cli, at)));
     }
     if (this.#options.json) {
-      const { name, cellId: cell, id, definition, sidecar, step } = origin;
+      const { name, cellId: cell, id, definition, sidecar } = origin;
       const record = {
         at: new Date(line.at).toISOString(),
         name,
@@ -229,7 +228,6 @@ export class LogPrinter {
         id,
         definition,
         sidecar,
-        step,
         stream: line.channel,
         text: line.text,
         ...(line.goesOn === true ? { goesOn: true } : {}),

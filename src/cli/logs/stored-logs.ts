@@ -96,14 +96,13 @@ async function printAll(
 }
 
 function originOf(log: FoundLog): LogOrigin {
-  const { kind, guid, instanceGuid, cellId, definition, sidecar, step } = log;
+  const { kind, guid, instanceGuid, cellId, definition, sidecar } = log;
   return {
     name: ownerName(log),
     cellId,
     id: kind === 'task' ? guid : instanceGuid,
     definition,
     sidecar,
-    step,
   };
 }
 

@@ -14,17 +14,14 @@ const sourceSchema = z.object({
   definition: z.string().optional(),
   /** The lines are those of this sidecar of the instance. */
   sidecar: z.string().optional(),
-  /** The lines are not from a container's main process, but from this step or other source. */
-  step: z.string().optional(),
 });
 
 export type LogSource = z.infer<typeof sourceSchema>;
 
 /** The name of a log, and of its directory. */
-export function logKey({ instanceGuid, sidecar, step }: LogSource): string {
+export function logKey({ instanceGuid, sidecar }: LogSource): string {
   const safe = (name: string): string => name.replace(/[^\w-]/g, (char) => `%${char.charCodeAt(0)}%`);
-  const ofSidecar = sidecar === undefined ? '' : `.${safe(sidecar)}`;
-  return `${safe(instanceGuid)}${ofSidecar}${step === undefined ? '' : `+${safe(step)}`}`;
+  return sidecar === undefined ? safe(instanceGuid) : `${safe(instanceGuid)}.${safe(sidecar)}`;
 }
 
 /** `log.json`. It is written when a log begins, when one of its files is closed, and when it ends. */

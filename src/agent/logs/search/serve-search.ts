@@ -143,8 +143,8 @@ async function jobOf(
   const logs: SearchedLog[] = [];
   const missing = expiredOf(query, cellId, store.keptMs, clock.now());
   for (const log of await list()) {
-    const { key, kind, guid, index, instanceGuid, sidecar, step, firstAt, lastAt, deletedBefore } = log;
-    const isPresent = named.has(instanceGuid) && step === undefined;
+    const { key, kind, guid, index, instanceGuid, sidecar, firstAt, lastAt, deletedBefore } = log;
+    const isPresent = named.has(instanceGuid);
     const { since: from = Infinity, reason: text = '' } = late.get(key) ?? {};
     if (from <= until && late.has(key))
       missing.push({ reason: 'late', cellId, name: logName(log), from, text });
@@ -152,7 +152,7 @@ async function jobOf(
     if (!isPresent && (lastAt < since || firstAt > until)) continue;
     if (lastAt > clock.now() + clockSlackMs && !missing.some(({ reason }) => reason === 'clock'))
       missing.push({ reason: 'clock', cellId, to: lastAt, text: 'the clock of the host was set back' });
-    const found = { id: logs.length, kind, guid, index, instanceGuid, cellId, sidecar, step };
+    const found = { id: logs.length, kind, guid, index, instanceGuid, cellId, sidecar };
     logs.push({
       key,
       firstAt,
