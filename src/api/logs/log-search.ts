@@ -100,10 +100,10 @@ export type PresentLog = z.infer<typeof presentLogSchema>;
 /** A period that the answer lacks. An absent end is open. */
 const missingLogsSchema = z.object({
   /**
-   * `away`, `older` (its release keeps no logs) and `failed` are about a cell. `limit`: the cell has deleted the lines.
-   * `late`: it has not stored them yet. `clock`: they are there, but their times are wrong.
+   * `away`, `removed`, `older` (its release keeps no logs) and `failed` are about a cell. `limit`: the cell has deleted
+   * the lines. `late`: it has not stored them yet. `clock`: they are there, but their times are wrong.
    */
-  reason: z.enum(['away', 'older', 'failed', 'limit', 'late', 'clock']),
+  reason: z.enum(['away', 'removed', 'older', 'failed', 'limit', 'late', 'clock']),
   cellId: z.string(),
   /** `web/2`, or a task. Absent: all logs of the cell. */
   name: z.string().optional(),

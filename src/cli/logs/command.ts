@@ -19,8 +19,10 @@ import type { Host } from '../io.ts';
 import { endNote } from './end-note.ts';
 import { printLrpLogs } from './follow-lrp-logs.ts';
 import {
+  asSearch,
   engineRange,
   type LogFlags,
+  type LogRange,
   logReader,
   printerOptionsOf,
   rangeOf,
@@ -39,8 +41,11 @@ interface Flags extends LogFlags, TargetFlags {
 }
 
 const manual = `
-Cells keep the lines of earlier containers, so this reaches back across crashes, updates and
-moves, and also reads an LRP that was removed. It says which periods are missing, and why.
+It prints the last lines of the present containers, and --grep and --stream filter those.
+
+With --history, --since, --until, --cell or --definition, or for an LRP that was removed, it
+searches all that the cells have stored, across crashes, updates and moves. -n then counts the
+lines that match. It says which periods are missing, and why.
 
 Lines come in the order of their time. Each begins with its instance and cell, and with its
 definition if there are several. With -f, it also shows the lines of new instances, and says
@@ -54,6 +59,7 @@ Examples:
   $ skep logs --previous hello/2
   $ skep logs hello:proxy
   $ skep logs hello --since 15m --stream err --grep 'timeout|refused'
+  $ skep logs hello --history --grep 'order 4711'
   $ skep logs hello --since 03:00 --until 03:20
   $ skep logs --cell host-b --since 10m
   $ skep logs -f hello -o jsonl`;
@@ -85,19 +91,16 @@ export function logsCommand(host: Host): Command {
 export async function logs(cli: Cli, names: readonly string[], flags: Flags): Promise<number> {
   const options = await printerOptionsOf(cli, flags);
   const asked = rangeOf(cli, flags);
-  const range = { ...asked, isSearch: asked.isSearch || (flags.cell ?? flags.definition) !== undefined };
-  const printer = new LogPrinter(cli, { ...options, since: range.since, until: range.until });
-  const { about, lrps, instances, isAsked, isCurrent } = await findTargets(cli, names, flags);
+  const printer = new LogPrinter(cli, { ...options, since: asked.since, until: asked.until });
+  const { about, lrps, instances, isAsked, isGone } = await findTargets(cli, names, flags);
+  const range = isGone || (flags.cell ?? flags.definition) !== undefined ? asSearch(asked) : asked;
   const previous = flags.previous === true;
   if (previous && flags.follow === true) {
     throw new SkepError('InvalidRequest', '--previous: this log has ended, so -f cannot follow it', {
       field: '--previous',
     });
   }
-  const isAll = range.isSearch || range.tail === undefined;
-  const stored = previous
-    ? nothingStored
-    : await openStored(cli, printer, range, about, isAll ? undefined : isCurrent);
+  const stored = previous || !range.isSearch ? nothingStored : await openStored(cli, printer, range, about);
   try {
     if (flags.follow !== true)
       return await readAll({ cli, printer, stored, range }, instances, {
@@ -184,16 +187,26 @@ async function readAll(
   printer.finish();
   const codes = outcomes.map((tell) => tell());
   for (const note of notes.slice(0, notesMax)) cli.note(note);
-  if (instances.length === 0 && counts.size === 0 && lrps.length > 0 && !range.isSearch) {
+  if (instances.length === 0 && lrps.length > 0 && !range.isSearch) {
     const why = [...new Set(lrps.map(({ name }) => `skep why ${name}`))].join(', ');
     cli.note(`No instance has a container, so there is no log: ${why}`);
   }
+  // Cron would mail this hint.
+  if (cli.io.stderr.isTTY === true && !range.isSearch && !previous && mayWantHistory(range, instances))
+    cli.note(
+      '-- these are only the last lines of the present containers; for earlier ones, add --history --',
+    );
   const failed = codes.filter((each) => each !== exitCodes.done);
   if (failed.length === 0) return code;
   return failed.length < codes.length || counts.size > 0
     ? exitCodes.partial
     : (failed[0] ?? exitCodes.failed);
 }
+
+const mayWantHistory = ({ grep }: LogRange, instances: readonly ActualLrp[]): boolean =>
+  grep !== undefined ||
+  instances.length === 0 ||
+  instances.some(({ crashCount, definition = 1 }) => crashCount > 0 || definition > 1);
 
 /** For an instance that could not start, the useful answer is why, and not that it has no log. */
 function whySilent(lrp: ActualLrp | undefined, error: unknown): unknown {

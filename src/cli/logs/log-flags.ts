@@ -23,6 +23,7 @@ export interface LogFlags {
   readonly tail?: number | 'all';
   readonly since?: string;
   readonly until?: string;
+  readonly history?: boolean;
   readonly prefix: boolean;
   readonly stream?: string;
   readonly grep?: string;
@@ -37,9 +38,14 @@ export const defaultLines = 100;
 export interface LogRange extends Period, Pick<LogSearch, 'grep' | 'stream'> {
   /** Undefined: all. */
   readonly tail: number | undefined;
-  /** The flags ask for more than the end of what runs now. */
+  /**
+   * Earlier containers count, and `tail` counts the lines that match. Otherwise `grep` and `stream` filter the last
+   * lines of the present containers: scripts wait for a line of a new container in that way.
+   */
   readonly isSearch: boolean;
-  /** It is a search, and nobody has asked for `tail`. */
+  /** A cell that was not searched makes the status 9. Scripts that use only `--since` expect 0. */
+  readonly mustBeWhole: boolean;
+  /** Nobody has asked for `tail`. */
   readonly isTailImplied: boolean;
 }
 
@@ -48,7 +54,7 @@ export function withLogFlags(command: Command): Command {
     .option('-f, --follow', 'keep printing what is written from now on')
     .option(
       '-n, --lines <n>',
-      `how many of the last lines of each instance, or 'all' (default: ${defaultLines}; with --since, all)`,
+      `how many of the last lines of each instance, or 'all' (default: ${defaultLines}; with --since and --until, all)`,
       parseLines,
     )
     .option('--tail <n>', 'the same as -n', parseLines)
@@ -57,6 +63,10 @@ export function withLogFlags(command: Command): Command {
       'only what is newer: 15m, 03:12, 2026-11-21 or 2026-11-21T18:00 (local time), …T18:00Z',
     )
     .option('--until <time>', 'only what is older')
+    .option(
+      '--history',
+      'search all stored lines, also of earlier containers; --since and --until do that too',
+    )
     .option('--no-prefix', 'do not print where a line comes from')
     .option('--stream <out|err>', 'only standard output, or only standard error')
     .option('--grep <regexp>', 'only lines that match')
@@ -103,18 +113,21 @@ export function rangeOf(cli: Cli, flags: LogFlags): LogRange {
   const since = sinceOf(cli, flags);
   const { until } = parsePeriod(flags, { now: cli.io.clock.now(), offsetMinutes: cli.io.offsetMinutes });
   const given = flags.tail ?? flags.lines;
-  const lines = given ?? (since === undefined ? defaultLines : 'all');
-  const isSearch = (since ?? until ?? grep) !== undefined;
+  const lines = given ?? (since === undefined || until === undefined ? defaultLines : 'all');
+  const mustBeWhole = flags.history === true || until !== undefined;
   return {
     since,
     until,
     grep,
     stream: flags.stream === undefined ? undefined : streamsOf(flags.stream)[0],
     tail: lines === 'all' ? undefined : lines,
-    isSearch,
-    isTailImplied: isSearch && given === undefined && since === undefined && follow !== true,
+    isSearch: mustBeWhole || since !== undefined,
+    mustBeWhole,
+    isTailImplied: given === undefined && lines !== 'all',
   };
 }
+
+export const asSearch = (range: LogRange): LogRange => ({ ...range, isSearch: true, mustBeWhole: true });
 
 /** The engine knows no `until`, so its last lines may all be too new. */
 export const engineRange = ({ tail, since, until }: LogRange): Pick<LogQuery, 'tail' | 'since'> => ({

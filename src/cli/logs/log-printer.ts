@@ -82,6 +82,11 @@ export class LogPrinter {
     return origin;
   }
 
+  isWanted({ stream, text }: Pick<FoundLine, 'stream' | 'text'>): boolean {
+    const { streams, matches } = this.#options;
+    return streams.some((one) => one === stream) && matches(text);
+  }
+
   /** From now on all other lines wait for the stored ones. */
   beginStored(): void {
     this.#stored = Promise.withResolvers();
@@ -161,9 +166,9 @@ export class LogPrinter {
   }
 
   async #push(origin: LogOrigin, frame: LogFrame, channel: 'stdout' | 'stderr'): Promise<void> {
-    const { streams, matches, until = Infinity } = this.#options;
+    const { until = Infinity } = this.#options;
     const stream = origin.id;
-    if (!streams.includes(channel) || frame.at > until || !matches(frame.text)) {
+    if (frame.at > until || !this.isWanted({ stream: channel, text: frame.text })) {
       this.#merge.opened(stream, this.#cli.io.clock.monotonic());
       return;
     }

@@ -1,5 +1,5 @@
 /** Finds what the names and flags of `skep logs` mean: what to search for, and which instances there are now. */
-import type { FoundLog, LogSearch } from '../../api/logs/log-search.ts';
+import type { LogSearch } from '../../api/logs/log-search.ts';
 import { requireSidecar } from '../../api/lrps/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { nearest } from '../../base/core/words.ts';
@@ -35,8 +35,8 @@ export interface LogTargets {
   /** Their records now. */
   readonly instances: readonly ActualLrp[];
   isAsked(instance: ActualLrp): boolean;
-  /** False for an index that was scaled away while others run. */
-  isCurrent(log: FoundLog): boolean;
+  /** Only the stored logs know one of the names. */
+  readonly isGone: boolean;
 }
 
 export const cellOf = (lrp: ActualLrp): string | undefined =>
@@ -54,26 +54,25 @@ export async function findTargets(
 ): Promise<LogTargets> {
   const { app, definition } = flags;
   const cell = flags.cell === undefined ? undefined : await findCell(cli, flags.cell);
-  const { about, lrps } = await namesOf(cli, names, app, cell);
+  const { about, lrps, isGone: isNameGone } = await namesOf(cli, names, app, cell);
   const sidecar = flags.main === true ? '' : (flags.sidecar ?? about.sidecar);
-  if (sidecar && lrps?.length) await requireInSome(cli, lrps, { ...about, sidecar });
+  let isGone = isNameGone;
+  if (sidecar && lrps?.length && (await isSidecarGone(cli, lrps, { ...about, sidecar }))) isGone = true;
   const all: ActualLrp[] = lrps === undefined ? await instancesOn(cli, cell) : [];
-  for (const target of lrps ?? []) all.push(...(await instancesOf(cli, target, flags)));
+  for (const target of lrps ?? []) {
+    const found = await instancesOf(cli, target, flags);
+    isGone ||= found === undefined;
+    all.push(...(found ?? []));
+  }
   const isAsked = (instance: ActualLrp): boolean =>
     (cell === undefined || cellOf(instance) === cell) &&
     (definition === undefined || (instance.definition ?? 1) === definition);
-  const current = new Set(all.flatMap(({ guid, index }) => [guid, instanceName(guid, index)]));
   return {
     about: { ...about, cell, definition, sidecar },
     lrps,
     instances: all.filter(isAsked),
     isAsked,
-    isCurrent: ({ kind, guid, index }) =>
-      kind === 'task' ||
-      current.has(instanceName(guid, index)) ||
-      about.lrp?.includes(instanceName(guid, index)) === true ||
-      // A service that left its application is read by its name.
-      (!current.has(guid) && (lrps?.length === 0 || lrps?.some(({ name }) => name === guid) === true)),
+    isGone,
   };
 }
 
@@ -82,15 +81,17 @@ async function namesOf(
   names: readonly string[],
   application: string | undefined,
   cell: CellId | undefined,
-): Promise<Pick<LogTargets, 'about' | 'lrps'>> {
+): Promise<Pick<LogTargets, 'about' | 'lrps' | 'isGone'>> {
   if (names.length > 0) {
     const [lrps, task]: [Target[], string[]] = [[], []];
     const sidecars = new Set<string | undefined>();
+    let isGone = false;
     for (const [text, typed] of names.map(splitSidecar)) {
       const found = await findName(
         cli,
         parseTarget(application === undefined ? text : lrpNameOf(application, text)),
       );
+      isGone ||= typeof found === 'string' || found.isGone === true;
       if (typeof found === 'string') task.push(found);
       else if (!lrps.some((one) => textOf(one) === textOf(found)))
         lrps.push({ name: found.name, index: found.index });
@@ -98,10 +99,10 @@ async function namesOf(
     }
     // Names that mean different containers get all of them.
     const [sidecar] = sidecars.size === 1 ? sidecars : [];
-    return { about: { lrp: lrps.map(textOf), task, sidecar }, lrps };
+    return { about: { lrp: lrps.map(textOf), task, sidecar }, lrps, isGone };
   }
   if (application === undefined) {
-    if (cell !== undefined) return { about: {}, lrps: undefined };
+    if (cell !== undefined) return { about: {}, lrps: undefined, isGone: false };
     throw new SkepError('InvalidRequest', 'NAME is missing', {
       hint: 'name an LRP, an application with --app NAME, or a cell with --cell NAME',
     });
@@ -109,7 +110,7 @@ async function namesOf(
   const about = { application, kind: 'lrp' } as const;
   const lrps = (await listLrps(cli, application)).map(({ desired }) => ({ name: desired.guid }));
   if (lrps.length > 0 || (/^[\w-]{1,63}$/.test(application) && (await hasStored(cli, about))))
-    return { about, lrps };
+    return { about, lrps, isGone: lrps.length === 0 };
   throw new SkepError('ResourceNotFound', `nothing of an application "${application}" runs`, {
     hint: '`skep apps` lists them',
   });
@@ -119,7 +120,7 @@ async function namesOf(
 async function findName(
   cli: Cli,
   target: Target,
-): Promise<(Target & Pick<FoundContainer, 'sidecar'>) | string> {
+): Promise<(Target & Pick<FoundContainer, 'sidecar'> & { readonly isGone?: boolean }) | string> {
   const { name } = target;
   const found = await findContainer(cli, name).catch((error: unknown) => {
     if (error instanceof SkepError && (isNotFound(error) || error.code === 'InvalidRequest')) return error;
@@ -130,22 +131,24 @@ async function findName(
       ? undefined
       : { ...target, name: found.view.desired.guid, sidecar: found.sidecar };
   if (lrp !== undefined && (lrp.name === name || lrp.sidecar !== undefined)) return lrp;
-  if (await hasStored(cli, { lrp: [name] })) return target;
+  if (await hasStored(cli, { lrp: [name] })) return { ...target, isGone: true };
   if (lrp !== undefined) return lrp;
   if (target.index === undefined && (await hasStored(cli, { task: [name] }, false))) return name;
   throw found;
 }
 
 /** Throws `ResourceNotFound` when none of the LRPs has the sidecar, and no stored log is from it. */
-async function requireInSome(
+async function isSidecarGone(
   cli: Cli,
   lrps: readonly Target[],
   about: LogSearch & { sidecar: string },
-): Promise<void> {
+): Promise<boolean> {
   const all = await Promise.all(lrps.map(({ name }) => findContainer(cli, name).catch(() => undefined)));
   const sidecars = all.flatMap((found) => found?.view.desired.sidecars ?? []);
-  if (sidecars.some(({ name }) => name === about.sidecar) || (await hasStored(cli, about))) return;
-  requireSidecar(lrps.map(textOf).join(' or '), { sidecars }, about.sidecar);
+  if (sidecars.some(({ name }) => name === about.sidecar)) return false;
+  if (!(await hasStored(cli, about)))
+    requireSidecar(lrps.map(textOf).join(' or '), { sidecars }, about.sidecar);
+  return true;
 }
 
 async function findCell({ client, signal }: Cli, name: string): Promise<CellId> {
@@ -157,10 +160,15 @@ async function findCell({ client, signal }: Cli, name: string): Promise<CellId> 
 const instancesOn = ({ client, signal }: Cli, cell: string | undefined): Promise<ActualLrp[]> =>
   allPages((after) => client.call('listInstances', { query: { cell, after } }, { signal }));
 
-async function instancesOf(cli: Cli, target: Target, { follow }: TargetFlags): Promise<ActualLrp[]> {
+/** Undefined: the index was scaled away, and has stored lines. */
+async function instancesOf(
+  cli: Cli,
+  target: Target,
+  { follow }: TargetFlags,
+): Promise<ActualLrp[] | undefined> {
   const { name, index } = target;
   const all = (await listInstances(cli, name)).filter((lrp) => lrp.presence === 'ORDINARY');
   const found = all.filter((lrp) => index === undefined || lrp.index === index);
   if (index === undefined || found.length > 0 || follow === true) return found;
-  return (await hasStored(cli, { lrp: [textOf(target)] })) ? [] : noSuchInstance(name, index, all);
+  return (await hasStored(cli, { lrp: [textOf(target)] })) ? undefined : noSuchInstance(name, index, all);
 }

@@ -34,29 +34,66 @@ async function updated() {
 
 test('it spans an update and two cells', async () => {
   await updated();
-  expect(await skep(['logs', 'web', '-n', '3'])).toEqual({
+  expect(await skep(['logs', 'web/0', '--history', '-n', '3'])).toEqual({
     code: 0,
     out: 'web/0 b definition 2 | line 3\nweb/0 a definition 1 | line 4\nweb/0 b definition 2 | line 5\n',
     err: '',
   });
-  expect(await numbers('web')).toEqual([1, 2, 3, 4, 5]);
+  expect(await numbers('web', '--history')).toEqual([0, 1, 2, 3, 4, 5]);
   expect(await numbers('web/1')).toEqual([0]);
   expect(await numbers('web', '--until', time(2))).toEqual([0, 1, 2]);
   expect(await numbers('we', '--since', time(2), '--until', time(4))).toEqual([2, 3, 4]);
-  expect(await numbers('web/0', '--tail', '1', '--grep', '[12]')).toEqual([2]);
+  expect(await numbers('web/0', '--history', '--tail', '1', '--grep', '[12]')).toEqual([2]);
   expect(await numbers('web', '--definition', '2')).toEqual([3, 5]);
   expect(await numbers('--cell', 'a')).toEqual([0, 1, 2, 4]);
-  const { out } = await skep(['logs', 'web', '-n', '1', '-o', 'jsonl']);
+  const { out } = await skep(['logs', 'web/0', '--history', '-n', '1', '-o', 'jsonl']);
   const fields = { name: 'web/0', cell: 'b', id: 'new', definition: 2, stream: 'stdout', text: 'line 5' };
   expect(JSON.parse(out)).toEqual({ at: time(5), ...fields });
 });
 
-test('--since prints its whole period, and a search says when it prints only the last lines', async () => {
+test('a period with both ends is printed whole, and a search says when it prints only the last lines', async () => {
   const { b } = await updated();
   b.add(logSource({ instanceGuid: 'new', definition: '2' }), lines(...range(6, 150)));
-  expect(await numbers('web/0', '--since', time(1))).toEqual(range(1, 150));
-  const { out, err } = await skep(['logs', 'web/0', '--grep', 'line']);
+  expect(await numbers('web/0', '--since', time(1), '--until', 'now')).toEqual(range(1, 150));
+  const { out, err } = await skep(['logs', 'web/0', '--history', '--grep', 'line']);
   expect([numbersIn(out), err]).toEqual([range(51, 150), expect.stringContaining('-n all')]);
+});
+
+describe('a script that is older than the stored logs', () => {
+  test('gets no line of an earlier container, so it can wait for a line of a new one', async () => {
+    await updated();
+    engine.set('new', lines(3, 5));
+    for (const flags of [[], ['-n', 'all'], ['--grep', 'line']])
+      expect(await numbers('web', ...flags)).toEqual([3, 5]);
+    const run = start(['logs', '-f', 'web']);
+    await vi.waitFor(() => expect(run.out.text).toContain('line 5'), { timeout: 20_000 });
+    run.signal('SIGINT');
+    await run.code;
+    expect(numbersIn(run.out.text)).toEqual([3, 5]);
+  });
+
+  test('greps only the last lines, and only a terminal gets a hint', async () => {
+    await updated();
+    engine.set('new', lines(3, 5));
+    const args = ['logs', 'web', '-n', '1', '--grep', '3'];
+    expect(await skep(args)).toEqual({ code: 0, out: '', err: '' });
+    expect((await skep(args, { terminal: true })).err).toContain('--history');
+  });
+
+  test('greps only the last lines of a task', async () => {
+    const task = buildTask({ guid: 'night', state: 'COMPLETED', cellId: 'a', attempt: 'try' as never });
+    const { a } = await seed({ tasks: [task] });
+    a.add(logSource({ kind: 'task', guid: 'night', instanceGuid: 'try' }), lines(1, 12, 3));
+    const { out } = await skep(['task', 'logs', 'night', '-n', '2', '--grep', '1']);
+    expect(numbersIn(out)).toEqual([12]);
+  });
+
+  test('gets 100 lines at most with --since', async () => {
+    const { b } = await updated();
+    b.add(logSource({ instanceGuid: 'new', definition: '2' }), lines(...range(6, 150)));
+    const { out, err } = await skep(['logs', 'web/0', '--since', time(1)]);
+    expect([numbersIn(out), err]).toEqual([range(51, 150), expect.stringContaining('-n all')]);
+  });
 });
 
 test('what was removed is read by its whole name, before a name that begins with it', async () => {
@@ -105,7 +142,7 @@ describe('what is missing', () => {
     );
   });
 
-  test('a host that is away makes the status 9', async () => {
+  test('a host that is away makes the status 9, but not with --since alone, which older scripts use', async () => {
     const roster = { v: 1, cells: { lost: { zone: '', lostAt: base } } } as const;
     const { a } = await seed({
       roster,
@@ -113,9 +150,10 @@ describe('what is missing', () => {
       actual: [{ ...running('lost', 'cut'), presence: 'SUSPECT' }],
     });
     a.add(logSource(), lines(1));
-    const { code, out, err } = await skep(['logs', 'web', '--since', time(0)]);
+    const { code, out, err } = await skep(['logs', 'web', '--history', '--since', time(0)]);
     expect([code, numbersIn(out)]).toEqual([9, [1]]);
     expect(err).toMatch(/lines on lost since 2020\S+ may be missing: the host is away/);
+    expect(await skep(['logs', 'web', '--since', time(0)])).toEqual({ code: 0, out, err });
   });
 
   test('an older cell gives what its engine has, in the order of time', async () => {
@@ -136,7 +174,7 @@ describe('what is missing', () => {
     const { b } = await updated();
     b.late = [{ key: 'new', since: base + 5_000, reason: 'the disk is full' }];
     engine.set('new', lines(3, 5, 6));
-    expect(await numbers('web/0')).toEqual([1, 2, 3, 4, 5, 6]);
+    expect(await numbers('web/0', '--history')).toEqual([1, 2, 3, 4, 5, 6]);
   });
 });
 
@@ -151,7 +189,7 @@ describe('-f continues the stored lines without a hole or a double', () => {
     const { b } = await updated();
     b.add(logSource({ instanceGuid: 'new', definition: '2' }), stored);
     engine.set('new', [...lines(3, 5), ...stored, ...fresh]);
-    const run = start(['logs', '-f', 'web/0', '-n', 'all']);
+    const run = start(['logs', '-f', 'web/0', '--history', '-n', 'all']);
     const all = range(1, 5 + stored.length + fresh.length);
     await vi.waitFor(() => expect(run.out.text).toContain(`line ${all.length}\n`), { timeout: 20_000 });
     run.signal('SIGINT');
@@ -162,7 +200,7 @@ describe('-f continues the stored lines without a hole or a double', () => {
   test('or says that the engine has deleted lines in between', async () => {
     await updated();
     engine.set('new', lines(50));
-    const run = start(['logs', '-f', 'web/0']);
+    const run = start(['logs', '-f', 'web/0', '--history']);
     await vi.waitFor(() => expect(run.out.text).toContain('line 50'), { timeout: 20_000 });
     run.signal('SIGINT');
     await run.code;

@@ -34,21 +34,20 @@ export const nothingStored: StoredLogs = {
   print: () => Promise.resolve({ code: exitCodes.done, counts: new Map() }),
 };
 
-/** Resolves when the cells have begun. @param isShown leaves out logs that the query cannot */
+/** Resolves when the cells have begun. */
 export async function openStored(
   cli: Cli,
   printer: LogPrinter,
   range: LogRange,
   about: LogSearch,
-  isShown: (log: FoundLog) => boolean = () => true,
 ): Promise<StoredLogs> {
-  const { tail, since, until, grep, stream } = range;
-  const query = { ...about, tail, tailEach: true, since, until, grep, stream };
+  const { tail, since, until, grep, stream, isSearch } = range;
+  const query = { ...about, tail, tailEach: true, since, until, ...(isSearch && { grep, stream }) };
   const messages = searchLogs(cli, query);
   if (tail === 0) return nothingStored;
   const first = await messages.next();
   const begun = first.done !== true && first.value.type === 'begun' ? first.value : undefined;
-  if (begun === undefined && range.isSearch && !cli.signal.aborted) cli.warn(`-- ${olderServerText} --`);
+  if (begun === undefined && isSearch && !cli.signal.aborted) cli.warn(`-- ${olderServerText} --`);
   if (begun === undefined) return nothingStored;
   const present = new Map(begun.present.map((log) => [withSidecarName(log.instanceGuid, log.sidecar), log]));
   printer.beginStored();
@@ -56,17 +55,14 @@ export async function openStored(
     isSearched: (cellId) => cellId !== undefined && begun.cells?.includes(cellId) === true,
     presentOf: (instanceGuid, sidecar) => present.get(withSidecarName(instanceGuid ?? '', sidecar)),
     async print() {
-      const { counts, missing } = await printAll(printer, messages, isShown).finally(() =>
+      const { counts, missing } = await printAll(printer, messages, isSearch).finally(() =>
         printer.endStored(),
       );
-      if (range.isTailImplied && [...counts.values()].some((count) => count >= defaultLines))
-        cli.note(
-          `-- these are the last ${defaultLines} lines of each instance; for more: -n all, or --since --`,
-        );
-      // Without a search, only the present containers were promised, and their failures are reported by name.
+      if (isSearch && range.isTailImplied && [...counts.values()].some((count) => count >= defaultLines))
+        cli.note(`-- these are the last ${defaultLines} lines of each instance; for more: -n all --`);
       const isPartial =
-        range.isSearch && missing.some(({ reason }) => reason === 'away' || reason === 'failed');
-      tellMissing(cli, range.isSearch ? missing : missing.filter(({ reason }) => reason !== 'older'));
+        range.mustBeWhole && missing.some(({ reason }) => reason === 'away' || reason === 'failed');
+      tellMissing(cli, isSearch ? missing : missing.filter(({ reason }) => reason !== 'older'));
       return { code: isPartial ? exitCodes.partial : exitCodes.done, counts };
     },
   };
@@ -75,7 +71,7 @@ export async function openStored(
 async function printAll(
   printer: LogPrinter,
   messages: AsyncIterable<LogMessage>,
-  isShown: (log: FoundLog) => boolean,
+  isFiltered: boolean,
 ): Promise<{ counts: Map<string, number>; missing: MissingLogs[] }> {
   const origins = new Map<number, LogOrigin>();
   const counts = new Map<string, number>();
@@ -83,14 +79,16 @@ async function printAll(
   for await (const message of messages) {
     if (message.type === 'missing') missing.push(message.missing);
     if (message.type === 'logs')
-      for (const log of message.logs.filter(isShown)) origins.set(log.id, printer.know(originOf(log)));
+      for (const log of message.logs) origins.set(log.id, printer.know(originOf(log)));
     if (message.type !== 'lines') continue;
     const lines = message.lines.flatMap((line) => {
       const origin = origins.get(line.log);
       if (origin !== undefined && !isMark(line)) counts.set(origin.name, (counts.get(origin.name) ?? 0) + 1);
       return origin === undefined ? [] : { line, origin };
     });
-    await printer.pushStored(lines);
+    await printer.pushStored(
+      isFiltered ? lines : lines.filter(({ line }) => isMark(line) || printer.isWanted(line)),
+    );
   }
   return { counts, missing };
 }
@@ -100,7 +98,7 @@ function originOf(log: FoundLog): LogOrigin {
   return {
     name: ownerName(log),
     cellId,
-    id: kind === 'task' ? guid : instanceGuid,
+    id: kind === 'task' ? guid : withSidecarName(instanceGuid, sidecar),
     definition,
     sidecar,
   };

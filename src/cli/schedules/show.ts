@@ -118,7 +118,7 @@ function scheduleLines(schedule: ScheduleView, now: number): string[] {
 }
 
 const logsManual = `
-With --since or --until, it prints all runs of that period that skep schedule show lists.
+With --history, --since or --until, it searches all runs that skep schedule show lists.
 
 Examples:
   $ skep schedule logs report
@@ -132,7 +132,7 @@ export function scheduleLogsCommand(host: Host): Command {
   const logs = async (cli: Cli, name: string, flags: LogFlags): Promise<number> => {
     const schedule = await getSchedule(cli, name);
     const runs = schedule.runs.flatMap(({ task }) => task ?? []);
-    const isSearch = (flags.since ?? flags.until) !== undefined && flags.follow !== true;
+    const isSearch = (flags.history ?? flags.since ?? flags.until) !== undefined && flags.follow !== true;
     if (isSearch && runs.length > 0) return await printStoredTasks(cli, runs, flags);
     const task = newestLog(schedule);
     if (task === undefined)

@@ -5,7 +5,7 @@ import { type Cli, runCli } from '../cli.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { endNote } from '../logs/end-note.ts';
-import { type LogFlags, printerOptionsOf, rangeOf, withLogFlags } from '../logs/log-flags.ts';
+import { asSearch, type LogFlags, printerOptionsOf, rangeOf, withLogFlags } from '../logs/log-flags.ts';
 import { LogPrinter } from '../logs/log-printer.ts';
 import { readRest } from '../logs/read-rest.ts';
 import { hasStored, nothingStored, openStored } from '../logs/stored-logs.ts';
@@ -13,7 +13,7 @@ import { findTask } from '../lookup.ts';
 
 const manual = `
 With -f, the command ends when the task ends. The cell keeps the log after the task is gone:
-then type its whole name.
+then type its whole name. --history also prints earlier tasks of that name.
 
 Example:
   $ skep task logs -f night`;
@@ -38,7 +38,8 @@ export async function printTaskLog(cli: Cli, name: string, flags: LogFlags): Pro
     throw error;
   });
   const isExact = !(task instanceof SkepError) && task.guid === name;
-  if (!isExact && (await hasStored(cli, { task: [name] }))) return await printStoredTasks(cli, [name], flags);
+  const isPast = !isExact || (flags.history === true && flags.follow !== true);
+  if (isPast && (await hasStored(cli, { task: [name] }))) return await printStoredTasks(cli, [name], flags);
   if (task instanceof SkepError) throw task;
   const follow = flags.follow === true;
   if (task.cellId === undefined && !follow) {
@@ -66,6 +67,6 @@ export async function printTaskLog(cli: Cli, name: string, flags: LogFlags): Pro
 /** Needs no records of the tasks. */
 export async function printStoredTasks(cli: Cli, task: string[], flags: LogFlags): Promise<number> {
   const printer = new LogPrinter(cli, await printerOptionsOf(cli, flags));
-  const stored = await openStored(cli, printer, rangeOf(cli, flags), { task });
+  const stored = await openStored(cli, printer, asSearch(rangeOf(cli, flags)), { task });
   return (await stored.print()).code;
 }

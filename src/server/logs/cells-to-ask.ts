@@ -16,6 +16,9 @@ export interface CellsToAsk {
   mayHaveLines(cellId: CellId): boolean;
 }
 
+const awayText = 'the host is away, and has them on its disk';
+const removedText = 'the host was removed from the cluster, and has them on its disk';
+
 export function cellsToAsk(state: ClusterState, query: LogSearch): CellsToAsk {
   const { since: from, until: to } = query;
   const isWanted = (cellId: CellId): boolean => query.cell === undefined || query.cell === cellId;
@@ -31,20 +34,36 @@ export function cellsToAsk(state: ClusterState, query: LogSearch): CellsToAsk {
     if (cellKnows(value, capabilities.logSearch)) asked.push({ cellId, present: present.get(cellId) ?? [] });
     else if (mayHaveLines(cellId)) missing.push({ reason: 'older', cellId, from, to, text });
   }
-  for (const { cellId, lostAt } of awayCells(state)) {
+  const away = awayCells(state);
+  for (const { cellId, lostAt } of away) {
     // A host that is only cut off still runs its containers.
     const wasSilent = from !== undefined && from > lostAt && !present.has(cellId) && query.cell !== cellId;
     if (!isWanted(cellId) || wasSilent || !mayHaveLines(cellId)) continue;
     const end = present.has(cellId) || (from ?? 0) > lostAt ? to : Math.min(to ?? lostAt, lostAt);
-    missing.push({
-      reason: 'away',
-      cellId,
-      from,
-      to: end,
-      text: 'the host is away, and has them on its disk',
-    });
+    missing.push({ reason: 'away', cellId, from, to: end, text: awayText });
+  }
+  for (const [cellId, lastAt] of absentInJournal(state)) {
+    if (!isWanted(cellId) || !mayHaveLines(cellId) || away.some((cell) => cell.cellId === cellId)) continue;
+    // The brain has not noted its loss yet.
+    if (state.roster?.value.cells[cellId]) missing.push({ reason: 'away', cellId, from, to, text: awayText });
+    else if (lastAt >= (from ?? 0))
+      missing.push({
+        reason: 'removed',
+        cellId,
+        from,
+        to: Math.min(to ?? lastAt, lastAt),
+        text: removedText,
+      });
   }
   return { asked, missing, mayHaveLines };
+}
+
+/** The cells that events name and that are not present, each with the time of its last event. */
+function absentInJournal(state: ClusterState): Map<CellId, number> {
+  const absent = new Map<CellId, number>();
+  for (const { cellId, at } of state.events.values())
+    if (cellId !== undefined && !state.cells.has(cellId as CellId)) absent.set(cellId as CellId, at);
+  return absent;
 }
 
 /** What is gone may have belonged to any application. */

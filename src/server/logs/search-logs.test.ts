@@ -47,6 +47,16 @@ function cluster(searchOnB: RunSearch = searchHere, records: ClusterRecords = {}
   return { a: a.store, b: b.store, clock, context, sockets, find, texts, times };
 }
 
+test('a host that was removed from the cluster is named for the time in which it ran the LRP', async () => {
+  const removed = { type: 'cell.forgotten', subject: 'gone', cellId: 'gone', at: 50 } as JournalEvent;
+  const { find } = cluster(searchHere, {}, [ranOn('gone'), ['removal', removed]]);
+  expect((await find({ lrp: ['web'] })).missing).toMatchObject([
+    { reason: 'removed', cellId: 'gone', to: 50 },
+  ]);
+  for (const query of [{ lrp: ['db'] }, { since: 51 }, { cell: 'a' as CellId }])
+    expect((await find(query)).missing).toEqual([]);
+});
+
 describe('what is found', () => {
   function filled() {
     const world = cluster();
