@@ -4,6 +4,7 @@ import { buildActual, buildDesired, buildTask, clusterRecords } from '../../../t
 import { intBetween, type Rng, seededRng } from '../../base/core/rng.ts';
 import { wantedInstances } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
+import { awaitsCallback } from '../../model/task-callback.ts';
 import type { ClusterCounts } from './counts.ts';
 import { MutableState } from './fold.ts';
 import type { ClusterState } from './state.ts';
@@ -74,6 +75,7 @@ function counted(state: ClusterState): ClusterCounts {
     tasksFailed: new Set(
       tasks.flatMap(({ value }) => (value.state === 'COMPLETED' && value.failed ? [value.guid] : [])),
     ),
+    tasksCalling: new Set(tasks.flatMap(({ value }) => (awaitsCallback(value) ? [value.guid] : []))),
   };
 }
 

@@ -137,6 +137,7 @@ function answerAfter(before: unknown, data: Exclude<Data, { kind: 'broken' }>): 
     case 'view':
       return data.message.type === 'rows' ? data.message : undefined;
     case 'consoles':
+    case 'storedLogs':
       return undefined;
   }
 }
