@@ -10,8 +10,13 @@ import { type CellId, cellIdSchema } from './ids.ts';
 import { keptSummarySchema } from './image-data.ts';
 import { recipientSchema } from './keyring.ts';
 import { addressReportSchema, publicAddressesMax } from './public-address.ts';
-import { resourcesSchema } from './resources.ts';
 import { volumeDiskSchema } from './volume-disk.ts';
+
+export const resourcesSchema = z.object({
+  memoryMb: z.number().int().nonnegative(),
+  diskMb: z.number().int().nonnegative(),
+  containers: z.number().int().nonnegative(),
+});
 
 export const defaultZone = 'default';
 

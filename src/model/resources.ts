@@ -1,12 +1,6 @@
-/** Amounts of memory, disk and container slots. */
-import { z } from 'zod';
+/** Amounts of memory, disk and container slots. `skep ps` loads this file, so their schema is in cell.ts. */
 
-export const resourcesSchema = z.object({
-  memoryMb: z.number().int().nonnegative(),
-  diskMb: z.number().int().nonnegative(),
-  containers: z.number().int().nonnegative(),
-});
-export type Resources = Readonly<z.infer<typeof resourcesSchema>>;
+export type Resources = Readonly<Record<'memoryMb' | 'diskMb' | 'containers', number>>;
 
 export type ResourceName = keyof Resources;
 /** In the order in which messages list them. */

@@ -1,10 +1,9 @@
 /** The rows of the lists that the API answers. */
 import { z } from 'zod';
 import { actualLrpSchema } from '../../model/actual-lrp.ts';
-import { cellPresenceSchema } from '../../model/cell.ts';
+import { cellPresenceSchema, resourcesSchema } from '../../model/cell.ts';
 import { cellSpecSchema } from '../../model/cell-spec.ts';
 import { desiredLrpSchema } from '../../model/desired-lrp.ts';
-import { resourcesSchema } from '../../model/resources.ts';
 import { taskSchema } from '../../model/task.ts';
 import { containerFiguresSchema, hostFiguresSchema } from '../cells/usage-shapes.ts';
 import { rolloutViewSchema } from '../updates/rollout-routes.ts';
