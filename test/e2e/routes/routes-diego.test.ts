@@ -114,11 +114,11 @@ describe.skipIf(because(reason)).each(isLongRun ? ['two hosts'] : [])('on %s', (
 
   test('[diego 236, 238] routes answer throughout a drain, also that of a single instance', async () => {
     await skep('scale web 3');
-    await skep('cordon h1');
+    await skep('cell cordon h1');
     await run('solo');
-    await skep('uncordon h1');
+    await skep('cell uncordon h1');
     await skep('route add solo.test solo --port 81 --https off');
-    const met = await underLoad(['web.test', 'solo.test'], () => skep('drain h2 --yes'));
+    const met = await underLoad(['web.test', 'solo.test'], () => skep('cell drain h2 --yes'));
     expect(met.filter((name) => !name.startsWith('80/'))).toEqual(['81/0']);
     expect(await net.rig.must('h2', 'docker ps -q')).toBe('');
     expect(await visit('web.test', 60)).toEqual(['80/0', '80/1', '80/2']);
