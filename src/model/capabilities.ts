@@ -139,6 +139,12 @@ export const capabilities = {
     format: newestFormat,
     fields: { event: ['type=events.dropped'] },
   },
+  readinessEvents: {
+    servers: 'readiness-events',
+    what: 'events about readiness',
+    format: newestFormat,
+    fields: { event: ['type=instance.ready', 'type=instance.unready'] },
+  },
   likeTasks: {
     servers: 'like-tasks',
     cells: 'like-tasks',

@@ -74,6 +74,9 @@ const neverRanCodes: ReadonlySet<string> = new Set(crashCodes.slice(crashCodes.i
 export const neverRan = (cause: CrashCause | undefined): boolean =>
   cause !== undefined && neverRanCodes.has(cause.code);
 
+/** Whether `said` is what the process wrote. Otherwise it is the answer of a check, a step or the engine. */
+export const saysOutput = ({ code }: CrashCause): boolean => code === 'exited' || code === 'out-of-memory';
+
 /** The program ended without an error. Such a program should be a task and not an LRP. */
 export const endedByItself = (cause: CrashCause | undefined): boolean =>
   cause?.code === 'exited' && cause.status === 0;

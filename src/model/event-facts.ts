@@ -6,6 +6,7 @@ const factsSchema = z
   .object({
     /** Of a crash: the container that ended. */
     instanceGuid: z.string(),
+    sidecar: z.string(),
     /** The definition that crashed, or that an update leads to. */
     definition: z.number(),
     /** It is about the instance on a lost or drained cell, or in an update, and not about its replacement. */
@@ -24,9 +25,10 @@ const factsSchema = z
     moreDifferences: z.number(),
     /** An update has failed, and the LRP returns to this definition. */
     returnsTo: z.number(),
-    /** Of an alert: the subject of its problem. */
+    /** Of an alert: the subject of its problem, whether it is over, and the reason that the alert gave. */
     subject: z.string(),
     isResolved: z.boolean(),
+    reason: z.string(),
     /** Of `events.dropped`: when the period begins. It ends with the event. */
     since: z.number(),
   })

@@ -7,6 +7,8 @@ export const eventTypes = [
   'lrp.removed',
   'instance.placed',
   'instance.running',
+  'instance.ready',
+  'instance.unready',
   'instance.crashed',
   'instance.completed',
   'instance.retired',

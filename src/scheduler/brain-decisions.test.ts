@@ -162,9 +162,7 @@ describe('a lost cell', () => {
     const b = await withLoss();
     expect(suspect(b.state)).toMatchObject({ state: 'RUNNING', cellId: 'a' });
     expect(ordinary(b.state)).toMatchObject({ state: 'CLAIMED', cellId: 'b' });
-    expect(events(b.state, 'cell.lost')).toEqual([
-      'a: it stopped answering; it held 1 instances and 0 tasks',
-    ]);
+    expect(events(b.state, 'cell.lost')).toEqual(['a: it stopped answering; it held 1 instance and 0 tasks']);
     expect(events(b.state, 'instance.suspect')).toHaveLength(1);
   });
   test('[diego 260] the suspect goes when the replacement runs', async () => {

@@ -156,7 +156,7 @@ export function put(key: string, noun: Noun, leaseId?: string): Put {
 /** A journal line. Write it together with the change that it describes. */
 export function journal(
   context: ApiContext,
-  call: Call,
+  call: Partial<Pick<Call, 'actor' | 'requestId'>>,
   event: {
     readonly type: EventType;
     readonly subject: string;

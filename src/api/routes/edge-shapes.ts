@@ -60,7 +60,7 @@ export const needsProxy = ({ routes, front }: EdgeList): boolean => routes.lengt
 export const trafficShape = {
   /** Requests a second in the last seconds. For TCP, new connections. */
   rate: z.number().min(0),
-  /** Of these, the ones that ended with status 5xx or found no instance. */
+  /** Of these, the ones that got a status of 5xx or found no instance. */
   errorRate: z.number().min(0),
   /** Mean time until an answer begins. */
   latencyMs: z.number().min(0),

@@ -1,5 +1,5 @@
 /** What an event says, for one line: the cause first, and of the last output the line that says why. */
-import { crashCauseSchema } from '../../model/crash-cause.ts';
+import { crashCauseSchema, saysOutput } from '../../model/crash-cause.ts';
 import type { JournalEvent } from '../../model/event.ts';
 import { lastWords } from '../../model/last-words.ts';
 import { crashText } from '../lrps/crash-text.ts';
@@ -17,7 +17,7 @@ export function eventText({
   // The journal keeps the output only once, in the message.
   const [, output] = lastOutput.exec(message) ?? [];
   return crashText({
-    ...(output === undefined ? {} : { said: output.replaceAll(' | ', '\n') }),
+    ...(output === undefined || !saysOutput(read.data) ? {} : { said: output.replaceAll(' | ', '\n') }),
     ...read.data,
   });
 }
@@ -28,3 +28,7 @@ export const briefly = (message: string): string =>
     .replace(lastOutput, (_all, said: string) => `: ${lastWords(said.split(' | '))}`)
     .replace(/^(failed: )?Exited with status (\d+)/, '$1exit $2')
     .replace(/^failed to (?:create|run) container: /, '');
+
+/** `maria (admin, certificate) from 10.0.0.9` becomes `maria`. */
+export const personOf = (actor: string): string =>
+  actor.replace(/ (\(|from ).*$/, '').replace(/^uid 0$/, 'root');

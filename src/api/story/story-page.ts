@@ -1,10 +1,11 @@
 /** The page of `skep why --at`. The command and the terminal UI both show these lines, and escape them. */
 import { clipped, formatBytes, plural } from '../../base/core/text.ts';
 import type { JournalEvent } from '../../model/event.ts';
+import { eventFacts } from '../../model/event-facts.ts';
 import { hidden } from '../../model/shown-command.ts';
-import type { Point, Series } from '../metrics/history-shapes.ts';
+import { minuteMs, type Point, type Series } from '../metrics/history-shapes.ts';
 import { withTimes } from '../moments.ts';
-import { eventText } from '../status/event-text.ts';
+import { eventText, personOf } from '../status/event-text.ts';
 import type { Difference } from '../status/plan-shapes.ts';
 import { differenceText, fieldText } from '../updates/definition-diff.ts';
 import type { Change, Story } from './story-shapes.ts';
@@ -36,13 +37,21 @@ export function storyPage(story: Story, offsetMinutes: (at: number) => number): 
       const line = indented(said(text));
       return place === 0 && verdict === 'trouble' ? { ...line, role: 'bad' } : line;
     }),
-    ...section('Last change before', change ? changeLines(change, clock) : []),
+    ...section(
+      change?.later.length ? 'Last changes before' : 'Last change before',
+      change ? changeLines(change, clock, subject) : [],
+    ),
     ...logSection(story, clock),
     ...section(`CPU and memory of ${usage?.name}`, usage ? usageLines(usage, clock) : []),
-    ...section(`On the host ${host?.cellId}`, host ? hostLines(host, clock) : []),
+    ...(host
+      ? section(
+          `On the host ${host.cellId}, ${clock.minute(host.since)} to ${clock.minute(host.until)}`,
+          hostLines(host, clock),
+        )
+      : []),
     ...section(
       story.incident ? 'What Skep did, and what followed' : 'What followed',
-      eventLines(events, moreEvents, clock),
+      eventLines(events, moreEvents, clock, subject),
     ),
     ...section('Missing', story.missing.map(said)),
     ...section(
@@ -63,7 +72,7 @@ function zoneText(offsetMinutes: number): string {
   return `UTC${offsetMinutes < 0 ? '+' : '-'}${span}`;
 }
 
-const byText = (actor: string | undefined): string => (actor ? `, by ${actor}` : '');
+const byText = (actor: string | undefined): string => (actor ? `, by ${personOf(actor)}` : '');
 
 const changedText = (one: Difference): string =>
   one.before === hidden && one.after === hidden ? `${fieldText(one.field)} changed` : differenceText(one);
@@ -71,12 +80,13 @@ const changedText = (one: Difference): string =>
 function changeLines(
   { at, by, text, differences, moreDifferences, later }: Change,
   clock: Clock,
+  subject: string,
 ): PageLine[] {
   return [
     { text: `${clock.time(at)}  ${text}${byText(by)}` },
     ...differences.map((one) => ({ text: `  ${changedText(one)}` })),
     ...(moreDifferences > 0 ? [{ text: `  and ${plural(moreDifferences, 'more difference')}` }] : []),
-    ...eventLines(later, 0, clock),
+    ...eventLines(later, 0, clock, subject),
   ];
 }
 
@@ -95,7 +105,12 @@ function logSection({ lines }: Story, clock: Clock): PageLine[] {
 const bytes = (count: number | undefined): string => (count === undefined ? '-' : formatBytes(count));
 const whole = (count: number | undefined): string => (count === undefined ? '-' : `${Math.round(count)}`);
 
-function usageLines({ points }: Series, clock: Clock): PageLine[] {
+function usageLines({ points: read }: Series, clock: Clock): PageLine[] {
+  const [first = 0, last = -1] = [read[0]?.at, read.at(-1)?.at];
+  const points = Array.from({ length: Math.min(60, (last - first) / minuteMs + 1) }, (_, place): Point => {
+    const at = first + place * minuteMs;
+    return read.find((one) => one.at === at) ?? { at, minutes: 0 };
+  });
   const row = (title: string, cell: (point: Point) => string): PageLine => ({
     text: title.padEnd(7) + points.map((point) => cell(point).padStart(7)).join(''),
     role: 'table',
@@ -103,8 +118,8 @@ function usageLines({ points }: Series, clock: Clock): PageLine[] {
   return [
     row('', ({ at }) => clock.minute(at)),
     row('memory', ({ memoryBytes }) => bytes(memoryBytes)),
-    row('  of', ({ memoryLimitBytes }) => bytes(memoryLimitBytes || undefined)),
-    row('CPU %', ({ cpuPercent }) => whole(cpuPercent)),
+    row('limit', ({ memoryLimitBytes }) => bytes(memoryLimitBytes || undefined)),
+    row('CPU', ({ cpuPercent }) => (cpuPercent === undefined ? '-' : `${whole(cpuPercent)}%`)),
   ];
 }
 
@@ -131,21 +146,42 @@ function hostLines(
   ];
 }
 
-function eventLines(events: readonly JournalEvent[], more: number, clock: Clock): PageLine[] {
+function eventLines(events: readonly JournalEvent[], more: number, clock: Clock, of?: string): PageLine[] {
   return [
     ...events.map((event) => ({
-      text: `${clock.time(event.at)}  ${withTimes(eventWords(event), clock.time)}`,
+      text: `${clock.time(event.at)}  ${withTimes(eventWords(event, of), clock.time)}`,
     })),
     ...(more > 0 ? [{ text: `and ${plural(more, 'more event')}` }] : []),
   ];
 }
 
-function eventWords(event: JournalEvent): string {
-  const { type, subject, actor } = event;
+/** @param of the subject of the page. Its changes need no name */
+function eventWords(event: JournalEvent, of: string | undefined): string {
+  const { type, subject, actor, cellId, count } = event;
   const text = clipped(eventText(event), 240);
-  if (type === 'alert.sent') return `alert to ${subject} ${text}`;
-  const what = { 'instance.crashed': ' crashed', 'cell.lost': ' was lost', 'cell.joined': ' joined' }[
-    type as string
-  ];
-  return `${subject}${what ?? ''}: ${text}${byText(actor)}`;
+  const plain: Partial<Record<JournalEvent['type'], string>> = {
+    'alert.sent': `alert to ${subject} ${text}`,
+    'instance.running': `${subject} started on ${cellId}`,
+    'instance.ready': `${subject} is ready`,
+    'instance.unready': `${subject} ${text}`,
+    'instance.crashed': `${subject} crashed: ${text}`,
+    'instance.suspect': `${count ? `${count} instances of ` : ''}${subject} lost the host ${cellId}${waitText(text)}`,
+    'cell.lost': `${subject} was lost: ${text}`,
+    'cell.joined': `${subject} joined the cluster`,
+  };
+  const name = type.startsWith('lrp.') && subject === of ? '' : `${subject}: `;
+  return plain[type] ?? `${name}${type === 'lrp.changed' ? changeWords(event, text) : text}${byText(actor)}`;
+}
+
+/** Later events say whether a replacement started. */
+const waitText = (text: string): string => /; (?!a replacement will)[^;]*$/.exec(text)?.[0] ?? '';
+
+/** The message of an update has the names of fields in the API. */
+function changeWords(event: JournalEvent, text: string): string {
+  const { definition, differences = [], moreDifferences = 0 } = eventFacts(event);
+  if (differences.length === 0) return text.replace(/ that .*? asked for /, ' ');
+  const shown = differences.slice(0, 3).map(changedText);
+  const more = differences.length + moreDifferences - shown.length;
+  const all = [...shown, ...(more > 0 ? [`and ${more} more`] : [])].join(', ');
+  return `${event.cause?.code} to definition ${definition}: ${clipped(all, 200)}`;
 }

@@ -16,7 +16,7 @@ export const storyQuerySchema = z.object({
 
 const standingSchema = z.object({
   name: z.string(),
-  /** `running`, `starting`, `waiting`, `crashed`, `lost`, `completed`, `failed` or `cancelled`; a cell is `present` or `lost`. */
+  /** `running`, `unready`, `starting`, `waiting`, `crashed`, `lost`, `completed`, `failed` or `cancelled`; a cell is `present` or `lost`. */
   state: z.string(),
   since: z.number(),
   cellId: z.string().optional(),
@@ -31,7 +31,7 @@ const changeSchema = z.object({
   definition: z.number().optional(),
   differences: z.array(differenceSchema),
   moreDifferences: z.number(),
-  /** The last smaller changes after it, and how it ended. */
+  /** The last smaller changes after it, a bad end of it, and commands that people ran in the instances. */
   later: z.array(journalEventSchema),
 });
 export type Change = Readonly<z.infer<typeof changeSchema>>;
@@ -56,6 +56,9 @@ export const storySchema = z.object({
   host: z
     .object({
       cellId: z.string(),
+      /** The period of its metrics and events. */
+      since: z.number(),
+      until: z.number(),
       usage: seriesSchema.optional(),
       /** Those that used the most memory or CPU in the same minutes. */
       neighbours: z.array(seriesSchema),

@@ -3,12 +3,13 @@
 import { Command, Option } from 'commander';
 import type { TraceStep } from '../../api/services/service-shapes.ts';
 import { type StoryKind, storyKinds } from '../../api/story/story-command.ts';
+import type { Story } from '../../api/story/story-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { parseTime } from '../core/period.ts';
 import { whyLines } from '../core/prose.ts';
-import { parseTarget } from '../core/target.ts';
+import { parseTarget, type Target } from '../core/target.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { findContainer, findTask } from '../lookup.ts';
@@ -30,7 +31,8 @@ yet. Below you see the latest events about it.
 With --at it tells what happened at a time: the state, the last change before, the crash,
 the last lines, CPU and memory, the neighbours on the host, and what Skep did. NAME may then
 also be a schedule, a cell, or something that was removed. A time is 15m (ago), 03:12 (the
-last one), 2026-11-21T03:12 (local) or 2026-11-21T03:12Z.
+last one), 2026-11-21T03:12 (local) or 2026-11-21T03:12Z. For a cell or a schedule the
+default is now.
 
 With NAME:PORT it follows a connection to a service: from the name to the instances that
 may answer, and says where it ends. With a route or a URL it follows a client: from the
@@ -52,22 +54,24 @@ export function whyCommand(host: Host): Command {
     .option('--from <app>', 'with NAME:PORT: the application of the program that connects (default: default)')
     .option('--at <time>', 'tell what happened at this time')
     .addOption(
-      new Option('--kind <kind>', 'with --at: what NAME is, if several things have that name').choices(
-        storyKinds,
-      ),
+      new Option(
+        '--kind <kind>',
+        'what NAME is, if several things have that name; alone it means --at now',
+      ).choices(storyKinds),
     )
     .addHelpText('after', manual)
     .action((name: string, flags: Flags) =>
       runCli(host, command, async (cli) => {
-        if (flags.at !== undefined) return await tell(cli, name, flags.at, flags);
-        if (flags.kind !== undefined)
-          throw new SkepError('InvalidRequest', '--kind needs a time', { hint: 'add --at now' });
+        if ((flags.at ?? flags.kind) !== undefined) return await tell(cli, name, flags.at ?? 'now', flags);
         const visit = flags.from === undefined ? await traceVisit(cli, name) : undefined;
         if (visit !== undefined) return await printSteps(cli, visit);
         if (name.includes(':')) return await trace(cli, name, flags.from);
         const target = parseTarget(name);
         const query = target.index === undefined ? {} : { index: target.index };
-        const guid = await findSubject(cli, target.name);
+        const guid = await findSubject(cli, target.name).catch((error: unknown) =>
+          storyOfNow(cli, target, error),
+        );
+        if (typeof guid !== 'string') return await printStory(cli, guid);
         const why = await cli.client.call('why', { params: { guid }, query }, { signal: cli.signal });
         if (isData(cli)) await printData(cli, why);
         else {
@@ -96,6 +100,14 @@ async function tell(cli: Cli, name: string, time: string, { from, kind }: Flags)
     return await askStory(cli, { ...target, name: whole }, at, kind);
   });
   return await printStory(cli, story);
+}
+
+/** A cell or a schedule has only the page of `--at`. Throws `error` if the name is neither. */
+async function storyOfNow(cli: Cli, target: Target, error: unknown): Promise<Story> {
+  if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
+  const story = await askStory(cli, target, cli.io.clock.now()).catch(() => undefined);
+  if (story?.kind === 'cell' || story?.kind === 'schedule') return story;
+  throw error;
 }
 
 /** Undefined: it is no route. `db.shop:5432` may be a TCP route or a service. */

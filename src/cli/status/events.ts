@@ -21,6 +21,7 @@ interface Flags {
   readonly until?: string;
   readonly utc?: boolean;
   readonly request?: string;
+  readonly cell?: string;
 }
 
 type Row = JournalEvent & { readonly id: string };
@@ -51,6 +52,7 @@ export function eventsCommand(host: Host): Command {
       (text) => parseWhole('-n', text, 1, eventsMax),
     )
     .option('--request <id>', 'only what this request changed, and what followed from it')
+    .option('--cell <name>', 'only events about this cell, and about what ran on it')
     .option('--since <time>', 'only events from this time on')
     .option('--until <time>', 'only events up to this time')
     .option('--utc', 'show times in UTC')
@@ -90,8 +92,9 @@ async function showEvents(cli: Cli, subject: string | undefined, flags: Flags): 
   if (flags.follow === true) await followEvents(cli, subject, ordered.at(-1)?.id, show);
 }
 
-const isMeant = ({ requestId }: Row, { request }: Flags): boolean =>
-  request === undefined || requestId === request;
+const isMeant = ({ requestId, cellId, subject }: Row, { request, cell }: Flags): boolean =>
+  (request === undefined || requestId === request) &&
+  (cell === undefined || cellId === cell || subject === cell);
 
 /** The oldest first. */
 async function readEvents(cli: Cli, subject: string | undefined, flags: Flags): Promise<Row[]> {
@@ -104,7 +107,7 @@ async function readEvents(cli: Cli, subject: string | undefined, flags: Flags): 
   const { limit = period.since === undefined ? 200 : eventsMax } = flags;
   // An older server ignores the period, so the limit must not cut its answer.
   const asked =
-    (period.since ?? period.until ?? flags.request) === undefined
+    (period.since ?? period.until ?? flags.request ?? flags.cell) === undefined
       ? { limit }
       : { limit: eventsMax, ...period };
   const query = { ...asked, ...(subject === undefined ? {} : { subject }) };
@@ -120,12 +123,12 @@ async function readEvents(cli: Cli, subject: string | undefined, flags: Flags): 
     .slice(-limit);
 }
 
-function noneText(subject: string | undefined, { since, until }: Flags): string {
-  const about = subject === undefined ? '' : ` about ${escapeText(subject)}`;
+function noneText(subject: string | undefined, { since, until, cell }: Flags): string {
+  const about = escapeText(
+    `${subject === undefined ? '' : ` about ${subject}`}${cell === undefined ? '' : ` on ${cell}`}`,
+  );
   if ((since ?? until) !== undefined) return `There are no events${about} in this period.`;
-  return subject === undefined
-    ? 'Nothing has happened yet.'
-    : `There are no events${about}. Type the whole name.`;
+  return about === '' ? 'Nothing has happened yet.' : `There are no events${about}. Type the whole name.`;
 }
 
 function formatEvent(cli: Cli, event: Row, flags: Flags): string {

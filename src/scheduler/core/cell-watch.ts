@@ -2,6 +2,7 @@
  * Which cells are lost, and journal lines about cells that came, went or changed. A new leader learns from the journal
  * which cells were reported, so no line is repeated or missing.
  */
+import { plural } from '../../base/core/text.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import type { JournalEvent } from '../../model/event.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
@@ -54,7 +55,7 @@ export function cellEvents(known: KnownCells, state: ClusterState, now: Millis):
       : isUnheard
         ? 'it has not connected since the restore or recovery'
         : 'it stopped answering';
-    const message = `${what}; it held ${instances} instances and ${tasks} tasks`;
+    const message = `${what}; it held ${plural(instances, 'instance')} and ${plural(tasks, 'task')}`;
     events.push(event('cell.lost', now, cellId, message, cellId));
   }
   for (const [cellId, { value }] of state.cells) {

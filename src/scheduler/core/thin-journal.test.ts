@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { defaults } from '../../model/defaults.ts';
-import type { EventType, JournalEvent } from '../../model/event.ts';
+import { type EventType, eventTypes, type JournalEvent } from '../../model/event.ts';
 import { eventFacts } from '../../model/event-facts.ts';
 import { event } from './journal.ts';
 import { thinJournal } from './thin-journal.ts';
@@ -63,3 +63,13 @@ test('the runs of a frequent job go, but not the one that failed, and not what a
 });
 
 test('a journal with room loses nothing', () => expect(kept(loop(8_999))).toHaveLength(8_999));
+
+test('no event of the audit goes, whatever its type', () => {
+  const asked = eventTypes.flatMap((type) =>
+    loop(20).map((one) => ({ ...one, type, subject: 'job', actor: 'ann' })),
+  );
+  const others = Array.from({ length: 9_500 - asked.length }, (_, n) =>
+    event('brain.elected', n * 1_000, 's', 'x'),
+  );
+  expect(kept([...asked, ...others]).filter(({ actor }) => actor)).toHaveLength(asked.length);
+});

@@ -10,6 +10,8 @@ import type { Millis } from '../../model/ids.ts';
 const repeating: ReadonlySet<EventType> = new Set([
   'instance.placed',
   'instance.running',
+  'instance.ready',
+  'instance.unready',
   'instance.crashed',
   'instance.completed',
   'instance.retired',
@@ -59,9 +61,9 @@ export function thinJournal(events: ReadonlyMap<string, JournalEvent>, now: Mill
   return thinnings;
 }
 
-/** What a person did stays, for the audit. */
+/** An event with an actor belongs to the audit, and stays. */
 const mayGo = ({ type, actor }: JournalEvent): boolean =>
-  type === 'events.dropped' || (repeating.has(type) && (actor === undefined || type === 'schedule.started'));
+  type === 'events.dropped' || (repeating.has(type) && actor === undefined);
 
 const isNote = ([, { type }]: Entry): boolean => type === 'events.dropped';
 

@@ -112,7 +112,8 @@ async function store(
   if (isDeepStrictEqual(nextOf(known), known)) return { revision: 0, result: known };
   const events = results.flatMap(({ channel, outgoing: { message, ids }, failure }) => {
     const text = `sent: ${message.state === 'resolved' ? 'resolved' : message.severity}: ${message.title}`;
-    const cause = { code: message.code, subject: message.subject, isResolved: message.state === 'resolved' };
+    const { code, subject, state } = message;
+    const cause = { code, subject, isResolved: state === 'resolved', reason: message.text.slice(0, 300) };
     return failure === undefined && ids.length > 0
       ? auditEvents(context, call, channel.name, text, 'alert.sent', cause)
       : [];

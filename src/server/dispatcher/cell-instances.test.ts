@@ -31,6 +31,20 @@ describe('started', () => {
     expect(s().events()).toEqual(['instance.running web/0: running on cell-1 at 10.0.0.1:61001']);
   });
 
+  test('writes an event when readiness changes, but none for a check that has not passed yet', async () => {
+    await s().put(actualKey(web, 0), encode('actual', s().claimed()));
+    const fails = (checkOutput: string) => ({ ...started(), routable: false, checkOutput });
+    const passes = { ...started(), routable: true };
+    for (const report of [fails('a'), fails('b'), passes, fails('c'), fails('d')]) {
+      await s().ask('started', report);
+      await s().clock.advance(1);
+    }
+    expect(s().events().slice(1)).toEqual([
+      'instance.ready web/0: is ready',
+      'instance.unready web/0: is not ready: c',
+    ]);
+  });
+
   test.each([
     ['another instance guid', 'i-2', cell],
     ['another cell', 'i-1', other],

@@ -5,6 +5,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { spanOf } from '../../base/core/words.ts';
 import { type ActualLrp, awaitingHome, crash, start } from '../../model/actual-lrp.ts';
 import { withPort } from '../../model/address.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import { type InstanceGuid, instanceName, type ProcessGuid } from '../../model/ids.ts';
 import { cellWithData } from '../../model/image-data.ts';
 import { isStray } from '../../model/restored.ts';
@@ -13,6 +14,7 @@ import type { Put } from '../../store/bbs.ts';
 import { encode } from '../../store/core/codec.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import { type ActualSlot, actualKey } from '../../store/core/keys.ts';
+import { olderServer } from '../../store/core/older-hosts.ts';
 import type { Versioned } from '../../store/core/versioned.ts';
 import {
   type CellContext,
@@ -125,13 +127,19 @@ function decideStarted(
   const puts: Put[] = [];
   if (move.changed) puts.push({ key: ordinary.key, value: encode('actual', move.next) });
   if (before.state !== 'RUNNING') {
-    puts.push(
-      ...journalPuts(context, { type: 'instance.running', subject: name, message: runsWhere(move.next) }),
-    );
+    const line = { type: 'instance.running', subject: name, message: runsWhere(move.next) } as const;
+    const isUnready = !params.routable && hasReadinessEvents(context);
+    puts.push(...journalPuts(context, isUnready ? { ...line, cause: { code: 'unready' } } : line));
   } else if (move.next.crashCount !== before.crashCount) {
     const message = `its cell restarted it: ${move.next.crashReason ?? 'it ended'}`;
     const cause = briefCause(move.next.crashCause, move.next, { isRestarted: true });
     puts.push(...journalPuts(context, { type: 'instance.crashed', subject: name, message, cause }));
+  } else if (changesReadiness(before, move.next) && hasReadinessEvents(context)) {
+    const { routable, checkOutput = 'its readiness check fails' } = move.next;
+    const line = routable
+      ? ({ type: 'instance.ready', message: 'is ready' } as const)
+      : ({ type: 'instance.unready', message: `is not ready: ${checkOutput}` } as const);
+    puts.push(...journalPuts(context, { ...line, subject: name }));
   }
   const compare = [{ key: ordinary.key, revision: ordinary.revision }];
   if (suspect === undefined) return { kind: 'write', mutation: { compare, puts } };
@@ -140,6 +148,14 @@ function decideStarted(
   compare.push({ key: suspect.key, revision: suspect.revision });
   return { kind: 'write', mutation: { compare, puts, deletes: [suspect.key] } };
 }
+
+/** An older server would report them as records that cannot be read. */
+const hasReadinessEvents = ({ replica }: CellContext): boolean =>
+  olderServer(replica.state, capabilities.readinessEvents) === undefined;
+
+/** An instance that is about to stop gets no more clients, but nothing is wrong with it. */
+const changesReadiness = (before: ActualLrp, next: ActualLrp): boolean =>
+  before.routable !== next.routable && next.retire === undefined && next.turnedAwayAt === undefined;
 
 function runsWhere(lrp: ActualLrp): string {
   const { address = '', ports: [port] = [] } = lrp.netInfo ?? {};

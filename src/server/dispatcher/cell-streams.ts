@@ -59,7 +59,7 @@ export function streamRoom(clock: Clock, rng: Rng): StreamRoom {
           'Unavailable',
           `cell ${cellId} did not open the stream within ${defaults.apiDeadlineMs} ms`,
           {
-            hint: `see the state of the cell: skep why ${cellId}`,
+            hint: `see the state of the cell: skep cell show ${cellId}`,
           },
         );
       try {

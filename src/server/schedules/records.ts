@@ -66,7 +66,8 @@ export function storeRuns(context: ApiContext, change: RunsChange, call: Call): 
     if (record?.revision !== revision || taken !== undefined) return { result: false };
     const { runs, surplus } = trimmed(context.replica.state, next);
     const lines = news.map((run) =>
-      journal(context, call, {
+      // Nobody asked for a start by the clock. So it is not in the audit, and a full journal may drop it.
+      journal(context, run.result === undefined && run.by === undefined ? {} : call, {
         type: run.result === undefined ? 'schedule.started' : 'schedule.failed',
         subject: next.name,
         message: runText(next.timeZone, run) + (run.result === undefined ? ` as task ${run.task}` : ''),

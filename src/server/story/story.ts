@@ -4,15 +4,17 @@ import { type MetricHistory, minuteMs } from '../../api/metrics/history-shapes.t
 import { withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { didYouMean } from '../../base/core/words.ts';
+import type { JournalEvent } from '../../model/event.ts';
 import { eventFacts } from '../../model/event-facts.ts';
 import type { CellId } from '../../model/ids.ts';
+import { sidecarsMax } from '../../model/sidecar-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { currentState, type Handler } from '../context.ts';
 import { type SearchContext, storedLines } from '../logs/search-logs.ts';
 import { noSuchCell } from '../lookup.ts';
 import { metricHistory } from '../metrics/history.ts';
-import { composeStory, type Evidence, storyLinesMax, storyMinutes } from './core/compose.ts';
-import { kindOf, type Scene, sceneOf } from './core/scene.ts';
+import { composeStory, type Evidence, storyLinesMax } from './core/compose.ts';
+import { kindOf, minutesOf, type Scene, sceneOf } from './core/scene.ts';
 
 /** The clock of a client may be so much ahead. */
 const aheadMaxMs = 5 * minuteMs;
@@ -35,7 +37,13 @@ const story: Handler<'story'> = async (context, { params: { name }, query }, { s
   }
   const kind = kindOf(state, name, asked && [asked]);
   if (kind === undefined && asked === 'cell') throw noSuchCell(state, name);
-  const scene = sceneOf(state, { kind: kind ?? asked ?? 'lrp', name, index, at: Math.min(query.at, now) });
+  const scene = sceneOf(state, {
+    kind: kind ?? asked ?? 'lrp',
+    name,
+    index,
+    at: Math.min(query.at, now),
+    now,
+  });
   const [lines, metrics] = await Promise.all([
     linesOf(context, scene, signal),
     metricsOf(context, state, scene, signal),
@@ -55,6 +63,9 @@ const story: Handler<'story'> = async (context, { params: { name }, query }, { s
   return composeStory(state, scene, { ...lines, ...metrics }, seesValues(caller));
 };
 
+const sidecarOf = (incident: JournalEvent | undefined): string | undefined =>
+  incident && eventFacts(incident).sidecar;
+
 async function linesOf(
   context: SearchContext,
   { workload, incident, cellId, focusAt }: Scene,
@@ -68,6 +79,9 @@ async function linesOf(
     [workload.kind]: [workload.name],
     cell: incident?.cellId as CellId | undefined,
     instanceGuid,
+    // A sidecar that writes much must not push out the lines of the container that crashed.
+    sidecar:
+      incident?.cause && incident.type === 'instance.crashed' ? (sidecarOf(incident) ?? '') : undefined,
     until: focusAt + (hasEnded ? skewMs : 0),
     tail: storyLinesMax,
   };
@@ -89,11 +103,11 @@ async function linesOf(
 async function metricsOf(
   context: SearchContext,
   state: ClusterState,
-  { workload, cellId: known, focusAt, states }: Scene,
+  scene: Scene,
   signal: AbortSignal,
 ): Promise<Omit<Evidence, 'lines' | 'missingLines'>> {
-  const until = focusAt - (focusAt % minuteMs) + minuteMs;
-  const period = { since: Math.max(0, until - storyMinutes * minuteMs), until, stepMinutes: 1 };
+  const { workload, cellId: known, incident, states } = scene;
+  const period = { ...minutesOf(scene), stepMinutes: 1 };
   const cells = new Set([known, ...states.map(({ cellId }) => cellId)].filter((one) => one !== undefined));
   const missingMetrics: string[] = [];
   const ask = async (query: Parameters<typeof metricHistory>[2]): Promise<MetricHistory['series']> => {
@@ -115,9 +129,9 @@ async function metricsOf(
       name: workload.name,
       cell: known as CellId | undefined,
       sort: 'memory',
-      limit: 1,
-    });
-  const cell = (known ?? (await own)?.[0]?.cells[0]) as CellId | undefined;
+      limit: 2 * sidecarsMax,
+    }).then((all) => all.find(({ name }) => name.split(':')[1] === sidecarOf(incident)));
+  const cell = (known ?? (await own)?.cells[0]) as CellId | undefined;
   const ofHost = (kind: 'host' | 'instance', sort: 'cpu' | 'memory') =>
     cell ? ask({ kind, cell, sort, limit: 4 }) : [];
   const [usage, [hostUsage], byMemory, byCpu] = await Promise.all([
@@ -126,7 +140,7 @@ async function metricsOf(
     ofHost('instance', 'memory'),
     ofHost('instance', 'cpu'),
   ]);
-  return { usage: usage?.[0], cellId: cell, hostUsage, byMemory, byCpu, missingMetrics };
+  return { usage, cellId: cell, hostUsage, byMemory, byCpu, missingMetrics };
 }
 
 export const storyHandlers = { story };

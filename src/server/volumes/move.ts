@@ -56,7 +56,7 @@ export function refuseTarget(
 ): void {
   const why = whyNoTarget(replica.state, to);
   if (why !== undefined)
-    throw new SkepError('InvalidStateTransition', `cell ${to} ${why}`, { hint: `see: skep why ${to}` });
+    throw new SkepError('InvalidStateTransition', `cell ${to} ${why}`, { hint: `see: skep cell show ${to}` });
   refuseOlderHome(replica.state, volumes, to);
   const obstacle = explainer?.obstacleOn(replica.state, volumes, to);
   if (obstacle === undefined) return;

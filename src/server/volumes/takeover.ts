@@ -44,7 +44,7 @@ function plan({ replica: { state }, explainer }: ApiContext, id: VolumeId) {
     if (hasSet(state, copy)) return copy;
     throw refusal(
       `${name} has its copy on ${copy.cellId}, where it is out of reach`,
-      `see: skep why ${copy.cellId}`,
+      `see: skep cell show ${copy.cellId}`,
     );
   };
   const to = copyOf(volume).cellId;
@@ -132,7 +132,7 @@ const takeOverVolume: Handler<'takeOverVolume'> = async (context, { params, body
     await askCell(context, to, 'setReady', set, call.signal, readyDeadlineMs).catch((error: unknown) => {
       throw refusal(
         `cell ${to} did not confirm its copy of ${volumeText(volume)}: ${messageOf(error)}`,
-        `see: skep why ${to}`,
+        `see: skep cell show ${to}`,
       );
     });
   }

@@ -45,7 +45,7 @@ async function killedForMemory(row: Row): Promise<void> {
   const evidence = {
     'the page names the kill and its host': /was killed for memory at \S+ on h4/,
     'it has the last lines of the killed container': /\| cache has [4-6]\d of 500 MB\n.*\| Killed\n\n/,
-    'it has the memory beside the limit of that time': /\n +memory +.*\d\dM.*\n +of +64M/,
+    'it has the memory beside the limit of that time': /\n +memory +.*\d\dM.*\n +limit +64M/,
     'it names the neighbour': /-db\/0 +memory up to/,
     'it says that Skep started the instance again': /Skep started it again/,
   };
@@ -80,7 +80,7 @@ async function hostLost(row: Row): Promise<void> {
       'the command of the alert tells of the loss and the alert': /was lost at[^]*sent an alert to webhook/,
     });
     shows(row, await types(row, `skep why ${api} --at now`), {
-      'the page of a moved service has its replacement': /lost its host[^]*had a replacement running on/,
+      'the page of a moved service has its replacement': /lost its host[^]*started a replacement on/,
       'it says which lines are away': /\nMissing\n[^]*the host is away/,
     });
     await start();

@@ -3,13 +3,14 @@ import type { Change } from '../../../api/story/story-shapes.ts';
 import { definitionBefore, differencesOf } from '../../../api/updates/definition-diff.ts';
 import { shownDifferences, shownDifferencesMax } from '../../../api/updates/shown-differences.ts';
 import { type Definition, definitionsKept } from '../../../model/definition.ts';
-import type { JournalEvent } from '../../../model/event.ts';
+import { isAbout, type JournalEvent } from '../../../model/event.ts';
 import { eventFacts } from '../../../model/event-facts.ts';
 import type { ProcessGuid } from '../../../model/ids.ts';
 import { hidden } from '../../../model/shown-command.ts';
 import { historyOf } from '../../../store/core/definitions.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
-import type { Scene } from './scene.ts';
+import { beforeMs, type Scene } from './scene.ts';
+import { isGoodEnd } from './sequel.ts';
 
 interface Found {
   readonly change?: Change | undefined;
@@ -59,9 +60,13 @@ function ofLrp(state: ClusterState, scene: Scene, past: readonly JournalEvent[],
     (one) =>
       one !== event &&
       one !== scene.incident &&
+      !isGoodEnd(one) &&
       one.at >= (change?.at ?? 0) + (isTold || !one.actor ? 0 : togetherMs),
   );
-  if (change !== undefined) return { change: { ...change, later: later.slice(-laterMax) }, missing };
+  if (change !== undefined) {
+    const all = [...later, ...byHand(scene, change.at)].sort((a, b) => a.at - b.at);
+    return { change: { ...change, later: all.slice(-laterMax) }, missing };
+  }
   const last = later.findLast(({ actor }) => actor !== undefined);
   const existed = scene.states.length > 0 || past.length > 0;
   return {
@@ -71,6 +76,16 @@ function ofLrp(state: ClusterState, scene: Scene, past: readonly JournalEvent[],
       : [],
   };
 }
+
+/** What people did to the instances shortly before. These stay whole events, so that a viewer gets no arguments of a command. */
+const byHand = ({ journal, subject, focusAt }: Scene, since: number): JournalEvent[] =>
+  journal.filter(
+    (one) =>
+      (one.type === 'console.entered' || (one.type === 'instance.retired' && one.actor !== undefined)) &&
+      isAbout(one, subject) &&
+      one.at >= Math.max(since, focusAt - beforeMs) &&
+      one.at <= focusAt,
+  );
 
 function compared(before: Definition, after: Definition, seesValues: boolean) {
   const all = (seesValues ? differencesOf : shownDifferences)(before, after);
@@ -84,7 +99,10 @@ const updateText = (word: string, from: number, to: number, message = ''): strin
 function told(event: JournalEvent, kept: readonly Definition[], seesValues: boolean): Found {
   const { previous, definition, differences = [], moreDifferences = 0 } = eventFacts(event);
   if (previous === undefined || definition === undefined)
-    return { change: { ...plain(event), text: `created: it ${event.message}` }, missing: [] };
+    return {
+      change: { ...plain(event), text: event.message.replace(/^wants /, 'created with ') },
+      missing: [],
+    };
   const [before, after] = [previous, definition].map((one) => kept.find(({ number }) => number === one));
   if (before && after) {
     const word = event.cause?.code ?? 'update';
@@ -96,7 +114,18 @@ function told(event: JournalEvent, kept: readonly Definition[], seesValues: bool
   }
   const lacksValues = seesValues && differences.some((one) => one.before === hidden || one.after === hidden);
   return {
-    change: { ...plain(event), definition, differences, moreDifferences },
+    change: {
+      ...plain(event),
+      text: updateText(
+        event.cause?.code ?? 'update',
+        previous,
+        definition,
+        /\(([^()]*)\)$/.exec(event.message)?.[1],
+      ),
+      definition,
+      differences,
+      moreDifferences,
+    },
     missing: lacksValues ? [`the values of variables and commands in the diff: ${notKept}`] : [],
   };
 }

@@ -1,91 +1,19 @@
 /** The page of `skep why --at`, from events, records and the answers of cells. */
 import { expect, test } from 'vitest';
-import { buildActual, buildCell, buildDesired, buildState } from '../../../../test/kit/builders.ts';
-import type { Series } from '../../../api/metrics/history-shapes.ts';
-import { storyPage } from '../../../api/story/story-page.ts';
-import { storySchema } from '../../../api/story/story-shapes.ts';
-import type { EventType, JournalEvent } from '../../../model/event.ts';
+import { buildActual, buildCell, buildDesired } from '../../../../test/kit/builders.ts';
+import {
+  alert,
+  at,
+  begun,
+  event,
+  killed,
+  runs,
+  series,
+  tell,
+  update,
+} from '../../../../test/kit/story/story-events.ts';
+import type { JournalEvent } from '../../../model/event.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
-import { composeStory, type Evidence } from './compose.ts';
-import { kindOf, type Question, sceneOf } from './scene.ts';
-
-const at = (time: string): number => Date.parse(`2026-03-01T${time}Z`);
-const event = (
-  time: string,
-  type: EventType,
-  subject: string,
-  more: Partial<JournalEvent> = {},
-): JournalEvent => ({
-  v: 1,
-  at: at(time),
-  type,
-  subject,
-  message: type.split('.')[1] ?? '',
-  ...more,
-});
-const runs = (time: string, name = 'web/0', cellId = 'a') =>
-  event(time, 'instance.running', name, { cellId, message: `running on ${cellId}` });
-const killed = (time: string, facts: object = {}) =>
-  event(time, 'instance.crashed', 'web/0', {
-    cellId: 'a',
-    cause: { code: 'out-of-memory', status: 137, ...facts },
-  });
-const alert = (time: string, subject: string) =>
-  event(time, 'alert.sent', 'ops', {
-    message: `sent: error: ${subject} is down`,
-    cause: { code: 'x', subject },
-  });
-
-const begun = [event('01:00:00', 'lrp.desired', 'web', { actor: 'ann' }), runs('01:00:05')];
-const update = event('03:05:00', 'lrp.changed', 'web', {
-  actor: 'bob',
-  message: 'update to definition 2: env',
-  cause: {
-    code: 'update',
-    previous: 1,
-    definition: 2,
-    differences: [{ field: 'image', before: 'web:1', after: 'web:2' }],
-  },
-});
-
-interface Given {
-  readonly question?: Partial<Question>;
-  readonly records?: Parameters<typeof buildState>[0];
-  readonly state?: Partial<ClusterState>;
-  readonly evidence?: Partial<Evidence>;
-  readonly offsetMinutes?: number;
-}
-
-function tell(events: readonly JournalEvent[], time: string, given: Given = {}) {
-  const journal = new Map(events.toSorted((a, b) => a.at - b.at).map((one, id) => [`${id}`, one]));
-  const built: ClusterState = buildState(given.records ?? {});
-  const state = { ...built, events: journal, ...given.state } as ClusterState;
-  const name = given.question?.name ?? 'web';
-  const scene = sceneOf(state, { name, kind: kindOf(state, name) ?? 'lrp', at: at(time), ...given.question });
-  const none = {
-    lines: [],
-    missingLines: [],
-    byMemory: [],
-    byCpu: [],
-    missingMetrics: [],
-    cellId: scene.cellId,
-  };
-  const story = storySchema.parse(composeStory(state, scene, { ...none, ...given.evidence }, true));
-  const page = storyPage(story, () => given.offsetMinutes ?? 0).map(({ text }) => text);
-  return { ...story, scene, page: page.join('\n') };
-}
-
-function series(name: string, ...mb: number[]): Series {
-  const points = mb.map((one, place) => ({
-    at: at('03:10:00') + place * 60_000,
-    minutes: 1,
-    memoryBytes: one * 2 ** 20,
-    memoryLimitBytes: 64 * 2 ** 20,
-    cpuPercent: 12,
-    cpuPeakPercent: 12,
-  }));
-  return { name, cells: ['a'], points, total: points.at(-1) ?? { at: 0, minutes: 0 } };
-}
 
 test('a kill for memory after an update, of a service that was removed since', () => {
   const log = { id: 0, kind: 'lrp', guid: 'web', index: 0, instanceGuid: 'i', cellId: 'a' } as const;
@@ -98,7 +26,7 @@ test('a kill for memory after an update, of a service that was removed since', (
     runs('03:12:06'),
     killed('03:14:00'),
     event('03:14:01', 'lrp.changed', 'web', {
-      message: 'has failed',
+      message: 'the update to definition 2 that bob asked for has failed',
       cause: { code: 'renewed', returnsTo: 1 },
     }),
     runs('03:14:03'),
@@ -121,7 +49,7 @@ test('a kill for memory after an update, of a service that was removed since', (
       Now web does not exist: it was removed at 09:00:00 by ann.
 
     Last change before
-      04:05:00  update to definition 2: env, by bob
+      04:05:00  update from definition 1 to 2, by bob
         image web:1 → web:2
 
     Last lines of web/0
@@ -130,18 +58,18 @@ test('a kill for memory after an update, of a service that was removed since', (
     CPU and memory of web/0
                04:10  04:11  04:12
       memory     20M    41M    63M
-        of       64M    64M    64M
-      CPU %       12     12     12
+      limit      64M    64M    64M
+      CPU        12%    12%    12%
 
-    On the host a
+    On the host a, 04:04 to 04:13
       db/0  memory up to 30M of 64M, CPU up to 12%
       04:10:00  backup: started
 
     What Skep did, and what followed
-      04:12:06  web/0: running on a
+      04:12:06  web/0 started on a
       04:14:00  web/0 crashed: out of memory
-      04:14:01  web: has failed
-      04:14:03  web/0: running on a
+      04:14:01  the update to definition 2 has failed
+      04:14:03  web/0 started on a
       04:14:30  alert to ops sent: error: web is down
 
     More
@@ -228,9 +156,8 @@ test('a lost host, for its service and for itself', () => {
     evidence: { missingLines, missingMetrics: ['a is away'] },
   });
   expect(page).toContain('web/0 lost its host a at 03:12:01.');
-  expect(page).toContain(
-    'Skep had a replacement running on b at 03:12:04 and sent an alert to ops at 03:12:40.',
-  );
+  expect(page).toContain('Skep started a replacement on b and sent an alert to ops at 03:12:40.');
+  expect(page).toContain('web/0 was back after 3 s, at 03:12:04.');
   expect(missing).toEqual(['lines on a: the host is away', 'a is away']);
   const host = tell(loss, '03:12:02', { question: { name: 'a' } });
   expect(host).toMatchObject({ kind: 'cell', incident: { type: 'cell.lost' }, states: [{ state: 'lost' }] });

@@ -9,13 +9,11 @@ import { clipped, someLines } from '../../../base/core/text.ts';
 import { eventFacts } from '../../../model/event-facts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { lastChange } from './change.ts';
-import { beforeMs, gapIn, isBeforeEvents, type Scene } from './scene.ts';
+import { beforeMs, gapIn, isBeforeEvents, type Scene, storyMinutes } from './scene.ts';
 import { endOf, hostEvents, sequelOf, shownSequel } from './sequel.ts';
 import { otherTrouble, summaryOf, verdictOf } from './summary.ts';
 
 export const storyLinesMax = 8;
-/** So many columns fit a terminal of 80. */
-export const storyMinutes = 9;
 
 export interface Evidence {
   readonly lines: readonly (Omit<FoundLine, 'log'> & { readonly log: FoundLog })[];
@@ -43,6 +41,10 @@ export function composeStory(
   const sequel = sequelOf(scene);
   const shown = shownSequel(sequel);
   const neighbours = neighboursOf(evidence);
+  const host =
+    cellId === undefined
+      ? undefined
+      : { cellId, usage: hostUsage, neighbours, ...hostEvents(scene, cellId, shown.events) };
   return {
     subject,
     kind,
@@ -59,10 +61,7 @@ export function composeStory(
       text: clipped(text, 300),
     })),
     usage: kind === 'cell' ? hostUsage : usage,
-    host:
-      cellId === undefined
-        ? undefined
-        : { cellId, usage: hostUsage, neighbours, ...hostEvents(scene, cellId, shown.events) },
+    host,
     ...shown,
     missing: [
       ...missingEvents(scene),
@@ -70,7 +69,7 @@ export function composeStory(
       ...missingLines(scene, evidence),
       ...missingUsage(scene, evidence),
     ],
-    next: nextCommands(scene, cellId),
+    next: nextCommands(scene, host),
   };
 }
 
@@ -136,14 +135,17 @@ function missingUsage({ kind, workload, incident, subject }: Scene, evidence: Ev
     : [];
 }
 
-function nextCommands(scene: Scene, cellId: string | undefined): string[] {
+function nextCommands(scene: Scene, host: Story['host']): string[] {
   const { kind, name, subject, workload, focusAt, incident } = scene;
   const other = incident === undefined ? otherTrouble(scene) : undefined;
   const minute = (at: number): string => timeWord(at - (at % minuteMs)).replace(':00Z', 'Z');
   return [
     ...(other ? [storyCommand({ kind, name: subject, at: other.at })] : []),
     ...(workload ? [`skep logs ${workload.name} -n 100 --until ${timeWord(focusAt)}`] : []),
-    `skep events ${name} --since ${minute(Math.max(0, focusAt - beforeMs))} --until ${minute(endOf(scene))}`,
-    ...(cellId ? [`skep top --cell ${cellId} --at ${minute(focusAt)}`] : []),
+    `skep events ${kind === 'cell' ? '--cell ' : ''}${name} --since ${minute(Math.max(0, focusAt - beforeMs))} --until ${minute(endOf(scene))}`,
+    ...(host?.moreEvents && kind !== 'cell'
+      ? [`skep events --cell ${host.cellId} --since ${minute(host.since)} --until ${minute(host.until)}`]
+      : []),
+    ...(host ? [`skep top --cell ${host.cellId} --at ${minute(focusAt)}`] : []),
   ];
 }

@@ -6,18 +6,22 @@ import type { JournalEvent } from '../../../model/event.ts';
 import { eventFacts, isFailedTask, sourceOf } from '../../../model/event-facts.ts';
 import type { Millis } from '../../../model/ids.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import { firstOfLoop, originOf, taskOfRun } from './outage.ts';
 import { recordedEvents } from './recorded.ts';
 import { instanceStates, type Known, knownBy, namesOf } from './states.ts';
 
 /** People remember a time roughly, and notice trouble after it began. */
 export const beforeMs = 15 * 60_000;
 export const afterMs = 5 * 60_000;
+/** The page has metrics of so many minutes, because their columns fit a terminal of 80. */
+export const storyMinutes = 9;
 
 export interface Question {
   readonly kind: StoryKind;
   readonly name: string;
   readonly index?: number | undefined;
   readonly at: Millis;
+  readonly now: Millis;
 }
 
 export interface Scene extends Question {
@@ -31,6 +35,8 @@ export interface Scene extends Question {
   readonly states: readonly Known[];
   readonly troubles: readonly JournalEvent[];
   readonly incident: JournalEvent | undefined;
+  /** The first crash of the loop that has the incident, or else the incident. */
+  readonly first: JournalEvent | undefined;
   /** The time of the incident, or else `at`. */
   readonly focusAt: Millis;
   readonly cellId: string | undefined;
@@ -80,7 +86,12 @@ function weightOf(event: JournalEvent): number {
   if (['instance.crashed', 'instance.suspect', 'schedule.failed'].includes(type) || isFailedTask(event))
     return 2;
   const isRefused = type === 'task.rejected' || (type === 'instance.unplaced' && cellId === undefined);
-  return isRefused || type === 'instance.stuck' || eventFacts(event).returnsTo !== undefined ? 1 : 0;
+  return isRefused ||
+    type === 'instance.stuck' ||
+    type === 'instance.unready' ||
+    eventFacts(event).returnsTo !== undefined
+    ? 1
+    : 0;
 }
 
 export function sceneOf(state: ClusterState, question: Question): Scene {
@@ -95,7 +106,10 @@ export function sceneOf(state: ClusterState, question: Question): Scene {
       (event.type === 'events.dropped' && event.subject === name),
   );
   const own = kind === 'task' || kind === 'schedule' ? withRecorded(told, recorded) : told;
-  const states = statesAt(question, own, recorded).filter((one) => isMeant(one.name));
+  const statesOf = (time: Millis): Known[] =>
+    statesAt(kind, time, own, recorded).filter((one) => isMeant(one.name));
+  // The page shows whole seconds, and all that happened in one belongs to it.
+  const states = statesOf(at % 1_000 === 0 ? at + 999 : at);
   const onCell =
     kind === 'cell' ? journal.filter((one) => one.type === 'instance.crashed' && one.cellId === name) : [];
   // A full disk or a failing readiness check leaves no other event.
@@ -103,15 +117,13 @@ export function sceneOf(state: ClusterState, question: Question): Scene {
   const troubles = [...own.filter((event) => weightOf(event) > 0), ...onCell, ...alerts].sort(
     (a, b) => a.at - b.at,
   );
-  const near = troubles.filter((event) => event.at >= at - beforeMs && event.at <= at + afterMs);
-  // What is still down then has its reason in an earlier event.
-  const lasting = states
-    .filter((one) => one.state !== 'running' && weightOf(one.event) > 0)
-    .map(({ event }) => event);
-  const [incident] = [...near, ...lasting].sort(
-    (a, b) => weightOf(b) - weightOf(a) || Math.abs(a.at - at) - Math.abs(b.at - at),
-  );
-  const only = states.length === 1 ? states[0] : undefined;
+  const nearest = incidentOf(at, troubles, states);
+  const incident = nearest && originOf(own, nearest);
+  const run = incident?.type === 'schedule.failed' ? taskOfRun(own, incident) : undefined;
+  // The host and the run are those of the incident, and not those of the time.
+  const then =
+    incident === undefined ? states : kind === 'schedule' ? [run && knownBy(run)] : statesOf(incident.at);
+  const only = then.length === 1 ? then[0] : undefined;
   const cellId = kind === 'cell' ? name : (incident?.cellId ?? only?.cellId);
   // A run that is over has its lines and metrics at its end.
   const endedAt = kind !== 'lrp' && only?.state === 'completed' ? only.since : undefined;
@@ -127,10 +139,35 @@ export function sceneOf(state: ClusterState, question: Question): Scene {
     states,
     troubles,
     incident,
+    first: incident && firstOfLoop(own, incident),
     focusAt,
     cellId,
     workload,
   };
+}
+
+/** The trouble that the question is about. */
+function incidentOf(
+  at: Millis,
+  troubles: readonly JournalEvent[],
+  states: readonly Known[],
+): JournalEvent | undefined {
+  // What is still down then has its reason in an earlier event, and not in a later one.
+  const down = states.filter((one) => one.state !== 'running' && weightOf(one.event) > 0);
+  const isTooLate = (event: JournalEvent): boolean =>
+    event.at > at && down.some(({ name }) => name === event.subject);
+  const near = troubles.filter(
+    (event) => event.at >= at - beforeMs && event.at <= at + afterMs && !isTooLate(event),
+  );
+  return [...near, ...down.map(({ event }) => event)].sort(
+    (a, b) => weightOf(b) - weightOf(a) || Math.abs(a.at - at) - Math.abs(b.at - at),
+  )[0];
+}
+
+/** The minutes whose metrics the page shows. */
+export function minutesOf({ focusAt }: Scene): { since: Millis; until: Millis } {
+  const until = focusAt - (focusAt % 60_000) + 60_000;
+  return { since: Math.max(0, until - storyMinutes * 60_000), until };
 }
 
 /** A record and its event are written a moment apart. */
@@ -156,7 +193,8 @@ export const gapIn = (own: readonly JournalEvent[], since: Millis, until: Millis
   );
 
 function statesAt(
-  { kind, at }: Question,
+  kind: StoryKind,
+  at: Millis,
   own: readonly JournalEvent[],
   recorded: readonly JournalEvent[],
 ): Known[] {
@@ -179,7 +217,5 @@ function workloadOf(
   if (incident?.type.startsWith('instance.') && incident.subject.includes('/'))
     return { kind: 'lrp', name: incident.subject };
   if (kind === 'lrp' || kind === 'task') return { kind, name: subject };
-  return kind === 'schedule' && incident === undefined && only
-    ? { kind: 'task', name: only.name }
-    : undefined;
+  return kind === 'schedule' && only ? { kind: 'task', name: only.name } : undefined;
 }

@@ -2,19 +2,23 @@
 import type { EventType, JournalEvent } from '../../../model/event.ts';
 import { isFailedTask, sourceOf } from '../../../model/event-facts.ts';
 import type { Millis } from '../../../model/ids.ts';
-import { afterMs, alertSubject, beforeMs, type Scene } from './scene.ts';
+import { isChange } from './outage.ts';
+import { alertSubject, minutesOf, type Scene } from './scene.ts';
 
 /** The end of the story. An alert or a rollback may take some minutes. */
 export const endOf = ({ at, focusAt }: Scene): Millis => Math.max(at, focusAt) + 30 * 60_000;
 
 /** All that followed the incident, or else the time. */
 export function sequelOf(scene: Scene): JournalEvent[] {
-  const { kind, name, incident, focusAt, cellId, journal, own } = scene;
+  const { kind, name, incident, first, focusAt, cellId, journal, own } = scene;
   const isLoss = incident?.type === 'instance.suspect' || incident?.type === 'cell.lost';
   const subjects = [name, incident?.subject, ...(isLoss ? [cellId] : [])];
-  const since = incident === undefined ? focusAt + 1 : focusAt;
+  const since = first?.at ?? focusAt + 1;
+  // The auction may refuse a replacement before the event of the loss is written.
   const isThen = (event: JournalEvent): boolean =>
-    event.at >= since && event.at <= endOf(scene) && event !== incident;
+    event.at >= since - (isLoss && event.type === 'instance.unplaced' ? 10_000 : 0) &&
+    event.at <= endOf(scene) &&
+    event !== first;
   const then = journal.filter(isThen);
   // The brain notes the loss of a cell and of its instances in either order.
   const isMoved = ({ type, cellId: from, at }: JournalEvent): boolean =>
@@ -24,8 +28,8 @@ export function sequelOf(scene: Scene): JournalEvent[] {
   const others = then.filter((event) => {
     if (event.type === 'alert.sent') return subjects.includes(alertSubject(event) ?? '');
     if (kind !== 'cell') return isLoss && event.type === 'cell.joined' && event.subject === cellId;
-    const isBack = event.type === 'instance.running' || event.type === 'instance.recovered';
-    return isBack && (movedLrps.has(sourceOf(event)) || event.subject === incident?.subject);
+    const isAnswer = ['instance.running', 'instance.recovered', 'instance.unplaced'].includes(event.type);
+    return isAnswer && (movedLrps.has(sourceOf(event)) || event.subject === incident?.subject);
   });
   return [...own.filter(isThen), ...moved, ...others].sort((a, b) => a.at - b.at);
 }
@@ -38,13 +42,31 @@ const steps: readonly EventType[] = [
   'events.dropped',
 ];
 const isStep = ({ type, cause, actor }: JournalEvent): boolean =>
-  steps.includes(type) || (type === 'instance.retired' && actor === undefined && cause?.code === 'replaced');
+  steps.includes(type) ||
+  (type === 'instance.retired' && actor === undefined && [undefined, 'replaced'].includes(cause?.code));
+
+/** The end of an update or a restart that went well. */
+export const isGoodEnd = ({ type, message }: JournalEvent): boolean =>
+  type === 'lrp.changed' && / asked for has ended: (\d+) of \1 instances are new$/.test(message);
+
+/** The starts and stops that a change asks for are no news, unless something has gone wrong since. */
+function withoutRoutine(sequel: readonly JournalEvent[]): JournalEvent[] {
+  let isPlanned = false;
+  return sequel.filter((event) => {
+    if (isStep(event) || isGoodEnd(event)) return false;
+    const isRoutine = ['instance.running', 'instance.ready', 'instance.retired'].includes(event.type);
+    if (isRoutine) return !isPlanned || event.actor !== undefined || event.cause?.code === 'killed';
+    if (isChange(event)) isPlanned = true;
+    else if (event.type.startsWith('instance.')) isPlanned = false;
+    return true;
+  });
+}
 
 const shownMax = 10;
 
 /** A crash loop must not hide the rollback or the alert, or how it ended. */
 export function shownSequel(sequel: readonly JournalEvent[]): { events: JournalEvent[]; moreEvents: number } {
-  const all = sequel.filter((event) => !isStep(event));
+  const all = withoutRoutine(sequel);
   const rare = all.filter(({ type }) => !type.startsWith('instance.') && !type.startsWith('task.'));
   const chosen = new Set([...new Set([...rare.slice(0, 6), ...all.slice(-1), ...all])].slice(0, shownMax));
   return { events: all.filter((event) => chosen.has(event)), moreEvents: all.length - chosen.size };
@@ -56,19 +78,20 @@ const onHost: readonly EventType[] = ['instance.running', 'task.started', 'volum
 /** Of others on the host. Trouble comes first, and then what is nearest in time. */
 export function hostEvents(scene: Scene, cellId: string, shown: readonly JournalEvent[]) {
   const { journal, own, incident, focusAt } = scene;
+  const { since, until } = minutesOf(scene);
   const isKnown = new Set([...own, ...shown, incident]);
   const isGrave = (event: JournalEvent): boolean =>
     event.type === 'instance.crashed' || event.type.startsWith('cell.') || isFailedTask(event);
   const all = journal.filter(
     (event) =>
-      event.at >= focusAt - beforeMs &&
-      event.at <= focusAt + afterMs &&
+      event.at >= since &&
+      event.at < until &&
       (event.cellId === cellId || event.subject === cellId) &&
       (isGrave(event) || onHost.includes(event.type)) &&
       !isKnown.has(event),
   );
   const distance = (event: JournalEvent): number =>
-    Math.abs(event.at - focusAt) + (isGrave(event) ? 0 : beforeMs);
+    Math.abs(event.at - focusAt) + (isGrave(event) ? 0 : until - since);
   const events = all.toSorted((a, b) => distance(a) - distance(b)).slice(0, hostEventsMax);
-  return { events: events.sort((a, b) => a.at - b.at), moreEvents: all.length - events.length };
+  return { since, until, events: events.sort((a, b) => a.at - b.at), moreEvents: all.length - events.length };
 }

@@ -12,6 +12,8 @@ const states: Partial<Record<EventType, string>> = {
   'instance.placed': 'starting',
   'instance.running': 'running',
   'instance.recovered': 'running',
+  'instance.ready': 'running',
+  'instance.unready': 'unready',
   'instance.crashed': 'crashed',
   'instance.completed': 'completed',
   'instance.suspect': 'lost',
@@ -30,7 +32,9 @@ export function knownBy(event: JournalEvent, name = event.subject): Known | unde
     ? 'failed'
     : eventFacts(event).isRestarted
       ? 'running'
-      : states[event.type];
+      : event.cause?.code === 'unready'
+        ? 'unready'
+        : states[event.type];
   return state === undefined ? undefined : { name, state, since: event.at, cellId: event.cellId, event };
 }
 

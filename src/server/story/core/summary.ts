@@ -1,14 +1,16 @@
 /** The conclusion of a story. It says what came after what, and never that one caused the other. */
 import { atText, sinceText } from '../../../api/moments.ts';
-import { eventText } from '../../../api/status/event-text.ts';
+import { eventText, personOf } from '../../../api/status/event-text.ts';
 import type { Change, Story } from '../../../api/story/story-shapes.ts';
 import { clipped, plural, someOf } from '../../../base/core/text.ts';
 import { naturalKey, spanOf, times } from '../../../base/core/words.ts';
 import { wantedInstances } from '../../../model/desired-lrp.ts';
-import { isAbout, type JournalEvent } from '../../../model/event.ts';
+import { type JournalEvent } from '../../../model/event.ts';
 import { eventFacts } from '../../../model/event-facts.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
+import { serves } from '../../../model/trouble.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import { outageTexts, responseText, unplacedText } from './response.ts';
 import { afterMs, beforeMs, gapIn, isBeforeEvents, type Scene } from './scene.ts';
 import { endOf } from './sequel.ts';
 import type { Known } from './states.ts';
@@ -28,12 +30,15 @@ export function summaryOf(
   const { incident } = scene;
   const sentences =
     incident === undefined
-      ? [calmText(scene), stateText(state, scene), otherTroubleText(scene)]
+      ? [stopText(scene), calmText(scene), stateText(state, scene), otherTroubleText(scene)]
       : [
           incidentText(incident),
           changeText(incident, change),
           repeatsText(scene),
+          unplacedText(incident, sequel),
           responseText(scene, incident, sequel),
+          ...outageTexts(state, scene, incident, sequel),
+          stopText(scene),
           stateText(state, scene),
         ];
   return [...sentences, nowText(state, scene)].flatMap((text) => (text ? `${text}.` : []));
@@ -43,34 +48,40 @@ function calmText(scene: Scene): string {
   if (verdictOf(scene) === 'unknown')
     return 'Skep cannot say whether something was wrong: it lacks events of that time';
   const what = scene.kind === 'lrp' || scene.kind === 'cell' ? 'no crash and no lost host' : 'no failure';
-  return `Skep recorded ${what} in the ${spanOf(beforeMs)} before that time, or in the ${spanOf(afterMs)} after it`;
+  const passedMs = Math.min(afterMs, scene.now - scene.at);
+  const after = passedMs < 60_000 ? '' : `, or in the ${spanOf(passedMs)} after it`;
+  return `Skep recorded ${what} in the ${spanOf(beforeMs)} before that time${after}`;
 }
 
 function incidentText(event: JournalEvent): string {
   const { type, subject, cellId, at, cause, count } = event;
   const when = `${atText(at)}${cellId === undefined ? '' : ` on ${cellId}`}`;
   const text = clipped(eventText(event), 300);
-  if (type === 'alert.sent') return `An alert to ${subject} ${atText(at)} was ${text}`;
+  const { reason, sidecar } = eventFacts(event);
+  if (type === 'alert.sent')
+    return `An alert to ${subject} ${atText(at)} was ${text}${reason ? `. Its reason: ${reason.replace(/\.$/, '')}` : ''}`;
+  if (type === 'instance.unready')
+    return `${subject} stopped being ready ${when}: ${text.replace('is not ready: ', '')}`;
   if (type === 'cell.lost') return `${subject} was lost ${atText(at)}: ${text}`;
   if (type === 'instance.suspect')
     return `${count ? `${count} instances of ${subject} lost their` : `${subject} lost its`} host ${cellId} ${atText(at)}`;
   if (type !== 'instance.crashed') return `${subject} ${when}: ${text}`;
   if (cause?.code !== 'out-of-memory') return `${subject} crashed ${when}: ${text}`;
   // Only a child may have been killed. Then the text goes on with how the main process ended.
-  return `${subject} was killed for memory ${when}${text.includes(',') ? `: ${text}` : ''}`;
+  const who = sidecar === undefined ? subject : `Sidecar ${sidecar} of ${subject}`;
+  return `${who} was killed for memory ${when}${text.includes(',') ? `: ${text}` : ''}`;
 }
 
 function changeText(incident: JournalEvent, change: Change | undefined): string | undefined {
   if (change?.definition === undefined || !incident.type.endsWith('.crashed')) return undefined;
   const { definition: ran = change.definition } = eventFacts(incident);
-  const by = change.by === undefined ? '' : ` by ${change.by}`;
   const other = ran === change.definition ? '' : `, but it ran definition ${ran}`;
-  return `That was ${spanOf(incident.at - change.at)} after the change to definition ${change.definition}${by}${other}`;
+  return `That was ${spanOf(incident.at - change.at)} after the change to definition ${change.definition}${byText(change.by)}${other}`;
 }
 
 function repeatsText(scene: Scene): string | undefined {
-  const { troubles, own, focusAt, kind, subject } = scene;
-  const [since, until] = [focusAt - beforeMs, endOf(scene)];
+  const { troubles, own, first: began, focusAt, kind, subject } = scene;
+  const [since, until] = [Math.min(focusAt - beforeMs, began?.at ?? Infinity), endOf(scene)];
   const crashes = troubles.filter(
     ({ type, at }) => type === 'instance.crashed' && at >= since && at <= until,
   );
@@ -83,48 +94,26 @@ function repeatsText(scene: Scene): string | undefined {
   return `${who} crashed ${count}, first ${atText(first.at)} and last ${atText(last.at)}${later}`;
 }
 
-function responseText(
-  scene: Scene,
-  incident: JournalEvent,
-  sequel: readonly JournalEvent[],
-): string | undefined {
-  // What starts after somebody changed the LRP is not Skep's answer to the incident.
-  const changedAt = sequel.find(({ type, actor }) => type.startsWith('lrp.') && actor)?.at ?? Infinity;
-  const unaided = [incident, ...sequel.filter(({ at }) => at < changedAt)];
-  const back = unaided.find((event) => eventFacts(event).returnsTo !== undefined);
-  const alert = sequel.find((event) => event.type === 'alert.sent' && !eventFacts(event).isResolved);
-  const did = [
-    scene.kind === 'cell' && incident.type === 'cell.lost' ? undefined : restartText(incident, unaided),
-    back && `began a rollback to definition ${eventFacts(back).returnsTo} ${atText(back.at)}`,
-    alert && `sent an alert to ${alert.subject} ${atText(alert.at)}`,
-  ].filter((text) => text !== undefined);
-  if (did.length === 0) return undefined;
-  return `Skep ${new Intl.ListFormat('en').format(did)}`;
+/** The stop or the removal that was in force at the time. */
+function stopText({ own, at, name }: Scene): string | undefined {
+  const scaled = /\binstances \d+ → (\d+)/;
+  const last = own.findLast(
+    (one) =>
+      one.at < at + 1_000 &&
+      (one.type === 'lrp.desired' ||
+        one.type === 'lrp.removed' ||
+        (one.type === 'lrp.changed' && scaled.test(one.message))),
+  );
+  if (last?.type === 'lrp.removed') return `${name} was removed ${atText(last.at)}${byText(last.actor)}`;
+  const isStop = last?.type === 'lrp.changed' && scaled.exec(last.message)?.[1] === '0';
+  return isStop ? `${name} was stopped ${atText(last.at)}${byText(last.actor)}` : undefined;
 }
 
-function restartText(incident: JournalEvent, events: readonly JournalEvent[]): string | undefined {
-  if (eventFacts(incident).isFinal) return 'did not start it again, as its restart policy says';
-  const own = events.filter((event) => isAbout(event, incident.subject));
-  if (incident.type === 'instance.suspect') {
-    const first = own.find(({ type }) => type === 'instance.running' || type === 'instance.recovered');
-    if (first === undefined) return undefined;
-    if (first.type === 'instance.recovered') return `kept it, because the host came back ${atText(first.at)}`;
-    return `had a replacement running on ${first.cellId} ${atText(first.at)}`;
-  }
-  const turns = own.filter(({ type }) =>
-    ['instance.crashed', 'instance.placed', 'instance.running'].includes(type),
-  );
-  const restarts = turns.filter(
-    (event, place) =>
-      event.type === 'instance.crashed' && (eventFacts(event).isRestarted || place + 1 < turns.length),
-  );
-  return restarts.length === 0
-    ? undefined
-    : `started it again${restarts.length > 1 ? ` ${times(restarts.length)}` : ''}`;
-}
+const byText = (actor: string | undefined): string => (actor ? ` by ${personOf(actor)}` : '');
 
 const phrases: Readonly<Record<string, (where: string, when: number) => string>> = {
   running: (where, when) => `ran${where} ${sinceText(when)}`,
+  unready: (where, when) => `ran${where}, but was not ready ${sinceText(when)}`,
   starting: (where) => `was starting${where}`,
   waiting: (_, when) => `waited for a place ${sinceText(when)}`,
   crashed: (_, when) => `was down after its crash ${atText(when)}`,
@@ -163,7 +152,7 @@ function absenceText(state: ClusterState, scene: Scene): string {
   const last = own.findLast(
     (one) => one.at <= at && (isMade(one) || ['lrp.removed', 'events.dropped'].includes(one.type)),
   );
-  if (last?.type === 'lrp.removed') return `: it had been removed ${atText(last.at)}`;
+  if (last?.type === 'lrp.removed') return ': it did not exist';
   if (last?.type === 'lrp.desired') return `: no instance of ${subject} ran`;
   if (last !== undefined) return unknown;
   const createdAt = kind === 'lrp' ? state.desired.get(name as ProcessGuid)?.value.createdAt : undefined;
@@ -188,12 +177,12 @@ function nowText(state: ClusterState, { kind, name, own }: Scene): string | unde
   const desired = state.desired.get(name as ProcessGuid)?.value;
   if (desired === undefined || desired.removedAt !== undefined) {
     const removal = own.findLast(({ type }) => type === 'lrp.removed');
-    const by = removal?.actor === undefined ? '' : ` by ${removal.actor}`;
-    return `Now ${name} does not exist${removal ? `: it was removed ${atText(removal.at)}${by}` : ''}`;
+    return `Now ${name} does not exist${removal ? `: it was removed ${atText(removal.at)}${byText(removal.actor)}` : ''}`;
   }
   const slots = [...(state.actual.get(desired.guid)?.values() ?? [])];
-  const running = slots.filter((one) =>
-    [one.ordinary, one.evacuating].some((it) => it?.value.state === 'RUNNING'),
+  const ready = slots.filter((one) =>
+    serves({ ordinary: one.ordinary?.value, evacuating: one.evacuating?.value }),
   );
-  return `Now ${name} has definition ${desired.generation}, and ${running.length} of ${plural(wantedInstances(desired), 'instance')} running`;
+  const isDone = ready.length > 0 && ready.every((one) => one.ordinary?.value.state === 'COMPLETED');
+  return `Now ${name} has definition ${desired.generation}, and ${ready.length} of ${plural(wantedInstances(desired), 'instance')} ${isDone ? 'completed' : 'ready'}`;
 }

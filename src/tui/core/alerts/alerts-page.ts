@@ -1,4 +1,5 @@
 /** One list of the alerts that fire, the channels and the mutes. */
+
 import type { AlertView, ChannelView } from '../../../api/alerts/alert-routes.ts';
 import {
   deliveryText,
@@ -9,10 +10,10 @@ import {
   reachesNobody,
 } from '../../../api/alerts/alert-text.ts';
 import type { RouteOutput } from '../../../api/endpoints.ts';
+import { personOf } from '../../../api/status/event-text.ts';
 import { calmSpan } from '../../../base/core/words.ts';
 import type { Mute } from '../../../model/alert.ts';
 import type { Command } from '../app/command-settings.ts';
-import { personOf } from '../details/event-lines.ts';
 import { spoken } from '../details/lines.ts';
 import { type Page, type PageContext, poll } from '../page.ts';
 import { asks, brokenFirst, copies, type Keys, type Row, rowsPage } from '../rows-page.ts';

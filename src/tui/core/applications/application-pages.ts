@@ -7,11 +7,11 @@ import type {
 } from '../../../api/applications/application-shapes.ts';
 import { stepWord } from '../../../api/applications/application-text.ts';
 import type { RouteOutput } from '../../../api/endpoints.ts';
+import { personOf } from '../../../api/status/event-text.ts';
 import { instanceName } from '../../../model/instance-name.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import type { Command } from '../app/command-settings.ts';
 import { imageName } from '../columns-format.ts';
-import { personOf } from '../details/event-lines.ts';
 import { spoken, timeText } from '../details/lines.ts';
 import { type Page, type PageContext, poll } from '../page.ts';
 import type { PageFactories } from '../pages.ts';

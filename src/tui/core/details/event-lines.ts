@@ -58,13 +58,9 @@ export const timesText = ({ times }: JoinedEvent): string =>
 
 const lrpOf = (subject: string): string => subject.replace(/\/\d+$/, '');
 
-/** `maria (admin, certificate) from 10.0.0.9` becomes `maria`. */
-export const personOf = (actor: string): string =>
-  actor.replace(/ (\(|from ).*$/, '').replace(/^uid 0$/, 'root');
-
 /** Whether somebody should look at it. The type of the event decides. */
 export const isTrouble = ({ type }: Pick<JournalEvent, 'type'>): boolean =>
-  /crashed|lost|unplaced|stuck|suspect|storm|corrupt|rejected/.test(type);
+  /crashed|unready|lost|unplaced|stuck|suspect|storm|corrupt|rejected/.test(type);
 
 /** @param of the subject that the page is about. Its own events do not name it */
 export function eventLines(

@@ -1,13 +1,13 @@
 /** The plans that change what an LRP runs: another image, an edited definition, an earlier definition. */
 
 import type { LrpView, RouteInput } from '../../../api/endpoints.ts';
+import { personOf } from '../../../api/status/event-text.ts';
 import type { Plan } from '../../../api/status/plan-shapes.ts';
 import { differenceText } from '../../../api/updates/definition-diff.ts';
 import type { RolloutView } from '../../../api/updates/rollout-routes.ts';
 import type { ProcessGuid } from '../../../model/ids.ts';
 import { imageProblem } from '../../../model/image-reference.ts';
 import { instanceName } from '../../../model/instance-name.ts';
-import { personOf } from '../details/event-lines.ts';
 import { type CallEffect, call, type Page } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
 import type { Target } from '../subject.ts';

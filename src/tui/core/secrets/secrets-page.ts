@@ -3,12 +3,12 @@
 import type { RouteOutput } from '../../../api/endpoints.ts';
 import type { SecretView } from '../../../api/secrets/secret-routes.ts';
 import { behindLines, usersOfVersion, userText, versionText } from '../../../api/secrets/secret-text.ts';
+import { personOf } from '../../../api/status/event-text.ts';
 import type { Severity } from '../../../api/views/view-columns.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import { type SecretId, secretText } from '../../../model/secret-use.ts';
 import { type ActionId, moving } from '../actions.ts';
 import type { Command } from '../app/command-settings.ts';
-import { personOf } from '../details/event-lines.ts';
 import { type DrawContext, type Effect, type Page, type PageEvent, poll } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { clip } from '../screen/text.ts';

@@ -1,8 +1,9 @@
 /** The latest events and who caused them. An event that happens again and again takes one line. */
+import { personOf } from '../../../api/status/event-text.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import { roughSpan } from '../../../base/core/words.ts';
 import type { JournalEvent } from '../../../model/event.ts';
-import { happened, isTrouble, joinedEvents, personOf, timesText } from '../details/event-lines.ts';
+import { happened, isTrouble, joinedEvents, timesText } from '../details/event-lines.ts';
 import { secondText } from '../logs/logs-draw.ts';
 import type { DrawContext, Settings } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';

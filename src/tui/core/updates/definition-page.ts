@@ -1,10 +1,10 @@
 /** One definition of an LRP: what it changed, and everything that it says. */
 
 import { shownEnv } from '../../../api/lrps/hidden-values.ts';
+import { personOf } from '../../../api/status/event-text.ts';
 import { differencesOf, differenceText } from '../../../api/updates/definition-diff.ts';
 import type { DefinitionView } from '../../../api/updates/rollout-routes.ts';
 import { definedBy } from '../../../model/definition.ts';
-import { personOf } from '../details/event-lines.ts';
 import { gap, heading, timeText } from '../details/lines.ts';
 import type { Yaml } from '../dialogs/edit-text.ts';
 import type { Page } from '../page.ts';

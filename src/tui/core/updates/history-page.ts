@@ -1,12 +1,12 @@
 /** The history of an LRP: its definitions, the newest first, and what the selected one changed. */
 
 import type { RouteOutput } from '../../../api/endpoints.ts';
+import { personOf } from '../../../api/status/event-text.ts';
 import { definitionBefore, differencesOf } from '../../../api/updates/definition-diff.ts';
 import type { DefinitionView } from '../../../api/updates/rollout-routes.ts';
 import type { Severity } from '../../../api/views/view-columns.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import { type ActionId, moving } from '../actions.ts';
-import { personOf } from '../details/event-lines.ts';
 import type { DrawContext, Effect, Page, PageContext, PageEvent, Turn } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
 import type { Canvas } from '../screen/frame.ts';

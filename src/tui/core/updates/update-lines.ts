@@ -1,12 +1,12 @@
 /** The text on the page of an update: how far it is, what it changes, and each instance, old and new side by side. */
 
+import { personOf } from '../../../api/status/event-text.ts';
 import { differencesOf } from '../../../api/updates/definition-diff.ts';
 import type { RolloutView } from '../../../api/updates/rollout-routes.ts';
 import type { Severity } from '../../../api/views/view-columns.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import type { Millis } from '../../../model/ids.ts';
 import { formatClock, formatValue } from '../columns-format.ts';
-import { personOf } from '../details/event-lines.ts';
 import { gap, problemLines } from '../details/lines.ts';
 import { reasonOf, severityOf } from '../lists/view-state.ts';
 import type { PageContext } from '../page.ts';

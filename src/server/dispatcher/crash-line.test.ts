@@ -1,0 +1,18 @@
+import { expect, test } from 'vitest';
+import { buildActual } from '../../../test/kit/builders.ts';
+import { eventText } from '../../api/status/event-text.ts';
+import { briefCause } from './crash-line.ts';
+
+test.each([
+  [{ code: 'check-failed', said: 'test: exit 1' }, 'its check fails: test: exit 1'],
+  [
+    { code: 'start-timeout', said: 'refused', sidecar: 'vpn' },
+    'sidecar vpn: its check never passed: refused',
+  ],
+  [{ code: 'step-failed', said: 'step fetch failed', line: 'step fetch failed' }, 'step fetch failed'],
+  [{ code: 'refused', said: 'no such device' }, 'no such device'],
+  [{ code: 'exited', status: 3, said: 'serving' }, 'exit 3: serving'],
+])('the event of %o gives its own reason, and no line of the log in its place', (cause, text) => {
+  const event = { type: 'instance.crashed', message: 'It ended; last output: serving' } as const;
+  expect(eventText({ ...event, cause: briefCause(cause, buildActual({})) })).toBe(text);
+});

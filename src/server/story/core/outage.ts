@@ -1,0 +1,81 @@
+/** Where an outage began, and when it ended. */
+import type { JournalEvent } from '../../../model/event.ts';
+import { eventFacts, isFailedTask } from '../../../model/event-facts.ts';
+import type { Millis } from '../../../model/ids.ts';
+import { knownBy, namesOf } from './states.ts';
+
+/** Two events about the same thing are at most so far apart. */
+const echoMs = 60_000;
+/** Crashes that are further apart are no loop. The longest pause between two starts is 16 minutes. */
+const loopGapMs = 20 * 60_000;
+
+const shareInstance = (a: JournalEvent, b: JournalEvent): boolean =>
+  namesOf(a)?.some((name) => namesOf(b)?.includes(name)) === true;
+
+/** Somebody has changed the LRP. */
+export const isChange = ({ type, actor }: JournalEvent): boolean =>
+  type.startsWith('lrp.') && actor !== undefined;
+
+/** The end of the task of a failed run. Undefined: the run had no task. */
+export function taskOfRun(own: readonly JournalEvent[], failed: JournalEvent): JournalEvent | undefined {
+  const before = own.findLast(
+    (one) =>
+      one !== failed &&
+      one.at <= failed.at &&
+      (one.type === 'schedule.failed' || one.type === 'task.cancelled' || isFailedTask(one)),
+  );
+  return before?.type.startsWith('task.') && failed.at - before.at < echoMs ? before : undefined;
+}
+
+/** A schedule repeats the failure of its task, and a host that returns from a power cut reports its containers as crashed. */
+export function originOf(own: readonly JournalEvent[], event: JournalEvent): JournalEvent {
+  if (event.type === 'schedule.failed') {
+    const task = taskOfRun(own, event);
+    return task && isFailedTask(task) ? task : event;
+  }
+  if (event.type !== 'instance.crashed' || !mayBeShutdown(event)) return event;
+  const past = own.slice(0, Math.max(0, own.indexOf(event)));
+  const [earlier, last] = [undefined, undefined, ...past.filter(isThere(event))].slice(-2);
+  const loss = last?.type === 'instance.recovered' && event.at - last.at < echoMs ? earlier : last;
+  return loss?.type === 'instance.suspect' ? loss : event;
+}
+
+/** How a container ends when its host goes down. */
+const mayBeShutdown = ({ cause }: JournalEvent): boolean =>
+  cause?.code === 'vanished' ||
+  (cause?.code === 'exited' && [0, 137, 143, 255].includes(Number(cause['status'])));
+
+const isThere =
+  (event: JournalEvent) =>
+  (other: JournalEvent): boolean =>
+    other.cellId === event.cellId && shareInstance(other, event);
+
+/** The first crash of the loop that has this one. A change of the LRP begins a new loop. */
+export function firstOfLoop(own: readonly JournalEvent[], incident: JournalEvent): JournalEvent {
+  let first = incident;
+  if (incident.type !== 'instance.crashed') return first;
+  for (const event of own.slice(0, Math.max(0, own.indexOf(incident))).reverse()) {
+    if (isChange(event) || first.at - event.at > loopGapMs) break;
+    if (event.type === 'instance.crashed' && event.subject === incident.subject) first = event;
+  }
+  return first;
+}
+
+/**
+ * When the instance was ready again. `never`: no later event shows that. `unknown`: it was stopped, or events are gone.
+ *
+ * @param later the events of its LRP from the start of the outage on
+ */
+export function returnOf(later: readonly JournalEvent[], name: string): Millis | 'never' | 'unknown' {
+  const isOwn = (event: JournalEvent): boolean => namesOf(event)?.includes(name) === true;
+  for (const [place, event] of later.entries()) {
+    if (event.type === 'events.dropped' || event.type === 'lrp.removed') return 'unknown';
+    if (!isOwn(event)) continue;
+    if (event.type === 'instance.completed' || event.cause?.code === 'scaled') return 'unknown';
+    if (knownBy(event)?.state !== 'running' || eventFacts(event).isRestarted) continue;
+    // Skep counts on the instances of a host that returns, until the host says that they are gone.
+    const next = event.type === 'instance.recovered' ? later.slice(place + 1).find(isOwn) : undefined;
+    if (next?.type !== 'instance.crashed' || next.at - event.at >= echoMs) return event.at;
+  }
+  return 'never';
+}

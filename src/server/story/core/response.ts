@@ -1,0 +1,138 @@
+/** The sentences about what Skep did after an incident, and how long the outage took. */
+import { atText } from '../../../api/moments.ts';
+import { clipped, someOf } from '../../../base/core/text.ts';
+import { spanOf, times } from '../../../base/core/words.ts';
+import { isAbout, type JournalEvent } from '../../../model/event.ts';
+import { eventFacts, sourceOf } from '../../../model/event-facts.ts';
+import type { ProcessGuid } from '../../../model/ids.ts';
+import { serves } from '../../../model/trouble.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
+import { isChange, originOf, returnOf } from './outage.ts';
+import type { Scene } from './scene.ts';
+import { namesOf } from './states.ts';
+
+export function responseText(
+  scene: Scene,
+  incident: JournalEvent,
+  sequel: readonly JournalEvent[],
+): string | undefined {
+  // What starts after somebody changed the LRP is not Skep's answer to the incident.
+  const changedAt = sequel.find(isChange)?.at ?? Infinity;
+  const unaided = [...new Set([scene.first ?? incident, ...sequel.filter(({ at }) => at < changedAt)])];
+  const back = unaided.find((event) => eventFacts(event).returnsTo !== undefined);
+  const alert = sequel.find((event) => event.type === 'alert.sent' && !eventFacts(event).isResolved);
+  const did = [
+    incident.type === 'cell.lost' ? undefined : restartText(scene, incident, unaided),
+    back && `began a rollback to definition ${eventFacts(back).returnsTo} ${atText(back.at)}`,
+    alert && `sent an alert to ${alert.subject} ${atText(alert.at)}`,
+  ].filter((text) => text !== undefined);
+  if (did.length === 0) return undefined;
+  return `Skep ${new Intl.ListFormat('en').format(did)}`;
+}
+
+function restartText(
+  scene: Scene,
+  incident: JournalEvent,
+  events: readonly JournalEvent[],
+): string | undefined {
+  if (eventFacts(incident).isFinal) return 'did not start it again, as its restart policy says';
+  const own = events.filter((event) => isAbout(event, incident.subject));
+  if (incident.type === 'instance.suspect') {
+    const isGone = own.some((event) => event !== incident && originOf(scene.own, event) === incident);
+    const first = own.find(
+      ({ type }) => type === 'instance.running' || (type === 'instance.recovered' && !isGone),
+    );
+    if (first === undefined) return undefined;
+    if (first.type === 'instance.recovered') return `kept it, because the host came back ${atText(first.at)}`;
+    if (first.cellId === incident.cellId) return 'started it again when the host came back';
+    return `started a replacement on ${first.cellId}`;
+  }
+  const turns = own.filter(({ type }) =>
+    ['instance.crashed', 'instance.placed', 'instance.running'].includes(type),
+  );
+  const restarts = turns.filter(
+    (event, place) =>
+      event.type === 'instance.crashed' && (eventFacts(event).isRestarted || place + 1 < turns.length),
+  );
+  return restarts.length === 0
+    ? undefined
+    : `started it again${restarts.length > 1 ? ` ${times(restarts.length)}` : ''}`;
+}
+
+const refused = 'cannot be placed: ';
+
+export function unplacedText(incident: JournalEvent, sequel: readonly JournalEvent[]): string | undefined {
+  if (incident.type === 'instance.unplaced') return undefined;
+  const changedAt = sequel.find(isChange)?.at ?? Infinity;
+  const event = sequel.find(
+    ({ type, at, message, cause }) =>
+      type === 'instance.unplaced' &&
+      at < changedAt &&
+      message.includes(refused) &&
+      !cause?.code.endsWith('start-limit'),
+  );
+  if (event === undefined) return undefined;
+  const reason = clipped(event.message.slice(event.message.indexOf(refused) + refused.length), 300);
+  return `Skep found no host for ${event.subject === incident.subject ? 'it' : event.subject}: ${reason}`;
+}
+
+/** `1 min 33 s`: the two largest units. */
+function lengthText(ms: number): string {
+  const [unitMs, nextMs = Infinity] = [86_400_000, 3_600_000, 60_000, 1_000].filter((one) => one <= ms);
+  if (unitMs === undefined) return 'less than 1 s';
+  return ms % unitMs < nextMs ? spanOf(ms) : `${spanOf(ms)} ${spanOf(ms % unitMs)}`;
+}
+
+const backText = (name: string, since: number, at: number): string =>
+  `${name} was back after ${lengthText(at - since)}, ${atText(at)}`;
+
+const outages = ['instance.crashed', 'instance.suspect', 'instance.unready'];
+
+/** Of a lost host, its own return and that of its instances. The longest outage comes first. */
+export function outageTexts(
+  state: ClusterState,
+  scene: Scene,
+  incident: JournalEvent,
+  sequel: readonly JournalEvent[],
+): string[] {
+  const { journal, own, first = incident } = scene;
+  const isHost = incident.type === 'cell.lost';
+  const { isOld, isRestarted } = eventFacts(incident);
+  // The seconds between two crashes of a loop are no end of it.
+  const isLoop =
+    first !== incident ||
+    sequel.some(
+      (one) =>
+        one.type === 'instance.crashed' && incident.type === one.type && one.subject === incident.subject,
+    );
+  if (!isHost && (!outages.includes(incident.type) || isOld || isRestarted || isLoop)) return [];
+  const starts = isHost ? sequel.filter(({ type }) => type === 'instance.suspect') : [incident];
+  const later = Map.groupBy(
+    journal.filter(({ at }) => at >= incident.at - 10_000),
+    sourceOf,
+  );
+  const ends = starts.flatMap((start) => {
+    const events = later.get(sourceOf(start)) ?? [];
+    const after = events.slice(events.indexOf(start) + 1);
+    return (namesOf(start) ?? []).flatMap((name) => {
+      const end = returnOf(after, name);
+      if (typeof end === 'number') return { end, text: backText(name, start.at, end) };
+      return end === 'never' && isDown(state, name)
+        ? { end: Number.MAX_VALUE, text: `${name} has not been back since` }
+        : [];
+    });
+  });
+  const joined = isHost ? own.find(({ type, at }) => type === 'cell.joined' && at > incident.at) : undefined;
+  const texts = [...new Set(ends.sort((a, b) => b.end - a.end).map(({ text }) => text))];
+  return [
+    ...(joined ? [backText(incident.subject, incident.at, joined.at)] : []),
+    ...(texts.length > 0 ? [someOf(texts, 3, ';')] : []),
+  ];
+}
+
+/** An event may be missing, as in a storm of starts. The record says how it is now. */
+function isDown({ actual }: ClusterState, name: string): boolean {
+  const [guid, index] = name.split('/');
+  const slots = actual.get(guid as ProcessGuid)?.get(Number(index));
+  return !serves({ ordinary: slots?.ordinary?.value, evacuating: slots?.evacuating?.value });
+}

@@ -1,0 +1,129 @@
+/** What the first sentences of a story say about an outage. */
+import { expect, test } from 'vitest';
+import { buildActual, buildCell, buildDesired } from '../../../../test/kit/builders.ts';
+import {
+  alert,
+  at,
+  begun,
+  event,
+  killed,
+  runs,
+  series,
+  tell,
+  update,
+} from '../../../../test/kit/story/story-events.ts';
+
+const unready = event('03:10:00', 'instance.unready', 'web/0', {
+  cellId: 'a',
+  message: 'is not ready: exit 1',
+});
+
+test('a failing readiness check is the incident, and such an instance does not count as ready', () => {
+  const actual = [buildActual({ cellId: 'a', state: 'RUNNING', routable: false })];
+  const records = { desired: [buildDesired({ instances: 1 })], actual, cells: [buildCell('a')] };
+  const entered = event('03:09:57', 'console.entered', 'web/0', { actor: 'ann', message: 'asked to run it' });
+  const { page } = tell([...begun, entered, unready, alert('03:10:30', 'web')], '04:00:00', { records });
+  expect(page).toContain('web/0 stopped being ready at 03:10:00 on a: exit 1.');
+  expect(page).toContain('web/0 ran on a, but was not ready since 03:10:00');
+  expect(page).toContain('0 of 1 instance ready');
+  expect(page).toContain('03:09:57  web/0: asked to run it, by ann');
+});
+
+test('an instance is back when it is ready, and not when it starts', () => {
+  const starts = { ...runs('03:10:05'), cause: { code: 'unready' } };
+  const events = [...begun, killed('03:10:00'), starts, event('03:11:33', 'instance.ready', 'web/0')];
+  expect(tell(events, '03:10:00').page).toContain('web/0 was back after 1 min 33 s, at 03:11:33.');
+  expect(tell(events.slice(0, -1), '03:10:00').page).toContain('web/0 has not been back since.');
+});
+
+test('each time in a crash loop gives the same restarts and the same alert', () => {
+  const loop = [10, 11, 12, 13].flatMap((minute) => [killed(`03:${minute}:00`), runs(`03:${minute}:01`)]);
+  for (const time of ['03:10:00', '03:14:00'])
+    expect(tell([...begun, ...loop, alert('03:10:30', 'web')], time).page).toContain(
+      'Skep started it again 4 times and sent an alert to ops at 03:10:30.',
+    );
+});
+
+test('the state of a second is the one at its end', () =>
+  expect(tell([...begun, killed('03:10:00.100'), runs('03:10:01.700')], '03:10:01').states).toMatchObject([
+    { state: 'running' },
+  ]));
+
+test('a failed run keeps its own host and lines, also after a later run', () => {
+  const [failed, later] = ['dump-20260301-031000', 'dump-20260301-031300'];
+  const events = [
+    event('03:10:20', 'task.completed', failed, { cellId: 'a', message: 'failed: no space' }),
+    event('03:10:21', 'schedule.failed', 'dump'),
+    event('03:13:20', 'task.completed', later, { cellId: 'b' }),
+  ];
+  const question = { name: 'dump' };
+  for (const time of ['03:10:22', '03:14:00'])
+    expect(tell(events, time, { question }).scene).toMatchObject({ cellId: 'a', workload: { name: failed } });
+  const skipped = [...events, event('03:16:00', 'schedule.failed', 'dump')];
+  expect(tell(skipped, '03:16:00', { question }).scene).toMatchObject({
+    cellId: undefined,
+    workload: undefined,
+  });
+});
+
+const outage = [
+  ...begun,
+  event('03:09:59.900', 'instance.unplaced', 'web/0', { message: 'cannot be placed: no cell has tag b' }),
+  event('03:10:00', 'cell.lost', 'a', { cellId: 'a' }),
+  event('03:10:00', 'instance.suspect', 'web/0', {
+    cellId: 'a',
+    message: 'cell a is lost; a replacement will start on another cell',
+  }),
+  event('03:11:31', 'cell.joined', 'a', { cellId: 'a' }),
+  event('03:11:31', 'instance.recovered', 'web/0', { cellId: 'a' }),
+  event('03:11:32', 'instance.crashed', 'web/0', { cellId: 'a', cause: { code: 'vanished' } }),
+  runs('03:11:33'),
+];
+
+test.each(['03:11:00', '03:12:00'])('at %s a power cut is the loss of the host, and no crash', (time) => {
+  const { page } = tell(outage, time);
+  expect(page).toContain('\n  web/0 lost its host a at 03:10:00.');
+  expect(page).toContain('Skep found no host for it: no cell has tag b.');
+  expect(page).toContain('web/0 was back after 1 min 33 s');
+  expect(page).not.toContain('kept it');
+});
+
+test('the page of a lost host says what stayed down, and promises no replacement', () => {
+  const { page, next } = tell(outage, '03:10:00', { question: { name: 'a' } });
+  expect(page).toContain('a was back after 1 min 31 s');
+  expect(page).toContain('web/0 was back after 1 min 33 s');
+  expect(page).toContain('no cell has tag b');
+  expect(page).not.toContain('a replacement will start');
+  expect(next.join()).toContain('skep events --cell a --since');
+});
+
+test('a stop by a person comes first, and the future is not called calm', () => {
+  const events = [
+    ...begun,
+    event('03:10:00', 'lrp.changed', 'web', { actor: 'uid 0 (unix socket)', message: 'instances 1 → 0' }),
+    event('03:10:00', 'instance.retired', 'web/0', { cellId: 'a', cause: { code: 'scaled' } }),
+  ];
+  const { page } = tell(events, '03:12:00', { question: { now: at('03:12:00') } });
+  expect(page.split('\n')[1]).toBe('  web was stopped at 03:10:00 by root.');
+  expect(page).not.toContain('after it');
+});
+
+test('a minute without a reading has its column', () => {
+  const usage = series('web/0', 1, 2, 3);
+  const evidence = { usage: { ...usage, points: usage.points.toSpliced(1, 1) } };
+  expect(tell(begun, '03:12:00', { evidence }).page).toMatch(/03:10 +03:11 +03:12\n +memory +1\S* +- +3/);
+});
+
+test('the page names the sidecar that was killed', () =>
+  expect(tell([...begun, killed('03:10:00', { sidecar: 'proxy' })], '03:10:00').summary[0]).toMatch(
+    /^Sidecar proxy of web\/0 was killed for memory/,
+  ));
+
+test('an update that went well is one line', () => {
+  const message = 'the update to definition 2 that bob asked for has ended: 1 of 1 instances are new';
+  const ended = event('03:05:09', 'lrp.changed', 'web', { message });
+  const { page } = tell([...begun, update, runs('03:05:05'), ended], '03:04:00');
+  expect(page).toContain(
+    'What followed\n  03:05:00  update to definition 2: image web:1 → web:2, by bob\n\n',
+  );
+});
