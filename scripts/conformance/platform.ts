@@ -48,7 +48,7 @@ export const images: Section = {
     },
     317: {
       does: 'An unprivileged container as root is no real root',
-      differs: 'few capabilities and no new privileges instead of a user namespace',
+      differs: 'few capabilities and no new privileges; a user namespace only with Docker’s userns-remap',
     },
     318: {
       does: 'Privileged work succeeds only in privileged containers',

@@ -48,6 +48,8 @@ export interface CellConfig extends Allowed {
   readonly cellId: CellId;
   readonly zone: string;
   readonly labels?: Readonly<Record<string, string>> | undefined;
+  /** The agent is not root. With a rootless engine, the cell then runs only tasks. */
+  readonly isOrdinaryUser?: boolean | undefined;
   readonly requiredTags?: readonly string[] | undefined;
   readonly optionalTags?: readonly string[] | undefined;
   /** The address of host ports. */

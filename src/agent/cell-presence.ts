@@ -2,10 +2,12 @@
 
 import { capabilities, cellWords, wordsOf } from '../model/capabilities.ts';
 import { type CellPresence, serviceAddresses } from '../model/cell.ts';
+import { rootlessTag } from '../model/rootless.ts';
 import { volumeRecords } from '../model/volume.ts';
 import type { CellContext } from './cell-context.ts';
 import type { CellOptions } from './cell-parts.ts';
 import { capacityOf } from './core/capacity.ts';
+import { ownerText, rootlessOf } from './core/isolation.ts';
 import type { HostFacts } from './host.ts';
 import { presenceBySettings } from './presence.ts';
 
@@ -44,6 +46,7 @@ export function presenceOf(
       ),
     ),
     ...ofMounts,
+    ...isolationOf(options, cell, ofMounts),
     ...cell.imageVolumes.said,
     ...(serving === undefined ? {} : { serving }),
     ...(options.hostShell === undefined ? {} : { hostShell: true }),
@@ -53,5 +56,21 @@ export function presenceOf(
     ...cell.images.forPresence(),
     ...cell.steps.forPresence(),
     registeredAt: boot.at,
+  };
+}
+
+function isolationOf(
+  { config }: CellOptions,
+  { engine: { status } }: CellContext,
+  { volumeDisk }: Pick<CellPresence, 'volumeDisk'>,
+): Partial<CellPresence> {
+  const rootless = rootlessOf(config, status);
+  if (rootless === undefined) return status.remappedTo ? { remappedTo: ownerText(status.remappedTo) } : {};
+  const problem = 'its agent is not root, so it cannot keep the owners of files';
+  return {
+    rootless,
+    requiredTags: [...(config.requiredTags ?? []), rootlessTag],
+    // It may come before the first look at the disk.
+    volumeDisk: { folder: '', canSnapshot: false, ...volumeDisk, problem },
   };
 }

@@ -23,6 +23,8 @@ export interface EngineStatus {
   readonly runtimes?: readonly string[];
   readonly swarm?: RuntimeInfo['swarm'];
   readonly isRootless?: boolean;
+  readonly unlimited?: RuntimeInfo['unlimited'];
+  readonly remappedTo?: RuntimeInfo['remappedTo'];
 }
 
 export interface Engine {
@@ -121,6 +123,8 @@ const statusOf = ({
   volumeDrivers,
   swarm,
   isRootless,
+  unlimited,
+  remappedTo,
 }: RuntimeInfo): EngineStatus => ({
   ok: true,
   name,
@@ -128,7 +132,8 @@ const statusOf = ({
   ...(runtimes && { runtimes }),
   ...(volumeDrivers && { volumeDrivers }),
   ...(swarm && { swarm }),
-  ...(isRootless && { isRootless }),
+  ...(isRootless && { isRootless, unlimited }),
+  ...(remappedTo && { remappedTo }),
 });
 
 const tooLate = (): SkepError =>

@@ -2,8 +2,10 @@
  * The interface to the container engine. `docker/` implements it for Docker and Podman. If the engine does not answer,
  * a call throws `Unavailable`.
  */
+
 import type { HeldImage, ImageNews, NewsQuestion, RegistryImage } from '../api/images/image-shapes.ts';
 import type { Source } from '../model/registry.ts';
+import type { Controller } from '../model/rootless.ts';
 import type { ExposedPort } from '../model/service.ts';
 import type { EnvVar, PullPolicy } from '../model/workload.ts';
 import type { Container, ContainerIdentity, ContainerMount, ContainerSpec } from './core/container.ts';
@@ -39,6 +41,10 @@ export interface RuntimeInfo {
   readonly canLimitDisk: boolean;
   /** It runs as an ordinary user, so this host has no route to its containers. */
   readonly isRootless?: boolean;
+  /** The limits that a rootless engine would ignore or refuse. */
+  readonly unlimited?: readonly Controller[];
+  /** With `userns-remap`: who root of a container is on this host. */
+  readonly remappedTo?: { readonly uid: number; readonly gid: number } | undefined;
   /** What placement rules can ask for. */
   readonly runtimes?: readonly string[];
   readonly volumeDrivers?: readonly string[];

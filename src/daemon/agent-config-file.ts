@@ -1,4 +1,5 @@
 /** Reads an agent's YAML file and puts the flags over it. An error names the file, the line and the field. */
+
 import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { type Document, isMap, isNode, LineCounter, parseDocument } from 'yaml';
@@ -6,6 +7,7 @@ import { messageOf, SkepError } from '../base/core/errors.ts';
 import { readText } from '../base/read-text.ts';
 import { pastedIn, reasonOf } from '../compose/read/yaml-words.ts';
 import { type AgentConfig, type ConfigProblem, checkAgentConfig } from './core/agent-config.ts';
+import { userPlaces } from './ordinary-user.ts';
 import { asTold } from './serving-file.ts';
 
 export const defaultConfigPath = '/etc/skep/agent.yaml';
@@ -40,7 +42,11 @@ export function readAgentConfig(path: string | undefined, flags: ConfigOverrides
   if (typeof content !== 'object' || Array.isArray(content)) {
     throw refusal(`${file}:1: must hold settings such as "name: host-a"`);
   }
-  const merged = merge({ name: defaultName() }, content as ConfigOverrides, flags);
+  const given = merge(content as ConfigOverrides, flags);
+  // The settings of the host are about root's agent, whoever reads them.
+  const places =
+    file === defaultConfigPath && source !== '' ? {} : userPlaces(defaultName(), given['dataDir']);
+  const merged = merge({ name: defaultName(), ...places }, given);
   const checked = checkAgentConfig(merged);
   if (checked.ok) return checked.config;
   const reports = checked.problems.map((problem) =>

@@ -36,6 +36,7 @@ import { startPlaces } from '../router/places.ts';
 import type { AgentContext } from './context.ts';
 import type { Reloadable } from './core/reload.ts';
 import type { HostCertificates } from './host-certificates.ts';
+import { isOrdinaryUser } from './ordinary-user.ts';
 import type { LiveSettings } from './reload.ts';
 import { renewCell } from './renewal.ts';
 import type { RestartNotice } from './restart-notice.ts';
@@ -88,7 +89,7 @@ export async function runCell(
     dial: cellDial(certificates),
     prober: networkProber(),
     sinkDirectory: join(config.dataDir, 'sinks'),
-    secretFolder: secretFolder(config),
+    secretFolder: secretFolder(config, () => cell.status().engine.remappedTo),
     ...mountParts(context, live),
     backupTools: backupTools(context),
     stepHost: stepsOf(config.dataDir, engine, engineOptions),
@@ -126,6 +127,7 @@ function cellConfig({ config, version }: AgentContext): Omit<CellConfig, keyof R
   const own = config.server ? [withPort(config.address, config.ports.api)] : [];
   return {
     cellId: config.name,
+    isOrdinaryUser: isOrdinaryUser(config),
     zone: config.cell.zone,
     labels: config.cell.labels,
     requiredTags: config.cell.requiredTags,

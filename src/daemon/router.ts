@@ -1,10 +1,12 @@
 /** Builds the router of a cell on nft, dnsmasq and the container engine. */
 
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { troubleChecks } from '../agent/core/host-doctor.ts';
+import { findEngine } from '../agent/docker/engine.ts';
 import { type Check, check } from '../api/status/doctor-shapes.ts';
 import { loopbackText } from '../api/status/status-text.ts';
+import { mayWrite } from '../base/may-write.ts';
 import { systemClock } from '../base/node/system-clock.ts';
 import { isLoopback } from '../model/address.ts';
 import { isIpv4 } from '../model/ip.ts';
@@ -31,8 +33,18 @@ import { HostProxy, type HostProxyOptions } from '../router/routes/proxy/host-pr
 import { askHost, watchNeighbours } from '../router/watch.ts';
 import type { BaseContext } from './context.ts';
 import type { AgentConfig } from './core/agent-config.ts';
+import { isOrdinaryUser } from './ordinary-user.ts';
 
 const unit = '/etc/systemd/system/skep-rules.service';
+
+/** The socket of a rootless engine belongs to its user. No rule of this host could lead to such containers. */
+function hasOwnEngine(config: AgentConfig): boolean {
+  if (!isOrdinaryUser(config)) return false;
+  const engine = findEngine(config.dockerHost);
+  return (
+    engine.kind === 'socket' && mayWrite(engine.path) && statSync(engine.path).uid === process.getuid?.()
+  );
+}
 
 /** Undefined when this agent shall leave the kernel of its host alone. */
 export function hostRouter(
@@ -43,7 +55,7 @@ export function hostRouter(
 ): { readonly router: Router; readonly edge: Edge; readonly addresses: Addresses } | undefined {
   const { address, cell, dataDir, name } = config;
   // On loopback addresses several cells may share one kernel.
-  if (!cell.services || isLoopback(address)) return undefined;
+  if (!cell.services || isLoopback(address) || hasOwnEngine(config)) return undefined;
   const common = { clock, rng, log, signal };
   const folder = join(dataDir, 'network');
   const kernel = linuxKernel({

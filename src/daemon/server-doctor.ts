@@ -31,6 +31,7 @@ import {
 import { backupChecks, etcdChecks, type Reach, reachChecks } from './core/doctor-store.ts';
 import type { StoreAccess } from './etcd-member.ts';
 import { hostCertificates } from './host-certificates.ts';
+import { isOrdinaryUser } from './ordinary-user.ts';
 import { type HostPki, PkiFolder } from './pki-files.ts';
 import { networkDoctor } from './router.ts';
 import type { ServerVault } from './vault.ts';
@@ -165,7 +166,7 @@ async function examine(options: ServerDoctorOptions, signal: AbortSignal): Promi
 
 /** @param agentPid the process whose limits to check; undefined: this one */
 export function probeThisHost(
-  { dataDir, dockerHost, cell }: AgentConfig,
+  { dataDir, dockerHost, cell, address: own }: AgentConfig,
   agentPid: number | undefined,
   signal: AbortSignal,
 ): Promise<HostProbe> {
@@ -176,6 +177,7 @@ export function probeThisHost(
     dataDir,
     engine,
     agentPid,
+    isOrdinaryUser: isOrdinaryUser({ address: own }),
     runsContainers: cell.enabled,
     volumeDir: cell.volumeDir,
     clock: systemClock,

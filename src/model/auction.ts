@@ -8,6 +8,7 @@ import type { CellId, ProcessGuid, TaskGuid } from './ids.ts';
 import type { Needs } from './needs.ts';
 import type { PlacementRules } from './placement.ts';
 import type { Resources } from './resources.ts';
+import type { Rootless, RootNeed } from './rootless.ts';
 import type { CellStorage, Storage } from './storage.ts';
 
 /** One cell as the auction sees it. */
@@ -39,6 +40,7 @@ export interface AuctionCell {
   readonly optionalTags: readonly string[];
   readonly volumeDrivers: readonly string[];
   readonly runtimes: readonly string[];
+  readonly rootless?: Rootless | undefined;
   /** Absent: its agent is older. */
   readonly allowed?: Allowed | undefined;
   readonly hasServiceAddresses?: boolean;
@@ -108,6 +110,7 @@ export interface LrpWork {
 export interface TaskWork {
   readonly kind: 'task';
   readonly guid: TaskGuid;
+  readonly rootNeeds?: readonly RootNeed[] | undefined;
   readonly resources: Resources;
   readonly rules: PlacementRules;
   readonly needs?: Needs | undefined;

@@ -217,6 +217,12 @@ export const capabilities = {
   },
   // Only a cell with a static busybox says the word.
   stepTools: { cells: 'step-tools', what: 'running steps', format: 1, fields: { presence: ['steps'] } },
+  // A required tag keeps an older leader away from such a cell.
+  isolation: {
+    what: 'cells without root or with remapped users',
+    format: 1,
+    fields: { presence: ['rootless', 'remappedTo'] },
+  },
   // An older cell would start a container for it.
   tasksInside: {
     cells: 'tasks-inside',

@@ -10,6 +10,7 @@ import { type CellId, cellIdSchema } from './ids.ts';
 import { keptSummarySchema } from './image-data.ts';
 import { recipientSchema } from './keyring.ts';
 import { addressReportSchema, publicAddressesMax } from './public-address.ts';
+import { rootlessSchema } from './rootless.ts';
 import { volumeDiskSchema } from './volume-disk.ts';
 
 export const resourcesSchema = z.object({
@@ -51,6 +52,10 @@ export const cellPresenceSchema = z.object({
   volumeDrivers: z.array(z.string()).default([]),
   /** OCI runtimes of the engine. */
   runtimes: z.array(z.string()).default([]),
+  /** Present when its agent and its engine are not root. Then it runs only tasks. */
+  rootless: rootlessSchema.optional(),
+  /** With Docker's `userns-remap`: the ids that root of a container has on the host, such as `300000:300000`. */
+  remappedTo: z.string().max(32).optional(),
   /** Its settings for rights beyond the default. Absent: its agent is older. */
   allowed: z
     .object({

@@ -69,6 +69,8 @@ export const refusalCodes = [
   'sidecars',
   /** It has steps, and no cell that it may use has a static busybox and a release that runs them. */
   'steps',
+  /** The cells that it may use run without root, and lack what it needs. */
+  'rootless',
   'none',
 ] as const;
 export type RefusalCode = (typeof refusalCodes)[number];
@@ -147,6 +149,8 @@ export function refusalText(cause: RefusalCause): string {
       return `${noCell} with a release that knows sidecars`;
     case 'steps':
       return `${noCell} with a static busybox, which its steps need`;
+    case 'rootless':
+      return `${noCell}: those that it may use run without root`;
     case 'none':
       return noCell;
   }

@@ -29,6 +29,7 @@ import { followEngines } from './hosts/engines.ts';
 import { countMarks } from './hosts/marks.ts';
 import { clientNetwork, rig, rigFolder, rootOf, tryRig } from './hosts/rig.ts';
 import { currentRevision, watchStore } from './hosts/store-watch.ts';
+import { isolationRow, playIsolation } from './isolation/rows.ts';
 import { longRunRow, playLongRun } from './long-run.ts';
 import { playRestic, resticRow } from './restic/rows.ts';
 import type { Lab } from './row.ts';
@@ -211,6 +212,9 @@ async function everything(): Promise<number> {
     ...(isWanted(sinksRow) ? [async () => reportMore([await playSinks()], 'this machine')] : []),
     ...(vmRows.some(isWanted) ? [onVm] : []),
     ...(engineRows.some(isWanted) ? [onEngines] : []),
+    ...(isWanted(isolationRow)
+      ? [async () => reportMore([await playIsolation()], 'three hosts in namespaces of this machine')]
+      : []),
     ...(isWanted(longRunRow) ? [async () => reportMore([playLongRun()], 'this machine')] : []),
     ...(isWanted(gettingStartedRow) ? [onThreeHosts] : []),
     ...(isWanted(watchedImagesRow)
@@ -229,6 +233,7 @@ if (flags.list) {
     sinksRow,
     ...vmRows,
     ...engineRows,
+    isolationRow,
     longRunRow,
     gettingStartedRow,
     watchedImagesRow,

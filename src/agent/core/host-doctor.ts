@@ -3,7 +3,9 @@
 import { asked, atLeast, atMost, type Check, check, type Found } from '../../api/status/doctor-shapes.ts';
 import { troubleText } from '../../api/status/status-text.ts';
 import type { HostTrouble } from '../../model/host-trouble.ts';
+import { lackedBy, needsText, type Rootless } from '../../model/rootless.ts';
 import { type VolumeFolderFacts, volumeFolderCheck } from '../volumes/core/volume-doctor.ts';
+import { type Owner, ownerText } from './isolation.ts';
 
 export interface EngineFacts {
   /** Such as `docker 20.10.24`. */
@@ -13,6 +15,10 @@ export interface EngineFacts {
   readonly isInSwarm?: boolean;
   /** `1` or `2`. */
   readonly cgroupVersion: string;
+  /** Present when neither the engine nor the agent is root. */
+  readonly rootless?: Rootless | undefined;
+  /** With `userns-remap`. */
+  readonly remappedTo?: Owner | undefined;
   /** Warnings of the engine itself, about limits that this kernel cannot set. */
   readonly warnings: readonly string[];
 }
@@ -49,7 +55,7 @@ export interface HostProbe {
  * @param troubles what the agent itself reports
  */
 export function hostChecks(probe: HostProbe, troubles: readonly HostTrouble[] = []): Check[] {
-  return [
+  const checks = [
     ...troubleChecks(troubles),
     ...engineChecks(probe.engine),
     diskSpace(probe),
@@ -62,6 +68,19 @@ export function hostChecks(probe: HostProbe, troubles: readonly HostTrouble[] = 
     ...(probe.lackingPrograms === undefined ? [] : [programsCheck(probe.lackingPrograms)]),
     ...(probe.volumeFolder === undefined ? [] : [volumeFolderCheck(probe.volumeFolder)]),
   ];
+  const rootless = 'found' in probe.engine ? probe.engine.found.rootless : undefined;
+  if (rootless === undefined) return checks;
+  const isOfRoot = ({ id }: Check): boolean => /^(volumes\.|kernel\.|engine\.(cgroups|limits)|unit)/.test(id);
+  return [rootlessCheck(rootless), ...checks.filter((one) => !isOfRoot(one))];
+}
+
+function rootlessCheck(rootless: Rootless): Check {
+  return check(
+    'rootless',
+    rootless.unlimited.length === 0 ? 'ok' : 'warn',
+    `the agent is not root, so this cell runs only tasks. It has no ${needsText(lackedBy(rootless))}`,
+    "limits need cgroup v2, and root's setting Delegate=cpu memory pids: systemctl edit user@.service",
+  );
 }
 
 export const volumePrograms = [
@@ -111,7 +130,7 @@ function engineChecks(engine: Found<EngineFacts>): Check[] {
       ),
     ];
   }
-  const { name, driver, cgroupVersion, warnings } = engine.found;
+  const { name, driver, cgroupVersion, warnings, remappedTo } = engine.found;
   const podman = name.startsWith('podman');
   const driverVerdict = goodDrivers.includes(driver) ? 'ok' : 'warn';
   const checks = [
@@ -139,6 +158,10 @@ function engineChecks(engine: Found<EngineFacts>): Check[] {
       : check('engine.cgroups', 'ok', `version ${cgroupVersion}`),
   ];
   if (!podman) checks.push(liveRestoreCheck(engine.found));
+  if (remappedTo !== undefined) {
+    const value = `root of a container is ${ownerText(remappedTo)} here. Volumes, their backups and their exports have such owners, and fit only hosts with the same ids`;
+    checks.push(check('engine.userns-remap', 'ok', value));
+  }
   const limits = warnings.filter((text) => /No (memory|pids|cpu)/i.test(text));
   if (limits.length > 0) {
     const remedy =

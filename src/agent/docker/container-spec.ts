@@ -20,6 +20,7 @@ export interface EngineAbility {
   readonly name?: string;
   readonly cpus: number;
   readonly canLimitDisk: boolean;
+  readonly unlimited?: readonly string[];
 }
 
 const bytesPerMb = 1_048_576;
@@ -63,7 +64,9 @@ function hostConfig(spec: ContainerSpec, ability: EngineAbility): Docker.HostCon
   const mounts = mountOptions(spec.mounts, ability.name);
   return {
     ...memoryLimits(spec),
-    CpuShares: Math.max(minCpuShares, Math.round((spec.cpuWeight * 1_024) / 100)),
+    ...(ability.unlimited?.includes('cpu') !== true && {
+      CpuShares: Math.max(minCpuShares, Math.round((spec.cpuWeight * 1_024) / 100)),
+    }),
     ...(spec.cpuMilli > 0 ? { NanoCpus: nanoCpus(spec.cpuMilli, ability.cpus) } : {}),
     // 0 means no limit. If the field is missing, Podman uses 2,048. It passes -1 to crun, which then fails.
     PidsLimit: spec.maxPids,

@@ -167,7 +167,7 @@ export function engineError(error: unknown, what: string, address: string): Skep
   const connection = status === undefined ? connectionCode(foreign) : undefined;
   const own = withoutPage(readable(textOf(foreign, error)));
   const rule = rules.find((candidate) => matches(candidate, { status, connection, text: own }));
-  const text = (rule?.crash === 'image-unreachable' && connectionAdvice(own)) || own;
+  const text = (rule?.crash === 'image-unreachable' && connectionAdvice(own)) || withGvisorAdvice(own);
   const said = rule?.say ? rule.say(text, address) : text;
   const port = rule?.crash === 'port-taken' ? takenPort.exec(text)?.[1] : undefined;
   const cause = { code: rule?.crash ?? 'refused', said: text, ...(port && { port: Number(port) }) };
@@ -176,6 +176,12 @@ export function engineError(error: unknown, what: string, address: string): Skep
     cause: error,
   });
 }
+
+/** Debian's gVisor takes every network of a recent kernel for that of the host. */
+const withGvisorAdvice = (text: string): string =>
+  text.includes('cannot run with network enabled in root network namespace')
+    ? 'this gVisor cannot make a network on this kernel. Give its runtime "runtimeArgs": ["--network=host"] in /etc/docker/daemon.json'
+    : text;
 
 export const errorPageText = (status: number | string | undefined): string =>
   `the registry answers with an error page${status === undefined ? '' : ` (HTTP status ${status})`}`;

@@ -390,3 +390,11 @@ test('the ports of an image are in the answer that each start gets, so the engin
   ]);
   expect(requests).toEqual(['GET /images/app/json']);
 });
+
+test('when a process ends while Podman reads it, the container is read again', async () => {
+  answer = (_, response) => {
+    if (requests.length > 1) response.writeHead(404).end('{}');
+    else response.writeHead(500).end('{"message":"read /proc/662/cgroup: no such process"}');
+  };
+  expect(await runtime.inspect('abc', { signal })).toBeUndefined();
+});

@@ -5,7 +5,7 @@
 
 import type Docker from 'dockerode';
 import type { Clock } from '../../base/clock.ts';
-import { SkepError } from '../../base/core/errors.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import { copyName } from '../images/core/copy-name.ts';
 import type { Container, ContainerSpec, Runtime } from '../runtime.ts';
@@ -252,7 +252,12 @@ async function inspectContainer(
   const what = `inspect container ${id.slice(0, 12)}`;
   return engine.call({ what, signal }, async (docker, abortSignal) => {
     try {
-      const info = await docker.getContainer(id).inspect({ abortSignal });
+      const ask = () => docker.getContainer(id).inspect({ abortSignal });
+      const info = await ask().catch((error: unknown) => {
+        // Podman 4 fails when the process ends while it reads this file. A short task would count as failed.
+        if (!/\/proc\/\d+\/cgroup: no such process/.test(messageOf(error))) throw error;
+        return ask();
+      });
       const identity = identityOf(info.Config.Labels);
       return identity && containerFrom(info, identity);
     } catch (error) {

@@ -6,6 +6,15 @@ import { join } from 'node:path';
 import { messageOf } from '../../base/core/errors.ts';
 import { syncFileSystem } from '../../base/durable.ts';
 import { isLoopback } from '../../model/address.ts';
+import { isPodman } from '../core/engine-name.ts';
+import {
+  type IsolationInfo,
+  isRootless,
+  type PodmanInfo,
+  podmanInfoPath,
+  remappedTo,
+  unlimitedOf,
+} from '../core/isolation.ts';
 import { isInSwarm } from '../core/swarm.ts';
 import type { RuntimeInfo } from '../runtime.ts';
 import { addressText, type Engine } from './engine.ts';
@@ -18,17 +27,15 @@ const bytesPerMb = 1_048_576;
 const limitingDrivers: ReadonlySet<string> = new Set(['btrfs', 'zfs']);
 const overlayDrivers: ReadonlySet<string> = new Set(['overlay2', 'overlay', 'vfs']);
 
-interface InfoAnswer {
+interface InfoAnswer extends IsolationInfo {
   readonly ServerVersion?: string;
   readonly MemTotal?: number;
   readonly NCPU?: number;
   readonly Driver?: string;
   readonly DriverStatus?: readonly (readonly string[])[] | null;
-  readonly DockerRootDir?: string;
   readonly Runtimes?: Readonly<Record<string, unknown>> | null;
   /** Since Docker 28. */
   readonly FirewallBackend?: { readonly Driver?: string } | null;
-  readonly SecurityOptions?: readonly string[] | null;
   readonly Swarm?: { readonly LocalNodeState?: string; readonly ControlAvailable?: boolean } | null;
   readonly Plugins?: { readonly Volume?: readonly string[] | null } | null;
 }
@@ -82,15 +89,20 @@ export async function readEngineInfo(
     engine.getJson<VersionAnswer>({ what, signal }, '/version'),
   ]);
   const root = await containersPath(info);
+  const [name, remapped] = [engineName(version), remappedTo(info)];
   return {
-    name: engineName(version),
+    name,
     memoryMb: Math.floor((info.MemTotal ?? 0) / bytesPerMb),
     cpus: info.NCPU ?? 1,
     containersPath: root,
     diskMb: await diskMb(engine, root),
     canLimitDisk: await canLimitDisk(engine, info.Driver ?? '', root),
     ...placementFacts(info),
-    ...(isRootless(info) && { isRootless: true }),
+    ...(isRootless(info) && {
+      isRootless: true,
+      unlimited: unlimitedOf(info, await askPodman(engine, name, signal)),
+    }),
+    ...(remapped && { remappedTo: remapped }),
     ...(isInSwarm(info.Swarm?.LocalNodeState) && {
       swarmRole: info.Swarm?.ControlAvailable ? 'manager' : 'worker',
     }),
@@ -113,7 +125,12 @@ export async function networkObstacle(engine: Engine, signal: AbortSignal): Prom
     : undefined;
 }
 
-const isRootless = (info: InfoAnswer): boolean => info.SecurityOptions?.includes('name=rootless') === true;
+const askPodman = async (
+  engine: Engine,
+  name: string,
+  signal: AbortSignal,
+): Promise<PodmanInfo | undefined> =>
+  isPodman(name) ? await engine.getJson<PodmanInfo>({ what, signal }, podmanInfoPath) : undefined;
 
 /** Whether Docker writes its firewall rules for nftables. It can since version 29. */
 export async function usesNftables(engine: Engine, signal: AbortSignal): Promise<boolean> {

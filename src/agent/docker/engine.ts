@@ -8,6 +8,7 @@ import Docker from 'dockerode';
 import { type Clock, withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
+import { mayWrite } from '../../base/may-write.ts';
 import { withPort } from '../../model/address.ts';
 import { engineError, engineHint } from './docker-errors.ts';
 import type { RegistryLogin } from './registry-login.ts';
@@ -25,6 +26,8 @@ const wellKnownSockets = ['/var/run/docker.sock', '/run/podman/podman.sock'] as 
 interface EngineSurroundings {
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly exists: (path: string) => boolean;
+  /** An ordinary user may see root's engine too. */
+  readonly mayUse?: (path: string) => boolean;
 }
 
 /**
@@ -34,11 +37,18 @@ interface EngineSurroundings {
  */
 export function findEngine(
   configured: string | undefined,
-  { environment, exists }: EngineSurroundings = { environment: process.env, exists: existsSync },
+  { environment, exists, mayUse }: EngineSurroundings = {
+    environment: process.env,
+    exists: existsSync,
+    mayUse: mayWrite,
+  },
 ): EngineAddress {
   const dockerHost = configured ?? environment['DOCKER_HOST'];
   if (dockerHost) return parseDockerHost(dockerHost);
-  return { kind: 'socket', path: wellKnownSockets.find((path) => exists(path)) ?? wellKnownSockets[0] };
+  const runtimeDir = environment['XDG_RUNTIME_DIR'];
+  const paths = [...wellKnownSockets, ...(runtimeDir ? [`${runtimeDir}/podman/podman.sock`] : [])];
+  const found = paths.filter((path) => exists(path));
+  return { kind: 'socket', path: found.find((path) => mayUse?.(path)) ?? found[0] ?? wellKnownSockets[0] };
 }
 
 /** The address for messages. */

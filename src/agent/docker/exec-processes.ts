@@ -204,9 +204,9 @@ async function refuseIfRunning(engine: Engine, exec: Docker.Exec, signalName: st
   if (!running) return;
   throw new SkepError(
     'Unavailable',
-    `cannot send ${signalName} to the command: this host cannot see its process`,
+    `cannot send ${signalName} to the command: this host cannot see its process, so it continues`,
     {
-      hint: "run the agent on the engine's own host, outside of any container",
+      hint: "gVisor hides processes: end it with kill in another skep exec. Otherwise run the agent on the engine's own host, outside of any container",
     },
   );
 }

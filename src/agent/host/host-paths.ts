@@ -1,8 +1,10 @@
 /** Resolves the paths that containers mount, on the file systems of this host. */
-import { chmod, mkdir, opendir, realpath, stat } from 'node:fs/promises';
+
+import { chmod, lchown, mkdir, opendir, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve as tidy } from 'node:path';
 import { errnoOf } from '../../base/core/errno.ts';
 import { engineSockets, isWithin, timeFiles } from '../../model/host-mounts.ts';
+import type { Owner } from '../core/isolation.ts';
 import { readOnlyPlaces } from '../volumes/core/volume-doctor.ts';
 import type { HostPaths, ResolvedPath } from '../volumes/host-paths.ts';
 
@@ -37,6 +39,8 @@ export function hostPaths(settingsNow: () => Settings): HostPaths {
     },
     resolve,
     makeFolder,
+    ownerOf: (path) => stat(path),
+    give: (path, { uid, gid }) => lchown(path, uid, gid),
     async isEmptyFolder(path) {
       const folder = await opendir(path);
       const first = await folder.read();
@@ -67,8 +71,8 @@ async function resolve(path: string): Promise<ResolvedPath> {
 }
 
 /** With Docker's mode, whatever the umask of the agent is. A link that leads nowhere is not followed. */
-async function makeFolder(path: string): Promise<void> {
-  if ((await resolve(dirname(path))).inode === undefined) await makeFolder(dirname(path));
+async function makeFolder(path: string, owner?: Owner): Promise<void> {
+  if ((await resolve(dirname(path))).inode === undefined) await makeFolder(dirname(path), owner);
   await mkdir(path).catch((error: unknown) => {
     if (errnoOf(error) !== 'EROFS') throw error;
     throw new Error(
@@ -76,4 +80,5 @@ async function makeFolder(path: string): Promise<void> {
     );
   });
   await chmod(path, 0o755);
+  if (owner !== undefined) await lchown(path, owner.uid, owner.gid);
 }

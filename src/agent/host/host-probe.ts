@@ -15,6 +15,14 @@ import { withDeadline } from '../../base/clock.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type EngineFacts, type HostProbe, volumePrograms } from '../core/host-doctor.ts';
+import {
+  type IsolationInfo,
+  isRootless,
+  type PodmanInfo,
+  podmanInfoPath,
+  remappedTo,
+  unlimitedOf,
+} from '../core/isolation.ts';
 import { isInSwarm } from '../core/swarm.ts';
 import type { VolumeFolderFacts } from '../volumes/core/volume-doctor.ts';
 import { volumeFolders } from './volume-folders.ts';
@@ -26,6 +34,7 @@ export interface HostProbeOptions {
   /** The process whose limit of open files counts. Undefined: this process. */
   readonly agentPid: number | undefined;
   readonly runsContainers?: boolean | undefined;
+  readonly isOrdinaryUser?: boolean | undefined;
   readonly volumeDir?: string | undefined;
   readonly clock: Clock;
   readonly signal: AbortSignal;
@@ -37,10 +46,10 @@ const writes = 24;
 
 /** Rejects only when the signal aborts. */
 export async function probeHost(options: HostProbeOptions): Promise<HostProbe> {
-  const { dataDir, engine, agentPid } = options;
+  const { dataDir, agentPid } = options;
   const find = <T>(what: string, work: (signal: AbortSignal) => Promise<T>) => found(options, what, work);
   const [engineFacts, disk, fsyncMs, openFiles, memory, kernel, unit, clockSynchronised] = await Promise.all([
-    find('the container engine', (signal) => askEngine(engine, signal)),
+    find('the container engine', (signal) => askEngine(options, signal)),
     find('the disk', () => askDisk(dataDir)),
     find('durable writes', () => timeWrites(dataDir)),
     find('the limit of open files', () => askOpenFiles(agentPid)),
@@ -91,26 +100,32 @@ async function found<T>(
   }
 }
 
-interface InfoAnswer {
+interface InfoAnswer extends IsolationInfo {
   readonly ServerVersion?: string;
   readonly Driver?: string;
   readonly LiveRestoreEnabled?: boolean;
   readonly Swarm?: { readonly LocalNodeState?: string } | null;
-  readonly CgroupVersion?: string;
   readonly Warnings?: readonly string[] | null;
   /** Only Podman sends this. */
   readonly BuildahVersion?: string;
 }
 
-async function askEngine(engine: HostProbeOptions['engine'], signal: AbortSignal): Promise<EngineFacts> {
+async function askEngine(
+  { engine, isOrdinaryUser }: HostProbeOptions,
+  signal: AbortSignal,
+): Promise<EngineFacts> {
   const info = (await getJson(engine, '/info', signal)) as InfoAnswer;
   const kind = info.BuildahVersion === undefined ? 'docker' : 'podman';
+  const isTasksOnly = isOrdinaryUser === true && isRootless(info);
+  const podman = isTasksOnly && kind === 'podman' ? await getJson(engine, podmanInfoPath, signal) : undefined;
   return {
     name: `${kind} ${info.ServerVersion ?? 'unknown'}`,
     driver: info.Driver ?? 'unknown',
     liveRestore: info.LiveRestoreEnabled === true,
     isInSwarm: isInSwarm(info.Swarm?.LocalNodeState),
     cgroupVersion: info.CgroupVersion ?? '1',
+    rootless: isTasksOnly ? { unlimited: unlimitedOf(info, podman as PodmanInfo | undefined) } : undefined,
+    remappedTo: remappedTo(info),
     warnings: info.Warnings ?? [],
   };
 }

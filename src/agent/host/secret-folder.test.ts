@@ -42,3 +42,17 @@ test.skipIf(because(noRoot))(
     expect(seen({ uid: 5 })).toEqual(wanted.map(([path, mode, , gid]) => [path, mode, 5, gid]));
   },
 );
+
+test.skipIf(because(noRoot))('with userns-remap a secret belongs to the user that the container sees', () => {
+  const top = mkdtempSync(join(tmpdir(), 'skep-owners-'));
+  const folder = secretFolder({ socket: join(top, 'socket'), dataDir: top }, () => ({
+    uid: 300_000,
+    gid: 400_000,
+  }));
+  onTestFinished(() => {
+    folder.remove('one');
+    rmSync(top, { recursive: true });
+  });
+  folder.write('one', 'key', Buffer.from('x'), { uid: 70, mode: 0o400 });
+  expect(lstatSync(folder.pathOf('one', 'key'))).toMatchObject({ uid: 300_070, gid: 400_000 });
+});

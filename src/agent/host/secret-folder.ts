@@ -2,10 +2,10 @@
  * Keeps secrets in a tmpfs that the host has already. The agent may not mount one, and under systemd the engine would not
  * see it.
  */
+
 import { createHash } from 'node:crypto';
 import {
   chmodSync,
-  chownSync,
   existsSync,
   lchownSync,
   lstatSync,
@@ -20,8 +20,10 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { errnoOf } from '../../base/core/errno.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import type { SecretFolder } from '../secrets/folder.ts';
+import type { Owner } from '../core/isolation.ts';
+import type { FileAccess, SecretFolder } from '../secrets/folder.ts';
 
 /** tmpfs and ramfs, as statfs(2) names them. */
 const memoryTypes = [0x01021994, 0x858458f6];
@@ -46,14 +48,26 @@ function makeRoot(root: string): void {
   if (!isPrivate(root)) throw new SkepError('InvalidConfig', `other users have access to ${root}: remove it`);
 }
 
-/** The directory lies beside the socket, or else in /dev/shm. The data directory tells the agents of one host apart. */
-export function secretFolder({
-  socket,
-  dataDir,
-}: {
-  readonly socket: string;
-  readonly dataDir: string;
-}): SecretFolder {
+/** Gives a file to a user of a container. Root of a container is this agent's user, unless the engine remaps it. */
+function give(path: string, { uid = 0, gid = 0 }: Omit<FileAccess, 'mode'>, root: Owner | undefined): void {
+  if (root !== undefined) return lchownSync(path, root.uid + uid, root.gid + gid);
+  try {
+    lchownSync(path, uid || -1, gid || -1);
+  } catch (cause) {
+    if (errnoOf(cause) !== 'EPERM') throw cause;
+    const message = `this agent is not root, so it cannot give a secret or a file to ${uid}:${gid}`;
+    throw new SkepError('InvalidRequest', message, { cause });
+  }
+}
+
+/**
+ * The directory lies beside the socket, or else in /dev/shm. The data directory tells the agents of one host apart.
+ * @param remappedTo who root of a container is on this host, with `userns-remap`
+ */
+export function secretFolder(
+  { socket, dataDir }: { readonly socket: string; readonly dataDir: string },
+  remappedTo: () => Owner | undefined = () => undefined,
+): SecretFolder {
   const own = `secrets-${createHash('sha256').update(dataDir).digest('hex').slice(0, 12)}`;
   const root = isInMemory(dirname(socket)) ? `${socket}.${own}` : `/dev/shm/skep-${own}`;
   const pathOf = (owner: string, name: string): string => join(root, owner, name);
@@ -65,7 +79,7 @@ export function secretFolder({
       return isPrivate(root) && isFile(path) ? readFileSync(path) : undefined;
     },
     readFolder: (owner, name) => (isPrivate(root) ? filesBelow(pathOf(owner, name)) : undefined),
-    write(owner, name, content, { uid = -1, gid = -1, mode } = { mode: 0o600 }) {
+    write(owner, name, content, { mode, ...access } = { mode: 0o600 }) {
       const path = pathOf(owner, name);
       makeRoot(root);
       mkdirSync(dirname(path), { recursive: true });
@@ -76,7 +90,7 @@ export function secretFolder({
       // It is cut afterwards, so that no reader finds it empty.
       writeFileSync(path, content, { flag: isThere ? 'r+' : 'w' });
       truncateSync(path, content.length);
-      chownSync(path, uid, gid);
+      give(path, access, remappedTo());
       chmodSync(path, mode);
     },
     writeFolder(owner, name, entries, { uid, gid }) {
@@ -88,7 +102,7 @@ export function secretFolder({
         if (existsSync(path)) return;
         makeFolder(dirname(path));
         mkdirSync(path);
-        chownSync(path, uid ?? -1, gid ?? -1);
+        give(path, { uid, gid }, remappedTo());
         chmodSync(path, 0o755);
       };
       mkdirSync(dirname(top), { recursive: true });
@@ -98,7 +112,7 @@ export function secretFolder({
         makeFolder(kind === 'directory' ? path : dirname(path));
         if (kind === 'file') writeFileSync(path, content);
         if (kind === 'symlink') symlinkSync(content, path);
-        lchownSync(path, uid ?? (had?.uid || -1), gid ?? (had?.gid || -1));
+        give(path, { uid: uid ?? had?.uid, gid: gid ?? had?.gid }, remappedTo());
         // An agent that is not root could not empty a directory that its owner may not write.
         if (kind !== 'symlink')
           chmodSync(path, kind === 'file' || process.getuid?.() === 0 ? mode : mode | 0o700);

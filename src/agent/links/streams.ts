@@ -320,14 +320,25 @@ async function pumpInput(socket: Socket, process: ProcessStream): Promise<void> 
   for await (const data of socket.messages) {
     const frame = typeof data === 'string' ? undefined : unpackFrame(data);
     if (frame?.channel === 'stdin') await process.write(frame.payload);
-    if (frame?.channel === 'control') await control(process, frame.payload);
+    if (frame?.channel === 'control') await control(socket, process, frame.payload);
   }
 }
 
-async function control(process: ProcessStream, payload: Uint8Array): Promise<void> {
+async function control(socket: Socket, process: ProcessStream, payload: Uint8Array): Promise<void> {
   const message = controlSchema.parse(JSON.parse(new TextDecoder().decode(payload)));
   if (message.kind === 'resize') await process.resize(message.size);
-  if (message.kind === 'signal') await process.kill(message.name);
+  if (message.kind === 'signal')
+    await process.kill(message.name).catch((error: unknown) => {
+      if (!(error instanceof SkepError)) throw error;
+      // Otherwise Ctrl-C would do nothing, and say nothing.
+      const { code, message: text, hint } = error;
+      return sendControl(socket, {
+        kind: 'notice',
+        code,
+        message: text,
+        ...(hint !== undefined && { hint }),
+      });
+    });
   if (message.kind === 'endInput') process.endInput();
 }
 

@@ -5,6 +5,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { Socket } from '../../base/socket.ts';
 import type { CellContext } from '../cell-context.ts';
 import type { CellOptions } from '../cell-parts.ts';
+import { ownersWarning } from '../core/isolation.ts';
 import { sendData } from '../links/send.ts';
 import type { StreamService } from '../links/streams.ts';
 import { BackupService } from './backups/service.ts';
@@ -12,7 +13,10 @@ import { CellCopies } from './cell-copies.ts';
 
 /** @param options has the ports of the host that an ask may need */
 export function volumeAsks(cell: CellContext, options: CellOptions): StreamService<VolumeAsk> {
-  const backups = new BackupService(cell, options.backupTools, options.imageFiles);
+  const backups = new BackupService(cell, options.backupTools, options.imageFiles, async (path) => {
+    const owner = await options.hostPaths?.ownerOf(path);
+    return owner && ownersWarning(owner, cell.engine.status.remappedTo);
+  });
   const copies = new CellCopies(cell, options.copier, options.imageFiles);
   return {
     async serve(socket, ask, signal) {

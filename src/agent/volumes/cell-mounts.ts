@@ -15,6 +15,7 @@ import type { ImageFiles } from './image-files.ts';
 import type { ImageMounting, MountingCell, Starting } from './image-mounts.ts';
 import { addImageMounts } from './image-mounts.ts';
 import { compareWriters, MountWait, onDisk, openVolume } from './open.ts';
+import { requireOwners } from './remapped.ts';
 
 const firstLookMs = 100;
 const lastLookMs = 3_000;
@@ -199,6 +200,7 @@ export class CellMounts {
     const {
       volumes: { folders },
       adopted,
+      engine,
       signal,
     } = this.#options.cell();
     const label = await onDisk(() => folders.read(record.data));
@@ -211,6 +213,7 @@ export class CellMounts {
       ...(label.docker && { adopted: { name: label.docker.name, isWhole: mount.subpath === undefined } }),
     } as const;
     const { path: root } = await onDisk(() => this.#paths.resolve(folders.pathOf(record.data)));
+    await requireOwners(this.#paths, { name: volumeText(record), path: root }, engine.status.remappedTo);
     if (mount.subpath === undefined) {
       const isTaken = prepared.mounts.some((one) => one.kind === 'folder' && one.source === root);
       const isFilled =
@@ -289,7 +292,7 @@ export class CellMounts {
       return found.path;
     }
     if (!isMade) throw new MountWait(`${path} does not exist on the host. Create it, or mount its disk`);
-    await onDisk(() => this.#paths.makeFolder(found.path));
+    await onDisk(() => this.#paths.makeFolder(found.path, this.#options.cell().engine.status.remappedTo));
     return await this.#resolve(prepared, path, false, check);
   }
 

@@ -1,5 +1,7 @@
 /** The interface to the paths of a host that containers mount. */
+
 import type { HostMounts } from '../../model/host-mounts.ts';
+import type { Owner } from '../core/isolation.ts';
 
 export interface ResolvedPath {
   /** Without links. Of a path that is missing, the part that exists is resolved. */
@@ -13,6 +15,8 @@ export interface HostPaths {
   allowed(): Promise<HostMounts>;
   resolve(path: string): Promise<ResolvedPath>;
   /** Makes the directory and those above it. */
-  makeFolder(path: string): Promise<void>;
+  makeFolder(path: string, owner?: Owner): Promise<void>;
+  ownerOf(path: string): Promise<Owner>;
+  give(path: string, owner: Owner): Promise<void>;
   isEmptyFolder(path: string): Promise<boolean>;
 }

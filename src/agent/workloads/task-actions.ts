@@ -2,6 +2,7 @@
 
 import { messageOf } from '../../base/core/errors.ts';
 import { defaults } from '../../model/defaults.ts';
+import { rootNeedsOf } from '../../model/rootless.ts';
 import { startFailure } from '../../model/start-failure.ts';
 import type { Task } from '../../model/task.ts';
 import type { CellContext } from '../cell-context.ts';
@@ -9,6 +10,7 @@ import type { Container } from '../core/container.ts';
 import { taskSpec } from '../core/container-spec.ts';
 import { withDockerRights } from '../core/docker-rights.ts';
 import { exitReason } from '../core/exit-reason.ts';
+import { refuseRootNeeds, rootlessOf } from '../core/isolation.ts';
 import { hiddenError } from '../core/start-error.ts';
 import { hasLostClient, leftReason, type TaskStep, type TaskView } from '../core/task-step.ts';
 import { isNoAnswer } from '../engine.ts';
@@ -161,9 +163,10 @@ export class TaskActions {
     unwanted: AbortSignal,
     start: (id: string) => Promise<void>,
   ): Promise<void> {
-    const { images, mounts, engine, log } = this.#cell;
+    const { config, images, mounts, engine, log } = this.#cell;
     try {
       requireRights(this.#cell, task);
+      refuseRootNeeds(config.cellId, rootlessOf(config, engine.status), rootNeedsOf(task));
       await this.#cell.secrets.ensure(attempt.key, task, unwanted);
       await images.ensure(task.image, { signal: unwanted, pull: task.pull });
       await attempt.client?.arrival(this.#cell.clock, unwanted);

@@ -94,6 +94,8 @@ export function refusalShort(refusal: Refusal, need: Need | undefined, lostWith:
       return 'its sidecars need a cell with a newer release';
     case 'steps':
       return 'its steps need a cell with busybox-static';
+    case 'rootless':
+      return 'needs a cell whose agent is root';
     case 'none':
       return 'no cell can take it';
     default:

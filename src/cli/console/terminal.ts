@@ -46,13 +46,13 @@ export async function joinConsole(cli: Cli, socket: Socket, options: ConsoleOpti
   const restoreTerminal = (): void => {
     if (isRaw) io.stdin.setRawMode?.(false);
   };
+  const warn = (message: string, hint: string | undefined): void => {
+    cli.warn(`skep: ${options.name}: ${escapeText(message)}`);
+    if (hint !== undefined) cli.warn(`  hint: ${escapeText(hint)}`);
+  };
   const failed = (error: unknown): void => {
     restoreTerminal();
-    if (!signal.aborted) {
-      cli.warn(`skep: ${options.name}: ${escapeText(messageOf(error))}`);
-      const hint = error instanceof SkepError ? error.hint : undefined;
-      if (hint !== undefined) cli.warn(`  hint: ${escapeText(hint)}`);
-    }
+    if (!signal.aborted) warn(messageOf(error), error instanceof SkepError ? error.hint : undefined);
     socket.close();
   };
   /** The exit status once this side has left; undefined before. */
@@ -74,7 +74,8 @@ export async function joinConsole(cli: Cli, socket: Socket, options: ConsoleOpti
   };
   // Only the cell knows whether a main process has a terminal.
   const onControl = (control: Control): void => {
-    options.onControl?.(control);
+    if (options.onControl !== undefined) options.onControl(control);
+    else if (control.kind === 'notice') warn(control.message, control.hint);
     if (control.kind !== 'opened' || control.tty !== true) return;
     useTerminal();
     sendSize(cli, socket);

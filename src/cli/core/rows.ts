@@ -16,6 +16,7 @@ import { instanceName } from '../../model/instance-name.ts';
 import { noNewContainers } from '../../model/new-containers.ts';
 import { reservedDiskMb, reservedMb } from '../../model/resources.ts';
 import { nextStartOf } from '../../model/restart-policy.ts';
+import { rootlessText } from '../../model/rootless.ts';
 import type { Task } from '../../model/task.ts';
 import { callbackTrouble } from '../../model/task-callback.ts';
 import { isBound } from '../../model/trouble.ts';
@@ -248,7 +249,8 @@ function cellState({ presence, spec, instances, tasks }: CellView): string {
 function cellReason({ presence, spec }: CellView): string {
   if (!presence.engine.ok) return presence.engine.reason ?? 'the container engine does not answer';
   const set = spec?.drain ?? spec?.cordon;
-  return set === undefined ? (noNewContainers(presence.troubles) ?? '') : byWhom(set);
+  if (set !== undefined) return byWhom(set);
+  return noNewContainers(presence.troubles) ?? (presence.rootless ? rootlessText(presence.rootless) : '');
 }
 
 const byWhom = ({ by, reason }: { readonly by: string; readonly reason: string }): string =>

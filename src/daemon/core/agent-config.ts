@@ -193,7 +193,7 @@ const acmeSchema = z.strictObject({
 export const agentConfigSchema = z.strictObject({
   /** Name of the host in the cluster. Do not change it after the first start. */
   name: cellIdSchema,
-  /** Directory for everything that the agent keeps: certificates, the store, backups. */
+  /** Directory for everything that the agent keeps: certificates, the store, backups. A user who is not root gets `~/.local/state/skep/HOSTNAME`. */
   dataDir: absolutePath.default('/var/lib/skep'),
   /** Local socket of the API, for root and the group `skep`. */
   socket: absolutePath.default('/run/skep/skep.sock'),

@@ -10,6 +10,7 @@ import { cellLabels } from '../../model/cell-labels.ts';
 import type { CellSpec } from '../../model/cell-spec.ts';
 import { type CellId, instanceName } from '../../model/ids.ts';
 import { noNewContainers } from '../../model/new-containers.ts';
+import { rootlessText } from '../../model/rootless.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { Figures } from '../figures.ts';
 import { cellView } from '../rows.ts';
@@ -79,6 +80,7 @@ function reasonOf({ presence, spec, claims, tasks }: Known): string {
     const word = spec?.drain === undefined ? 'cordoned' : 'drained';
     reasons.push(`${word} by ${told.by}${told.reason === '' ? '' : `: ${told.reason}`}`);
   }
+  if (presence?.rootless !== undefined) reasons.push(rootlessText(presence.rootless));
   return clipText(reasons.join('; '));
 }
 

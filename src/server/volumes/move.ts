@@ -24,7 +24,7 @@ import { latestState } from '../write.ts';
 import { refuseOlderHome } from './image-data.ts';
 import type { JobKind } from './jobs.ts';
 import type { RunningJob } from './running-job.ts';
-import { togetherWith, whyNoTarget } from './targets.ts';
+import { togetherWith, whyNoTarget, whyOtherOwners } from './targets.ts';
 import { type Arrival, type Transfer, withTransfer } from './transfer.ts';
 
 type Move = RunningJob<'move'>;
@@ -58,6 +58,11 @@ export function refuseTarget(
   if (why !== undefined)
     throw new SkepError('InvalidStateTransition', `cell ${to} ${why}`, { hint: `see: skep cell show ${to}` });
   refuseOlderHome(replica.state, volumes, to);
+  const [owners] = volumes.flatMap((volume) => whyOtherOwners(replica.state, volume, to) ?? []);
+  if (owners !== undefined)
+    throw new SkepError('InvalidStateTransition', owners, {
+      hint: 'choose a cell with the same userns-remap',
+    });
   const obstacle = explainer?.obstacleOn(replica.state, volumes, to);
   if (obstacle === undefined) return;
   throw new SkepError('InsufficientResources', obstacle, {

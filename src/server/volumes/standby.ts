@@ -21,7 +21,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import type { JobKind } from './jobs.ts';
 import type { RunningJob } from './running-job.ts';
-import { hasSet, togetherWith, whyNoTarget } from './targets.ts';
+import { hasSet, togetherWith, whyNoTarget, whyOtherOwners } from './targets.ts';
 import { CellFault, withTransfer } from './transfer.ts';
 
 /** A cell that restarts gets its copy refreshed when it is back. That is cheaper than a new copy elsewhere. */
@@ -66,7 +66,7 @@ const lostAtOf = ({ roster, cells }: ClusterState, cellId: CellId): Millis | und
 
 const mayTake = (state: ClusterState, volume: Volume, cellId: CellId): boolean =>
   cellId !== volume.home &&
-  whyNoTarget(state, cellId) === undefined &&
+  (whyNoTarget(state, cellId) ?? whyOtherOwners(state, volume, cellId)) === undefined &&
   (state.cellSpecs.get(cellId)?.value.cordon === undefined || cellId === standbyCopyOf(volume)?.cellId);
 
 function hasTarget(state: ClusterState, volume: Volume): boolean {

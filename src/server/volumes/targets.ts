@@ -22,6 +22,18 @@ export function whyNoTarget({ cells, cellSpecs }: ClusterState, cellId: CellId):
   return problem === undefined ? undefined : `cannot use its disk: ${problem}`;
 }
 
+/** Why the files of the volume would have other owners in the containers of that cell. A home that is away says nothing. */
+export function whyOtherOwners(
+  { cells }: ClusterState,
+  { home }: Volume,
+  cellId: CellId,
+): string | undefined {
+  const [from, to] = [home && cells.get(home)?.value, cells.get(cellId)?.value];
+  if (from === undefined || to === undefined || from.remappedTo === to.remappedTo) return undefined;
+  const rootOn = ({ cellId: id, remappedTo = '0:0' }: typeof to): string => `${remappedTo} on ${id}`;
+  return `the files would have wrong owners: with Docker's userns-remap, root of a container is ${rootOn(from)}, but ${rootOn(to)}`;
+}
+
 /** Whether the cell is there, and does not say that the set is missing. */
 export function hasSet({ cells }: ClusterState, { cellId, id }: { cellId: CellId; id: string }): boolean {
   const disk = cells.get(cellId)?.value.volumeDisk;

@@ -98,6 +98,8 @@ export function fakeHostPaths(
       inode: path.endsWith('/missing') ? undefined : (links.get(path) ?? path),
     }),
     makeFolder: async () => undefined,
+    ownerOf: async () => ({ uid: 0, gid: 0 }),
+    give: async () => undefined,
     isEmptyFolder: async () => false,
   };
 }

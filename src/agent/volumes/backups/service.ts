@@ -18,15 +18,25 @@ import { backUp, snapshotsIfAny } from './back-up.ts';
 import type { BackupTools, OpenRepository } from './ports.ts';
 import { type BackupCell, fillSet, type Work } from './work.ts';
 
+/** Why the files in a directory may have wrong owners on this host. */
+type DoubtOwners = (path: string) => Promise<string | undefined>;
+
 export class BackupService implements StreamService<BackupAsk> {
   readonly #cell: BackupCell;
   readonly #tools: BackupTools | undefined;
   readonly #imageFiles: ImageFiles | undefined;
+  readonly #doubtOwners: DoubtOwners | undefined;
   readonly #turns = new Map<string, Limit>();
   /** A listing takes no lock and needs no turn. But each restic takes a second and 60 MB to check the password. */
   readonly #listings = limit(2);
 
-  constructor(cell: BackupCell, tools: BackupTools | undefined, imageFiles: ImageFiles | undefined) {
+  constructor(
+    cell: BackupCell,
+    tools: BackupTools | undefined,
+    imageFiles: ImageFiles | undefined,
+    doubtOwners?: DoubtOwners,
+  ) {
+    this.#doubtOwners = doubtOwners;
     this.#cell = cell;
     this.#tools = tools;
     this.#imageFiles = imageFiles;
@@ -80,7 +90,7 @@ export class BackupService implements StreamService<BackupAsk> {
           // The cell deletes an incomplete set by itself.
           if (ask.mustBeWhole !== true || lacks.length === 0)
             await cell.volumes.folders.complete(ask.set.id, { signal });
-          return { lacks };
+          return { lacks, owners: await this.#doubtOwners?.(cell.volumes.folders.pathOf(ask.set.id)) };
         });
       case 'export':
         return exportVolume(work, socket, ask);

@@ -7,6 +7,7 @@ import type { AuctionCell, Work } from '../../../model/auction.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
 import type { PlacementRules } from '../../../model/placement.ts';
 import { listed } from '../../../model/refusal-cause.ts';
+import { lackedBy, lrpNeeds, needsText, type RootNeed, withoutText } from '../../../model/rootless.ts';
 import { storageFilters } from '../volumes/storage-filters.ts';
 import { constraints } from './constraint-filter.ts';
 import type { Filter, Seat } from './filter.ts';
@@ -84,13 +85,30 @@ const ociRuntime: Filter = {
   }),
 };
 
-/** Filters that depend only on the cell and the rules. Their results are kept for the whole auction. */
+const needingRoot = ({ cell: { rootless } }: Seat, work: Work): RootNeed[] =>
+  rootless === undefined ? [] : lackedBy(rootless, work.kind === 'lrp' ? lrpNeeds : (work.rootNeeds ?? []));
+
+const root: Filter = {
+  name: 'root',
+  // Other cells are nearer, unless the constraints of the work choose this one.
+  effort: (_seat, { rules }) => (rules.constraints === undefined ? 50 : 0.5),
+  applies: () => true,
+  passes: (seat, work) => seat.cell.rootless === undefined || needingRoot(seat, work).length === 0,
+  cause: () => ({ code: 'rootless' }),
+  lack: (seat, work) => ({
+    lacks: `root, for ${needsText(needingRoot(seat, work))}`,
+    change: `add a cell whose agent is root, or ${withoutText(needingRoot(seat, work))}`,
+  }),
+};
+
+/** Filters that depend only on the cell and on the class of the work. Their results are kept for the whole auction. */
 export const fixedFilters: readonly Filter[] = [
   platform,
   volumeDrivers,
   placementTags,
   ociRuntime,
   constraints,
+  root,
 ];
 
 export const homeOf = (work: Work): CellId | undefined => (work.kind === 'lrp' ? work.home : undefined);

@@ -243,6 +243,7 @@ function nature(cell: AuctionCell): string {
     runtimes,
     overheadMemoryMb,
     cell.isServer,
+    cell.rootless,
     cell.allowed,
     cell.hasServiceAddresses,
     cell.runsSidecars,

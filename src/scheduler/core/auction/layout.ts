@@ -57,7 +57,9 @@ export function createLayouts(pool: Pool, baseOf: Readonly<Record<Work['kind'], 
 }
 
 /** Work with equal keys may use the same cells in the same groups. */
-export function classKey({ kind, rules }: Work): string {
+export function classKey(work: Work): string {
+  const { rules } = work;
+  const kind = work.kind === 'task' && work.rootNeeds ? `task ${work.rootNeeds.join()}` : work.kind;
   const { os, arch, tags, runtime, volumeDrivers, spreadBy } = rules;
   if (isPlain(rules)) return kind;
   const sets = [tags, volumeDrivers].map((words) => (words.length > 1 ? words.toSorted() : words));

@@ -13,6 +13,7 @@ import type { CellId } from '../../../model/ids.ts';
 import { needsOf } from '../../../model/needs.ts';
 import { noNewContainers } from '../../../model/new-containers.ts';
 import { withOverhead } from '../../../model/resources.ts';
+import { requiredTagsOf } from '../../../model/rootless.ts';
 import type { CellStorage } from '../../../model/storage.ts';
 import { volumeRecords } from '../../../model/volume.ts';
 import { isFull } from '../../../model/volume-disk.ts';
@@ -99,10 +100,11 @@ export function plainCell(
     arch: presence.arch,
     labels: cellLabels(presence, spec),
     isServer: presence.serving?.is === true,
-    requiredTags: presence.requiredTags,
+    requiredTags: requiredTagsOf(presence),
     optionalTags: presence.optionalTags,
     volumeDrivers: presence.volumeDrivers,
     runtimes: presence.runtimes,
+    rootless: presence.rootless,
     allowed: presence.allowed && { ...presence.allowed, bindsAddresses: presence.bindsAddresses },
     hasServiceAddresses: presence.knows?.includes(serviceAddresses) === true,
     runsSidecars: cellKnows(presence, capabilities.sidecars),

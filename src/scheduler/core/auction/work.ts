@@ -1,9 +1,11 @@
 /** Instances and tasks that need a place, as the auction sees them. */
+
 import type { LrpWork, TaskWork } from '../../../model/auction.ts';
 import { cellOfIndex, type DesiredLrp } from '../../../model/desired-lrp.ts';
 import type { CellId, TaskGuid } from '../../../model/ids.ts';
 import { needsOf } from '../../../model/needs.ts';
 import { type Limited, type Resources, reservedDiskMb, reservedMb } from '../../../model/resources.ts';
+import { rootNeedsOf } from '../../../model/rootless.ts';
 import type { Task } from '../../../model/task.ts';
 
 const noPorts: readonly number[] = [];
@@ -33,7 +35,14 @@ export function lrpWork(desired: DesiredLrp, index: number, home?: CellId): LrpW
 }
 
 export function taskWork(guid: TaskGuid, task: Task): TaskWork {
-  return { kind: 'task', guid, resources: resourcesOf(task), rules: task.placement, needs: needsOf(task) };
+  return {
+    kind: 'task',
+    guid,
+    resources: resourcesOf(task),
+    rules: task.placement,
+    needs: needsOf(task),
+    rootNeeds: rootNeedsOf(task),
+  };
 }
 
 /** What an instance or a task takes from a cell. Sidecars take no slot. A limit of 0 reserves nothing. */

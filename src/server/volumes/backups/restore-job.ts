@@ -31,8 +31,11 @@ type Running = RunningJob<'restore'> | RunningJob<'import'>;
 
 const stopDeadlineMs = 15 * 60_000;
 const pollMs = 200;
-/** `lacks`: directories that have joined the old data. An older cell does not say. */
-const completedSchema = z.object({ lacks: z.array(z.string()).optional() });
+/** `lacks`: directories that have joined the old data. `owners`: why they may be wrong. An older cell does not say. */
+const completedSchema = z.object({
+  lacks: z.array(z.string()).optional(),
+  owners: z.string().max(300).optional(),
+});
 
 /** The record of the volume, or the one that it gets when the job begins. */
 export function volumeOrNew({ replica, clock, rng }: ApiContext, id: VolumeId): Volume {
@@ -48,6 +51,11 @@ export function volumeOrNew({ replica, clock, rng }: ApiContext, id: VolumeId): 
  */
 export function receivingCell(state: ClusterState, volume: Volume, wanted: CellId | undefined): CellId {
   const named = wanted ?? volume.home;
+  if (named !== undefined && state.cells.get(named)?.value.rootless !== undefined)
+    throw new SkepError('InvalidStateTransition', `cell ${named} runs without root, so it keeps no volumes`, {
+      field: 'cell',
+      hint: 'name another cell with --cell CELL',
+    });
   if (named !== undefined && state.cells.has(named)) return named;
   if (named !== undefined && named !== volume.home) throw noSuchCell(state, named);
   if (named !== undefined) {
@@ -217,7 +225,7 @@ async function makeItCount(running: Running, set: string): Promise<void> {
     joined,
     mustBeWhole: job.allowMissing !== true,
   } as const;
-  const { lacks = [] } = await askAboutBackups(running, job.to, ask, completedSchema);
+  const { lacks = [], owners } = await askAboutBackups(running, job.to, ask, completedSchema);
   refuseMissing(running, lacks);
   const at = context.clock.now();
   const backup = job.kind === 'restore' ? job.backup : undefined;
@@ -235,7 +243,7 @@ async function makeItCount(running: Running, set: string): Promise<void> {
       : `. Warning: it has nothing in ${clipReason(lacks.join(', '))}, a VOLUME of the image, so the program starts empty there. To roll back: skep volume use ${volumeText(volume)}`;
   await running.finish(
     change,
-    `${sourceText(job)} counts now on ${job.to}${kept}${warning}`,
+    `${sourceText(job)} counts now on ${job.to}${kept}${warning}${owners === undefined ? '' : `. Warning: ${owners}`}`,
     'volume.restored',
   );
 }

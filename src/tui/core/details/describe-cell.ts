@@ -6,6 +6,7 @@ import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import { formatMb } from '../../../base/core/text.ts';
 import { roughSpan } from '../../../base/core/words.ts';
 import { cellLabels } from '../../../model/cell-labels.ts';
+import { requiredTagsOf, rootlessText } from '../../../model/rootless.ts';
 import { grouped } from '../columns-format.ts';
 import type { PageContext } from '../page.ts';
 import type { TextLine } from '../text-line.ts';
@@ -50,11 +51,11 @@ export function cannotLandLines(
   context: PageContext,
 ): readonly TextLine[] {
   const obstacles = obstacleLines(cell, context);
-  const tags = cell.presence.requiredTags;
+  const tags = requiredTagsOf(cell.presence);
+  const { rootless } = cell.presence;
+  const takes = rootless === undefined ? 'Skep may place anything here that fits.' : rootlessText(rootless);
   return [
-    ...(obstacles.length === 0
-      ? [{ text: 'Skep may place anything here that fits.', role: 'ok' as const }]
-      : obstacles),
+    ...(obstacles.length === 0 ? [{ text: takes, role: 'ok' as const }] : obstacles),
     ...(tags.length === 0
       ? []
       : [{ text: `Only for work that asks for the tags ${tags.join(' ')}.`, role: 'warn' as const }]),
@@ -115,7 +116,8 @@ function roomLines(cell: CellView): readonly TextLine[] {
   ];
 }
 
-function tagLines({ presence: { requiredTags, optionalTags } }: CellView): readonly TextLine[] {
+function tagLines({ presence }: CellView): readonly TextLine[] {
+  const [requiredTags, optionalTags] = [requiredTagsOf(presence), presence.optionalTags];
   return [
     ...(requiredTags.length === 0 ? [] : [{ key: 'required tags', text: requiredTags.join(' ') }]),
     ...(optionalTags.length === 0 ? [] : [{ key: 'optional tags', text: optionalTags.join(' ') }]),

@@ -1,0 +1,113 @@
+/** Engines whose containers are not the users of the host: rootless ones, and Docker with `userns-remap`. */
+import { SkepError } from '../../base/core/errors.ts';
+import {
+  type Controller,
+  controllers,
+  lackedBy,
+  needsText,
+  type Rootless,
+  type RootNeed,
+  withoutText,
+} from '../../model/rootless.ts';
+
+export interface Owner {
+  readonly uid: number;
+  readonly gid: number;
+}
+
+/** A part of the engine's answer to `/info`. */
+export interface IsolationInfo {
+  readonly SecurityOptions?: readonly string[] | null;
+  /** Podman 4 says it only here. */
+  readonly Rootless?: boolean;
+  readonly DockerRootDir?: string;
+  readonly CgroupVersion?: string;
+  readonly CgroupDriver?: string;
+  readonly MemoryLimit?: boolean;
+  readonly CpuCfsQuota?: boolean;
+  readonly PidsLimit?: boolean;
+}
+
+/** Only this answer of Podman says which limits work. Its `/info` does not look at what the user may do. */
+export const podmanInfoPath = '/v4.0.0/libpod/info';
+export interface PodmanInfo {
+  readonly host?: { readonly cgroupControllers?: readonly string[] | null };
+}
+
+export const isRootless = (info: IsolationInfo): boolean =>
+  info.Rootless === true || info.SecurityOptions?.includes('name=rootless') === true;
+
+/** Docker names its directory after the ids, as in /var/lib/docker/300000.300000. */
+export function remappedTo({
+  SecurityOptions: options,
+  DockerRootDir: root = '',
+}: IsolationInfo): Owner | undefined {
+  const [, uid, gid] = (options?.includes('name=userns') && /\/(\d+)\.(\d+)$/.exec(root)) || [];
+  return uid === undefined ? undefined : { uid: Number(uid), gid: Number(gid) };
+}
+
+export const ownerText = ({ uid, gid }: Owner): string => `${uid}:${gid}`;
+
+/** A user can set limits only with the controllers that systemd delegates under cgroup v2. */
+export function unlimitedOf(info: IsolationInfo, podman?: PodmanInfo): Controller[] {
+  if (info.CgroupVersion !== '2' || info.CgroupDriver !== 'systemd') return [...controllers];
+  const says = { memory: info.MemoryLimit, cpu: info.CpuCfsQuota, pids: info.PidsLimit };
+  return controllers.filter(
+    (name) => !(podman ? podman.host?.cgroupControllers?.includes(name) : says[name]),
+  );
+}
+
+/** Undefined for most cells. An engine that has never answered may be rootless, so no volume may come meanwhile. */
+export const rootlessOf = (
+  { isOrdinaryUser }: { readonly isOrdinaryUser?: boolean | undefined },
+  engine: {
+    readonly containersPath?: string;
+    readonly isRootless?: boolean;
+    readonly unlimited?: readonly Controller[] | undefined;
+  },
+): Rootless | undefined =>
+  isOrdinaryUser && (engine.isRootless || engine.containersPath === undefined)
+    ? { unlimited: [...(engine.unlimited ?? controllers)] }
+    : undefined;
+
+/** The auction knows this too, but a cell may have changed since. */
+export function refuseRootNeeds(
+  cellId: string,
+  rootless: Rootless | undefined,
+  asked: readonly RootNeed[],
+): void {
+  const lacked = rootless === undefined ? [] : lackedBy(rootless, asked);
+  if (lacked.length === 0) return;
+  throw new SkepError(
+    'InvalidRequest',
+    `cell ${cellId} runs without root, so it has no ${needsText(lacked)}`,
+    {
+      hint: withoutText(lacked),
+    },
+  );
+}
+
+/** Docker gives containers this many ids, unless /etc/subuid has more. */
+const remappedIds = 65_536;
+
+/** Whether containers know the owner of a directory. They see all others as `nobody`. */
+export const isRemapped = (owner: Owner, root: Owner): boolean =>
+  owner.uid >= root.uid && owner.uid < root.uid + remappedIds;
+
+/** useradd gives subordinate ids from here on. */
+const firstSubordinateId = 100_000;
+
+/**
+ * An archive or a backup has the owners of the host that made it.
+ * @param owner that of its top directory
+ */
+export function ownersWarning(owner: Owner, root: Owner | undefined): string | undefined {
+  const belongs = `it belongs to ${ownerText(owner)}`;
+  if (root === undefined)
+    return owner.uid < firstSubordinateId
+      ? undefined
+      : `${belongs}. If it comes from a host with userns-remap, its owners are wrong here: see docs/isolation.md`;
+  return isRemapped(owner, root)
+    ? undefined
+    : `${belongs}, but Docker remaps root to ${ownerText(root)} here. No container gets it until you change its owners: see docs/isolation.md`;
+}

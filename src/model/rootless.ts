@@ -1,0 +1,72 @@
+/** A cell whose agent and engine run as an ordinary user. It runs only tasks, and only those that need no root. */
+import { z } from 'zod';
+import { usesOf } from './secret-use.ts';
+import type { Task } from './task.ts';
+
+/** The controllers of the kernel that set limits. */
+export const controllers = ['memory', 'cpu', 'pids'] as const;
+export type Controller = (typeof controllers)[number];
+
+export const rootlessSchema = z.object({
+  /** The limits that it cannot enforce: `memory`, `cpu`, `pids`. */
+  unlimited: z.array(z.string()).max(16),
+});
+export type Rootless = Readonly<z.infer<typeof rootlessSchema>>;
+
+/** Such a cell requires this tag, which is too long to ask for. So a leader of an older release gives it no work. */
+export const rootlessTag =
+  'none: this cell runs without root, and an older release does not know what it cannot do, so it gets no work until all servers are upgraded';
+
+/** The tags that its operator requires. An older server drops `rootless`, and then the cell stays closed. */
+export const requiredTagsOf = (cell: {
+  readonly requiredTags: readonly string[];
+  readonly rootless?: Rootless | undefined;
+}): readonly string[] =>
+  cell.rootless === undefined ? cell.requiredTags : cell.requiredTags.filter((tag) => tag !== rootlessTag);
+
+const needs = {
+  lrp: { what: 'LRPs', without: 'run it as a task' },
+  memory: { what: 'memory limits', without: 'give it -m 0' },
+  cpu: { what: 'CPU limits', without: 'leave out --cpus and --cpu-weight' },
+  pids: { what: 'process limits', without: 'give it --pids 0' },
+  volumes: { what: 'volumes', without: 'mount a directory of the host in place of the volume' },
+  network: { what: 'service addresses and network rules', without: 'run it outside an application' },
+  owners: { what: 'owners of secrets and files', without: 'leave out uid and gid' },
+  privileged: { what: 'privileged containers', without: 'leave out --privileged' },
+} as const;
+export type RootNeed = keyof typeof needs;
+
+export const lrpNeeds: readonly RootNeed[] = ['lrp'];
+
+/** What the task asks for that a cell without root may lack. */
+export function rootNeedsOf(task: Task): readonly RootNeed[] {
+  const asks: Readonly<Record<RootNeed, boolean>> = {
+    lrp: false,
+    memory: task.memoryMb > 0,
+    cpu: task.cpuMilli > 0 || task.cpuWeight < 100,
+    pids: task.maxPids > 0,
+    volumes: task.mounts?.some(({ kind }) => kind !== 'host') === true,
+    network: (task.service ?? task.networks ?? task.innerNetworks) !== undefined,
+    owners: usesOf(task).some(({ uid = 0, gid = 0 }) => uid > 0 || gid > 0),
+    privileged: task.privileged,
+  };
+  return allNeeds.filter((need) => asks[need]);
+}
+
+const allNeeds = Object.keys(needs) as RootNeed[];
+
+/** Which of these the cell lacks. */
+export const lackedBy = ({ unlimited }: Rootless, asked: readonly RootNeed[] = allNeeds): RootNeed[] =>
+  asked.filter((need) => unlimited.includes(need) || !(controllers as readonly string[]).includes(need));
+
+export const needsText = (lacked: readonly RootNeed[]): string =>
+  lacked.map((need) => needs[need].what).join(', ');
+
+export const withoutText = (lacked: readonly RootNeed[]): string =>
+  lacked.map((need) => needs[need].without).join(', and ');
+
+/** For a table of cells. */
+export function rootlessText({ unlimited }: Rootless): string {
+  const limits = unlimited.length === 0 ? '' : `, no limits of ${unlimited.join(', ')}`;
+  return `not root: only tasks, no volumes or service addresses${limits}`;
+}

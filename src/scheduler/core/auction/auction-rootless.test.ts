@@ -1,0 +1,52 @@
+/** A cell without root gets only the tasks that it can run as they are written. */
+import { expect, test } from 'vitest';
+import { buildAuctionCell, buildLrpWork, buildTask } from '../../../../test/kit/builders.ts';
+import type { Work } from '../../../model/auction.ts';
+import type { TaskGuid } from '../../../model/ids.ts';
+import { placementSchema } from '../../../model/placement.ts';
+import { requiredTagsOf, rootlessTag } from '../../../model/rootless.ts';
+import type { Task } from '../../../model/task.ts';
+import { auction } from './auction.ts';
+import { taskWork } from './work.ts';
+
+const hpc = (unlimited = ['memory', 'cpu', 'pids']) => buildAuctionCell('hpc', { rootless: { unlimited } });
+const task = (change: Partial<Task> = {}, guid = 'job'): Work =>
+  taskWork(guid as TaskGuid, { ...buildTask(), memoryMb: 0, diskMb: 0, maxPids: 0, ...change });
+const secret = { name: 'key', version: 1 };
+
+test.each<[string, Work]>([
+  ['LRPs', buildLrpWork('web', 0, 10, 1)],
+  ['memory limits, process limits', task({ memoryMb: 8, maxPids: 8 })],
+  ['CPU limits', task({ cpuMilli: 500 })],
+  ['CPU limits', task({ cpuWeight: 10 })],
+  ['volumes', task({ mounts: [{ kind: 'volume', volume: 'data', path: '/data' }] })],
+  ['service addresses and network rules', task({ networks: [{ name: 'shared' }] })],
+  ['owners of secrets and files', task({ secrets: [{ ...secret, uid: 70 }] })],
+  ['privileged containers', task({ privileged: true })],
+])('it gets no work with %s, and the refusal says so', (lacked, work) => {
+  const { placements, unplaced } = auction([hpc()], [work]);
+  expect(placements).toEqual([]);
+  expect(unplaced[0]?.refusal.cause?.code).toBe('rootless');
+  expect(unplaced[0]?.refusal.nearest?.lacks).toContain(`root, for ${lacked}`);
+});
+
+test('each task of one auction is judged by its own needs', () => {
+  const work = [
+    task({ memoryMb: 8 }, 'memory'),
+    task({ cpuMilli: 500 }, 'cpu'),
+    task({ secrets: [secret] }, 'plain'),
+  ];
+  const placed = (cell = hpc()) =>
+    auction([cell], work)
+      .placements.map((one) => one.work.guid)
+      .sort();
+  expect(placed()).toEqual(['plain']);
+  expect(placed(hpc(['cpu']))).toEqual(['memory', 'plain']);
+});
+
+test('no work can ask for the tag that keeps older leaders away, and only a whole presence loses it', () => {
+  expect(placementSchema.safeParse({ tags: [rootlessTag] }).success).toBe(false);
+  const requiredTags = ['hpc', rootlessTag];
+  expect(requiredTagsOf({ requiredTags, rootless: { unlimited: [] } })).toEqual(['hpc']);
+  expect(requiredTagsOf({ requiredTags })).toEqual(requiredTags);
+});

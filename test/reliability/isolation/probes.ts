@@ -1,0 +1,160 @@
+/** What row 93 tries, as an operator types it on h1. docs/isolation.md has the table of the results. */
+
+export interface Probe {
+  readonly what: string;
+  readonly script: string;
+  /** In its output, or in its errors. */
+  readonly shows: RegExp;
+}
+
+const image = 'skep-test/busybox:1';
+const download = '--download http://10.77.0.3:8000/app.tar:/app';
+const on = (host: string): string => `--constraint node.hostname==${host}`;
+const soon = '--timeout 60s';
+/** For work that no cell takes. */
+const briefly = '--timeout 8s';
+
+export const preparation = `printf hunter2hunter2 | skep secret set key; printf conf | skep file set conf
+skep run peer ${image} --expose 80 ${on('h1')} -- sh -c 'echo peer >/tmp/index.html; exec httpd -f -p 80 -h /tmp'`;
+
+const readsSecrets = 'stat -c %u:%g:%a /run/secrets/key; wc -c </run/secrets/key; cat /run/files/conf';
+
+function common(name: string, flags: string): Probe[] {
+  const serves = `sh -c 'echo started ${name}; echo ${name} >/tmp/index.html; exec httpd -f -p 80 -h /tmp'`;
+  const isHidden = name === 'gvisor';
+  const mounts = `-v ${name}:/data --secret key,uid=70,gid=71 --file conf,mode=0400`;
+  const task = `skep task run ${name}-$$ ${image} ${flags} ${soon}`;
+  const probes: readonly (readonly [string, string, RegExp])[] = [
+    [
+      'starts, with a check of its port',
+      `skep run ${name} ${image} ${flags} ${mounts} --expose 80 --check http:80/ --stop-grace 1s ${soon} -- ${serves}`,
+      /1 of 1 ready/,
+    ],
+    [
+      'names, in both directions',
+      `skep exec ${name} -- wget -qO- peer; skep exec peer -- wget -qO- ${name}`,
+      new RegExp(`^peer\n${name}$`, 'm'),
+    ],
+    ['secrets and files', `skep exec ${name} -- sh -c '${readsSecrets}'`, /^70:71:440\n14\nconf/m],
+    ['exit status of exec', `skep exec ${name} -- sh -c 'exit 7'; echo status $?`, /status 7/],
+    [
+      isHidden ? 'an interrupted exec says that it continues' : 'an interrupted exec ends',
+      `timeout -s INT -k 5 8 skep exec ${name} -- sleep 987; sleep 6; skep exec ${name} -- sh -c 'echo left $(ps | grep -c "[s]leep 987")'`,
+      isHidden ? /so it continues.*left 1/s : /left 0/,
+    ],
+    [
+      'a volume keeps its owners',
+      `skep exec ${name} -- sh -c 'echo kept >/data/f; chown 70:71 /data/f' && skep restart ${name} --yes ${soon} &&
+skep exec ${name} -- stat -c %u:%g /data /data/f`,
+      /^0:0\n70:71$/m,
+    ],
+    ['stored logs', `echo lines $(skep logs ${name} --history | grep -c 'started ${name}')`, /lines 2/],
+    ['a download', `${task} ${download} -- stat -c '%n %u' /app/note`, /\/app\/note 0/],
+    ['the memory limit', `${task} -m 64 -- sh -c 'a=x; while :; do a=$a$a; done'`, /out of memory|SIGKILL/],
+    [
+      'a sidecar',
+      `skep run ${name}-pair ${image} ${flags} --sidecar side=${image} --stop-grace 1s ${soon} -- ${serves} &&
+skep exec ${name}-pair:side -- wget -qO- 127.0.0.1`,
+      new RegExp(`^${name}$`, 'm'),
+    ],
+  ];
+  return probes.map(([what, script, shows]) => ({ what: `${name}: ${what}`, script, shows }));
+}
+
+const gvisor: readonly Probe[] = [
+  { what: 'gvisor: it is the kernel', script: 'skep exec gvisor -- dmesg', shows: /Starting gVisor/ },
+  {
+    what: 'gvisor: with its own network it runs, or says what to set',
+    script: `skep task run plain ${image} --runtime runsc-plain ${soon} -- echo it runs`,
+    shows: /it runs|"runtimeArgs"/,
+  },
+];
+
+const below = JSON.stringify({
+  services: {
+    below: {
+      image,
+      command: 'sleep 999',
+      deploy: { placement: { constraints: ['node.hostname==h2'] } },
+      volumes: [{ type: 'volume', source: 'data', target: '/data', volume: { subpath: 'a/b' } }],
+    },
+  },
+  volumes: { data: {} },
+});
+
+const remapped: readonly Probe[] = [
+  {
+    what: 'remap: root is no real root',
+    script: 'skep exec remap -- cat /proc/self/uid_map',
+    shows: /0 +300000 +65536/,
+  },
+  {
+    what: 'remap: a new directory in a volume can be written',
+    script: `mkdir shop; cd shop; echo '${below}' >compose.yml; skep up --yes
+skep exec shop_below -- sh -c 'touch /data/f && stat -c %u:%g /data'`,
+    shows: /^0:0$/m,
+  },
+  {
+    what: 'remap: a move to other ids is refused',
+    script: 'skep volume move remap h1 --yes',
+    shows: /wrong owners.*300000:300000 on h2, but 0:0 on h1/s,
+  },
+  {
+    what: 'remap: an import elsewhere warns',
+    script: 'skep volume export remap >remap.tar; skep volume import out remap.tar --cell h1 --yes',
+    shows: /Warning: it belongs to 300000:300000/,
+  },
+  {
+    what: 'remap: data with other owners is refused',
+    script: `mkdir -p plain; touch plain/f; tar -C plain -cf plain.tar .; skep volume import in plain.tar --cell h2 --yes
+skep run in ${image} -v in:/data ${briefly} -- sleep 999; skep why in`,
+    shows: /Warning: it belongs to 0:0.*containers see as nobody/s,
+  },
+];
+
+const free = `${image} ${on('h3')} -m 0 --pids 0`;
+
+const rootless: readonly Probe[] = [
+  { what: 'skep cells says so', script: 'skep cells', shows: /h3.*not root: only tasks/ },
+  { what: 'skep doctor says so', script: 'skep doctor', shows: /rootless.*the agent is not root/ },
+  {
+    what: 'a task with a secret and a file',
+    script: `skep task run hpc ${free} --secret key,mode=0400 --file conf ${soon} -- sh -c '${readsSecrets}'`,
+    shows: /0:0:400\n.*14\n.*conf/,
+  },
+  { what: 'stored logs', script: 'skep logs hpc --history', shows: /0:0:400/ },
+  {
+    what: 'exit status',
+    script: `skep task run fails ${free} ${soon} -- sh -c 'exit 7'`,
+    shows: /failed: exit 7/,
+  },
+  { what: 'input', script: `echo typed | skep task run reads ${free} -i ${soon} -- cat`, shows: /^typed$/m },
+  {
+    what: 'a download',
+    script: `skep task run fetches ${free} ${download} ${soon} -- cat /app/note`,
+    shows: /droplet/,
+  },
+  ...[
+    ['limits', `task run limits ${image} ${on('h3')}`, 'memory limits, process limits'],
+    ['volumes', `task run volumes ${free} -v hpc:/data`, 'volumes'],
+    ['owners', `task run owners ${free} --secret key,uid=70`, 'owners of secrets'],
+    ['lrp', `run lrp ${free}`, 'LRPs'],
+  ].map(([name, words, lacked]) => ({
+    what: `no work with ${lacked}`,
+    script: `skep ${words} -d -- true; sleep 3; skep why ${name}`,
+    shows: new RegExp(`root, for ${lacked}`),
+  })),
+  {
+    what: 'no volume moves there',
+    script: `skep task run writes ${image} ${on('h1')} -v moving:/data -- true; skep volume move moving h3 --yes`,
+    shows: /its agent is not root/,
+  },
+].map((probe) => ({ ...probe, what: `rootless: ${probe.what}` }));
+
+/** The probes of one list depend on each other. */
+export const probeLists: readonly (readonly Probe[])[] = [
+  common('crun', `--runtime crun ${on('h1')}`),
+  [...common('gvisor', '--runtime runsc'), ...gvisor],
+  [...common('remap', on('h2')), ...remapped],
+  rootless,
+];

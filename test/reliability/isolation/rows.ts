@@ -1,0 +1,56 @@
+/** Row 93: crun, gVisor, Docker's userns-remap and a cell without root, on three hosts of their own. */
+import { execFileSync } from 'node:child_process';
+import { chmodSync, cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { messageOf } from '../../../src/base/core/errors.ts';
+import { buildProgram } from '../../kit/program.ts';
+import { type Rig, rigOf } from '../../kit/rig.ts';
+import { Notes } from '../notes.ts';
+import type { Played } from '../session.ts';
+import { hostScript, prepareHosts } from './hosts.ts';
+import { type Probe, preparation, probeLists } from './probes.ts';
+
+export const isolationRow = {
+  id: 93,
+  fault: 'containers run with crun, gVisor, userns-remap, or without root',
+};
+
+const checkout = fileURLToPath(new URL('../../..', import.meta.url)).replace(/\/$/, '');
+const cache = process.env['SKEP_ENGINES'] ?? '/var/tmp/skep-engines';
+
+async function probe(rig: Rig, notes: Notes, probes: readonly Probe[]): Promise<void> {
+  for (const { what, script, shows } of probes) {
+    const { stdout } = await rig.shell('h1', `exec 2>&1 </dev/null; ${script}`);
+    notes.holds(what, shows.test(stdout), stdout.trim().slice(-600));
+  }
+}
+
+export async function playIsolation(): Promise<Played> {
+  process.stderr.write(`\nrow ${isolationRow.id}: ${isolationRow.fault}\n`);
+  const notes = new Notes();
+  mkdirSync(cache, { recursive: true });
+  const folder = mkdtempSync('/var/tmp/skep-isolation-');
+  const name = process.env['RIG'] ?? 'isol';
+  const rig = rigOf({ name, network: '10.77.0', env: { RIG_SHARE: `${checkout} ${cache} ${folder}` } });
+  let failure: string | undefined;
+  try {
+    execFileSync(hostScript, ['fetch'], { stdio: ['ignore', 2, 2], timeout: 600_000 });
+    await buildProgram(join(folder, 'dist'));
+    // The checkout may lie in a home directory that other users cannot enter.
+    cpSync(process.execPath, join(folder, 'node'));
+    chmodSync(folder, 0o755);
+    await rig.run(['up', '3']);
+    await rig.run(['weigh', '8']);
+    await prepareHosts(rig, [join(folder, 'node'), join(folder, 'dist/skep.mjs')]);
+    await rig.must('h1', preparation);
+    await Promise.all(probeLists.map((probes) => probe(rig, notes, probes)));
+  } catch (error) {
+    failure = messageOf(error);
+  } finally {
+    await rig.attempt(['down']);
+    rmSync(folder, { recursive: true });
+  }
+  const seconds = Math.round((Date.now() - notes.startedAt) / 1_000);
+  return { ...isolationRow, seconds, figures: notes.figures, verdict: undefined, failure };
+}
