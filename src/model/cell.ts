@@ -10,7 +10,6 @@ import { type CellId, cellIdSchema } from './ids.ts';
 import { keptSummarySchema } from './image-data.ts';
 import { recipientSchema } from './keyring.ts';
 import { addressReportSchema, publicAddressesMax } from './public-address.ts';
-import { rootlessSchema } from './rootless.ts';
 import { volumeDiskSchema } from './volume-disk.ts';
 
 export const resourcesSchema = z.object({
@@ -52,8 +51,8 @@ export const cellPresenceSchema = z.object({
   volumeDrivers: z.array(z.string()).default([]),
   /** OCI runtimes of the engine. */
   runtimes: z.array(z.string()).default([]),
-  /** Present when its agent and its engine are not root. Then it runs only tasks. */
-  rootless: rootlessSchema.optional(),
+  /** Present when its agent and its engine are not root. Then it runs only tasks. `unlimited`: the limits that it cannot enforce, of `memory`, `cpu` and `pids`. */
+  rootless: z.object({ unlimited: z.array(z.string()).max(16) }).optional(),
   /** With Docker's `userns-remap`: the ids that root of a container has on the host, such as `300000:300000`. */
   remappedTo: z.string().max(32).optional(),
   /** Its settings for rights beyond the default. Absent: its agent is older. */

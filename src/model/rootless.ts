@@ -1,5 +1,5 @@
 /** A cell whose agent and engine run as an ordinary user. It runs only tasks, and only those that need no root. */
-import { z } from 'zod';
+import type { CellPresence } from './cell.ts';
 import { usesOf } from './secret-use.ts';
 import type { Task } from './task.ts';
 
@@ -7,11 +7,7 @@ import type { Task } from './task.ts';
 export const controllers = ['memory', 'cpu', 'pids'] as const;
 export type Controller = (typeof controllers)[number];
 
-export const rootlessSchema = z.object({
-  /** The limits that it cannot enforce: `memory`, `cpu`, `pids`. */
-  unlimited: z.array(z.string()).max(16),
-});
-export type Rootless = Readonly<z.infer<typeof rootlessSchema>>;
+export type Rootless = NonNullable<CellPresence['rootless']>;
 
 /** Such a cell requires this tag, which is too long to ask for. So a leader of an older release gives it no work. */
 export const rootlessTag =
