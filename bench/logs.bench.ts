@@ -29,7 +29,7 @@ export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
   try {
     const [skep, journal]: [Stored[], Stored[]] = [[], []];
     for (let sample = 0; sample < samples; sample++) {
-      skep.push(await storeInSkep(join(folder, `skep-${sample}`), logs));
+      skep.push(storeInSkep(join(folder, `skep-${sample}`), logs));
       journal.push(await storeInJournald(join(folder, `journald-${sample}`), logs));
     }
     const [stored, journald] = [figuresOf(skep), figuresOf(journal)];

@@ -4,11 +4,6 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { CellLogs } from '../../src/agent/logs/cell-logs.ts';
-import type { Container } from '../../src/agent/runtime.ts';
-import { hiderOf } from '../../src/agent/secrets/core/hide-secrets.ts';
-import { silentLog } from '../../src/base/log.ts';
-import { systemClock } from '../../src/base/node/system-clock.ts';
 import { eventually } from '../../test/kit/e2e-cluster.ts';
 
 export interface Stored {
@@ -20,68 +15,20 @@ export interface Stored {
 const diskMbOf = (folder: string): number =>
   Number.parseInt(execFileSync('du', ['-sk', folder]).toString(), 10) / 1_024;
 
-/** The collector of a cell reads files as Docker writes them, and hides one secret in each line. */
-export async function storeInSkep(folder: string, logs: readonly string[][]): Promise<Stored> {
-  const hide = hiderOf([{ kind: 'secret', name: 'db', text: 'not-in-any-line' }]);
-  const pathOf = (id: string): string => join(folder, `${id}-json.log`);
+/** The collector of a cell reads files as Docker writes them, with the agent's flags of Node. */
+export function storeInSkep(folder: string, logs: readonly string[][]): Stored {
   mkdirSync(folder);
-  const running = logs.map((lines, index) => {
-    const id = `container-${index}`;
+  for (const [index, lines] of logs.entries()) {
     const timeOf = (at: number): string =>
-      new Date(Date.now() - (lines.length - at) * 170).toISOString().replace('Z', '000000Z');
+      new Date(Date.now() - (lines.length - at) * 170).toISOString().replace('Z', '123456Z');
     const records = lines.map((line, at) =>
       JSON.stringify({ log: `${line}\n`, stream: 'stdout', time: timeOf(at) }),
     );
-    writeFileSync(pathOf(id), `${records.join('\n')}\n`);
-    return {
-      id,
-      state: 'exited',
-      identity: { kind: 'lrp', guid: 'web', index, instanceGuid: id },
-    } as Container;
-  });
-  const [stop, directory] = [new AbortController(), join(folder, 'logs')];
-  const before = process.cpuUsage();
-  const store = new CellLogs({
-    directory,
-    runtime: {
-      inspect: () => Promise.resolve(undefined),
-      logPlace: (id) =>
-        Promise.resolve({
-          hasLog: true,
-          isRunning: false,
-          createdAt: 1,
-          file: { path: pathOf(id), maxFiles: 3 },
-        }),
-      logs() {
-        throw new Error('the collector must read the files');
-      },
-    },
-    secrets: { hider: () => hide, storedLogHider: () => Promise.resolve(hide) },
-    clock: systemClock,
-    log: silentLog,
-    signal: stop.signal,
-    settings: () => ({ logDays: 14, logDiskPercent: 50 }),
-    applicationOf: () => 'default',
-    onTrouble: () => undefined,
-  });
-  try {
-    store.observe(running);
-    const all = await eventually('all lines are stored', 120_000, async () => {
-      const found = await store.list();
-      if (found.filter(({ isEnded }) => isEnded).length < logs.length) throw new Error('some logs are open');
-      await store.flush(found.map(({ key }) => key));
-      return found;
-    });
-    const { user, system } = process.cpuUsage(before);
-    return {
-      cpuMs: (user + system) / 1_000,
-      diskMb: diskMbOf(directory),
-      lines: all.reduce((sum, { next }) => sum + next, 0),
-    };
-  } finally {
-    stop.abort();
-    await store.done;
+    writeFileSync(join(folder, `container-${index}`), `${records.join('\n')}\n`);
   }
+  const args = ['--max-semi-space-size=4', join(import.meta.dirname, 'store-main.ts'), folder];
+  const stored = JSON.parse(execFileSync(process.execPath, args).toString()) as Omit<Stored, 'diskMb'>;
+  return { ...stored, diskMb: diskMbOf(join(folder, 'logs')) };
 }
 
 const journald = '/lib/systemd/systemd-journald';

@@ -65,6 +65,7 @@ export class Collector {
       cursor: archive.cursor(),
       limit: container.identity.logLimit,
       add: (entry) => archive.add(entry),
+      addRun: (run) => archive.addRun(run),
     });
     this.#feed = feed;
     archive.cursor = () => feed.cursor;

@@ -14,21 +14,11 @@ interface EngineRecord {
   readonly at: number;
 }
 
-let second = { text: '-', at: Number.NaN };
-
-/** `Date.parse` takes half as long as the JSON of a record, and a busy log has many records in each second. */
-function timeOf(time: string): number {
-  if (time.length < 24 || time[19] !== '.' || !time.endsWith('Z')) return Date.parse(time);
-  if (!time.startsWith(second.text))
-    second = { text: time.slice(0, 19), at: Date.parse(`${time.slice(0, 19)}Z`) };
-  return second.at + Number(time.slice(20, 23));
-}
-
 function parseRecord(json: string): EngineRecord | undefined {
   try {
     // The engine leaves out an empty text.
     const { log = '', stream, time } = JSON.parse(json) as Record<string, unknown>;
-    const at = typeof time === 'string' ? timeOf(time) : Number.NaN;
+    const at = typeof time === 'string' ? Date.parse(time) : Number.NaN;
     if (typeof log !== 'string' || Number.isNaN(at)) return undefined;
     return { log, stream: stream === 'stderr' ? stream : 'stdout', at: Math.max(0, at) };
   } catch {
@@ -174,6 +164,10 @@ export class FileReader {
 
   #take(chunk: Buffer): void {
     const feed = this.#feed;
+    if (this.#gap === undefined && this.#storedUntil < 0 && feed.addPlain(chunk)) {
+      this.#offset += chunk.length;
+      return feed.moveTo(`${this.#name} ${this.#offset}`);
+    }
     const lines = chunk.toString().split('\n');
     let [cleanLines, cleanMade] = [-1, 0];
     for (let at = 0; at < lines.length; at++) {

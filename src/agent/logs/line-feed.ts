@@ -6,8 +6,9 @@ import { z } from 'zod';
 import type { LogLimit } from '../../model/log-limit.ts';
 import { secretMaxBytes } from '../../model/secret-use.ts';
 import type { Hide } from '../secrets/core/hide-secrets.ts';
-import { type GapReason, gapOf, type LogEntry, type StoredLine } from './core/log-entry.ts';
+import { type EntryRun, type GapReason, gapOf, type LogEntry, type StoredLine } from './core/log-entry.ts';
 import { RateLimit } from './core/rate-limit.ts';
+import { plainRecords, prefixChars } from './plain-records.ts';
 
 /** As in Diego, and as `skep logs -f` splits them. */
 const pieceBytes = 61_440;
@@ -38,6 +39,7 @@ export interface FeedOptions {
   readonly cursor: string;
   readonly limit?: LogLimit | undefined;
   add(entry: LogEntry): void;
+  readonly addRun?: (run: EntryRun) => void;
 }
 
 export class LineFeed {
@@ -121,6 +123,22 @@ export class LineFeed {
     if (open.text.length <= 2 * heldChars) return;
     // The line does not end here, so the beginning of a secret must stay as it is until its rest comes.
     open.text = this.#pass(stream, open.at, this.#hidden(`${open.text}\0`).slice(0, -1), heldChars);
+  }
+
+  /** Takes a chunk of Docker's records at once, if no line needs a change. False: it has taken nothing. */
+  addPlain(chunk: Buffer): boolean {
+    const { addRun } = this.#options;
+    const run = this.isClean && this.#rate === undefined ? plainRecords(chunk) : undefined;
+    if (run === undefined || addRun === undefined) return false;
+    for (let start = 0; start < run.text.length; ) {
+      const end = run.text.indexOf('\n', start);
+      const line = run.text.slice(start + prefixChars, end);
+      if (line.length * 3 > pieceBytes || this.#hidden(line) !== line) return false;
+      start = end + 1;
+    }
+    this.lastAt = run.lastAt;
+    addRun(run);
+    return true;
   }
 
   /** The output has ended, so its last lines need no newline. */

@@ -5,7 +5,7 @@
 import { constants, mkdir, open, readdir, readFile, rm, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { renameDurably, syncFolder, writeDurably } from '../../base/durable.ts';
-import { entryText, gapOf, type LogEntry } from './core/log-entry.ts';
+import { type EntryRun, gapOf, type LogEntry, parseEntries, runOf } from './core/log-entry.ts';
 import { type LogNote, type LogSource, type StoredLog, segmentName, segmentsOf } from './core/stored-log.ts';
 import { type BlockHead, blockBytes, blocksIn, joinBlocks, packBlock, wholeBlocks } from './log-blocks.ts';
 import { noteName, readNote } from './log-files.ts';
@@ -48,7 +48,8 @@ export class LogArchive {
   #cursor = '';
   /** Whether `log.json` says that it has ended. Undefined: there is none. */
   #notedEnd: boolean | undefined;
-  #pending: LogEntry[] = [];
+  #pending: EntryRun[] = [];
+  #pendingCount = 0;
   #pendingChars = 0;
   #turn: Promise<unknown> = Promise.resolve();
 
@@ -80,11 +81,12 @@ export class LogArchive {
   }
 
   get storedUntil(): number {
-    return this.#times?.to ?? Math.min(this.#bornAt, this.#pending[0]?.at ?? Infinity);
+    return this.#times?.to ?? Math.min(this.#bornAt, this.#pending[0]?.from ?? Infinity);
   }
 
-  get pending(): readonly LogEntry[] {
-    return this.#pending;
+  /** The position after its last entry. */
+  get next(): number {
+    return this.#stored + this.#pendingCount;
   }
 
   get pendingChars(): number {
@@ -108,7 +110,7 @@ export class LogArchive {
   }
 
   get lastAt(): number {
-    return Math.max(this.#times?.to ?? 0, this.#pending.at(-1)?.at ?? 0) || this.#bornAt;
+    return Math.max(this.#times?.to ?? 0, this.#pending.at(-1)?.lastAt ?? 0) || this.#bornAt;
   }
 
   /** The times of its oldest file. Undefined: it has none. */
@@ -121,24 +123,38 @@ export class LogArchive {
   }
 
   get summary(): StoredLog {
-    const { key, lastAt, isEnded } = this;
-    const firstAt = this.#times?.from ?? this.#pending[0]?.at ?? lastAt;
+    const { key, lastAt, next, isEnded } = this;
+    const firstAt = this.#times?.from ?? this.#pending[0]?.from ?? lastAt;
     const deletedBefore = this.kept > 0 ? (this.oldest?.from ?? this.#times?.to) : undefined;
-    const next = this.#stored + this.#pending.length;
     return { ...this.source, key, firstAt, lastAt, deletedBefore, next, isEnded };
   }
 
   add(entry: LogEntry): void {
-    this.#pending.push(entry);
-    this.#pendingChars += entry.text.length + 17;
+    this.addRun(runOf(entry));
+  }
+
+  addRun(run: EntryRun): void {
+    this.#pending.push(run);
+    this.#pendingCount += run.count;
+    this.#pendingChars += run.text.length;
+  }
+
+  /** The entries from a position on that wait in memory. */
+  pendingFrom(position: number): LogEntry[] {
+    let first = this.#stored;
+    return this.#pending.flatMap(({ text, count }) => {
+      const skipped = Math.max(0, position - first);
+      first += count;
+      return skipped >= count ? [] : parseEntries(text).slice(skipped);
+    });
   }
 
   /** Gives up what waits for the disk. Only for a log that has ended, because it takes positions back. */
   shed(): Promise<void> {
     return this.#inTurn(async () => {
       const [first] = this.#pending;
-      const gap = gapOf('disk', first?.at ?? 0, this.lastAt);
-      [this.#pending, this.#pendingChars] = [[], 0];
+      const gap = gapOf('disk', first?.from ?? 0, this.lastAt);
+      [this.#pending, this.#pendingCount, this.#pendingChars] = [[], 0, 0];
       if (first !== undefined) this.add(gap);
     });
   }
@@ -189,9 +205,9 @@ export class LogArchive {
 
   async #append(): Promise<void> {
     if (this.#pending.length === 0) return;
-    const chars = this.#pendingChars;
+    const [runs, chars] = [this.#pending.length, this.#pendingChars];
     const head = headOf(this.#pending, this.#stored, this.cursor());
-    const block = packBlock(head, this.#pending.map(entryText).join(''));
+    const block = packBlock(head, this.#pending.map(({ text }) => text).join(''));
     const { first, bytes, blocks, times } = this.#open ?? { first: this.#stored, bytes: 0, blocks: 0 };
     // Somebody may have deleted the directory to make room.
     const isNew = (await mkdir(this.#pathOf(''), { recursive: true, mode: 0o700 })) !== undefined;
@@ -217,7 +233,8 @@ export class LogArchive {
       times: spanOf(times, { from: head.from, to: head.to }),
     };
     this.#passed(head);
-    this.#pending = this.#pending.slice(head.count);
+    this.#pending = this.#pending.slice(runs);
+    this.#pendingCount -= head.count;
     this.#pendingChars -= chars;
   }
 
@@ -293,14 +310,15 @@ export class LogArchive {
   }
 }
 
-function headOf(entries: readonly LogEntry[], first: number, cursor: string): BlockHead {
-  let [from, to, marks] = [Infinity, 0, 0];
-  for (const entry of entries) {
-    from = Math.min(from, entry.kind === 'gap' ? entry.from : entry.at);
-    to = Math.max(to, entry.at);
-    if (entry.kind !== 'line') marks += 1;
+function headOf(runs: readonly EntryRun[], first: number, cursor: string): BlockHead {
+  let [from, to, count, marks] = [Infinity, 0, 0, 0];
+  for (const run of runs) {
+    from = Math.min(from, run.from);
+    to = Math.max(to, run.to);
+    count += run.count;
+    marks += run.marks;
   }
-  return { first, count: entries.length, marks, from: Math.floor(from), to: Math.ceil(to), cursor };
+  return { first, count, marks, from: Math.floor(from), to: Math.ceil(to), cursor };
 }
 
 /** A file that somebody has deleted comes back empty, and readers then find a gap. */

@@ -10,7 +10,7 @@ export async function* readArchive(
   { position: from = 0, since = 0, signal }: ReadOptions,
 ): AsyncGenerator<LogBatch> {
   let position = from;
-  const end = archive.stored + archive.pending.length;
+  const end = archive.next;
   const upTo = (next: number, entries: readonly LogEntry[]): LogBatch => {
     position = next;
     return { entries: since === 0 ? entries : entries.filter(({ at }) => at >= since), next };
@@ -32,7 +32,7 @@ export async function* readArchive(
     }
     if (position < stored) yield upTo(stored, missing());
   }
-  const { stored, pending } = archive;
-  const hasMore = position >= stored && position < stored + pending.length;
-  if (hasMore && !signal.aborted) yield upTo(stored + pending.length, pending.slice(position - stored));
+  const { stored, next } = archive;
+  const hasMore = position >= stored && position < next;
+  if (hasMore && !signal.aborted) yield upTo(next, archive.pendingFrom(position));
 }

@@ -60,6 +60,27 @@ export function entryText(entry: LogEntry): string {
   return `${entry.at} ${letters[entry.stream === 'stdout' ? 0 : 1]} ${entry.text}\n`;
 }
 
+/** Entries as the text of a block, and what its head says of them. */
+export interface EntryRun {
+  readonly text: string;
+  readonly count: number;
+  /** How many of them are gaps or say that lines were dropped. */
+  readonly marks: number;
+  /** The lowest and the highest time, also of the beginnings of gaps. */
+  readonly from: number;
+  readonly to: number;
+  readonly lastAt: number;
+}
+
+export const runOf = (entry: LogEntry): EntryRun => ({
+  text: entryText(entry),
+  count: 1,
+  marks: entry.kind === 'line' ? 0 : 1,
+  from: entry.kind === 'gap' ? entry.from : entry.at,
+  to: entry.at,
+  lastAt: entry.at,
+});
+
 /** @param line without its newline */
 export function parseEntry(line: string): LogEntry {
   const space = line.indexOf(' ');
