@@ -6,9 +6,10 @@ import { constants, mkdir, open, readdir, readFile, rm, stat, truncate } from 'n
 import { join } from 'node:path';
 import { renameDurably, syncFolder, writeDurably } from '../../base/durable.ts';
 import { type EntryRun, gapOf, type LogEntry, parseEntries, runOf } from './core/log-entry.ts';
-import { type LogNote, type LogSource, type StoredLog, segmentName, segmentsOf } from './core/stored-log.ts';
+import { noteName, segmentName, segmentsOf } from './core/segment.ts';
+import { type LogNote, type LogSource, logNoteSchema, type StoredLog } from './core/stored-log.ts';
 import { type BlockHead, blockBytes, blocksIn, joinBlocks, packBlock, wholeBlocks } from './log-blocks.ts';
-import { noteName, readNote } from './log-files.ts';
+import { unlessMissing } from './log-files.ts';
 
 const segmentBytes = 2 * 2 ** 20;
 /** What a file or a directory takes at least. */
@@ -307,6 +308,16 @@ export class LogArchive {
     for (const { from, to } of blocks) times = spanOf(times, { from, to });
     for (const block of blocks) this.#passed(block);
     this.#open = times && { first, times, bytes, blocks: blocks.length };
+  }
+}
+
+/** Undefined: it is missing or damaged. */
+export async function readNote(path: string): Promise<LogNote | undefined> {
+  const text = await readFile(join(path, noteName), 'utf8').catch(unlessMissing);
+  try {
+    return logNoteSchema.parse(JSON.parse(text ?? ''));
+  } catch {
+    return undefined;
   }
 }
 

@@ -3,7 +3,8 @@
  * as text. So `zstdcat` reads the file, and the heads are its index.
  */
 import { setImmediate } from 'node:timers/promises';
-import { constants, crc32, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
+import { promisify } from 'node:util';
+import { constants, crc32, zstdCompressSync, zstdDecompress, zstdDecompressSync } from 'node:zlib';
 
 /** A block is written when it has so much text. */
 export const blockBytes = 192 * 1_024;
@@ -21,7 +22,8 @@ const field = {
   to: 44,
   cursor: 52,
 };
-const zstd = { params: { [constants.ZSTD_c_compressionLevel]: 1, [constants.ZSTD_c_checksumFlag]: 1 } };
+/** Without zstd's own checksum, which takes a fifth of a search. The head has one of the compressed bytes. */
+const zstd = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
 
 export interface BlockHead {
   /** The position of its first entry. */
@@ -89,23 +91,31 @@ export function blocksIn(file: Buffer): Block[] {
 }
 
 /** Its entries, each with a newline. Undefined: the block is damaged. */
-export function blockText({ body, count }: Block): Buffer | undefined {
+export function blockText(block: Block): Buffer | undefined {
   try {
-    // One chunk for the whole text saves a copy.
-    const text = zstdDecompressSync(body, { chunkSize: Math.min(384 * 1024, 1024 + 16 * body.length) });
-    return count === 0 || text.at(-1) === 10 ? text : undefined;
+    return isWhole(block) ? zstdDecompressSync(block.body, chunksFor(block)) : undefined;
   } catch {
     return undefined;
   }
 }
 
+const decompress = promisify(zstdDecompress);
+
+/** The same in another thread. */
+export async function blockTextAhead(block: Block): Promise<Buffer | undefined> {
+  return isWhole(block) ? await decompress(block.body, chunksFor(block)).catch(() => undefined) : undefined;
+}
+
+const isWhole = ({ body, bodySum }: Block): boolean => crc32(body) === bodySum;
+
+/** One chunk for the whole text saves a copy. */
+const chunksFor = ({ body }: Block) => ({ chunkSize: Math.min(384 * 1024, 1024 + 8 * body.length) });
+
 /** The blocks up to the first one that is damaged or missing. It decompresses nothing. */
 export function wholeBlocks(file: Buffer, first: number): Block[] {
   const blocks = blocksIn(file);
   const firstOf = (at: number): number => (blocks[at - 1]?.first ?? first) + (blocks[at - 1]?.count ?? 0);
-  const torn = blocks.findIndex(
-    (block, at) => block.first !== firstOf(at) || crc32(block.body) !== block.bodySum,
-  );
+  const torn = blocks.findIndex((block, at) => block.first !== firstOf(at) || !isWhole(block));
   return torn < 0 ? blocks : blocks.slice(0, torn);
 }
 

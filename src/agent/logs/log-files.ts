@@ -6,16 +6,14 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errnoOf } from '../../base/core/errno.ts';
 import { entryText, gapOf } from './core/log-entry.ts';
-import { type LogNote, logNoteSchema, type Segment, segmentName, segmentsOf } from './core/stored-log.ts';
-import { type Block, type BlockHead, blocksIn, blockText } from './log-blocks.ts';
-
-export const noteName = 'log.json';
+import { noteName, type Segment, segmentName, segmentsOf } from './core/segment.ts';
+import { type Block, type BlockHead, blocksIn, blockText, blockTextAhead } from './log-blocks.ts';
 
 export interface ReadBlock extends Omit<BlockHead, 'cursor'> {
-  /** Its entries as one zstd frame. Absent for the gap of a damaged part. */
-  readonly body?: Buffer;
   /** Its entries, each with a newline, for `parseEntry`. A damaged block has one gap in their place. */
   text(): Buffer;
+  /** The same from another thread. Undefined or absent: the block is damaged. */
+  textAhead?(): Promise<Buffer | undefined>;
 }
 
 export interface BlockFilter {
@@ -30,23 +28,33 @@ export interface BlockFilter {
 export async function* readBlocks(
   directory: string,
   key: string,
-  { since = 0, until = Infinity, position = 0, isNewestFirst = false }: BlockFilter = {},
+  filter: BlockFilter = {},
 ): AsyncGenerator<ReadBlock> {
+  for await (const blocks of readFiles(directory, key, filter)) yield* blocks;
+}
+
+/** The same, one file at a time. A file leaves the memory when the caller has emptied its list. */
+export async function* readFiles(
+  directory: string,
+  key: string,
+  { since = 0, until = Infinity, position = 0, isNewestFirst = false }: BlockFilter,
+): AsyncGenerator<ReadBlock[]> {
   const path = join(directory, key);
   const isWanted = ({ from, to }: { from: number; to: number }): boolean => to >= since && from <= until;
   const all = await listSegments(path);
-  const end = (await readNote(path))?.next;
+  const end = await readEnd(path);
   const segments = all
     .map((segment, at) => ({ ...segment, next: all[at + 1]?.first }))
     .filter(({ times, next = Infinity }) => next > position && (times === undefined || isWanted(times)));
-  for (const segment of isNewestFirst ? segments.toReversed() : segments) {
+  const blocksOf = async (segment: (typeof segments)[number]): Promise<ReadBlock[]> => {
     const file = await readSegment(path, segment);
-    if (file === undefined) continue;
+    if (file === undefined) return [];
     const blocks = withGaps(blocksIn(file), segment, segment.next ?? end).filter(
       (block) => block.count > 0 && block.first + block.count > position && isWanted(block),
     );
-    yield* isNewestFirst ? blocks.reverse() : blocks;
-  }
+    return isNewestFirst ? blocks.reverse() : blocks;
+  };
+  for (const segment of isNewestFirst ? segments.toReversed() : segments) yield await blocksOf(segment);
 }
 
 /** Positions that no whole block has are damaged. An open file may end within a block, which is being written. */
@@ -61,7 +69,11 @@ function withGaps(blocks: readonly Block[], { first, times }: Segment, end = 0):
   };
   for (const block of blocks) {
     gapUpTo(block.first, block.from);
-    read.push({ ...block, text: () => blockText(block) ?? gapText(block.from, block.to) });
+    read.push({
+      ...block,
+      text: () => blockText(block) ?? gapText(block.from, block.to),
+      textAhead: () => blockTextAhead(block),
+    });
     [next, lastAt] = [block.first + block.count, block.to];
   }
   if (times !== undefined) gapUpTo(end, times.to);
@@ -80,14 +92,11 @@ async function listSegments(path: string): Promise<Segment[]> {
   return segmentsOf((await readdir(path).catch(unlessMissing)) ?? []);
 }
 
-/** Undefined: it is missing or damaged. */
-export async function readNote(path: string): Promise<LogNote | undefined> {
+/** The position after the closed files. It reads `log.json` without zod, which would double the start of a search. */
+async function readEnd(path: string): Promise<number | undefined> {
   const text = await readFile(join(path, noteName), 'utf8').catch(unlessMissing);
-  try {
-    return logNoteSchema.parse(JSON.parse(text ?? ''));
-  } catch {
-    return undefined;
-  }
+  const next = /"next":(\d+)/.exec(text ?? '')?.[1];
+  return next === undefined ? undefined : Number(next);
 }
 
 export function unlessMissing(error: unknown): undefined {

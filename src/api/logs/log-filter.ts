@@ -2,6 +2,9 @@
 import { instanceName } from '../../model/instance-name.ts';
 import type { FoundLine, LogSearch, MissingLogs } from './log-search.ts';
 
+/** The two streams of a container reach its log so much out of order. More than that is a jump of the clock. */
+export const disorderMs = 100;
+
 export interface LogOwner {
   readonly kind: 'lrp' | 'task';
   readonly guid: string;

@@ -76,9 +76,6 @@ const foundLineSchema = z.object({
 });
 export type FoundLine = z.infer<typeof foundLineSchema>;
 
-/** The two streams of a container reach its log so much out of order. More than that is a jump of the clock. */
-export const disorderMs = 100;
-
 /**
  * The last stored line of a log: its time, and how many lines at the end of the log have this time or a later one.
  * `highest`: the highest time in the log.

@@ -3,7 +3,8 @@
  * last stored line. Lines are counted and not compared, because a workload may write the same line twice.
  */
 import type { LogFrame } from '../../api/cells/stream-frames.ts';
-import { disorderMs, type LastStored } from '../../api/logs/log-search.ts';
+import { disorderMs } from '../../api/logs/log-filter.ts';
+import type { LastStored } from '../../api/logs/log-search.ts';
 
 /** The engine finds the end of a log at once, but reads all of it to find a time. So the end is tried first. */
 const overlapLines = 200;

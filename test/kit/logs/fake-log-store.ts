@@ -2,12 +2,8 @@
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { entryText, gapOf, type LogEntry } from '../../../src/agent/logs/core/log-entry.ts';
-import {
-  type LogSource,
-  logKey,
-  type StoredLog,
-  segmentName,
-} from '../../../src/agent/logs/core/stored-log.ts';
+import { segmentName } from '../../../src/agent/logs/core/segment.ts';
+import { type LogSource, logKey, type StoredLog } from '../../../src/agent/logs/core/stored-log.ts';
 import { packBlock } from '../../../src/agent/logs/log-blocks.ts';
 import type {
   LateLog,

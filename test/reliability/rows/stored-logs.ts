@@ -2,7 +2,8 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { type LogGap, parseEntries } from '../../../src/agent/logs/core/log-entry.ts';
-import { readBlocks, readNote } from '../../../src/agent/logs/log-files.ts';
+import { readNote } from '../../../src/agent/logs/log-archive.ts';
+import { readBlocks } from '../../../src/agent/logs/log-files.ts';
 import { eventually } from '../../kit/e2e-cluster.ts';
 import { signalAgent, startAgent } from '../hosts/cluster.ts';
 import { image } from '../hosts/load.ts';

@@ -4,11 +4,11 @@ import { type CompileLinear, expressionOf } from '../../../base/core/expression.
 import { type LogEntry, parseEntries, parseEntry } from '../core/log-entry.ts';
 import { requiredTexts } from '../core/required-texts.ts';
 import type { ReadBlock } from '../log-files.ts';
-import { type SkipBlocks, skipBlocksWithout } from './skip-blocks.ts';
+import { everyBlock, type SkipBlocks, skipBlocksWithout } from './skip-blocks.ts';
 
 export interface LineFilter {
   entriesOf(block: ReadBlock): LogEntry[];
-  /** Makes `entriesOf` faster for a long row of blocks. */
+  /** Leaves out blocks of which `entriesOf` would take nothing. */
   readonly skip: SkipBlocks;
 }
 
@@ -33,7 +33,7 @@ export function lineFilter(query: LogSearch, linear: CompileLinear | undefined):
         hasMarks || finderOf === undefined ? parseEntries(text.toString()) : entriesAt(text, finderOf(text));
       return all.filter(isWanted);
     },
-    skip: finderOf === undefined ? (blocks) => blocks : skipBlocksWithout((bytes) => finderOf(bytes)(0) >= 0),
+    skip: finderOf === undefined ? everyBlock : skipBlocksWithout((bytes) => finderOf(bytes)(0) >= 0),
   };
 }
 

@@ -1,5 +1,5 @@
 /** The search in the files of a cell. It may keep a processor busy for long, so it runs in a process of its own. */
-import { logName, tailGroup } from '../../../api/logs/log-filter.ts';
+import { disorderMs, logName, tailGroup } from '../../../api/logs/log-filter.ts';
 import type {
   FoundLine,
   FoundLog,
@@ -9,13 +9,13 @@ import type {
   MissingLogs,
   PresentLog,
 } from '../../../api/logs/log-search.ts';
-import { disorderMs } from '../../../api/logs/log-search.ts';
 import { type Batch, mergeBatches } from '../../../base/merge-batches.ts';
 import { type LogEntry, parseEntries } from '../core/log-entry.ts';
 import type { StoredLog } from '../core/stored-log.ts';
 import type { DeletedLog } from '../deleted-logs.ts';
-import { type ReadBlock, readBlocks } from '../log-files.ts';
+import { type ReadBlock, readBlocks, readFiles } from '../log-files.ts';
 import { type LineFilter, shownText } from './line-filter.ts';
+import { everyBlock } from './skip-blocks.ts';
 
 export interface SearchedLog extends Pick<StoredLog, 'key' | 'firstAt' | 'lastAt'> {
   readonly found: FoundLog;
@@ -99,23 +99,23 @@ async function endOf(
   return { end, last };
 }
 
-async function* blocksOf(job: SearchJob, part: Part, isNewestFirst: boolean): AsyncGenerator<ReadBlock> {
+async function* filesOf(job: SearchJob, part: Part, isNewestFirst: boolean): AsyncGenerator<ReadBlock[]> {
   const { since, until } = job.query;
   const position = isNewestFirst ? undefined : [...part.taken.keys()].at(-1);
-  for await (const block of readBlocks(job.directory, part.log.key, {
+  for await (const blocks of readFiles(job.directory, part.log.key, {
     since,
     until,
     position,
     isNewestFirst,
   }))
-    if (block.first < part.end) yield block;
+    yield blocks.splice(0).filter(({ first }) => first < part.end);
 }
 
 async function* forwards(job: SearchJob, part: Part, filter: LineFilter): AsyncGenerator<Batch<FoundLine>> {
   const { id } = part.log.found;
   let left = job.query.tail === undefined ? Infinity : part.taken.size;
-  const blocks = blocksOf(job, part, false);
-  for await (const block of job.query.tail === undefined ? filter.skip(blocks) : blocks) {
+  const files = filesOf(job, part, false);
+  for await (const block of job.query.tail === undefined ? filter.skip(files) : everyBlock(files)) {
     const count = job.query.tail === undefined ? Infinity : part.taken.get(block.first);
     if (count === undefined) continue;
     yield { lowest: block.from, items: () => linesOf(id, filter.entriesOf(block).slice(-count)) };
@@ -152,7 +152,7 @@ interface Hit {
  */
 async function takeTails(job: SearchJob, parts: readonly Part[], filter: LineFilter): Promise<string[]> {
   async function* backwards(part: Part): AsyncGenerator<Batch<Hit>> {
-    for await (const block of filter.skip(blocksOf(job, part, true))) {
+    for await (const block of filter.skip(filesOf(job, part, true))) {
       const hitOf = ({ at, kind }: LogEntry): Hit => ({
         part,
         position: block.first,

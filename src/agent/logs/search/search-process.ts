@@ -11,7 +11,13 @@ export type RunSearch = (
   options: { clock: Clock; signal: AbortSignal; onOutput(chunk: Buffer): Promise<void> },
 ) => Promise<void>;
 
-const nodeFlags = ['--max-old-space-size=512', '--max-semi-space-size=4', '--no-warnings'];
+/** Frequent small collections free the files that it has searched. */
+const nodeFlags = [
+  '--max-old-space-size=512',
+  '--max-semi-space-size=1',
+  '--single-threaded-gc',
+  '--no-warnings',
+];
 
 export const searchInProcess: RunSearch = async (job, options) => {
   const { searchProgram } = await import('./search-program.ts');

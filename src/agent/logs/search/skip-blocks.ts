@@ -1,58 +1,52 @@
 /**
- * Most of a search is decompression, and most blocks lack what it looks for. So other threads decompress runs of blocks
- * ahead, and only a run that has one of the texts is read line by line.
+ * Most of a search is decompression, and most blocks lack what it looks for. So other threads decompress blocks ahead,
+ * and only a block that has one of the texts is read line by line.
  */
-import { createZstdDecompress } from 'node:zlib';
-import { limit } from '../../limit.ts';
 import type { ReadBlock } from '../log-files.ts';
 
-const runBlocks = 16;
-const threads = 2;
-const chunkSize = 1024 * 1024;
-/** No text of an expression is longer, and one may lie across two chunks. */
-const overlapBytes = 1_000;
-const nothing = Buffer.alloc(0);
+/** One of Node's four threads stays free for files. */
+const blocksAhead = 3;
 
-export type SkipBlocks = (blocks: AsyncIterable<ReadBlock>) => AsyncIterable<ReadBlock>;
+export type SkipBlocks = (files: AsyncIterable<ReadBlock[]>) => AsyncIterable<ReadBlock>;
 
-/** A block that is skipped keeps its times, and has no entries. */
+export async function* everyBlock(files: AsyncIterable<ReadBlock[]>): AsyncGenerator<ReadBlock> {
+  for await (const blocks of files) yield* blocks;
+}
+
+/**
+ * It waits for the other logs of a search only at a block that may match, or at the end of a file. So a log without a
+ * match keeps no file in memory meanwhile.
+ */
 export function skipBlocksWithout(hasText: (bytes: Buffer) => boolean): SkipBlocks {
-  const turns = limit(threads);
-  const { signal } = new AbortController();
-  async function checked(run: readonly ReadBlock[]): Promise<readonly ReadBlock[]> {
-    const bodies = run.flatMap(({ body, marks }) => (marks > 0 ? [] : (body ?? [])));
-    // The usual way turns a damaged block into a gap.
-    const has = await turns.run(() => someHas(bodies, hasText), signal).catch(() => true);
-    return has ? run : run.map((block) => (block.marks > 0 ? block : emptied(block)));
+  async function wanted(block: ReadBlock): Promise<ReadBlock | undefined> {
+    const text = block.marks > 0 ? undefined : await block.textAhead?.();
+    if (text === undefined) return block;
+    const isWanted = hasText(text);
+    free(text);
+    return isWanted ? block : undefined;
   }
-  return async function* (blocks) {
-    const ahead: Promise<readonly ReadBlock[]>[] = [];
-    const run: ReadBlock[] = [];
-    for await (const block of blocks) {
-      if (run.push(block) === runBlocks) ahead.push(checked(run.splice(0)));
-      if (ahead.length > threads) yield* (await ahead.shift()) ?? [];
+  return async function* (files) {
+    for await (const blocks of files) {
+      const end = endOf(blocks);
+      const ahead: Promise<ReadBlock | undefined>[] = [];
+      while (blocks.length + ahead.length > 0) {
+        ahead.push(...blocks.splice(0, blocksAhead - ahead.length).map(wanted));
+        const block = await ahead.shift();
+        if (block !== undefined) yield block;
+      }
+      yield* end;
     }
-    for (const rest of [...ahead, checked(run)]) yield* await rest;
   };
 }
 
-const noText = (): Buffer => nothing;
-
-/** Without its body, which would keep its whole file in memory. */
-function emptied({ first, count, marks, from, to }: ReadBlock): ReadBlock {
-  return { first, count, marks, from, to, text: noText };
+/** V8 would let 64 MB of them pile up. Memory that is used again at once also stays in the CPU's cache. */
+function free({ buffer, length }: Buffer): void {
+  // Small buffers share their memory.
+  if (length >= Buffer.poolSize) (buffer as ArrayBuffer).transfer(0);
 }
 
-async function someHas(bodies: readonly Buffer[], hasText: (bytes: Buffer) => boolean): Promise<boolean> {
-  if (bodies.length === 0) return false;
-  const stream = createZstdDecompress({ chunkSize });
-  // Node reads only the first frame of each write.
-  for (const body of bodies) stream.write(body);
-  let before: Buffer = nothing;
-  for await (const chunk of stream.end() as AsyncIterable<Buffer>) {
-    if (hasText(chunk) || hasText(Buffer.concat([before, chunk.subarray(0, overlapBytes)]))) return true;
-    before = Buffer.concat([before, chunk.subarray(-overlapBytes)]).subarray(-overlapBytes);
-  }
-  // A block that is cut off ends within a line.
-  return before.at(-1) !== 10;
-}
+const noText = (): Buffer => Buffer.alloc(0);
+
+/** A block without entries, whose times say how far the search has come. */
+const endOf = (blocks: readonly ReadBlock[]): ReadBlock[] =>
+  blocks.slice(-1).map(({ from, to }) => ({ first: -1, count: 0, marks: 0, from, to, text: noText }));
