@@ -191,3 +191,16 @@ test('names with odd characters get files of their own, inside the directory', a
     ['2026-11-01'],
   ]);
 });
+
+test('a sidecar has a series of its own, and the runs of a schedule have a common name', async () => {
+  const store = storeOn(fakeMetricFiles());
+  const names = ['web/0', 'web/0:proxy', 'web-20261101-000000', 'web-2/0'];
+  await store.write(
+    names.map((name) => row(name, 0)),
+    start,
+  );
+  const found = async (name: string) => (await read(store, { name })).series.map((one) => one.name);
+  expect(await found('web')).toEqual(['web/0', 'web/0:proxy']);
+  expect(await found('web/0:proxy')).toEqual(['web/0:proxy']);
+  expect(await found('web-*')).toEqual(['web-20261101-000000']);
+});

@@ -33,9 +33,11 @@ const trimmedFile = 'trimmed';
 
 const fileOf = ({ kind, name, point }: Row): string => `${dayOf(point.at)} ${pathOf(kind, name)}`;
 
-/** `web/0` is a part of `web`, and its sidecar `web/0:proxy` of both. */
+/** `web/0` is a part of `web`, and its sidecar `web/0:proxy` of both. The runs of the schedule `dump` are parts of `dump-*`. */
 const isPartOf = (name: string, whole: string): boolean =>
-  name.startsWith(`${whole}/`) || name.startsWith(`${whole}:`);
+  name.startsWith(`${whole}/`) ||
+  name.startsWith(`${whole}:`) ||
+  name.replace(/-\d{8}-\d{6}(-\d+)?$/, '-*') === whole;
 
 export class MetricStore {
   readonly #files: MetricFiles;

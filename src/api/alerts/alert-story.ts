@@ -1,6 +1,6 @@
 /** The command at the end of an alert, which tells what happened when its problem began. */
 import { type ProblemKind, problemKinds } from '../status/problem-codes.ts';
-import { type StoryKind, storyCommand } from '../story/story-command.ts';
+import { type StoryKind, type StoryQuestion, storyCommand } from '../story/story-command.ts';
 import type { AlertMessage } from './alert-message.ts';
 
 const kinds: Readonly<Record<string, StoryKind>> = {
@@ -11,9 +11,14 @@ const kinds: Readonly<Record<string, StoryKind>> = {
 };
 
 /** Undefined: the problem is about something that has no story, such as a certificate. */
-export function alertStory({ code, subject = '', since, at }: AlertMessage): string | undefined {
+export function storyOfProblem(code: string, subject = ''): Omit<StoryQuestion, 'at'> | undefined {
   const problem = (problemKinds as Readonly<Record<string, ProblemKind>>)[code];
   const kind = kinds[problem?.subject?.split(':')[0] ?? ''];
   const [name = ''] = subject.split(':');
-  return kind && /^\w[\w.-]{0,255}$/.test(name) ? storyCommand({ kind, name, at: since ?? at }) : undefined;
+  return kind && /^\w[\w.-]{0,255}$/.test(name) ? { kind, name } : undefined;
+}
+
+export function alertStory({ code, subject, since, at }: AlertMessage): string | undefined {
+  const about = storyOfProblem(code, subject);
+  return about && storyCommand({ ...about, at: since ?? at });
 }

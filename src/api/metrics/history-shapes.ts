@@ -111,7 +111,7 @@ export type Series = Readonly<z.infer<typeof seriesSchema>>;
 
 const missingSchema = z.object({
   cell: z.string(),
-  /** `away`, `older`, `silent`, `clock` (its rows may have wrong times) or `gap` (its files lack rows). */
+  /** `away`, `older`, `silent`, `lost` (it was away in the period), `clock` (its rows may have wrong times) or `gap` (its files lack rows). */
   code: z.string(),
   /** A whole sentence, with the name of the cell. */
   text: z.string(),
@@ -127,6 +127,8 @@ const markSchema = z.object({
 export type Mark = Readonly<z.infer<typeof markSchema>>;
 
 export const historySchema = z.object({
+  /** The query asked for instances, but its name is that of a cell. So the series is that of its host. */
+  isHost: z.boolean().optional(),
   since: z.number(),
   /** The first moment after the period. */
   until: z.number(),

@@ -183,6 +183,8 @@ export const viewColumns: Readonly<Record<ViewKind, readonly ViewColumn[]>> = {
     column('message', 'MESSAGE', 'text', 1, 20, 400),
     column('cell', 'CELL', 'text', 3, 8, 32),
     column('actor', 'WHO', 'text', 4, 8, 32),
+    /** Of an alert: `lrp:web`, `cell:host-a`. */
+    column('about', 'ABOUT', 'text', 9, 8, 40),
     column('why', 'WHY', 'text', 9, 16, 200),
   ],
 };

@@ -30,7 +30,8 @@ async function top(args: string, cells = ['a']) {
       if (request.kind !== 'stats' || request.history === undefined) continue;
       const { of, since, name = 'x\u001b[2J' } = request.history;
       asks.push(request.history);
-      const series = [{ name, points: [{ at: since, minutes: 1, ...values[of] }] }];
+      const isUnknown = of === 'instance' && ['a', 'nope'].includes(name);
+      const series = isUnknown ? [] : [{ name, points: [{ at: since, minutes: 1, ...values[of] }] }];
       const answer =
         cellId === 'old'
           ? { everyMs: 1, ageMs: 0, kept: [] }
@@ -86,8 +87,12 @@ test.each([
   ['--every 90s', 'whole minutes'],
   ['--every 1m --since 720h', 'at most 1440'],
   ['--routes --volumes', 'different lists'],
+  ['nope --since 1h', 'knows no LRP, task, schedule or cell "nope"'],
   ['--cell b', 'there is no cell "b"'],
 ])('top %s is refused', async (args, reason) => {
   const { code, err } = await top(args);
   expect([code > 0, err]).toEqual([true, expect.stringContaining(reason)]);
 });
+
+test('the name of a cell shows its host', async () =>
+  expect((await top('a --since 1h')).out).toMatch(/^CELL .* DISK%\na /));

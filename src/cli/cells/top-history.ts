@@ -48,7 +48,7 @@ export async function topOfHistory(cli: Cli, name: string | undefined, flags: Hi
   const timeOf = (at: number): string =>
     formatTime(at, cli.io.offsetMinutes(at)).slice(0, 16).replace('T', ' ');
   if (isData(cli)) await printData(cli, history);
-  else await printTable(cli, history, query, timeOf);
+  else await printTable(cli, history, history.isHost ? { ...query, kind: 'host' } : query, timeOf);
   const { missing, more } = history;
   if (more > 0) cli.note(`${more} more are not shown. Name an LRP or a cell, or choose another --sort.`);
   const sentences = missing.map(({ text }) => escapeText(withTimes(text, timeOf)));
@@ -130,8 +130,9 @@ async function printTable(
       ? `No requests of ${what} were counted ${when}.`
       : `No metrics of ${what} were found ${when}.`;
   await printListing(cli, { columns, rows, nameOf: (row) => row.name, none });
-  if (cli.format === 'name') return;
-  for (const { at, text } of marks.slice(-marksMax)) cli.note(`${timeOf(at)}  ${escapeText(text)}`);
+  if (cli.format === 'name' || marks.length === 0) return;
+  cli.note('\nIn this period:');
+  for (const { at, text } of marks.slice(-marksMax)) cli.note(`  ${timeOf(at)}  ${escapeText(text)}`);
 }
 
 const marksMax = 10;

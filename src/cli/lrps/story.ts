@@ -1,10 +1,11 @@
 /** `skep why --at`: prints what happened at a time. */
 import type { StoryKind } from '../../api/story/story-command.ts';
-import { storyPage } from '../../api/story/story-page.ts';
+import { type PageLine, storyPage } from '../../api/story/story-page.ts';
 import type { Story } from '../../api/story/story-shapes.ts';
 import { type Cli, isData, printData } from '../cli.ts';
 import { escapeLogLine, escapeText } from '../core/escape.ts';
 import type { Target } from '../core/target.ts';
+import type { OutStream } from '../io.ts';
 
 export const askStory = (
   { client, signal }: Cli,
@@ -18,8 +19,32 @@ export async function printStory(cli: Cli, story: Story): Promise<undefined> {
     await printData(cli, story);
     return;
   }
-  for (const { text, role } of storyPage(story, cli.io.offsetMinutes)) {
+  const { stdout, offsetMinutes } = cli.io;
+  const page = storyPage(story, offsetMinutes).map(({ text, role }): PageLine => {
     const safe = role === 'log' ? escapeLogLine(text, false) : escapeText(text);
-    cli.print(role === 'title' ? cli.paint('bold', safe) : role === 'bad' ? cli.paint('red', safe) : safe);
-  }
+    return { text: safe, ...(role && { role }) };
+  });
+  for (const { text, role } of stdout.isTTY === true ? screenLines(page, stdout) : page)
+    cli.print(role === 'title' ? cli.paint('bold', text) : role === 'bad' ? cli.paint('red', text) : text);
+}
+
+/** The top of a tall page scrolls away, so there the conclusion comes last. */
+export function screenLines(
+  page: readonly PageLine[],
+  { columns, rows }: Pick<OutStream, 'columns' | 'rows'>,
+): PageLine[] {
+  const lines = page.flatMap((line) =>
+    line.role === undefined || line.role === 'bad'
+      ? wrapped(line.text, columns || Infinity).map((text) => ({ ...line, text }))
+      : line,
+  );
+  const gap = lines.findIndex(({ text }) => text === '');
+  if (gap < 0 || lines.length < (rows || Infinity)) return lines;
+  return [...lines.slice(gap + 1), { text: '' }, ...lines.slice(0, gap)];
+}
+
+/** A command stays one line, so that it can be copied. */
+function wrapped(text: string, columns: number): string[] {
+  const end = text.length > columns && !text.startsWith('  skep ') ? text.lastIndexOf(' ', columns) : -1;
+  return end <= 4 ? [text] : [text.slice(0, end), ...wrapped(`    ${text.slice(end + 1)}`, columns)];
 }

@@ -9,6 +9,7 @@ import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { parseTime } from '../core/period.ts';
 import { whyLines } from '../core/prose.ts';
+import { wrongValue } from '../core/quantity.ts';
 import { parseTarget, type Target } from '../core/target.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -90,7 +91,11 @@ async function tell(cli: Cli, name: string, time: string, { from, kind }: Flags)
     const hint = 'name the LRP behind it, such as: skep why web --at 03:12';
     throw new SkepError('InvalidRequest', '--at cannot follow a connection of the past', { hint });
   }
-  const at = parseTime('--at', time, { now: cli.io.clock.now(), offsetMinutes: cli.io.offsetMinutes });
+  const now = cli.io.clock.now();
+  const at = parseTime('--at', time, { now, offsetMinutes: cli.io.offsetMinutes });
+  if (at < 0) throw wrongValue('--at', time, 'a time after 1970');
+  if (/^\d\d?:\d\d/.test(time) && now - at > 23 * 3_600_000)
+    cli.note(`It is not ${escapeText(time)} yet, so this page is about yesterday.`);
   const target = parseTarget(name);
   const story = await askStory(cli, target, at, kind).catch(async (error: unknown) => {
     if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;

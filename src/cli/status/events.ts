@@ -103,7 +103,11 @@ async function readEvents(cli: Cli, subject: string | undefined, flags: Flags): 
     throw new SkepError('InvalidRequest', '--follow has no end, but --until names one', {
       hint: 'leave one of them out',
     });
-  const period = parsePeriod(flags, { now: io.clock.now(), offsetMinutes: io.offsetMinutes });
+  const typed = parsePeriod(flags, { now: io.clock.now(), offsetMinutes: io.offsetMinutes });
+  // Events are printed with seconds, so `--until 03:30` includes 03:30:59.
+  const [, clock, seconds] = /(?:^|[T ])(\d\d?:\d\d)(:\d\d)?(?![:.\d])/.exec(flags.until ?? '') ?? [];
+  const restMs = clock === undefined ? 0 : seconds === undefined ? 59_999 : 999;
+  const period = { ...typed, until: typed.until === undefined ? undefined : typed.until + restMs };
   const { limit = period.since === undefined ? 200 : eventsMax } = flags;
   // An older server ignores the period, so the limit must not cut its answer.
   const asked =

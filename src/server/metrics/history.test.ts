@@ -140,3 +140,13 @@ test('updates, crashes and lost hosts of the LRP are marked, and those of others
     '40 lost: gone was lost',
   ]);
 });
+
+test('a host that was lost in the period is named, also after its return', async () => {
+  const event = (type: JournalEvent['type'], at: number) =>
+    [`${at}`, { v: 1, type, at: minute(at), subject: 'a', message: '' }] as [string, JournalEvent];
+  const events = new Map([event('cell.lost', 10), event('cell.joined', 12)]);
+  const missingAt = async (at: number) =>
+    (await ask({ a: has('x') }, { kind: 'host', since: minute(at), until: minute(at) }, { events })).missing;
+  expect(await missingAt(11)).toMatchObject([{ cell: 'a', code: 'lost' }]);
+  expect(await missingAt(12)).toEqual([]);
+});

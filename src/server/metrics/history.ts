@@ -10,9 +10,9 @@ import {
   type Series,
 } from '../../api/metrics/history-shapes.ts';
 import { inOrder, type Period, Steps, totalOf } from '../../api/metrics/points.ts';
-import { sinceText } from '../../api/moments.ts';
+import { atText, sinceText } from '../../api/moments.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { spanOf } from '../../base/core/words.ts';
+import { didYouMean, spanOf } from '../../base/core/words.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import { routeName } from '../../model/route.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -21,6 +21,7 @@ import { awayCells } from '../away-cells.ts';
 import { currentState, type Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
 import { parseRouteName } from '../routes/name.ts';
+import { kindOf } from '../story/core/scene.ts';
 import { marksOf } from './marks.ts';
 
 /** All cells together send at most so many points, unless each sends only one series. */
@@ -75,6 +76,9 @@ export async function metricHistory(
   const all = joined(known, period).sort(inOrder(sort));
   const series = all.slice(0, limit);
   const more = known.reduce((sum, one) => sum + one.more, all.length - series.length);
+  // A chart has marks for lost hosts.
+  if (name === undefined || (series.length === 0 && (kind === 'host' || query.cell !== undefined)))
+    missing.push(...lossesIn(state, present, period));
   return { ...period, series, more, missing, marks: marksOf(state, query, period, series) };
 }
 
@@ -123,6 +127,21 @@ function cellsOf(state: ClusterState, { kind, name, cell }: Query): { present: C
   return { present, away };
 }
 
+/** The last times when one of these cells was lost, and came back. A power cut takes the minute before it too. */
+function lossesIn({ events }: ClusterState, cells: readonly CellId[], { since, until }: Period): Missing[] {
+  const lostAt = new Map<string, Millis>();
+  const losses: Missing[] = [];
+  for (const { type, subject: cell, at } of events.values()) {
+    if (type === 'cell.lost' && cells.includes(cell as CellId)) lostAt.set(cell, at);
+    const from = type === 'cell.joined' ? lostAt.get(cell) : undefined;
+    if (from === undefined) continue;
+    lostAt.delete(cell);
+    const text = `${cell} was lost ${atText(from)} and came back ${atText(at)}: it may have no metrics of that time`;
+    if (from - minuteMs < until && at > since) losses.push({ cell, code: 'lost', text });
+  }
+  return losses.slice(-5);
+}
+
 const older = (cell: CellId): Missing => ({
   cell,
   code: 'older',
@@ -153,7 +172,20 @@ function joined(answers: readonly (CellHistory & { readonly cellId: CellId })[],
 
 const getMetricHistory: Handler<'getMetricHistory'> = async (context, { query }, { signal }) => {
   const name = query.kind === 'route' && query.name ? routeName(parseRouteName(query.name)) : query.name;
-  return await metricHistory(context, await currentState(context, signal), { ...query, name }, signal);
+  const state = await currentState(context, signal);
+  const ask = (change: Partial<Query>) => metricHistory(context, state, { ...query, ...change }, signal);
+  const found = await ask({ name });
+  if (query.kind !== 'instance' || name === undefined || found.series.length > 0) return found;
+  // People type the same names as for `skep why --at`.
+  const kind = kindOf(state, name.replace(/[/:].*|-\*$/, ''));
+  if (kind === 'cell') return { ...(await ask({ kind: 'host' })), isHost: true };
+  if (kind === 'schedule') return await ask({ name: name.replace(/(-\*)?$/, '-*') });
+  if (kind !== undefined || found.missing.length > 0) return found;
+  const message = `Skep knows no LRP, task, schedule or cell "${name}", and has no metrics of that name in this period`;
+  const hint =
+    didYouMean(name, [...state.desired.keys(), ...state.cells.keys()]) ??
+    '`skep top --all --since 24h` lists the names';
+  throw new SkepError('ResourceNotFound', message, { field: 'name', hint });
 };
 
 export const metricHandlers = { getMetricHistory };

@@ -27,7 +27,9 @@ export function marksOf(
           text: `${kind === 'host' ? 'an instance' : one.name} crashed`,
         })),
     ),
-    ...subjects.flatMap((subject) => updatesOf(state, subject.split('/')[0] as ProcessGuid)),
+    ...(kind === 'instance' && series.length === 0 ? [] : subjects).flatMap((subject) =>
+      updatesOf(state, subject.split('/')[0] as ProcessGuid),
+    ),
     ...fromJournal(state, subjects, cells, kind === 'host' ? name : undefined),
   ];
   // Of each kind, the last one in a step stays.

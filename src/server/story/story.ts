@@ -68,7 +68,7 @@ const sidecarOf = (incident: JournalEvent | undefined): string | undefined =>
 
 async function linesOf(
   context: SearchContext,
-  { workload, incident, cellId, focusAt }: Scene,
+  { workload, incident, cellId, focusAt, bornAt }: Scene,
   signal: AbortSignal,
 ): Promise<Pick<Evidence, 'lines' | 'missingLines'>> {
   if (workload === undefined) return { lines: [], missingLines: [] };
@@ -82,6 +82,7 @@ async function linesOf(
     // A sidecar that writes much must not push out the lines of the container that crashed.
     sidecar:
       incident?.cause && incident.type === 'instance.crashed' ? (sidecarOf(incident) ?? '') : undefined,
+    since: bornAt > skewMs ? bornAt - skewMs : undefined,
     until: focusAt + (hasEnded ? skewMs : 0),
     tail: storyLinesMax,
   };

@@ -27,3 +27,11 @@ test('a crash is told with the last words of the program, wherever they stand', 
   expect(whyOf({ cause: { code: 'exited', status: 3 }, message: 'Exited with status 3' })).toBe('exit 3');
   expect(whyOf({ type: 'lrp.changed' })).toBe('');
 });
+
+test('the row of an alert leads to the story of its problem', () => {
+  const cause = { code: 'cell.lost', subject: 'a' };
+  const sent: JournalEvent = { v: 1, at: 1, type: 'alert.sent', subject: 'ops', message: 'sent', cause };
+  const state = buildState({ raw: { [eventKey(1, 'x')]: encode('event', sent) } });
+  const [id = ''] = state.events.keys();
+  expect(eventsSource().values(state, id)?.['about']).toBe('cell:a');
+});

@@ -1,8 +1,10 @@
 /** The list of journal events. */
 
+import { storyOfProblem } from '../../api/alerts/alert-story.ts';
 import { withoutExecArguments } from '../../api/lrps/hidden-values.ts';
 import { eventText } from '../../api/status/event-text.ts';
 import { isAbout, type JournalEvent } from '../../model/event.ts';
+import { eventFacts } from '../../model/event-facts.ts';
 import { clipText, noLabels, type Scope, type ViewSource } from './source.ts';
 
 function isInScope(event: JournalEvent, { guid, subject, cell }: Scope): boolean {
@@ -15,6 +17,12 @@ const isOfCell = (event: JournalEvent, cell: string): boolean =>
 /** A crash in a few words. The message of the event has its whole last output. */
 const whyCrashed = (event: JournalEvent): string =>
   event.type === 'instance.crashed' && event.cause !== undefined ? eventText(event) : '';
+
+function aboutOf(event: JournalEvent): string {
+  const about =
+    event.type === 'alert.sent' && storyOfProblem(event.cause?.code ?? '', eventFacts(event).subject);
+  return about ? `${about.kind}:${about.name}` : '';
+}
 
 export function eventsSource(): ViewSource {
   /** The ids that were reported. The journal drops events without saying so. */
@@ -56,6 +64,7 @@ export function eventsSource(): ViewSource {
         message: clipText(withoutExecArguments(event.type, event.message)),
         cell: event.cellId ?? '',
         actor: clipText(event.actor ?? ''),
+        about: aboutOf(event),
         why: clipText(whyCrashed(event)),
       };
     },

@@ -44,7 +44,7 @@ test('a kill for memory after an update, of a service that was removed since', (
       web/0 was killed for memory at 04:12:04 on a.
       That was 7 min after the change to definition 2 by bob.
       web crashed 2 times, first at 04:12:04 and last at 04:14:00.
-      Skep started it again 2 times, began a rollback to definition 1 at 04:14:01, and sent an alert to ops at 04:14:30.
+      Skep started it again, began a rollback to definition 1 at 04:14:01, and sent an alert to ops at 04:14:30.
       The state at 04:12:00: web/0 ran on a since 02:00:05.
       Now web does not exist: it was removed at 09:00:00 by ann.
 
@@ -75,7 +75,7 @@ test('a kill for memory after an update, of a service that was removed since', (
     More
       skep logs web/0 -n 100 --until 2026-03-01T03:12:04Z
       skep events web --since 2026-03-01T02:57Z --until 2026-03-01T03:42Z
-      skep top --cell a --at 2026-03-01T03:12Z"
+      skep top --cell a --since 2026-03-01T03:04Z --until 2026-03-01T03:13Z"
   `);
 });
 
@@ -88,7 +88,7 @@ test('a calm time says so, and points to the nearest trouble', () => {
 
 test('a time with an alert is not calm, also without a crash', () =>
   expect(tell([...begun, alert('03:10:00', 'web')], '03:12:00').summary[0]).toMatch(
-    /^An alert to ops .* web is down/,
+    /^Skep sent an alert to ops .*: web is down/,
   ));
 
 test('an instance that is still down has its crash from long before', () => {
@@ -221,7 +221,7 @@ test.each([
   ];
   const story = tell(events, '05:00:00', { question: { name } });
   expect(story).toMatchObject({ kind, scene: { workload: { kind: 'task', name: run } } });
-  expect(story.page).toContain(`${run} at 03:11:00 on a: failed: exit 2.`);
+  expect(story.page).toContain(`${run} failed at 03:11:00 on a: exit 2.`);
 });
 
 test('the record of a schedule tells of a run whose events are gone', () => {

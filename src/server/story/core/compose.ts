@@ -44,7 +44,7 @@ export function composeStory(
   const host =
     cellId === undefined
       ? undefined
-      : { cellId, usage: hostUsage, neighbours, ...hostEvents(scene, cellId, shown.events) };
+      : { cellId, usage: hostUsage, neighbours, ...hostEvents(scene, cellId, shown.events, neighbours) };
   return {
     subject,
     kind,
@@ -73,10 +73,15 @@ export function composeStory(
   };
 }
 
+/** A neighbour that used less explains nothing. */
+const busyPercent = 5;
+const largeBytes = 16 * 2 ** 20;
+
 function neighboursOf({ byMemory, byCpu, usage }: Evidence): Series[] {
   const others = (all: readonly Series[]) => all.filter(({ name }) => name !== usage?.name);
-  const busy = others(byCpu).filter(({ total }) => (total.cpuPeakPercent ?? 0) >= 1);
-  const heaviest = [...others(byMemory).slice(0, 3), ...busy.slice(0, 2)];
+  const busy = others(byCpu).filter(({ total }) => (total.cpuPeakPercent ?? 0) >= busyPercent);
+  const large = others(byMemory).filter(({ total }) => (total.memoryBytes ?? 0) >= largeBytes);
+  const heaviest = [...large.slice(0, 3), ...busy.slice(0, 2)];
   return [...new Map(heaviest.map((one) => [one.name, one])).values()];
 }
 
@@ -146,6 +151,8 @@ function nextCommands(scene: Scene, host: Story['host']): string[] {
     ...(host?.moreEvents && kind !== 'cell'
       ? [`skep events --cell ${host.cellId} --since ${minute(host.since)} --until ${minute(host.until)}`]
       : []),
-    ...(host ? [`skep top --cell ${host.cellId} --at ${minute(focusAt)}`] : []),
+    ...(host
+      ? [`skep top --cell ${host.cellId} --since ${minute(host.since)} --until ${minute(host.until)}`]
+      : []),
   ];
 }

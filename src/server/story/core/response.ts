@@ -6,7 +6,9 @@ import { isAbout, type JournalEvent } from '../../../model/event.ts';
 import { eventFacts, sourceOf } from '../../../model/event-facts.ts';
 import type { ProcessGuid } from '../../../model/ids.ts';
 import { serves } from '../../../model/trouble.ts';
+import { volumeText } from '../../../model/volume-use.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import { volumesKept } from '../../../store/core/volumes.ts';
 import { isChange, originOf, returnOf } from './outage.ts';
 import type { Scene } from './scene.ts';
 import { namesOf } from './states.ts';
@@ -21,8 +23,10 @@ export function responseText(
   const unaided = [...new Set([scene.first ?? incident, ...sequel.filter(({ at }) => at < changedAt)])];
   const back = unaided.find((event) => eventFacts(event).returnsTo !== undefined);
   const alert = sequel.find((event) => event.type === 'alert.sent' && !eventFacts(event).isResolved);
+  // What starts after a rollback is the earlier definition.
+  const before = unaided.filter(({ at }) => at < (back?.at ?? Infinity) || back === incident);
   const did = [
-    incident.type === 'cell.lost' ? undefined : restartText(scene, incident, unaided),
+    incident.type === 'cell.lost' ? undefined : restartText(scene, incident, before),
     back && `began a rollback to definition ${eventFacts(back).returnsTo} ${atText(back.at)}`,
     alert && `sent an alert to ${alert.subject} ${atText(alert.at)}`,
   ].filter((text) => text !== undefined);
@@ -57,6 +61,18 @@ function restartText(
   return restarts.length === 0
     ? undefined
     : `started it again${restarts.length > 1 ? ` ${times(restarts.length)}` : ''}`;
+}
+
+export function dataText(
+  state: ClusterState,
+  { name }: Scene,
+  events: readonly JournalEvent[],
+): string | undefined {
+  if (events.every((event) => eventFacts(event).returnsTo === undefined)) return undefined;
+  const volumes = volumesKept(state, name as ProcessGuid).map(volumeText);
+  return volumes.length === 0
+    ? undefined
+    : `The data in ${someOf(volumes, 3)} did not return with the definition`;
 }
 
 const refused = 'cannot be placed: ';
@@ -105,7 +121,7 @@ export function outageTexts(
       (one) =>
         one.type === 'instance.crashed' && incident.type === one.type && one.subject === incident.subject,
     );
-  if (!isHost && (!outages.includes(incident.type) || isOld || isRestarted || isLoop)) return [];
+  if (!isHost && (!outages.includes(incident.type) || scene.old || isOld || isRestarted || isLoop)) return [];
   const starts = isHost ? sequel.filter(({ type }) => type === 'instance.suspect') : [incident];
   const later = Map.groupBy(
     journal.filter(({ at }) => at >= incident.at - 10_000),

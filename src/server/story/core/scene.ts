@@ -37,6 +37,10 @@ export interface Scene extends Question {
   readonly incident: JournalEvent | undefined;
   /** The first crash of the loop that has the incident, or else the incident. */
   readonly first: JournalEvent | undefined;
+  /** The instance that still ran when its replacement crashed. */
+  readonly old: Known | undefined;
+  /** When the LRP of that time was created, or else 0. */
+  readonly bornAt: Millis;
   /** The time of the incident, or else `at`. */
   readonly focusAt: Millis;
   readonly cellId: string | undefined;
@@ -105,7 +109,8 @@ export function sceneOf(state: ClusterState, question: Question): Scene {
       (isOf(event, kind, name) && (namesOf(event)?.some(isMeant) ?? true)) ||
       (event.type === 'events.dropped' && event.subject === name),
   );
-  const own = kind === 'task' || kind === 'schedule' ? withRecorded(told, recorded) : told;
+  const own = kind === 'task' || kind === 'schedule' ? withRecorded(told, recorded) : oneLife(told, at + 999);
+  const bornAt = own[0]?.type === 'lrp.desired' ? own[0].at : 0;
   const statesOf = (time: Millis): Known[] =>
     statesAt(kind, time, own, recorded).filter((one) => isMeant(one.name));
   // The page shows whole seconds, and all that happened in one belongs to it.
@@ -113,7 +118,9 @@ export function sceneOf(state: ClusterState, question: Question): Scene {
   const onCell =
     kind === 'cell' ? journal.filter((one) => one.type === 'instance.crashed' && one.cellId === name) : [];
   // A full disk or a failing readiness check leaves no other event.
-  const alerts = journal.filter((event) => alertSubject(event) === name && !eventFacts(event).isResolved);
+  const alerts = journal.filter(
+    (event) => alertSubject(event) === name && event.at >= bornAt && !eventFacts(event).isResolved,
+  );
   const troubles = [...own.filter((event) => weightOf(event) > 0), ...onCell, ...alerts].sort(
     (a, b) => a.at - b.at,
   );
@@ -140,10 +147,27 @@ export function sceneOf(state: ClusterState, question: Question): Scene {
     troubles,
     incident,
     first: incident && firstOfLoop(own, incident),
+    old:
+      incident?.type === 'instance.crashed'
+        ? then.find(
+            (one) => one?.name === incident.subject && one.state === 'running' && one.event !== incident,
+          )
+        : undefined,
+    bornAt,
     focusAt,
     cellId,
     workload,
   };
+}
+
+/** A name may be used again after a removal. Only the LRP of that time belongs to the story. */
+function oneLife(events: readonly JournalEvent[], at: Millis): JournalEvent[] {
+  const from = Math.max(
+    0,
+    events.findLastIndex((one) => one.type === 'lrp.desired' && one.at <= at),
+  );
+  const next = events.findIndex((one, place) => place > from && one.type === 'lrp.desired');
+  return events.slice(from, next < 0 ? undefined : next);
 }
 
 /** The trouble that the question is about. */

@@ -73,10 +73,15 @@ export function shownSequel(sequel: readonly JournalEvent[]): { events: JournalE
 }
 
 const hostEventsMax = 4;
-const onHost: readonly EventType[] = ['instance.running', 'task.started', 'volume.backup', 'volume.copied'];
+const onHost: readonly EventType[] = ['task.started', 'volume.backup', 'volume.copied'];
 
 /** Of others on the host. Trouble comes first, and then what is nearest in time. */
-export function hostEvents(scene: Scene, cellId: string, shown: readonly JournalEvent[]) {
+export function hostEvents(
+  scene: Scene,
+  cellId: string,
+  shown: readonly JournalEvent[],
+  neighbours: readonly { readonly name: string }[],
+) {
   const { journal, own, incident, focusAt } = scene;
   const { since, until } = minutesOf(scene);
   const isKnown = new Set([...own, ...shown, incident]);
@@ -87,7 +92,9 @@ export function hostEvents(scene: Scene, cellId: string, shown: readonly Journal
       event.at >= since &&
       event.at < until &&
       (event.cellId === cellId || event.subject === cellId) &&
-      (isGrave(event) || onHost.includes(event.type)) &&
+      (isGrave(event) ||
+        onHost.includes(event.type) ||
+        (event.type === 'instance.running' && neighbours.some(({ name }) => name === event.subject))) &&
       !isKnown.has(event),
   );
   const distance = (event: JournalEvent): number =>

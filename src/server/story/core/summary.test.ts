@@ -127,3 +127,43 @@ test('an update that went well is one line', () => {
     'What followed\n  03:05:00  update to definition 2: image web:1 → web:2, by bob\n\n',
   );
 });
+
+test('a crash of a replacement says that the old instance ran, and its rollback is no restart', () => {
+  const events = [
+    ...begun,
+    update,
+    event('03:05:01', 'instance.evacuating', 'web/0', { cellId: 'a' }),
+    killed('03:05:30'),
+    event('03:05:31', 'lrp.changed', 'web', { cause: { code: 'renewed', returnsTo: 1 } }),
+    runs('03:05:33'),
+  ];
+  const { page } = tell(events, '03:05:30');
+  expect(page).toContain('That was a replacement: the old web/0 still ran on a.');
+  expect(page).toContain('Skep began a rollback');
+  expect(page).not.toContain('was back');
+});
+
+test('a name that is used again is two services', () => {
+  const events = [
+    ...begun,
+    killed('03:05:00'),
+    event('03:06:00', 'lrp.removed', 'web'),
+    event('03:10:00', 'lrp.desired', 'web'),
+    runs('03:10:01'),
+  ];
+  const records = { desired: [buildDesired({ createdAt: at('03:10:00') })] };
+  expect(tell(events, '03:12:00', { records }).verdict).toBe('calm');
+  expect(tell(events, '03:05:00', { records }).page).toContain(
+    'That web was removed at 03:06:00. The present one was created at 03:10:00.',
+  );
+});
+
+test('neighbours that used next to nothing are left out, with their starts', () => {
+  const idle = series('idle/0', 1);
+  const byMemory = [series('db/0', 30), { ...idle, total: { ...idle.total, cpuPeakPercent: 1 } }];
+  const { page } = tell([...begun, runs('03:11:00', 'idle/0'), runs('03:11:00', 'db/0')], '03:12:00', {
+    evidence: { byMemory, byCpu: byMemory },
+  });
+  expect(page).toContain('db/0 started on a');
+  expect(page).not.toContain('idle');
+});

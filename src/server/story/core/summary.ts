@@ -10,7 +10,7 @@ import { eventFacts } from '../../../model/event-facts.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
 import { serves } from '../../../model/trouble.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
-import { outageTexts, responseText, unplacedText } from './response.ts';
+import { dataText, outageTexts, responseText, unplacedText } from './response.ts';
 import { afterMs, beforeMs, gapIn, isBeforeEvents, type Scene } from './scene.ts';
 import { endOf } from './sequel.ts';
 import type { Known } from './states.ts';
@@ -33,10 +33,12 @@ export function summaryOf(
       ? [stopText(scene), calmText(scene), stateText(state, scene), otherTroubleText(scene)]
       : [
           incidentText(incident),
+          scene.old && `That was a replacement: the old ${scene.old.name} still ran on ${scene.old.cellId}`,
           changeText(incident, change),
           repeatsText(scene),
           unplacedText(incident, sequel),
           responseText(scene, incident, sequel),
+          dataText(state, scene, [incident, ...sequel]),
           ...outageTexts(state, scene, incident, sequel),
           stopText(scene),
           stateText(state, scene),
@@ -59,12 +61,13 @@ function incidentText(event: JournalEvent): string {
   const text = clipped(eventText(event), 300);
   const { reason, sidecar } = eventFacts(event);
   if (type === 'alert.sent')
-    return `An alert to ${subject} ${atText(at)} was ${text}${reason ? `. Its reason: ${reason.replace(/\.$/, '')}` : ''}`;
+    return `Skep sent an alert to ${subject} ${atText(at)}: ${text.replace(/^sent: \w+: /, '')}${reason ? `. Its reason: ${reason.replace(/\.$/, '')}` : ''}`;
   if (type === 'instance.unready')
     return `${subject} stopped being ready ${when}: ${text.replace('is not ready: ', '')}`;
   if (type === 'cell.lost') return `${subject} was lost ${atText(at)}: ${text}`;
   if (type === 'instance.suspect')
     return `${count ? `${count} instances of ${subject} lost their` : `${subject} lost its`} host ${cellId} ${atText(at)}`;
+  if (text.startsWith('failed: ')) return `${subject} failed ${when}${text.slice('failed'.length)}`;
   if (type !== 'instance.crashed') return `${subject} ${when}: ${text}`;
   if (cause?.code !== 'out-of-memory') return `${subject} crashed ${when}: ${text}`;
   // Only a child may have been killed. Then the text goes on with how the main process ended.
@@ -150,7 +153,7 @@ function absenceText(state: ClusterState, scene: Scene): string {
   if (verdictOf({ ...scene, incident: undefined }) === 'unknown') return unknown;
   const isMade = ({ type }: JournalEvent): boolean => type === 'lrp.desired' || type === 'task.desired';
   const last = own.findLast(
-    (one) => one.at <= at && (isMade(one) || ['lrp.removed', 'events.dropped'].includes(one.type)),
+    (one) => one.at < at + 1_000 && (isMade(one) || ['lrp.removed', 'events.dropped'].includes(one.type)),
   );
   if (last?.type === 'lrp.removed') return ': it did not exist';
   if (last?.type === 'lrp.desired') return `: no instance of ${subject} ran`;
@@ -179,6 +182,9 @@ function nowText(state: ClusterState, { kind, name, own }: Scene): string | unde
     const removal = own.findLast(({ type }) => type === 'lrp.removed');
     return `Now ${name} does not exist${removal ? `: it was removed ${atText(removal.at)}${byText(removal.actor)}` : ''}`;
   }
+  const end = own.findLast(({ type }) => type === 'lrp.removed');
+  if (end !== undefined && end.at <= desired.createdAt)
+    return `That ${name} was removed ${atText(end.at)}${byText(end.actor)}. The present one was created ${atText(desired.createdAt)}`;
   const slots = [...(state.actual.get(desired.guid)?.values() ?? [])];
   const ready = slots.filter((one) =>
     serves({ ordinary: one.ordinary?.value, evacuating: one.evacuating?.value }),

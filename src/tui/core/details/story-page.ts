@@ -12,9 +12,11 @@ const everyMs = 60_000;
 
 /** Undefined: the event is about something that has no story. */
 export function questionOfEvent({ values }: ViewRow): StoryQuestion | undefined {
-  const [topic] = String(values['type']).split('.');
+  const [topic, name = values['subject']] = values['about']
+    ? String(values['about']).split(':')
+    : String(values['type']).split('.', 1);
   const kind = topic === 'instance' ? 'lrp' : storyKinds.find((one) => one === topic);
-  return kind && { kind, name: String(values['subject']), at: Number(values['at']) };
+  return kind && { kind, name: String(name), at: Number(values['at']) };
 }
 
 export function storyPage(question: StoryQuestion): Page {

@@ -89,8 +89,9 @@ function turnOf(state: State, event: PageEvent): Turn {
   if (data.kind === 'broken') return { page: pageOf({ ...state, error: data.error }) };
   if (data.kind !== 'answer') return { page: pageOf(state) };
   const history = data.value as MetricHistory;
+  const subject: MetricSubject = history.isHost ? { ...state.subject, kind: 'host' } : state.subject;
   return {
-    page: pageOf({ ...state, history, charts: chartsOfHistory(history, state.subject), error: undefined }),
+    page: pageOf({ ...state, subject, history, charts: chartsOfHistory(history, subject), error: undefined }),
   };
 }
 
