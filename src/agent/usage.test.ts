@@ -93,3 +93,17 @@ test('what somebody looks at is measured every 2 s, and only for as long as was 
   await cell.clock.advance(5_000);
   expect(close()[0]).toMatchObject({ of: [], host: { cpuPercent: 25 } });
 });
+
+test('a sidecar is measured under its own name, apart from its instance', async () => {
+  const cell = await cellWorld();
+  onTestFinished(() => cell.stopAgent());
+  cell.servers.desire({ guid: 'web', image: 'app', sidecars: [{ name: 'proxy', image: 'proxy' }] });
+  cell.servers.claim('web');
+  await cell.until(() => cell.servers.actual('web').state === 'RUNNING');
+  await cell.clock.advance(4 * usageEveryMs);
+  const { kept } = await ask(cell);
+  expect(Object.fromEntries(kept.map(({ name, cpuPercent }) => [name, cpuPercent.at(-1)]))).toEqual({
+    'web/0': 50,
+    'web/0:proxy': 50,
+  });
+});

@@ -63,7 +63,10 @@ export const crashCauseSchema = z.object({
   /** The one line of its output that says why it ended. Absent: there is none, or the cell is older. */
   line: z.string().max(400).optional(),
 });
-export type CrashCause = Readonly<z.infer<typeof crashCauseSchema>>;
+
+/** A cell also says when the container ended, because its report may come much later. Only the event keeps that. */
+export const reportedCauseSchema = crashCauseSchema.extend({ endedAt: z.number().optional() });
+export type CrashCause = Readonly<z.infer<typeof reportedCauseSchema>>;
 
 /** A cause that this release can write. */
 export type KnownCause = CrashCause & { readonly code: CrashCode };
@@ -84,5 +87,6 @@ export const endedByItself = (cause: CrashCause | undefined): boolean =>
 /** The field for a record, cut to the length that a reason may have. Older cells send no cause. */
 export function recordedCause(cause: CrashCause | undefined): { readonly crashCause?: CrashCause } {
   if (cause === undefined) return {};
-  return { crashCause: cause.said === undefined ? cause : { ...cause, said: clipReason(cause.said) } };
+  const { endedAt: _, ...kept } = cause;
+  return { crashCause: kept.said === undefined ? kept : { ...kept, said: clipReason(kept.said) } };
 }

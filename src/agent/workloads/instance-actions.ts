@@ -190,12 +190,9 @@ export class InstanceActions {
       container.state === 'exited' &&
       (container.finishedAt ?? 0) < this.#cell.engine.answersSince;
     const texts = lines.flatMap(({ text }) => (text === end.reason ? [] : text));
-    this.#crashed(
-      instance,
-      withLastLines(end.reason, texts),
-      isUnseen ? { ...end.cause, isUnseen } : end.cause,
-      sidecar,
-    );
+    const { finishedAt: endedAt } = container;
+    const reported = { ...end.cause, ...(isUnseen && { isUnseen }), ...(endedAt && { endedAt }) };
+    this.#crashed(instance, withLastLines(end.reason, texts), reported, sidecar);
   }
 
   async stop(instance: Instance, { containerId, graceMs, because, sidecar }: StepOf<'stop'>): Promise<void> {

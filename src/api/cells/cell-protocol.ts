@@ -8,7 +8,7 @@ import { z } from 'zod';
 import { type ErrorBody } from '../../base/core/errors.ts';
 import { actualLrpSchema, netInfoSchema } from '../../model/actual-lrp.ts';
 import { cellPresenceSchema } from '../../model/cell.ts';
-import { crashCauseSchema } from '../../model/crash-cause.ts';
+import { reportedCauseSchema } from '../../model/crash-cause.ts';
 import { defaults } from '../../model/defaults.ts';
 import { desiredLrpSchema } from '../../model/desired-lrp.ts';
 import { cellIdSchema, instanceGuidSchema, processGuidSchema, taskGuidSchema } from '../../model/ids.ts';
@@ -55,7 +55,7 @@ const startedAt = z.number().optional();
 const definition = z.string().max(256).optional();
 
 /** The reason for programs. Older releases ignore it. */
-const crashCause = crashCauseSchema.optional();
+const crashCause = reportedCauseSchema.optional();
 
 /** Parameters and result of each request of a cell. */
 export const cellRequests = {

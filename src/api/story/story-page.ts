@@ -159,27 +159,25 @@ function eventLines(events: readonly JournalEvent[], more: number, clock: Clock,
 function eventWords(event: JournalEvent, of: string | undefined): string {
   const { type, subject, actor, cellId, count } = event;
   const text = clipped(eventText(event), 240);
+  const { volume } = eventFacts(event);
   const plain: Partial<Record<JournalEvent['type'], string>> = {
     'alert.sent': `alert to ${subject} ${text}`,
     'instance.running': `${subject} started on ${cellId}`,
     'instance.ready': `${subject} is ready`,
     'instance.unready': `${subject} ${text}`,
     'instance.crashed': `${subject} crashed: ${text}`,
-    'instance.suspect': `${count ? `${count} instances of ` : ''}${subject} lost the host ${cellId}${waitText(text)}`,
+    'instance.suspect': `${count ? `${count} instances of ` : ''}${subject} lost the host ${cellId}${volume ? `; its replacement waits for volume ${volume}` : ''}`,
     'cell.lost': `${subject} was lost: ${text}`,
-    'cell.joined': `${subject} joined the cluster`,
+    'cell.joined': `${subject} connected`,
   };
   const name = type.startsWith('lrp.') && subject === of ? '' : `${subject}: `;
   return plain[type] ?? `${name}${type === 'lrp.changed' ? changeWords(event, text) : text}${byText(actor)}`;
 }
 
-/** Later events say whether a replacement started. */
-const waitText = (text: string): string => /; (?!a replacement will)[^;]*$/.exec(text)?.[0] ?? '';
-
 /** The message of an update has the names of fields in the API. */
 function changeWords(event: JournalEvent, text: string): string {
   const { definition, differences = [], moreDifferences = 0 } = eventFacts(event);
-  if (differences.length === 0) return text.replace(/ that .*? asked for /, ' ');
+  if (differences.length === 0) return text;
   const shown = differences.slice(0, 3).map(changedText);
   const more = differences.length + moreDifferences - shown.length;
   const all = [...shown, ...(more > 0 ? [`and ${more} more`] : [])].join(', ');

@@ -119,7 +119,9 @@ function rolloutLine({ rollout: { value }, next }: DecisionOf<'stepRollout'>): L
   const text = value.ended === undefined ? rolloutNews(value, next) : undefined;
   if (text === undefined) return [];
   const returnsTo = value.change?.back === undefined && next?.change?.back ? next.change.from : undefined;
-  const facts = returnsTo === undefined ? {} : { returnsTo };
+  const isDone =
+    next?.ended !== undefined && next.ended.problem === undefined && next.change?.back === undefined;
+  const facts = isDone ? { isDone } : returnsTo === undefined ? {} : { returnsTo };
   return [{ type: 'lrp.changed', guid: value.guid, index: undefined, text, cellId: undefined, facts }];
 }
 

@@ -112,8 +112,14 @@ async function store(
   if (isDeepStrictEqual(nextOf(known), known)) return { revision: 0, result: known };
   const events = results.flatMap(({ channel, outgoing: { message, ids }, failure }) => {
     const text = `sent: ${message.state === 'resolved' ? 'resolved' : message.severity}: ${message.title}`;
-    const { code, subject, state } = message;
-    const cause = { code, subject, isResolved: state === 'resolved', reason: message.text.slice(0, 300) };
+    const { code, subject, state, title } = message;
+    const cause = {
+      code,
+      subject,
+      isResolved: state === 'resolved',
+      title,
+      reason: message.text.slice(0, 300),
+    };
     return failure === undefined && ids.length > 0
       ? auditEvents(context, call, channel.name, text, 'alert.sent', cause)
       : [];

@@ -155,6 +155,13 @@ describe('started', () => {
 });
 
 describe('crashed', () => {
+  test('the event has the time of the end, and the record has not', async () => {
+    await s().put(actualKey(web, 0), encode('actual', s().claimed()));
+    await s().ask('crashed', { ...crashed(), crashCause: { code: 'exited', endedAt: 7 } });
+    expect([...s().replica.state.events.values()]).toMatchObject([{ cause: { endedAt: 7 } }]);
+    expect((await s().actual())?.crashCause).toEqual({ code: 'exited' });
+  });
+
   test('[diego 143, 292] restarts by policy, with the reason in record and journal', async () => {
     await s().put(actualKey(web, 0), encode('actual', s().claimed()));
     expect(await s().ask('crashed', crashed())).toBe('');

@@ -132,13 +132,17 @@ function decideStarted(
     puts.push(...journalPuts(context, isUnready ? { ...line, cause: { code: 'unready' } } : line));
   } else if (move.next.crashCount !== before.crashCount) {
     const message = `its cell restarted it: ${move.next.crashReason ?? 'it ended'}`;
-    const cause = briefCause(move.next.crashCause, move.next, { isRestarted: true });
+    const cause = briefCause(params.crashCause ?? move.next.crashCause, move.next, { isRestarted: true });
     puts.push(...journalPuts(context, { type: 'instance.crashed', subject: name, message, cause }));
   } else if (changesReadiness(before, move.next) && hasReadinessEvents(context)) {
     const { routable, checkOutput = 'its readiness check fails' } = move.next;
     const line = routable
       ? ({ type: 'instance.ready', message: 'is ready' } as const)
-      : ({ type: 'instance.unready', message: `is not ready: ${checkOutput}` } as const);
+      : ({
+          type: 'instance.unready',
+          message: `is not ready: ${checkOutput}`,
+          cause: { code: 'unready', reason: checkOutput },
+        } as const);
     puts.push(...journalPuts(context, { ...line, subject: name }));
   }
   const compare = [{ key: ordinary.key, revision: ordinary.revision }];

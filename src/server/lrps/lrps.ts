@@ -15,6 +15,7 @@ import {
   removeLrp as markRemoved,
 } from '../../model/desired-lrp.ts';
 import { asksDockerDefaults } from '../../model/docker-defaults.ts';
+import { scaledCause } from '../../model/event-facts.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { laterOptionOf } from '../../model/later-options.ts';
 import { logLimitOf } from '../../model/log-limit.ts';
@@ -175,7 +176,8 @@ export const updateLrp: Handler<'updateLrp'> = async (context, { params, query, 
     refuseLostPort(context.replica.state, before, desired);
     refuseAutoscale(desired);
     const message = describeUpdate(before, desired, body);
-    const event = journal(context, call, { type: 'lrp.changed', subject: params.guid, message });
+    const cause = scaledCause(before, desired);
+    const event = journal(context, call, { type: 'lrp.changed', subject: params.guid, message, cause });
     return { puts: [put(key, desired), event], result: desired };
   });
   const { state } = context.replica;

@@ -32,8 +32,9 @@ async function ask(
     return { messages, close: () => undefined } as unknown as Socket;
   };
   const cells = Object.keys(answers).map((id) => buildCell(id));
+  const built: ClusterState = buildState({ cells, desired: [buildDesired()] });
   const state = {
-    ...buildState({ cells, desired: [buildDesired()] }),
+    ...built,
     events: new Map(),
     ...more,
   } as ClusterState;

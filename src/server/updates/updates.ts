@@ -11,6 +11,7 @@ import { randomName } from '../../base/core/rng.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { asksDockerDefaults } from '../../model/docker-defaults.ts';
+import { scaledCause } from '../../model/event-facts.ts';
 import { logLimitOf } from '../../model/log-limit.ts';
 import type { Rollout, RolloutChange } from '../../model/rollout.ts';
 import { hasSteps } from '../../model/step-tree.ts';
@@ -95,7 +96,7 @@ export async function beginUpdate(
     const wished = wishedOf(state, desired, running, body, at);
     const { next, isKnown, fields, isDone, from } = wished;
     const message = describe(desired, wished, body);
-    const cause = isDone ? undefined : causeOf(desired, next, body);
+    const cause = isDone ? scaledCause(desired, next) : causeOf(desired, next, body);
     const line = journal(context, call, { type: 'lrp.changed', subject: guid, message, cause });
     if (isDone) {
       const puts = next === desired ? [] : [put(desiredKey(guid), next), line];
@@ -181,11 +182,13 @@ function scaledText(before: DesiredLrp, next: DesiredLrp): string[] {
 }
 
 /** The event keeps the diff, because the definitions may go before somebody asks what happened. */
-function causeOf(before: DesiredLrp, next: DesiredLrp, { to }: UpdateWish) {
+function causeOf(before: DesiredLrp, next: DesiredLrp, { to, message: note }: UpdateWish) {
   const all = shownDifferences(before, next);
   return {
     code: to === undefined ? 'update' : 'rollback',
     previous: before.generation,
+    note,
+    instances: scaledCause(before, next)?.instances,
     definition: next.generation,
     differences: all.slice(0, shownDifferencesMax),
     moreDifferences: Math.max(0, all.length - shownDifferencesMax),

@@ -32,7 +32,7 @@ export const killed = (time: string, facts: object = {}) =>
 export const alert = (time: string, subject: string) =>
   event(time, 'alert.sent', 'ops', {
     message: `sent: error: ${subject} is down`,
-    cause: { code: 'x', subject },
+    cause: { code: 'x', subject, title: `${subject} is down` },
   });
 
 export const begun = [event('01:00:00', 'lrp.desired', 'web', { actor: 'ann' }), runs('01:00:05')];

@@ -59,6 +59,18 @@ async function killedForMemory(row: Row): Promise<void> {
   row.count('parts that the page lacks after the removal', parts.filter((one) => !one.test(page)).length, 0);
 }
 
+async function notReady(row: Row): Promise<void> {
+  const busy = await runs(row, 'busy', "--ready 'cmd,every=2s:test ! -e /tmp/busy' -e CACHE_MB=1", fills);
+  await must('h1', `skep exec ${busy}/0 -- touch /tmp/busy`);
+  await firstEvent(busy, 'instance.unready');
+  shows(row, await types(row, `skep why ${busy} --at now`), {
+    'a failing readiness check is on the page': /stopped being ready[^]*0 of 1 instance ready/,
+  });
+  await types(row, `skep stop ${busy} --yes`);
+  shows(row, await types(row, `skep why ${busy} --at now`), { 'so is a stop': /was stopped at \S+ by root/ });
+  await clearAway([busy], []);
+}
+
 async function hostLost(row: Row): Promise<void> {
   const receivers = await startReceivers();
   try {
@@ -99,6 +111,7 @@ export const story: RowDefinition = {
   hasLoad: false,
   async play(row) {
     await killedForMemory(row);
+    await notReady(row);
     await hostLost(row);
   },
 };

@@ -100,7 +100,7 @@ function told(event: JournalEvent, kept: readonly Definition[], seesValues: bool
   const { previous, definition, differences = [], moreDifferences = 0 } = eventFacts(event);
   if (previous === undefined || definition === undefined)
     return {
-      change: { ...plain(event), text: event.message.replace(/^wants /, 'created with ') },
+      change: { ...plain(event), text: `created: it ${event.message}` },
       missing: [],
     };
   const [before, after] = [previous, definition].map((one) => kept.find(({ number }) => number === one));
@@ -116,12 +116,7 @@ function told(event: JournalEvent, kept: readonly Definition[], seesValues: bool
   return {
     change: {
       ...plain(event),
-      text: updateText(
-        event.cause?.code ?? 'update',
-        previous,
-        definition,
-        /\(([^()]*)\)$/.exec(event.message)?.[1],
-      ),
+      text: updateText(event.cause?.code ?? 'update', previous, definition, eventFacts(event).note),
       definition,
       differences,
       moreDifferences,

@@ -68,7 +68,7 @@ test('a kill for memory after an update, of a service that was removed since', (
     What Skep did, and what followed
       04:12:06  web/0 started on a
       04:14:00  web/0 crashed: out of memory
-      04:14:01  the update to definition 2 has failed
+      04:14:01  the update to definition 2 that bob asked for has failed
       04:14:03  web/0 started on a
       04:14:30  alert to ops sent: error: web is down
 

@@ -65,6 +65,7 @@ export function composeStory(
     ...shown,
     missing: [
       ...missingEvents(scene),
+      ...missingLeader(scene, evidence),
       ...missing,
       ...missingLines(scene, evidence),
       ...missingUsage(scene, evidence),
@@ -105,6 +106,23 @@ function missingEvents(scene: Scene): string[] {
       : [
           `most of the repeated events of ${name} ${sinceText(eventFacts(gap).since ?? gap.at)}, the last ${atText(gap.at)}: Skep dropped them to keep room for others`,
         ]),
+  ];
+}
+
+/** No event says when the servers went away. A new leader as the next event shows that they may have. */
+function missingLeader(scene: Scene, { usage, hostUsage }: Evidence): string[] {
+  const written = scene.journal.filter((event) => eventFacts(event).noticedAt === undefined);
+  const [last, next] = [
+    written.findLast(({ at }) => at <= scene.at),
+    written.find(({ at }) => at > scene.at),
+  ];
+  if (last === undefined || next === undefined) return [];
+  const elected = written.find(
+    ({ type, at }) => type === 'brain.elected' && at >= next.at && at < next.at + 15_000,
+  );
+  if (elected === undefined || (elected.at > endOf(scene) && (usage ?? hostUsage) !== undefined)) return [];
+  return [
+    `perhaps events ${sinceText(last.at)}: a server took the lead ${atText(elected.at)}, and none may have run before. So the state may be wrong`,
   ];
 }
 

@@ -16,6 +16,28 @@ const shareInstance = (a: JournalEvent, b: JournalEvent): boolean =>
 export const isChange = ({ type, actor }: JournalEvent): boolean =>
   type.startsWith('lrp.') && actor !== undefined;
 
+/**
+ * A crash is reported late while the agent or all servers are away. This puts it at its own time. A wrong clock of the
+ * cell moves nothing, because then no event shows such a return.
+ */
+export function withLateCrashes(journal: readonly JournalEvent[]): JournalEvent[] {
+  const returns = journal.filter(({ type }) =>
+    ['brain.elected', 'cell.joined', 'cell.changed'].includes(type),
+  );
+  const all = journal.map((event): JournalEvent => {
+    if (event.type !== 'instance.crashed' || event.cause === undefined) return event;
+    const { endedAt = event.at } = eventFacts(event);
+    const isLate =
+      event.at - endedAt > 10_000 &&
+      returns.some(
+        ({ at, cellId = event.cellId }) =>
+          cellId === event.cellId && at > endedAt && Math.abs(at - event.at) < echoMs,
+      );
+    return isLate ? { ...event, at: endedAt, cause: { ...event.cause, noticedAt: event.at } } : event;
+  });
+  return all.sort((a, b) => a.at - b.at);
+}
+
 /** The end of the task of a failed run. Undefined: the run had no task. */
 export function taskOfRun(own: readonly JournalEvent[], failed: JournalEvent): JournalEvent | undefined {
   const before = own.findLast(

@@ -47,7 +47,7 @@ function restartText(
       ({ type }) => type === 'instance.running' || (type === 'instance.recovered' && !isGone),
     );
     if (first === undefined) return undefined;
-    if (first.type === 'instance.recovered') return `kept it, because the host came back ${atText(first.at)}`;
+    if (first.type === 'instance.recovered') return 'kept it until its host was back';
     if (first.cellId === incident.cellId) return 'started it again when the host came back';
     return `started a replacement on ${first.cellId}`;
   }
@@ -75,21 +75,18 @@ export function dataText(
     : `The data in ${someOf(volumes, 3)} did not return with the definition`;
 }
 
-const refused = 'cannot be placed: ';
-
 export function unplacedText(incident: JournalEvent, sequel: readonly JournalEvent[]): string | undefined {
   if (incident.type === 'instance.unplaced') return undefined;
   const changedAt = sequel.find(isChange)?.at ?? Infinity;
+  // An instance that loses its place has the cell, and one that the auction refuses has none.
   const event = sequel.find(
-    ({ type, at, message, cause }) =>
+    ({ type, at, cellId, cause }) =>
       type === 'instance.unplaced' &&
       at < changedAt &&
-      message.includes(refused) &&
+      cellId === undefined &&
       !cause?.code.endsWith('start-limit'),
   );
-  if (event === undefined) return undefined;
-  const reason = clipped(event.message.slice(event.message.indexOf(refused) + refused.length), 300);
-  return `Skep found no host for ${event.subject === incident.subject ? 'it' : event.subject}: ${reason}`;
+  return event && `Skep found no host ${atText(event.at)}: ${event.subject} ${clipped(event.message, 300)}`;
 }
 
 /** `1 min 33 s`: the two largest units. */

@@ -6,7 +6,7 @@ import type { JournalEvent } from '../../../model/event.ts';
 import { eventFacts, isFailedTask, sourceOf } from '../../../model/event-facts.ts';
 import type { Millis } from '../../../model/ids.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
-import { firstOfLoop, originOf, taskOfRun } from './outage.ts';
+import { firstOfLoop, originOf, taskOfRun, withLateCrashes } from './outage.ts';
 import { recordedEvents } from './recorded.ts';
 import { instanceStates, type Known, knownBy, namesOf } from './states.ts';
 
@@ -86,8 +86,10 @@ export const alertSubject = (event: JournalEvent): string | undefined =>
 /** 0 is no trouble. A crash or a loss says more than what follows from it. */
 function weightOf(event: JournalEvent): number {
   const { type, cellId } = event;
-  if (type === 'cell.lost') return 3;
-  if (['instance.crashed', 'instance.suspect', 'schedule.failed'].includes(type) || isFailedTask(event))
+  if (
+    ['cell.lost', 'instance.crashed', 'instance.suspect', 'schedule.failed'].includes(type) ||
+    isFailedTask(event)
+  )
     return 2;
   const isRefused = type === 'task.rejected' || (type === 'instance.unplaced' && cellId === undefined);
   return isRefused ||
@@ -102,7 +104,7 @@ export function sceneOf(state: ClusterState, question: Question): Scene {
   const { kind, name, index, at } = question;
   const subject = index === undefined ? name : `${name}/${index}`;
   const isMeant = (one: string): boolean => index === undefined || one === subject;
-  const journal = [...state.events.values()];
+  const journal = withLateCrashes([...state.events.values()]);
   const recorded = recordedEvents(state, kind, name).filter((event) => isMeant(event.subject));
   const told = journal.filter(
     (event) =>
@@ -183,8 +185,11 @@ function incidentOf(
   const near = troubles.filter(
     (event) => event.at >= at - beforeMs && event.at <= at + afterMs && !isTooLate(event),
   );
+  // The loss of a host says more than the crashes around it.
+  const distance = (event: JournalEvent): number =>
+    Math.abs(event.at - at) - (event.type === 'cell.lost' ? 120_000 : 0);
   return [...near, ...down.map(({ event }) => event)].sort(
-    (a, b) => weightOf(b) - weightOf(a) || Math.abs(a.at - at) - Math.abs(b.at - at),
+    (a, b) => weightOf(b) - weightOf(a) || distance(a) - distance(b),
   )[0];
 }
 

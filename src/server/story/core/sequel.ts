@@ -1,6 +1,6 @@
 /** Chooses the events of a story: what followed its incident, and what else happened on its host. */
 import type { EventType, JournalEvent } from '../../../model/event.ts';
-import { isFailedTask, sourceOf } from '../../../model/event-facts.ts';
+import { eventFacts, isFailedTask, sourceOf } from '../../../model/event-facts.ts';
 import type { Millis } from '../../../model/ids.ts';
 import { isChange } from './outage.ts';
 import { alertSubject, minutesOf, type Scene } from './scene.ts';
@@ -8,21 +8,30 @@ import { alertSubject, minutesOf, type Scene } from './scene.ts';
 /** The end of the story. An alert or a rollback may take some minutes. */
 export const endOf = ({ at, focusAt }: Scene): Millis => Math.max(at, focusAt) + 30 * 60_000;
 
+/** When the host of the incident is lost once more, another story begins. */
+export function nextLoss(scene: Scene): JournalEvent | undefined {
+  const { journal, cellId, focusAt } = scene;
+  const later = journal.filter(({ subject, at }) => subject === cellId && at > focusAt && at <= endOf(scene));
+  const back = later.find(({ type }) => type === 'cell.joined');
+  return back && later.find(({ type, at }) => type === 'cell.lost' && at > back.at);
+}
+
 /** All that followed the incident, or else the time. */
 export function sequelOf(scene: Scene): JournalEvent[] {
   const { kind, name, incident, first, focusAt, cellId, journal, own } = scene;
   const isLoss = incident?.type === 'instance.suspect' || incident?.type === 'cell.lost';
   const subjects = [name, incident?.subject, ...(isLoss ? [cellId] : [])];
+  const until = (isLoss ? nextLoss(scene)?.at : undefined) ?? endOf(scene);
   const since = first?.at ?? focusAt + 1;
   // The auction may refuse a replacement before the event of the loss is written.
   const isThen = (event: JournalEvent): boolean =>
     event.at >= since - (isLoss && event.type === 'instance.unplaced' ? 10_000 : 0) &&
-    event.at <= endOf(scene) &&
+    event.at < until &&
     event !== first;
   const then = journal.filter(isThen);
   // The brain notes the loss of a cell and of its instances in either order.
   const isMoved = ({ type, cellId: from, at }: JournalEvent): boolean =>
-    type === 'instance.suspect' && from === name && at >= since - 10_000 && at <= endOf(scene);
+    type === 'instance.suspect' && from === name && at >= since - 10_000 && at < until;
   const moved = kind === 'cell' ? journal.filter(isMoved) : [];
   const movedLrps = new Set(moved.map(sourceOf));
   const others = then.filter((event) => {
@@ -46,8 +55,7 @@ const isStep = ({ type, cause, actor }: JournalEvent): boolean =>
   (type === 'instance.retired' && actor === undefined && [undefined, 'replaced'].includes(cause?.code));
 
 /** The end of an update or a restart that went well. */
-export const isGoodEnd = ({ type, message }: JournalEvent): boolean =>
-  type === 'lrp.changed' && / asked for has ended: (\d+) of \1 instances are new$/.test(message);
+export const isGoodEnd = (event: JournalEvent): boolean => eventFacts(event).isDone === true;
 
 /** The starts and stops that a change asks for are no news, unless something has gone wrong since. */
 function withoutRoutine(sequel: readonly JournalEvent[]): JournalEvent[] {

@@ -15,7 +15,7 @@ import {
 
 const unready = event('03:10:00', 'instance.unready', 'web/0', {
   cellId: 'a',
-  message: 'is not ready: exit 1',
+  cause: { code: 'unready', reason: 'exit 1' },
 });
 
 test('a failing readiness check is the incident, and such an instance does not count as ready', () => {
@@ -83,7 +83,7 @@ const outage = [
 test.each(['03:11:00', '03:12:00'])('at %s a power cut is the loss of the host, and no crash', (time) => {
   const { page } = tell(outage, time);
   expect(page).toContain('\n  web/0 lost its host a at 03:10:00.');
-  expect(page).toContain('Skep found no host for it: no cell has tag b.');
+  expect(page).toContain('Skep found no host at 03:09:59: web/0 cannot be placed: no cell has tag b.');
   expect(page).toContain('web/0 was back after 1 min 33 s');
   expect(page).not.toContain('kept it');
 });
@@ -100,7 +100,10 @@ test('the page of a lost host says what stayed down, and promises no replacement
 test('a stop by a person comes first, and the future is not called calm', () => {
   const events = [
     ...begun,
-    event('03:10:00', 'lrp.changed', 'web', { actor: 'uid 0 (unix socket)', message: 'instances 1 → 0' }),
+    event('03:10:00', 'lrp.changed', 'web', {
+      actor: 'uid 0 (unix socket)',
+      cause: { code: 'scaled', instances: 0 },
+    }),
     event('03:10:00', 'instance.retired', 'web/0', { cellId: 'a', cause: { code: 'scaled' } }),
   ];
   const { page } = tell(events, '03:12:00', { question: { now: at('03:12:00') } });
@@ -121,7 +124,10 @@ test('the page names the sidecar that was killed', () =>
 
 test('an update that went well is one line', () => {
   const message = 'the update to definition 2 that bob asked for has ended: 1 of 1 instances are new';
-  const ended = event('03:05:09', 'lrp.changed', 'web', { message });
+  const ended = event('03:05:09', 'lrp.changed', 'web', {
+    message,
+    cause: { code: 'renewed', isDone: true },
+  });
   const { page } = tell([...begun, update, runs('03:05:05'), ended], '03:04:00');
   expect(page).toContain(
     'What followed\n  03:05:00  update to definition 2: image web:1 → web:2, by bob\n\n',
@@ -166,4 +172,26 @@ test('neighbours that used next to nothing are left out, with their starts', () 
   });
   expect(page).toContain('db/0 started on a');
   expect(page).not.toContain('idle');
+});
+
+test('a crash while no server ran has its own time, but a wrong clock of the cell moves nothing', () => {
+  const late = [...begun, killed('03:12:02', { endedAt: at('03:10:00') }), runs('03:12:03')];
+  const { page } = tell([...late, event('03:12:00', 'brain.elected', 's')], '03:11:00');
+  expect(page).toContain('killed for memory at 03:10:00 on a.\n  Skep learned of it only at 03:12:02');
+  expect(page).toContain('The state at 03:11:00: web/0 was down');
+  expect(page).toContain('a server took the lead at 03:12:00');
+  expect(tell(late, '03:11:00').incident?.at).toBe(at('03:12:02'));
+});
+
+test('a loss that is long over gives way to a nearer crash, and a page says when it is about another time', () => {
+  const question = { name: 'a' };
+  expect(tell([...outage, killed('03:20:00')], '03:21:00', { question }).incident?.at).toBe(at('03:20:00'));
+  expect(tell(outage, '03:24:00', { question }).page).toContain('14 min before the one that you asked for');
+});
+
+test('the alert of a second loss is no answer to the first', () => {
+  const events = [...outage, event('03:13:00', 'cell.lost', 'a', { cellId: 'a' }), alert('03:13:30', 'a')];
+  const { page } = tell(events, '03:10:01', { question: { name: 'a' } });
+  expect(page).toContain('a was lost again at 03:13:00');
+  expect(page).not.toContain('alert');
 });

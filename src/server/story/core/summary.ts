@@ -6,13 +6,13 @@ import { clipped, plural, someOf } from '../../../base/core/text.ts';
 import { naturalKey, spanOf, times } from '../../../base/core/words.ts';
 import { wantedInstances } from '../../../model/desired-lrp.ts';
 import { type JournalEvent } from '../../../model/event.ts';
-import { eventFacts } from '../../../model/event-facts.ts';
+import { eventFacts, isFailedTask } from '../../../model/event-facts.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
 import { serves } from '../../../model/trouble.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { dataText, outageTexts, responseText, unplacedText } from './response.ts';
 import { afterMs, beforeMs, gapIn, isBeforeEvents, type Scene } from './scene.ts';
-import { endOf } from './sequel.ts';
+import { endOf, nextLoss } from './sequel.ts';
 import type { Known } from './states.ts';
 
 export function verdictOf(scene: Scene): Story['verdict'] {
@@ -33,6 +33,7 @@ export function summaryOf(
       ? [stopText(scene), calmText(scene), stateText(state, scene), otherTroubleText(scene)]
       : [
           incidentText(incident),
+          timingText(scene, incident),
           scene.old && `That was a replacement: the old ${scene.old.name} still ran on ${scene.old.cellId}`,
           changeText(incident, change),
           repeatsText(scene),
@@ -59,20 +60,28 @@ function incidentText(event: JournalEvent): string {
   const { type, subject, cellId, at, cause, count } = event;
   const when = `${atText(at)}${cellId === undefined ? '' : ` on ${cellId}`}`;
   const text = clipped(eventText(event), 300);
-  const { reason, sidecar } = eventFacts(event);
+  const { reason, sidecar, title = text } = eventFacts(event);
   if (type === 'alert.sent')
-    return `Skep sent an alert to ${subject} ${atText(at)}: ${text.replace(/^sent: \w+: /, '')}${reason ? `. Its reason: ${reason.replace(/\.$/, '')}` : ''}`;
-  if (type === 'instance.unready')
-    return `${subject} stopped being ready ${when}: ${text.replace('is not ready: ', '')}`;
+    return `Skep sent an alert to ${subject} ${atText(at)}: ${title}${reason ? `. Its reason: ${reason.replace(/\.$/, '')}` : ''}`;
+  if (type === 'instance.unready') return `${subject} stopped being ready ${when}: ${reason ?? text}`;
   if (type === 'cell.lost') return `${subject} was lost ${atText(at)}: ${text}`;
   if (type === 'instance.suspect')
     return `${count ? `${count} instances of ${subject} lost their` : `${subject} lost its`} host ${cellId} ${atText(at)}`;
-  if (text.startsWith('failed: ')) return `${subject} failed ${when}${text.slice('failed'.length)}`;
+  if (isFailedTask(event)) return `${subject} failed ${when}: ${text.replace(/^failed: /, '')}`;
   if (type !== 'instance.crashed') return `${subject} ${when}: ${text}`;
   if (cause?.code !== 'out-of-memory') return `${subject} crashed ${when}: ${text}`;
   // Only a child may have been killed. Then the text goes on with how the main process ended.
   const who = sidecar === undefined ? subject : `Sidecar ${sidecar} of ${subject}`;
   return `${who} was killed for memory ${when}${text.includes(',') ? `: ${text}` : ''}`;
+}
+
+function timingText({ at }: Scene, incident: JournalEvent): string | undefined {
+  const { noticedAt } = eventFacts(incident);
+  if (noticedAt !== undefined)
+    return `Skep learned of it only ${atText(noticedAt)}, because a server or the agent was away`;
+  const apartMs = Math.abs(at - incident.at);
+  if (apartMs < 2 * 60_000) return undefined;
+  return `This page is about that time, ${spanOf(apartMs)} ${incident.at < at ? 'before' : 'after'} the one that you asked for`;
 }
 
 function changeText(incident: JournalEvent, change: Change | undefined): string | undefined {
@@ -84,6 +93,11 @@ function changeText(incident: JournalEvent, change: Change | undefined): string 
 
 function repeatsText(scene: Scene): string | undefined {
   const { troubles, own, first: began, focusAt, kind, subject } = scene;
+  if (scene.incident?.type === 'cell.lost') {
+    const again = nextLoss(scene);
+    return again && `${subject} was lost again ${atText(again.at)}`;
+  }
+  if (scene.incident?.type !== 'instance.crashed') return undefined;
   const [since, until] = [Math.min(focusAt - beforeMs, began?.at ?? Infinity), endOf(scene)];
   const crashes = troubles.filter(
     ({ type, at }) => type === 'instance.crashed' && at >= since && at <= until,
@@ -99,16 +113,11 @@ function repeatsText(scene: Scene): string | undefined {
 
 /** The stop or the removal that was in force at the time. */
 function stopText({ own, at, name }: Scene): string | undefined {
-  const scaled = /\binstances \d+ → (\d+)/;
   const last = own.findLast(
-    (one) =>
-      one.at < at + 1_000 &&
-      (one.type === 'lrp.desired' ||
-        one.type === 'lrp.removed' ||
-        (one.type === 'lrp.changed' && scaled.test(one.message))),
+    (one) => one.at < at + 1_000 && (one.type === 'lrp.removed' || eventFacts(one).instances !== undefined),
   );
   if (last?.type === 'lrp.removed') return `${name} was removed ${atText(last.at)}${byText(last.actor)}`;
-  const isStop = last?.type === 'lrp.changed' && scaled.exec(last.message)?.[1] === '0';
+  const isStop = last !== undefined && eventFacts(last).instances === 0;
   return isStop ? `${name} was stopped ${atText(last.at)}${byText(last.actor)}` : undefined;
 }
 
