@@ -123,6 +123,8 @@ export const actualLrpSchema = z.object({
   turnedAwayAt: z.number().optional(),
   /** Output of a check that fails now. */
   checkOutput: z.string().optional(),
+  /** The sidecars with `completes: may` that have exited with status 0. */
+  endedSidecars: z.array(z.string()).optional(),
   /** Set when the instance must stop: why, and since when. The record is deleted after the container. */
   retire: z
     .object({
@@ -163,15 +165,12 @@ export interface InstanceKey {
   readonly cellId: CellId;
 }
 
-export interface StartReport extends InstanceKey {
+type Reported = 'routable' | 'checkOutput' | 'crashReason' | 'crashCause' | 'endedSidecars';
+export interface StartReport extends InstanceKey, Pick<ActualLrp, Reported> {
   readonly netInfo: NetInfo;
   readonly containerId: string;
-  readonly routable: boolean;
-  readonly checkOutput?: string | undefined;
   /** Restarts that the cell made by itself while it reached no server. */
   readonly crashCount?: number | undefined;
-  readonly crashReason?: string | undefined;
-  readonly crashCause?: CrashCause | undefined;
   readonly imageFolders?: ImageFolders | undefined;
 }
 
@@ -222,6 +221,7 @@ const ofOneContainer = [
   'netInfo',
   'containerId',
   'checkOutput',
+  'endedSidecars',
   'turnedAwayAt',
   'retire',
   'placementError',
@@ -232,7 +232,7 @@ function withoutContainer(lrp: ActualLrp): ActualLrp {
   // The usual case when it is claimed: there is nothing to remove.
   if (!lrp.routable && ofOneContainer.every((field) => lrp[field] === undefined)) return lrp;
   const { instanceGuid, cellId, netInfo, containerId, checkOutput, turnedAwayAt, ...more } = lrp;
-  const { retire, placementError, ...rest } = more;
+  const { retire, placementError, endedSidecars, ...rest } = more;
   return { ...rest, routable: false };
 }
 
@@ -271,7 +271,7 @@ export function start(lrp: ActualLrp, report: StartReport, now: Millis): ActualM
   const restarted = lrp.state !== 'RUNNING' || crashCount !== lrp.crashCount;
   const { crashReason, crashCause } = report;
   const told = crashReason === undefined ? lrp : withReason(lrp, crashReason, crashCause);
-  const { checkOutput: _old, imageData: _before, ...rest } = told;
+  const { checkOutput: _old, imageData: _before, endedSidecars: _ended, ...rest } = told;
   const next: ActualLrp = {
     ...rest,
     state: 'RUNNING',
@@ -281,6 +281,7 @@ export function start(lrp: ActualLrp, report: StartReport, now: Millis): ActualM
     crashCount,
     ...(report.checkOutput === undefined ? {} : { checkOutput: clipReason(report.checkOutput) }),
     ...(report.imageFolders && { imageData: { cellId: report.cellId, folders: report.imageFolders } }),
+    ...(report.endedSidecars && { endedSidecars: report.endedSidecars }),
     since: restarted ? now : lrp.since,
   };
   return !restarted && sameRecord(lrp, next) ? { ok: true, changed: false, next: lrp } : moved(next, {}, now);

@@ -1,5 +1,7 @@
 /** A schedule as a service of an application has it. Its job is like that service, or runs inside it. */
+
 import { z } from 'zod';
+import { lrpNameOf } from './application-names.ts';
 import { guidSchema, type ProcessGuid } from './ids.ts';
 import {
   argsOf,
@@ -9,6 +11,7 @@ import {
   specOfSchedule,
   timingShape,
 } from './schedule.ts';
+import { sidecarNameSchema } from './sidecar.ts';
 
 export const serviceScheduleSchema = z.strictObject({
   /** The schedule is called `APPLICATION_SERVICE_NAME`. */
@@ -18,23 +21,25 @@ export const serviceScheduleSchema = z.strictObject({
   command: commandSchema.optional(),
   /** `true`: it runs inside a ready instance, which needs the right `console`. Otherwise in a new container. */
   in: z.boolean().optional(),
+  /** With `in`: the sidecar in which it runs. Its name then stands for `SERVICE` in that of the schedule. */
+  sidecar: sidecarNameSchema.optional(),
   /** Absent: the user of the service. */
   user: z.string().min(1).max(128).optional(),
 });
 export type ServiceSchedule = z.infer<typeof serviceScheduleSchema>;
 
 interface Service {
-  readonly lrp: { readonly guid: ProcessGuid };
+  readonly lrp: { readonly guid: ProcessGuid; readonly domain: string };
   readonly schedules?: readonly ServiceSchedule[] | undefined;
 }
 
 function specOf(
   service: ProcessGuid,
-  { name: _name, command: args = [], in: isInside, user, ...timing }: ServiceSchedule,
+  { name: _name, command: args = [], in: isInside, sidecar, user, ...timing }: ServiceSchedule,
 ) {
   const process = { args, ...(user !== undefined && { user }) };
   const job = isInside
-    ? { kind: 'in', service, ...process }
+    ? { kind: 'in', service, ...(sidecar !== undefined && { sidecar }), ...process }
     : { kind: 'like', service, change: { action: { kind: 'run', ...process } } };
   // The schema orders the fields as they are stored, so that equal schedules have equal texts.
   return specOfSchedule(scheduleSpecSchema.parse({ ...timing, job }));
@@ -42,11 +47,15 @@ function specOf(
 
 export const scheduleNameOf = (guid: string, name: string): string => `${guid}_${name}`;
 
-export const schedulesOf = ({
-  lrp: { guid },
-  schedules = [],
-}: Service): { name: string; spec: ScheduleSpec }[] =>
-  schedules.map((one) => ({ name: scheduleNameOf(guid, one.name), spec: specOf(guid, one) }));
+/** What the name of the schedule begins with. */
+export const scheduleOwner = ({ guid, domain }: Service['lrp'], sidecar: string | undefined): string =>
+  sidecar === undefined ? guid : lrpNameOf(domain, sidecar);
+
+export const schedulesOf = ({ lrp, schedules = [] }: Service): { name: string; spec: ScheduleSpec }[] =>
+  schedules.map((one) => ({
+    name: scheduleNameOf(scheduleOwner(lrp, one.sidecar), one.name),
+    spec: specOf(lrp.guid, one),
+  }));
 
 /** Undefined: a file cannot say all of it. */
 export function serviceScheduleOf(name: string, schedule: ScheduleSpec): ServiceSchedule | undefined {
@@ -57,7 +66,7 @@ export function serviceScheduleOf(name: string, schedule: ScheduleSpec): Service
     name,
     ...timing,
     ...(args.length > 0 && { command: [...args] }),
-    ...(job.kind === 'in' && { in: true }),
+    ...(job.kind === 'in' && { in: true, ...(job.sidecar !== undefined && { sidecar: job.sidecar }) }),
     ...(user !== undefined && { user }),
   };
   return JSON.stringify(specOf(job.service, own).job) === JSON.stringify(job) ? own : undefined;

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { applicationLimits as limits, lrpNameOf } from './application-names.ts';
-import { scheduleNameOf, serviceScheduleSchema } from './application-schedule.ts';
+import { scheduleNameOf, scheduleOwner, serviceScheduleSchema } from './application-schedule.ts';
 import { networkNameSchema } from './container-network.ts';
 import { desiredLrpSpecSchema } from './desired-lrp.ts';
 import { dockerVolumePatternSchema } from './docker-volume.ts';
@@ -168,7 +168,7 @@ function* problemsOf({ name, services, volumes, routes, secrets }: ApplicationSp
     ...routes.map((one) => `route ${routeName(one)}`),
     ...secretNames,
     ...services.flatMap(({ lrp, schedules = [] }) =>
-      schedules.map((one) => `schedule ${scheduleNameOf(lrp.guid, one.name)}`),
+      schedules.map((one) => `schedule ${scheduleNameOf(scheduleOwner(lrp, one.sidecar), one.name)}`),
     ),
   ]);
   for (const service of services) yield* serviceProblems(name, service, services, new Set(secretNames));
@@ -205,7 +205,7 @@ function* serviceProblems(
   if (canary !== undefined && canary >= lrp.instances && !(lrp.everyCell || lrp.autoscale))
     yield `the canary of service ${name} must be below its number of instances, ${lrp.instances}`;
   for (const one of schedules) {
-    const whole = scheduleNameOf(guid, one.name);
+    const whole = scheduleNameOf(scheduleOwner(lrp, one.sidecar), one.name);
     if (!scheduleNameSchema.safeParse(whole).success) yield `the name of schedule ${whole} is too long`;
     if (one.in === true && one.command === undefined) yield `schedule ${whole} needs a command`;
   }

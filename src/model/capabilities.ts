@@ -202,6 +202,8 @@ export const capabilities = {
     format: 1,
     fields: { actual: ['crashCause.sidecar'], task: ['crashCause.sidecar'] },
   },
+  // The cell reports them again.
+  endedSidecars: { what: 'sidecars that have ended', format: 1, fields: { actual: ['endedSidecars'] } },
   // An older cell would run the command without its steps.
   steps: {
     servers: 'steps',

@@ -1,6 +1,8 @@
 /** A schedule starts a task at each of its times, which are called slots. Its record also holds its last runs. */
+
 import { z } from 'zod';
 import { cellIdSchema, guidSchema, processGuidSchema, type TaskGuid, taskGuidSchema } from './ids.ts';
+import { sidecarNameSchema } from './sidecar.ts';
 import { taskSpecSchema } from './task.ts';
 import { likeChangeSchema, type UnnamedTask } from './task-like.ts';
 import { workloadShape } from './workload.ts';
@@ -37,6 +39,8 @@ const jobSchema = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('in'),
     service: processGuidSchema,
+    /** Absent: the main container. */
+    sidecar: sidecarNameSchema.optional(),
     args: commandSchema,
     user: z.string().min(1).max(128).optional(),
   }),

@@ -63,7 +63,9 @@ export const taskSchema = z.object({
   /** The schedule that started it. That schedule reports its failure, and decides how long its log stays. */
   schedule: z.string().optional(),
   /** It has no container: its command runs in this instance, and `result` gets the end of its output. */
-  inside: z.object({ instance: z.string(), instanceGuid: instanceGuidSchema }).optional(),
+  inside: z
+    .object({ instance: z.string(), instanceGuid: instanceGuidSchema, sidecar: z.string().optional() })
+    .optional(),
   /** When it was made, in ms since 1970. */
   createdAt: z.number(),
   /** When this record was last written, in ms since 1970. */

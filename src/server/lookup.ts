@@ -1,12 +1,29 @@
 /** The errors for unknown names. They suggest the name that was probably meant. */
+
 import { SkepError } from '../base/core/errors.ts';
 import { didYouMean } from '../base/core/words.ts';
+import { lrpNameOf } from '../model/application-names.ts';
 import { indexesText, isWanted } from '../model/desired-lrp.ts';
 import type { ProcessGuid } from '../model/ids.ts';
 import type { ClusterState } from '../store/core/state.ts';
 
+/** `shop_proxy` may be a service of a Compose file that runs as a sidecar. */
+export function sidecarService(
+  state: ClusterState,
+  name: string,
+): { service: ProcessGuid; sidecar: string } | undefined {
+  for (const { value: lrp } of state.desired.values()) {
+    const sidecar = lrp.sidecars?.find((one) => lrpNameOf(lrp.domain, one.name) === name)?.name;
+    if (sidecar !== undefined && lrp.removedAt === undefined) return { service: lrp.guid, sidecar };
+  }
+  return undefined;
+}
+
 export function noSuchLrp(state: ClusterState, guid: string): SkepError {
-  const hint = didYouMean(guid, state.desired.keys()) ?? '`skep ps` lists the LRPs';
+  const owner = sidecarService(state, guid)?.service;
+  const hint = owner
+    ? `it is a sidecar of ${owner}`
+    : (didYouMean(guid, state.desired.keys()) ?? '`skep ps` lists the LRPs');
   return new SkepError('ResourceNotFound', `there is no LRP "${guid}"`, { field: 'guid', hint });
 }
 

@@ -177,6 +177,7 @@ export function dueInstanceReport(
   address: string,
   exposed: Exposed = [],
   imageFolders?: ImageFolders,
+  endedSidecars: string[] = [],
 ): InstanceReport | undefined {
   const actual = seen.assigned?.actual;
   if (actual?.instanceGuid === undefined || seen.ended || seen.refused !== undefined) return undefined;
@@ -206,6 +207,7 @@ export function dueInstanceReport(
     crashReason: seen.localRestart?.reason,
     crashCause: seen.localRestart?.cause,
     ...(imageFolders && { imageFolders }),
+    ...(endedSidecars.length > 0 && { endedSidecars }),
   };
   if (seen.reported === JSON.stringify(params) || saysSo(actual, params)) return undefined;
   return { method: 'started', params };
@@ -233,6 +235,7 @@ function saysSo(actual: ActualLrp, params: CellRequestParams<'started'>): boolea
     actual.containerId === params.containerId &&
     actual.routable === params.routable &&
     actual.checkOutput === params.checkOutput &&
+    actual.endedSidecars?.join() === params.endedSidecars?.join() &&
     (params.crashCount === undefined || actual.crashCount === params.crashCount) &&
     JSON.stringify(actual.imageData?.folders) === JSON.stringify(params.imageFolders) &&
     sameNetInfo(actual.netInfo, params.netInfo)

@@ -130,7 +130,10 @@ export function duePartsReport(
         container: seen.container && withSharedNetwork(seen.container, seen),
         health: healthOf(seen),
       };
-  const due = dueInstanceReport(whole, address, exposed, imageFolders);
+  const ended = membersOf(seen).flatMap(({ sidecar, isDone }) =>
+    isDone && sidecar?.completes === 'may' ? sidecar.name : [],
+  );
+  const due = dueInstanceReport(whole, address, exposed, imageFolders, ended);
   if (due?.method !== 'crashed' || last?.state !== 'running') return due;
   // Its replacement must not start while it has its ports and volumes. Until then, clients turn away from it.
   const { state, routable, netInfo, containerId } = seen.assigned?.actual ?? {};

@@ -263,3 +263,12 @@ test('each container gets only its own secrets and signals, and no output shows 
   world.runtime.exit(world.named('vpn').id, 1);
   expect((await world.crash()).crashReason).toContain('[secret db], [secret key]');
 });
+
+test('the servers learn that a sidecar has exited with status 0, and the instance continues', async () => {
+  const world = await scene({ sidecars: [{ ...proxy, completes: 'may' }] });
+  await world.run();
+  expect(world.actual().endedSidecars).toBeUndefined();
+  world.runtime.exit(world.named('proxy').id, 0);
+  await world.until(() => world.actual().endedSidecars !== undefined);
+  expect(world.actual()).toMatchObject({ endedSidecars: ['proxy'], routable: true, crashCount: 0 });
+});

@@ -52,6 +52,17 @@ const serviceViewSchema = z.object({
   ),
   /** The volumes that it mounts. */
   volumes: z.array(z.string()),
+  /** `volumes` above include theirs. `ended`: in how many instances it has exited with status 0. */
+  sidecars: z
+    .array(
+      z.object({
+        name: z.string(),
+        image: z.string(),
+        volumes: z.array(z.string()),
+        ended: z.number().int(),
+      }),
+    )
+    .optional(),
 });
 export type ApplicationServiceView = z.infer<typeof serviceViewSchema>;
 

@@ -88,6 +88,7 @@ export const cellRequests = {
       crashReason: z.string().optional(),
       crashCause,
       imageFolders: imageFoldersSchema.optional(),
+      endedSidecars: z.array(z.string().max(63)).max(16).optional(),
     }),
     result: z.object({}),
   },

@@ -25,6 +25,7 @@ import type { Scalar } from '../views/view-shapes.ts';
 import { asleepWords, isAsleep } from './autoscale-text.ts';
 import { type LostWith, refusalShort, taskEndText } from './cause-text.ts';
 import { crashText } from './crash-text.ts';
+import { endedSidecarsText } from './sidecar-text.ts';
 
 export interface RowHealth {
   readonly health: Severity;
@@ -103,7 +104,10 @@ export function instanceHealth(
   if (retire !== undefined && retire.overdueAt === undefined)
     return { health: 'idle', why: `stops: ${retire.reason}`, retryAt: null };
   const trouble = troubleOf(records);
-  if (trouble === undefined || isPast(trouble, since, facts.now)) return full(facts.memoryOf(lrp), '');
+  if (trouble === undefined || isPast(trouble, since, facts.now)) {
+    const row = full(facts.memoryOf(lrp), '');
+    return row === fine && lrp.endedSidecars ? { ...fine, why: endedSidecarsText(lrp) } : row;
+  }
   const old = (records.suspect ?? records.evacuating)?.cellId;
   const why =
     trouble === 'moving' && lrp.state === 'CLAIMED' && old !== undefined

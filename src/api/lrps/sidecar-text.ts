@@ -22,3 +22,20 @@ export function requireSidecar(owner: string, { sidecars = [] }: Work, name: str
     hint: names.length === 0 ? 'it has only its main container' : `its sidecars: ${names.join(', ')}`,
   });
 }
+
+/** @param name as the user typed it */
+export const likeSidecar = (name: string, owner = 'its LRP'): SkepError =>
+  new SkepError('InvalidRequest', `${name} is a sidecar, and a task would not have the network of ${owner}`, {
+    hint: `run it inside that container: skep exec ${name}, or a schedule with --in ${name}`,
+  });
+
+/** '' while all sidecars of the instance run, except those that must end. */
+export function endedSidecarsText({
+  endedSidecars = [],
+}: {
+  readonly endedSidecars?: readonly string[] | undefined;
+}): string {
+  if (endedSidecars.length === 0) return '';
+  const names = endedSidecars.join(', ');
+  return `${endedSidecars.length === 1 ? `sidecar ${names} has` : `sidecars ${names} have`} exited with status 0`;
+}

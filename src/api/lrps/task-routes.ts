@@ -28,6 +28,8 @@ export const taskRoutes = {
       change: likeChangeSchema.optional(),
       /** `true`: the command may be the LRP's own or a database server, although both then write to a volume. */
       allowSecondCopy: z.boolean().optional(),
+      /** `true`: it may run although the LRP has a sidecar that can route its traffic, such as a VPN. A task has no sidecars. */
+      allowBypass: z.boolean().optional(),
     }),
     response: z.object({ revision: z.number(), task: taskSchema, notes: z.array(z.string()) }),
   },

@@ -2,6 +2,7 @@
 
 import { shellWord } from '../../base/core/text.ts';
 import { argsOf, type Job, lastBadRun, type Run, type ScheduleSpec } from '../../model/schedule.ts';
+import { withSidecarName } from '../../model/sidecar-use.ts';
 import { isOpenTask, type Task } from '../../model/task.ts';
 import type { RunView, ScheduleView } from './schedule-routes.ts';
 
@@ -21,7 +22,9 @@ export const slotsText = (timeZone: string, { at, until }: Run): string =>
 
 /** `like shop_web`, `in shop_db`, or the image. */
 export const placeText = (job: Job): string =>
-  job.kind === 'image' ? job.task.image : `${job.kind} ${job.service}`;
+  job.kind === 'image'
+    ? job.task.image
+    : `${job.kind} ${withSidecarName(job.service, job.kind === 'in' ? job.sidecar : undefined)}`;
 
 export function jobText(job: Job): string {
   const args = argsOf(job).map(shellWord).join(' ');

@@ -15,6 +15,7 @@ import { type Roster, type Storm, stormsOf } from '../../model/roster.ts';
 import { shownLine, shownPath } from '../../model/shown-command.ts';
 import { lastCrashText } from '../lrps/crash-text.ts';
 import { doingText, type InstanceDoing, isNoteworthy, type Told } from '../lrps/instance-doing.ts';
+import { endedSidecarsText } from '../lrps/sidecar-text.ts';
 import { atText, sinceText } from '../moments.ts';
 
 export interface Explanation {
@@ -128,7 +129,11 @@ function explainRunning(state: Surroundings, lrp: ActualLrp, now: Millis): Expla
       hint: `see its output: skep logs ${instanceName(lrp.guid, lrp.index)}`,
     };
   }
-  return { summary: where + past };
+  if (lrp.endedSidecars === undefined) return { summary: where + past };
+  return {
+    summary: `${where}, but ${endedSidecarsText(lrp)}${past}`,
+    hint: `status 0 is no crash for it. To start all containers again: skep restart ${instanceName(lrp.guid, lrp.index)}`,
+  };
 }
 
 function explainClaimed(state: Surroundings, lrp: ActualLrp, now: Millis): Explanation {

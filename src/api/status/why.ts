@@ -19,7 +19,7 @@ import { allMounts, mountText } from '../../model/volume-use.ts';
 import { isAsleep } from '../lrps/autoscale-text.ts';
 import { lastCrashText } from '../lrps/crash-text.ts';
 import type { Told } from '../lrps/instance-doing.ts';
-import { sidecarsText } from '../lrps/sidecar-text.ts';
+import { endedSidecarsText, sidecarsText } from '../lrps/sidecar-text.ts';
 import { atText } from '../moments.ts';
 import type { RolloutView } from '../updates/rollout-routes.ts';
 import { rolloutText } from '../updates/rollout-text.ts';
@@ -165,7 +165,9 @@ function summarise(
   const counted = countedText(desired, instances, now);
   const changes = rollout === undefined ? '' : rolloutText(guid, rollout);
   const sidecars = counted.isAll && desired?.sidecars ? `its sidecars: ${sidecarsText(desired)}` : '';
-  const head = [counted.text, changes, address, scaling, sidecars, counted.isAll ? homes : '']
+  const endedSidecars = [...new Set(instances.flatMap(({ actual }) => actual.endedSidecars ?? []))];
+  const ended = counted.isAll ? endedSidecarsText({ endedSidecars }) : '';
+  const head = [counted.text, ended, changes, address, scaling, sidecars, counted.isAll ? homes : '']
     .filter((text) => text !== '')
     .join('; ');
   if (counted.isAll || first === undefined) return { summary: head };

@@ -35,7 +35,12 @@ export const backupAskSchema = z.discriminatedUnion('action', [
     pauseLimitMs: z.number(),
     writers: z.array(writerSchema),
     commands: z
-      .object({ instanceGuid: z.string(), before: z.string().optional(), after: z.string().optional() })
+      .object({
+        instanceGuid: z.string(),
+        sidecar: z.string().optional(),
+        before: z.string().optional(),
+        after: z.string().optional(),
+      })
       .optional(),
   }),
   /** Applies the rule of retention. With `verifyPercent` it frees space and verifies the repository. */

@@ -132,12 +132,12 @@ export function restoreBehindCrash(volume: Volume, lrp: string, writers: readonl
   const { restored } = volume;
   if (restored?.epoch !== volume.epoch) return undefined;
   const { backup, aside, at } = restored;
-  const other = otherImages(backup?.writers ?? [], writers).find(({ guid }) => guid === lrp);
+  const other = otherImages(backup?.writers ?? [], writers).find(({ guid }) => guid.split(':')[0] === lrp);
   if (other === undefined && now - at > 86_400_000) return undefined;
   const text = volumeText(volume);
   const what = backup === undefined ? 'got imported data' : `was restored from backup ${backup.id}`;
   const ways = [
-    ...(other ? [`run the image of the backup: skep update ${lrp} --image ${other.old.image}`] : []),
+    ...(other ? [`run the image of the backup: skep update ${other.guid} --image ${other.old.image}`] : []),
     ...(volume.sets.some(({ id }) => id === aside)
       ? [`return to the data from before: skep volume use ${text} ${aside}`]
       : []),

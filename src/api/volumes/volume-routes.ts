@@ -37,6 +37,8 @@ export const volumeViewSchema = volumeSchema.extend({
       guid: z.string(),
       /** `true`: `guid` names a schedule, whose tasks need it. */
       isSchedule: z.boolean().optional(),
+      /** The sidecar that has it at `path`. Absent: the main container. */
+      sidecar: z.string().optional(),
       path: z.string(),
       readOnly: z.boolean(),
     }),

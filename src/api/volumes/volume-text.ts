@@ -4,6 +4,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { formatBytes, plural } from '../../base/core/text.ts';
 import { spanOf } from '../../base/core/words.ts';
 import type { Millis } from '../../model/ids.ts';
+import { withSidecarName } from '../../model/sidecar-use.ts';
 import type { DataSet, Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { backupCell, backupLine } from './backup-text.ts';
@@ -39,8 +40,8 @@ const usersText = ({ users }: VolumeView): string => users.map(({ guid }) => gui
 const mountsText = ({ users }: VolumeView): string =>
   users
     .map(
-      ({ kind, guid, isSchedule, path, readOnly }) =>
-        `${kind === 'lrp' ? '' : isSchedule ? 'schedule ' : 'task '}${guid} at ${path}${readOnly ? ', read-only' : ''}`,
+      ({ kind, guid, isSchedule, sidecar, path, readOnly }) =>
+        `${kind === 'lrp' ? '' : isSchedule ? 'schedule ' : 'task '}${withSidecarName(guid, sidecar)} at ${path}${readOnly ? ', read-only' : ''}`,
     )
     .join('; ') || 'nothing';
 

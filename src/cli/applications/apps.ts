@@ -1,6 +1,10 @@
 /** `skep apps`: lists applications, or the services of one. */
+
 import { Command } from 'commander';
 import type { ApplicationRow, ApplicationServiceView } from '../../api/applications/application-shapes.ts';
+import { plural } from '../../base/core/text.ts';
+import { type ProcessGuid } from '../../model/ids.ts';
+import { withSidecarName } from '../../model/sidecar-use.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { formatAge } from '../core/format.ts';
@@ -84,6 +88,22 @@ const serviceColumns: readonly Column<ApplicationServiceView>[] = [
   { title: 'WHY', cell: ({ why }) => why },
 ];
 
+/** A row for the service, and one for each of its sidecars. */
+const withSidecarRows = (service: ApplicationServiceView): ApplicationServiceView[] => [
+  service,
+  ...(service.sidecars ?? []).map(({ ended, ...own }) => ({
+    ...service,
+    ...own,
+    guid: withSidecarName(service.guid, own.name) as ProcessGuid,
+    ready: Math.max(0, service.ready - ended),
+    completed: service.completed + ended,
+    why:
+      ended === 0
+        ? ''
+        : `exited with status 0${service.wanted > 1 ? ` in ${plural(ended, 'instance')}` : ''}`,
+  })),
+];
+
 async function listOne(cli: Cli, name: string): Promise<undefined> {
   const view = await findApplication(cli, name);
   if (isData(cli)) {
@@ -92,7 +112,9 @@ async function listOne(cli: Cli, name: string): Promise<undefined> {
   }
   const { services, state, apply, revision, addresses } = view;
   const none = state === 'down' ? `${name} is down. To run it again: skep up` : `${name} has no service`;
-  await printListing(cli, { columns: serviceColumns, rows: services, nameOf: ({ guid }) => guid, none });
+  // Scripts give these names to commands that want an LRP.
+  const rows = cli.format === 'name' ? services : services.flatMap(withSidecarRows);
+  await printListing(cli, { columns: serviceColumns, rows, nameOf: ({ guid }) => guid, none });
   if (cli.format === 'name') return undefined;
   if (addresses.length > 0) cli.note(escapeText(`Addresses: ${addresses.join(', ')}`));
   if (state === 'up' || state === 'down') return undefined;

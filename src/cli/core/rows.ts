@@ -6,7 +6,7 @@ import type { CellView, InstanceView, LrpView } from '../../api/endpoints.ts';
 import { asleepWords, isAsleep } from '../../api/lrps/autoscale-text.ts';
 import { lastCrashText, taskFailureText } from '../../api/lrps/crash-text.ts';
 import type { TaskView } from '../../api/lrps/row-shapes.ts';
-import { imageWithSidecars } from '../../api/lrps/sidecar-text.ts';
+import { endedSidecarsText, imageWithSidecars } from '../../api/lrps/sidecar-text.ts';
 import { wantedPorts } from '../../api/services/service-text.ts';
 import { formatMb } from '../../base/core/text.ts';
 import { pullingWords } from '../../base/core/words.ts';
@@ -158,6 +158,7 @@ export function instanceReason(lrp: InstanceView, now: number): string {
   }
   if (lrp.state === 'RUNNING' && !lrp.routable)
     return lrp.checkOutput ?? 'its readiness check has not passed yet';
+  if (lrp.endedSidecars !== undefined) return endedSidecarsText(lrp);
   if (lrp.state !== 'CRASHED') return lrp.crashCount === 0 ? '' : `last crash: ${lastCrashText(lrp)}`;
   if (lrp.isFinal === true) return `${lastCrashText(lrp)}; not repeated without asking`;
   const due = nextStartOf(lrp);

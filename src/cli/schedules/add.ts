@@ -1,10 +1,13 @@
 /** `skep schedule add` and `skep schedule set`. */
+
 import { Command } from 'commander';
 import type { RouteInput } from '../../api/endpoints.ts';
+import { likeSidecar } from '../../api/lrps/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Job, specOfSchedule } from '../../model/schedule.ts';
 import { type Cli, runCli } from '../cli.ts';
 import { parseDurationMs } from '../core/quantity.ts';
+import { splitSidecar } from '../core/target.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { type PlacementFlags, placementOf, withPlacementFlags } from '../lrps/placement-flags.ts';
@@ -82,7 +85,7 @@ export function scheduleAddCommand(host: Host): Command {
     .argument('<when>', "such as '0 3 * * *', in quotes")
     .argument('[command...]', 'the image, unless a service is named, and then the command')
     .option('--like <service>', 'run it in a new container, like this LRP')
-    .option('--in <service>', 'run it inside one instance of this LRP');
+    .option('--in <service>', 'run it inside one instance of this LRP; NAME:SIDECAR for a sidecar');
   withTimingFlags(command, [' (default: that of this machine)', ' (default: 1h)'])
     .option('--replace', 'replace the schedule of this name, and keep its runs')
     .option('--app <app>', 'the application whose volumes and services it uses (default: default)');
@@ -118,6 +121,7 @@ function jobOf(cli: Cli, words: readonly string[], flags: AddFlags): Body['job']
     );
   if ((like ?? inside) !== undefined && app !== undefined)
     throw refusal('the job belongs to the application of its service', 'leave --app out');
+  if (like?.includes(':') === true) throw likeSidecar(like);
   if (like !== undefined) return { kind: 'like', service: like, change: fields(words) };
   if (inside !== undefined) {
     const { action, ...others } = fields(words);
@@ -128,7 +132,8 @@ function jobOf(cli: Cli, words: readonly string[], flags: AddFlags): Body['job']
       );
     if (words.length === 0)
       throw refusal('--in needs a command', `name it after "--": --in ${inside} -- COMMAND`);
-    return { kind: 'in', service: inside, args: [...words], user: flags.user };
+    const [service, sidecar] = splitSidecar(inside);
+    return { kind: 'in', service, sidecar, args: [...words], user: flags.user };
   }
   const [image, ...args] = words;
   if (image === undefined)

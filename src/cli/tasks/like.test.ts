@@ -1,4 +1,5 @@
 /** `skep task run --like`, in this process. */
+
 import { expect, test, vi } from 'vitest';
 import { buildDesired, buildTask } from '../../../test/kit/builders.ts';
 import { cliScene, runningPut } from '../../../test/kit/cli/cli-scene.ts';
@@ -6,6 +7,7 @@ import { packFrame } from '../../api/cells/stream-frames.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId, InstanceGuid, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import { placementSchema } from '../../model/placement.ts';
+import { type SidecarInput, sidecarsSchema } from '../../model/sidecar.ts';
 import type { Task } from '../../model/task.ts';
 import { put } from '../../server/write.ts';
 import { inlineDefinition } from '../../store/core/definitions.ts';
@@ -253,4 +255,32 @@ test.each([
   await cell?.send(packFrame('stdout', Buffer.from(JSON.stringify({ at: 1, ...frame }))));
   await cell?.send(packFrame('control', Buffer.from(JSON.stringify(end))));
   expect([await run.code, /not exact.*add -i/.test(run.err.text)]).toEqual([code, code === 9]);
+});
+
+const withSidecar = (own: Partial<SidecarInput>) => ({
+  domain: 'shop',
+  sidecars: sidecarsSchema.parse([{ name: 'vpn', image: 'vpn', ...own }]),
+});
+
+test.each([{ capAdd: ['NET_ADMIN'] }, { capAdd: ['ALL'] }, { privileged: true }])(
+  'a task that would bypass a sidecar with %j needs a yes',
+  async (rights) => {
+    await service(withSidecar(rights));
+    const { code, err } = await skep('task run -d --like db -- curl'.split(' '));
+    expect(err).toMatch(/without sidecar vpn of db.*bypass.*skep exec db.*--in db.*--yes/s);
+    expect([code, tasks()]).toEqual([2, []]);
+    expect(await like('-y', '--like', 'db', '--', 'curl')).toBeDefined();
+  },
+);
+
+test('a task says which sidecars it lacks, and none is like a sidecar', async () => {
+  await service(withSidecar({}));
+  for (const name of ['shop_vpn', 'db:vpn'])
+    expect((await skep(['task', 'run', '-d', '--like', name, '--', 'id'])).err).toMatch(
+      new RegExp(`${name} is a sidecar.*--in ${name}`, 's'),
+    );
+  expect(tasks()).toEqual([]);
+  expect((await skep('task run -d --like db -- id'.split(' '))).err).toContain(
+    'without the sidecars of db (vpn)',
+  );
 });

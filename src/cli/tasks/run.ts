@@ -1,6 +1,8 @@
 /** `skep task run` starts a task, and `skep task wait` waits for its end. */
 
 import { Command } from 'commander';
+import { type RouteOutput } from '../../api/endpoints.ts';
+import { likeSidecar } from '../../api/lrps/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Task } from '../../model/task.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
@@ -8,7 +10,7 @@ import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { parseDurationMs } from '../core/quantity.ts';
 import { taskReason } from '../core/rows.ts';
-import { parseTarget } from '../core/target.ts';
+import { parseTarget, splitSidecar } from '../core/target.ts';
 import { type WaitFlags, withGlobals, withTimeoutFlag, withWaitFlags } from '../flags.ts';
 import { tellInterrupt, tellTimeout } from '../follow.ts';
 import type { Host } from '../io.ts';
@@ -38,8 +40,9 @@ room, the exit status is 5, and the task starts as soon as there is room. Ctrl-C
 waiting, not the task.
 
 With --like, the task gets the image, entrypoint, user, environment variables, secrets,
-files, volumes, networks and limits that a service has now, but no ports or checks. Flags
-change them. Without a command it runs that of the service. It waits however long it runs.
+files, volumes, networks and limits that a service has now, but no ports, checks or sidecars.
+Flags change them. Without a command it runs that of the service. It waits however long it
+runs. If the task would bypass a sidecar such as a VPN, Skep asks first.
 
 With -i, the command gets your input, and you get its output byte for byte. -it adds a
 terminal. Such a task has no log, ends when you disconnect, and needs the right console.
@@ -157,18 +160,21 @@ async function create(cli: Cli, { name, source, args, flags }: Input): Promise<T
     };
     return (await inFlags(client.call('desireTask', { body }, { signal }))).task;
   }
-  const { name: service, index } = parseTarget(source.like);
-  const desire = (more = {}) => {
-    const input = { params: { guid: service }, body: { guid: name, index, change: fields, ...more } };
-    return client.call('desireTaskLike', input, { signal });
+  const [target, sidecar] = splitSidecar(source.like);
+  if (sidecar !== undefined) throw likeSidecar(source.like);
+  const { name: service, index } = parseTarget(target);
+  const desire = async (allowed: Record<string, true>): Promise<RouteOutput<'desireTaskLike'>> => {
+    const input = { params: { guid: service }, body: { guid: name, index, change: fields, ...allowed } };
+    return await client.call('desireTaskLike', input, { signal }).catch(async (error: unknown) => {
+      if (!(error instanceof SkepError)) throw error;
+      const { field = '', message, hint } = error;
+      if (!['allowSecondCopy', 'allowBypass'].includes(field) || field in allowed) throw error;
+      cli.warn(escapeText(`Warning: ${message}.${field === 'allowBypass' ? ` Instead, ${hint}.` : ''}`));
+      await confirm(cli, 'Run it all the same?');
+      return await desire({ ...allowed, [field]: true });
+    });
   };
-  const desired = desire().catch(async (error: unknown) => {
-    if (!(error instanceof SkepError) || error.field !== 'allowSecondCopy') throw error;
-    cli.warn(`Warning: ${escapeText(error.message)}.`);
-    await confirm(cli, 'Run it all the same?');
-    return await desire({ allowSecondCopy: true });
-  });
-  const { task, notes } = await inFlags(desired);
+  const { task, notes } = await inFlags(desire({}));
   for (const note of notes) cli.warn(`${task.guid}: ${escapeText(note)}`);
   return task;
 }

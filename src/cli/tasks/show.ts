@@ -3,6 +3,7 @@
 import { Command } from 'commander';
 import { stepsText } from '../../api/lrps/steps-text.ts';
 import { formatMb } from '../../base/core/text.ts';
+import { withSidecarName } from '../../model/sidecar-use.ts';
 import { shownUrl } from '../../model/step-tree.ts';
 import type { Task } from '../../model/task.ts';
 import { isData, printData, printListing, runCli } from '../cli.ts';
@@ -127,7 +128,7 @@ function taskLines(task: Task, now: number): string[] {
     ['Why', taskReason(task) || undefined],
     ['Schedule', task.schedule],
     ['Cell', task.cellId],
-    ['Inside', task.inside?.instance],
+    ['Inside', task.inside && withSidecarName(task.inside.instance, task.inside.sidecar)],
     ['Image', task.image],
     ['Command', task.action.args.length === 0 ? undefined : JSON.stringify(task.action.args)],
     ['Set-up', task.setup && stepsText(task.setup)],

@@ -1,7 +1,9 @@
 /** `skep history`: lists the definitions of an LRP, or the revisions of an application. */
+
 import { Command } from 'commander';
 import type { LrpView } from '../../api/endpoints.ts';
 import type { DefinitionView } from '../../api/updates/rollout-routes.ts';
+import { containersOf } from '../../model/sidecar-use.ts';
 import { type KindFlags, meantApplication, withKindFlags } from '../applications/find.ts';
 import { printRevisions } from '../applications/revisions.ts';
 import { printListing, runCli } from '../cli.ts';
@@ -51,7 +53,13 @@ const columnsOf = (lrp: LrpView, now: number): Column<DefinitionView>[] => [
   { title: 'NUMBER', align: 'right', cell: ({ number }) => String(number) },
   { title: 'STATE', cell: (definition) => stateOf(lrp, definition) },
   { title: 'RUNS', align: 'right', cell: ({ instances }) => String(instances) },
-  { title: 'IMAGE', cell: ({ image }) => image },
+  {
+    title: 'IMAGE',
+    cell: (one) =>
+      containersOf<{ image: string }>(one)
+        .map(({ image }) => image)
+        .join(' +'),
+  },
   { title: 'DIGEST', wideOnly: true, cell: ({ imageDigest }) => imageDigest ?? '' },
   { title: 'BY', cell: ({ by }) => by },
   { title: 'AGE', align: 'right', cell: ({ at }) => formatAge(at, now) },

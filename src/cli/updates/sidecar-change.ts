@@ -34,3 +34,20 @@ export function sidecarChange(desired: DesiredLrp, sidecar: Sidecar, change: Upd
       : [...sidecars, next],
   };
 }
+
+/** A change has all sidecars whole, and a viewer got them without their values. */
+export function refuseHidden(guid: string, { sidecars }: UpdatedFields): void {
+  if (sidecars?.some((one) => 'envHidden' in one) !== true) return;
+  throw new SkepError('Unauthorized', `a viewer may not change the sidecars of ${guid}, or plan that`, {
+    hint: 'ask an operator',
+  });
+}
+
+export const beforeOfSidecar = (guid: string, name: string): SkepError =>
+  new SkepError(
+    'InvalidRequest',
+    `--before runs with the main image of ${guid}, and not with that of sidecar ${name}`,
+    {
+      hint: `leave it out, and run the command afterwards: skep exec ${guid}:${name} -- COMMAND`,
+    },
+  );

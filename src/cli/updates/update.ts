@@ -32,7 +32,7 @@ import { refuseStandby, standbyFlag, thenKeepStandby } from '../volumes/standby.
 import { carryOut } from './begin.ts';
 import { type PolicyFlags, policyOf, withPolicyFlags } from './policy-flags.ts';
 import { resetFields, withResetFlags } from './reset-flags.ts';
-import { sidecarChange, sidecarNamed } from './sidecar-change.ts';
+import { beforeOfSidecar, refuseHidden, sidecarChange, sidecarNamed } from './sidecar-change.ts';
 import { type SteerFlags, steer, withSteerFlags } from './steer.ts';
 import { changeOf, unknownNames } from './update-change.ts';
 
@@ -206,6 +206,8 @@ function wishOf(
   for (const line of unknownNames(changed, named)) cli.warn(line);
   const { service, ...own } = changeOf(changed, named);
   const change = sidecar ? sidecarChange(desired, sidecar, own) : own;
+  refuseHidden(desired.guid, change);
+  if (sidecar && before !== undefined) throw beforeOfSidecar(desired.guid, sidecar.name);
   const autoscale = autoscaleOf(flags, desired.autoscale);
   const isSame = Object.keys(change).length === 0 && service === undefined && autoscale === undefined;
   const watchImage = watchImageOf(flags, desired.watchImage);

@@ -1,4 +1,5 @@
 /** A rollback to a release that cannot read all records. */
+
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,6 +9,7 @@ import { buildDesired } from '../../../test/kit/builders.ts';
 import { runCli } from '../../../test/kit/cli/cli-run.ts';
 import { defaultBrainSettings } from '../../model/cell-spec.ts';
 import { routeSchema } from '../../model/route.ts';
+import { sidecarsSchema } from '../../model/sidecar.ts';
 import { put } from '../../server/write.ts';
 import { desiredKey, routeKey, settingsKey } from '../../store/core/keys.ts';
 
@@ -70,4 +72,10 @@ test('skep debug newer prints nothing unless there are such records', async () =
   expect(await skep('debug', 'newer')).toMatch(/^done: Routes: a\.test\/admin\n.*requestWaitSeconds=60/s);
   await skep('brain', 'settings', 'requestWaitSeconds=60');
   expect(await skep('debug', 'newer')).not.toContain('Settings');
+});
+
+test('an LRP with sidecars refuses it too', async () => {
+  const lrp = buildDesired({ guid: 'api', sidecars: sidecarsSchema.parse([{ name: 'vpn', image: 'vpn' }]) });
+  await api.seed({ puts: [put(desiredKey(lrp.guid), lrp)] });
+  expect(await rollBack('0.2.0')).toMatch(/^failed: .*LRPs: api\n.*skep rm NAME.*--force/s);
 });

@@ -123,6 +123,8 @@ function fileOf(
   const lrps = spec.services.map(({ lrp }) => lrp);
   const services = spec.services.flatMap((service) => {
     const { priority, autoscale, watchImage, guid } = service.lrp;
+    const joined = keysOf === composeService ? sidecarServices(spec, service) : [];
+    const { schedules = [] } = service;
     const own = {
       routes: routesOf(spec, guid),
       canary: service.update.canary,
@@ -130,10 +132,9 @@ function fileOf(
       autoscale,
       logLinesPerSecond: service.lrp.logLinesPerSecond,
       logBytesPerSecond: service.lrp.logBytesPerSecond,
-      schedules: schedulesOf(service),
+      schedules: schedulesOf(schedules.filter((one) => !joined.some(({ name }) => name === one.sidecar))),
       watchImage: watchImage && (Object.values(watchImage).some(Boolean) ? watchImage : true),
     };
-    const joined = keysOf === composeService ? sidecarServices(spec, service) : [];
     const others = some(service.lrp.sidecars?.filter((one) => !joined.includes(one)));
     const { lrp, ...extra } = extraOf(service, before);
     const { sidecars: _all, ...differing } = before ? lrp : {};
@@ -143,11 +144,12 @@ function fileOf(
       [service.name, { ...keysOf(service), 'x-skep': { ...own, ...(before && extra), lrp: fields } }],
       ...joined.map((sidecar) => {
         const got = read?.find(({ name }) => name === sidecar.name);
+        const jobs = schedules.flatMap(({ sidecar: name, ...job }) => (name === sidecar.name ? job : []));
         return [
           sidecar.name,
           {
             ...composeSidecar(service, sidecar),
-            'x-skep': { lrp: got && keptIfAny(differences(sidecar, got)) },
+            'x-skep': { schedules: schedulesOf(jobs), lrp: got && keptIfAny(differences(sidecar, got)) },
           },
         ];
       }),
@@ -186,7 +188,7 @@ function fileOf(
   });
 }
 
-function schedulesOf({ schedules = [] }: ApplicationService): Data {
+function schedulesOf(schedules: NonNullable<ApplicationService['schedules']>): Data {
   const entries = schedules.map(({ name, startWithinMs, ...schedule }) => [
     name,
     { ...schedule, ...(startWithinMs !== scheduleDefaults.startWithinMs && { startWithinMs }) },

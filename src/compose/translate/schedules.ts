@@ -1,18 +1,19 @@
 /** `x-skep.schedules` of a service. */
+
 import { nextRun } from '../../api/schedules/calendar.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { lrpNameOf } from '../../model/application-names.ts';
 import { type ServiceSchedule, scheduleNameOf } from '../../model/application-schedule.ts';
 import { spellsPassword } from '../../model/passwords.ts';
 import { scheduleNameSchema } from '../../model/schedule.ts';
-import type { Member } from './job.ts';
+import type { Job, Member } from './job.ts';
 import type { Passwords } from './passwords.ts';
-import { type Spot, some } from './spot.ts';
+import type { Spot } from './spot.ts';
 
-export function schedulesOf(
-  { guid, spot, extension }: Member,
-  passwords: Passwords,
-): ServiceSchedule[] | undefined {
-  const schedules = Object.entries(extension.schedules).flatMap(([name, schedule]) => {
+export function schedulesOf(job: Job, member: Member, passwords: Passwords): ServiceSchedule[] {
+  const { spot, extension, main } = member;
+  const guid = lrpNameOf(job.project.name, member.name);
+  return Object.entries(extension.schedules).flatMap(([name, schedule]) => {
     const place = spot.at('x-skep', 'schedules', name);
     const { error } = scheduleNameSchema.safeParse(scheduleNameOf(guid, name));
     if (error !== undefined || name === '')
@@ -21,8 +22,16 @@ export function schedulesOf(
           `The name ${scheduleNameOf(guid, name)} ${error?.issues[0]?.message ?? 'is not whole'}.`,
         ) ?? []
       );
+    if (main !== undefined && schedule.in !== true)
+      return (
+        place.refuse(`A new container would not have the network of ${main.name}. Add "in: true".`) ?? []
+      );
     if (schedule.in === true && schedule.command === undefined)
       return place.refuse('A job inside an instance needs a command.') ?? [];
+    if (schedule.in !== true && job.members.some((one) => one.main === member))
+      place.warn(
+        `It runs in a new container, without the network that ${member.name} shares. If that has a VPN, the job bypasses it. Add "in: true".`,
+      );
     checkTimes(place, schedule);
     const line = schedule.command?.join(' ') ?? '';
     if (spellsPassword(line) || passwords.hide(line) !== line)
@@ -31,9 +40,8 @@ export function schedulesOf(
         .warn(
           'This seems to hold a password. Skep stores it without encryption, and operators can read it. Use a variable of the service: sh -c "… $$NAME".',
         );
-    return { name, ...schedule };
+    return { name, ...schedule, ...(main && { sidecar: member.name }) };
   });
-  return some(schedules);
 }
 
 function checkTimes(place: Spot, { cron, timeZone }: Pick<ServiceSchedule, 'cron' | 'timeZone'>): void {

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { lineOf, specOf, translated, whatRuns } from '../../../test/kit/applications/compose-apps.ts';
 import { readingOf, readTexts } from '../../../test/kit/applications/compose-files.ts';
 import { applicationSpecSchema } from '../../model/application.ts';
+import { schedulesOf } from '../../model/application-schedule.ts';
 import { exportApplication } from '../export/export.ts';
 import { cellSettingLines } from './cell-settings.ts';
 
@@ -140,7 +141,10 @@ test.each([
   ['dns: [192.0.2.1]', /warning services.b.dns.*Move it there/],
   ['deploy: {replicas: 3}', /warning services.b.deploy.replicas.*once in each instance of a/],
   ['restart: "no"', /warning services.b.restart.*restarts with a/],
-  ['x-skep: {schedules: {x: {cron: "0 0 * * *"}}}', /warning services.b.x-skep.schedules.*never run/],
+  ['x-skep: {schedules: {x: {cron: "0 0 * * *"}}}', /refused services.b.x-skep.schedules.*in: true/],
+  ['x-skep: {setup: {kind: run, path: touch}}', /refused services.b.x-skep.setup.*no steps/],
+  ['x-skep: {main: {kind: run, path: serve}}', /refused services.b.x-skep.main.*no steps/],
+  ['x-skep: {lrp: {setup: {kind: run, path: touch}}}', /refused services.b.x-skep.lrp.setup.*no steps/],
   ['x-skep: {lrp: {priority: 3}}', /warning services.b.x-skep.lrp.priority/],
   ['x-skep: {routes: [b.example.com]}', /refused services.b.x-skep.routes.*expose/],
   ['working_dir: relative', /refused services.b.working_dir.*absolute/],
@@ -156,4 +160,27 @@ test('sidecars under x-skep join the services, but no name may come twice', () =
     'b',
   ]);
   expect(said(given('b'), inA)).toEqual([expect.stringMatching(/refused.*"b" twice/)]);
+});
+
+test('a schedule of a sidecar runs inside it, has its name, and is exported there', () => {
+  const job = (more = '') => `x-skep: {schedules: {save: {cron: daily, command: [save]${more}}}}`;
+  const spec = applicationSpecSchema.parse(specOf(read(job(', in: true'), `${inA}, ${job(', in: true')}`)));
+  expect(spec.services.flatMap(schedulesOf)).toMatchObject([
+    { name: 'shop_a_save', spec: { job: { kind: 'in', service: 'shop_a' } } },
+    { name: 'shop_b_save', spec: { job: { kind: 'in', service: 'shop_a', sidecar: 'b' } } },
+  ]);
+  const text = exportApplication(spec);
+  expect(text).not.toContain('sidecar:');
+  expect(specOf(translated(text)).services[0]?.schedules).toEqual(spec.services[0]?.schedules);
+  expect(said(job(), inA)).toEqual([expect.stringMatching(/warning services.a.x-skep.schedules.*bypasses/)]);
+});
+
+test('a sidecar gets the image that its build makes', () => {
+  const result = translated(
+    `services:\n  a: {image: x}\n  b: {build: {dockerfile_inline: "FROM x"}, ${inA}}`,
+  );
+  expect(result.builds).toMatchObject([{ service: 'b' }]);
+  expect(specOf(result).services[0]?.lrp.sidecars).toMatchObject([
+    { name: 'b', image: result.builds[0]?.image },
+  ]);
 });

@@ -76,9 +76,15 @@ export function sidecarOf(member: Member, lrp: Readonly<Record<string, unknown>>
       `At most ${sidecarsMax} services can share the network of ${main.name}. Give the others a second one.`,
     );
   place.note(
-    `It runs as a sidecar of ${main.name}. They start, stop and are updated together, and when one of them crashes, all restart.`,
+    `It runs as a sidecar of ${main.name}. They start, stop and are updated together, and when one of them crashes, all restart.${lrp['completes'] === 'may' ? ' If it exits with status 0, it stays stopped. "restart: always" changes that.' : ''}`,
   );
   warnOfSharedKeys(member, main, lrp);
+  for (const field of stepFields.filter((one) => lrp[one] !== undefined))
+    spot
+      .at('x-skep', ...(field in member.extension.lrp ? ['lrp'] : []), field)
+      .refuse(
+        `A sidecar runs no steps. Put them into its image or its command, or into ${main.name} with a shared volume.`,
+      );
   return {
     ...Object.fromEntries(Object.entries(lrp).filter(([field]) => Object.hasOwn(sidecarShape, field))),
     name,
@@ -86,6 +92,8 @@ export function sidecarOf(member: Member, lrp: Readonly<Record<string, unknown>>
     waitsFor: some(all.filter((other) => waitsFor(member, other)).map((other) => other.name)),
   };
 }
+
+const stepFields = ['setup', 'main'];
 
 const sharedKeys =
   `hostname domainname extra_hosts dns dns_search dns_opt runtime platform deploy.placement deploy.update_config
@@ -100,7 +108,9 @@ function warnOfSharedKeys(
 ): void {
   const textAt = (from: unknown, path: Path): string | undefined =>
     JSON.stringify(path.reduce((value, key) => (isObject(value) ? value[key] : undefined), from));
-  const ofLrp = Object.keys(extension.lrp).filter((field) => !Object.hasOwn(sidecarShape, field));
+  const ofLrp = Object.keys(extension.lrp).filter(
+    (field) => !Object.hasOwn(sidecarShape, field) && !stepFields.includes(field),
+  );
   for (const key of [...sharedKeys, ...ofLrp.map((field) => `x-skep.lrp.${field}`)]) {
     const path = key.split('.');
     if (![undefined, textAt(main.service, path)].includes(textAt(service, path)))
@@ -133,12 +143,6 @@ function warnOfSharedKeys(
     spot
       .at('x-skep', 'watchImage')
       .warn('Skep watches only the image of the main container. For a newer one, use skep up --pull.');
-  if (Object.keys(extension.schedules).length > 0)
-    spot
-      .at('x-skep', 'schedules')
-      .warn(
-        `A sidecar has no jobs, so these never run. Move them to ${main.name}, with "in: true" for its network.`,
-      );
 }
 
 /**

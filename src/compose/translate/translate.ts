@@ -177,7 +177,7 @@ function servicesOf(job: Job, drafts: readonly Draft[], passwords: Passwords) {
       lrp: withSidecars(job, overridden(job, member, fields), sidecars),
       update: updateOf(member),
       dependsOn: dependencies.get(member.name),
-      schedules: schedulesOf(member, passwords),
+      schedules: some([main, ...sidecars].flatMap((one) => schedulesOf(job, one.member, passwords))),
       dialled: dialled.filter(({ by }) => by !== member.name).slice(0, 256),
     };
   });

@@ -1,15 +1,22 @@
 /** The schedules that the services of an application have in its file: what an apply changes, and when. */
 
+import { requireSidecar } from '../../api/lrps/sidecar-text.ts';
 import { jobText, rulesText } from '../../api/schedules/schedule-text.ts';
 import type { Difference } from '../../api/status/plan-shapes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import type { Application, Revision, Step } from '../../model/application-record.ts';
-import { scheduleNameOf, schedulesOf, serviceScheduleOf } from '../../model/application-schedule.ts';
+import {
+  scheduleNameOf,
+  scheduleOwner,
+  schedulesOf,
+  serviceScheduleOf,
+} from '../../model/application-schedule.ts';
 import { type Schedule, type ScheduleSpec, serviceOf, specOfSchedule } from '../../model/schedule.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext, Call } from '../context.ts';
+import { refuseBypass } from '../lrps/without-sidecars.ts';
 import { deleteSchedule, refuseUnusable, storeSchedule } from '../schedules/records.ts';
 import type { Kept } from './kept.ts';
 
@@ -64,6 +71,18 @@ function refuseSecondWriter({ lrp, schedules = [] }: Service): void {
   );
 }
 
+function refuseWrongContainer({ lrp, schedules = [] }: Service): void {
+  for (const { name, sidecar, in: isInside } of schedules) {
+    const what = `schedule ${scheduleNameOf(scheduleOwner(lrp, sidecar), name)}`;
+    const hint = 'give it "in: true" in the Compose file';
+    if (sidecar !== undefined) requireSidecar(lrp.guid, lrp, sidecar);
+    if (isInside === true) continue;
+    if (sidecar !== undefined)
+      throw new SkepError('InvalidRequest', `${what} can run only inside its sidecar`, { hint });
+    refuseBypass(what, lrp, { hint });
+  }
+}
+
 /** Throws what speaks against them. Services that the apply leaves alone keep their schedules as they are. */
 export function compareSchedules(
   state: ClusterState,
@@ -72,7 +91,10 @@ export function compareSchedules(
   now: number,
 ): ScheduleChange[] {
   const changes = changesOf(state, target).filter(({ guid }) => !kept.lrps.has(guid ?? ''));
-  for (const service of target.services) if (!kept.lrps.has(service.lrp.guid)) refuseSecondWriter(service);
+  for (const service of target.services.filter(({ lrp }) => !kept.lrps.has(lrp.guid))) {
+    refuseSecondWriter(service);
+    refuseWrongContainer(service);
+  }
   for (const { before, after } of changes) {
     refuseForeign(target.name, before);
     if (after !== undefined) refuseUnusable(state, after, now);
@@ -103,7 +125,14 @@ export function withLiveSchedules(
     ({ job }) => serviceOf(job) === service.lrp.guid,
   );
   const schedules = own.flatMap((schedule) => {
-    const name = schedule.name.slice(service.lrp.guid.length + 1);
+    const { job } = schedule;
+    const prefix = `${scheduleOwner(service.lrp, job.kind === 'in' ? job.sidecar : undefined)}_`;
+    const name = schedule.name.slice(prefix.length);
+    // Somebody has moved it to another container, which gives it another name in a file.
+    if (!schedule.name.startsWith(prefix))
+      return applied.filter(
+        (one) => schedulesOf({ ...service, schedules: [one] })[0]?.name === schedule.name,
+      );
     return serviceScheduleOf(name, schedule) ?? applied.find((one) => one.name === name) ?? [];
   });
   return schedules.length === 0 ? service : { ...service, schedules };

@@ -1,4 +1,5 @@
 /** What servers do with sidecars: their images, secrets, volumes and room, and what a viewer sees of them. */
+
 import { expect, test } from 'vitest';
 import {
   ApplicationWorld,
@@ -12,11 +13,15 @@ import { differencesOf, differenceText } from '../../api/updates/definition-diff
 import { wordsOf } from '../../model/capabilities.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { type SidecarInput, sidecarsSchema } from '../../model/sidecar.ts';
+import { backupDefaults } from '../../model/volume-backup.ts';
 import { encode } from '../../store/core/codec.ts';
 import { historyOf } from '../../store/core/definitions.ts';
-import { presenceKey } from '../../store/core/keys.ts';
+import { actualKey, presenceKey } from '../../store/core/keys.ts';
 import { imagesOfCell } from '../../store/core/needed-images.ts';
+import { usersOf } from '../../store/core/volumes.ts';
 import { cellView } from '../rows.ts';
+import { commandsLrp } from '../volumes/backups/backup-job.ts';
+import { writersOf } from '../volumes/backups/repository.ts';
 
 const guid = 'shop_web' as ProcessGuid;
 const vpn = { name: 'vpn', image: 'hub.example.org/vpn:1' };
@@ -183,4 +188,95 @@ test.each<[unknown[], RegExp]>([
       .error?.issues.map(({ message }) => message)
       .join(),
   ).toMatch(why);
+});
+
+const tunnel = { capAdd: ['NET_ADMIN'] };
+const night = { name: 'night' };
+
+test('nothing that runs unattended bypasses a VPN', async () => {
+  const { world, state } = await begin();
+  await world.up(shop());
+  const job = {
+    kind: 'like' as const,
+    service: guid,
+    change: { action: { kind: 'run' as const, args: ['x'] } },
+  };
+  const add = () => world.call('setSchedule', { params: night, body: { cron: 'daily', job, replace: true } });
+  expect((await add()).notes).toEqual([expect.stringContaining('without the sidecars of shop_web (vpn)')]);
+  const change = { sidecars: [{ ...vpn, ...tunnel }] };
+  const { warnings } = await world.call('plan', { body: { kind: 'update', guid, change } });
+  expect(warnings).toContainEqual(expect.stringContaining('each run of schedule night will fail'));
+  const update = (more = {}) => world.call('startUpdate', { params: { guid }, body: { change, ...more } });
+  await expect(update({ before: ['migrate'] })).rejects.toThrow(/before the update.*bypass/);
+  await update();
+  await world.pass(250);
+  await expect(world.call('runSchedule', { params: night })).rejects.toThrow(/bypass/);
+  await expect(add()).rejects.toThrow(/bypass/);
+  const schedules = [{ name: 'x', cron: 'daily', command: ['x'] }];
+  await expect(world.plan(buildShop([{ ...buildService('web', change), schedules }]))).rejects.toThrow(
+    /shop_web_x would run without sidecar vpn/,
+  );
+  expect(state.tasks.size).toBe(0);
+});
+
+test('a job runs inside a sidecar, until that is removed', async () => {
+  const { world, state } = await begin();
+  await world.up(shop());
+  const add = (names: { service: string; sidecar?: string }) =>
+    world.call('setSchedule', {
+      params: night,
+      body: { cron: 'daily', job: { kind: 'in', args: ['x'], ...names } },
+    });
+  await expect(add({ service: guid, sidecar: 'vnp' })).rejects.toThrow('has no sidecar "vnp"');
+  await add({ service: 'shop_vpn' });
+  const { task } = await world.call('runSchedule', { params: night });
+  await world.pass(250);
+  expect(state.tasks.get(task)?.value.inside).toMatchObject({ instance: 'shop_web/0', sidecar: 'vpn' });
+  await world.up(buildShop([buildService('web')]));
+  expect((await world.call('getSchedule', { params: night })).obstacle).toContain('has no sidecar vpn');
+});
+
+test('a viewer cannot test a guess at a value of a sidecar with a plan', async () => {
+  const { world } = await begin();
+  const env = [{ name: 'KEY', value: 'right' }];
+  await world.up(shop({ env }));
+  const viewer = { name: 'vic', actor: 'vic', roles: ['viewer'], how: 'certificate', address: '' } as const;
+  const body = { kind: 'update' as const, guid, change: { sidecars: [{ ...vpn, env }] } };
+  await expect(world.call('plan', { body }, viewer)).rejects.toThrow('may not plan a change of sidecars');
+});
+
+test('a sidecar that has exited with status 0 shows in why, apps and the plan', async () => {
+  const { world, instance } = await begin();
+  const mounts = [{ kind: 'volume' as const, volume: 'keys', path: '/keys' }];
+  const spec = shop({ after: 'started', completes: 'may', mounts });
+  await world.up(spec);
+  const ended = { ...(instance() ?? expect.unreachable()), endedSidecars: ['vpn'] };
+  await world.server.put(actualKey(guid, 0, 'ordinary'), encode('actual', ended));
+  await world.pass(250);
+  const text = 'sidecar vpn has exited with status 0';
+  const why = await world.call('why', { params: { guid }, query: {} });
+  expect([why.summary, why.instances[0]?.summary]).toEqual([
+    expect.stringContaining(text),
+    expect.stringContaining(text),
+  ]);
+  expect((await world.plan(spec)).warnings).toContainEqual(expect.stringContaining(text));
+  const { services } = await world.call('getApplication', { params: { name: 'shop' } });
+  expect(services[0]?.sidecars).toEqual([{ ...vpn, volumes: ['keys'], ended: 1 }]);
+});
+
+test('the sidecar that writes a volume is its writer, and runs the commands of its backups', async () => {
+  const { world, state } = await begin();
+  const mount = { kind: 'volume' as const, volume: 'keys', path: '/keys' };
+  const lrp = {
+    mounts: [{ ...mount, path: '/view', readOnly: true }],
+    sidecars: [{ ...vpn, mounts: [mount] }],
+  };
+  await world.up(buildShop([buildService('web', lrp)]));
+  const { value: volume } = [...state.volumes.all.values()][0] ?? expect.unreachable();
+  expect(writersOf(state, volume)).toEqual([{ guid: 'shop_web:vpn', definition: 1, image: vpn.image }]);
+  expect(usersOf(state, volume)).toEqual([
+    { kind: 'lrp', guid, sidecar: 'vpn', path: '/keys', readOnly: false },
+  ]);
+  const settings = { ...backupDefaults, target: '/b', runIn: 'shop_vpn' as ProcessGuid };
+  expect(commandsLrp(state, volume, settings)).toEqual({ service: guid, sidecar: 'vpn' });
 });

@@ -1,7 +1,11 @@
 /** The images of the sidecars of an application, and the data in their `VOLUME`s. A revision has both in its services. */
+
+import { endedSidecarsText } from '../../api/lrps/sidecar-text.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import { unnamedVolumeOf } from '../../model/application-names.ts';
 import type { Defined } from '../../model/definition.ts';
+import { type DesiredLrp } from '../../model/desired-lrp.ts';
+import { instanceName } from '../../model/ids.ts';
 import { plainFolder, volumeAbove } from '../../model/image-data.ts';
 import { imageToRun } from '../../model/image-name.ts';
 import { type Mount, mountsSchema } from '../../model/mount.ts';
@@ -78,5 +82,15 @@ export function sidecarWarnings(context: ApiContext, services: readonly ServiceC
   return [
     ...starting.flatMap(({ guid, next }) => sidecarNotes(context, guid, next)),
     ...(unknown.length > 0 ? [unseen] : []),
+    ...services.flatMap((one) =>
+      one.next && !starting.includes(one) ? endedWarnings(context, one.next) : [],
+    ),
   ];
 }
+
+/** To start one again, all containers of its instance must restart. An apply without a change must not do that. */
+const endedWarnings = ({ replica }: ApiContext, { guid }: DesiredLrp): string[] =>
+  [...(replica.state.actual.get(guid) ?? [])].flatMap(([index, { ordinary }]) => {
+    const [name, text] = [instanceName(guid, index), endedSidecarsText(ordinary?.value ?? {})];
+    return text === '' ? [] : `in ${name}, ${text}. To start all its containers again: skep restart ${name}`;
+  });

@@ -12,7 +12,7 @@ import { withPort } from '../../model/address.ts';
 import type { Application, Revision, Step } from '../../model/application-record.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { phaseOf } from '../../model/rollout.ts';
-import { volumeMounts } from '../../model/volume-use.ts';
+import { volumeMounts, type WithMounts } from '../../model/volume-use.ts';
 import { activeRollout, rolloutCounts } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { recordsOf } from '../rows.ts';
@@ -170,9 +170,23 @@ function serviceView(
     instances: slots
       .flatMap(([, one]) => recordsOf(one))
       .map(({ index, state, presence, cellId, routable }) => ({ index, state, presence, cellId, routable })),
-    volumes: volumeMounts(lrp ?? {}).map(({ volume }) => volume),
+    volumes: volumeNames(lrp ?? {}),
+    sidecars: lrp?.sidecars?.map((one) => ({
+      name: one.name,
+      image: one.image,
+      volumes: volumeNames(one),
+      ended: [...(seeing.state.actual.get(guid)?.values() ?? [])].filter(({ ordinary }) =>
+        one.completes === 'must'
+          ? ordinary?.value.state === 'RUNNING'
+          : ordinary?.value.endedSidecars?.includes(one.name),
+      ).length,
+    })),
   };
 }
+
+const volumeNames = (work: WithMounts): string[] => [
+  ...new Set(volumeMounts(work).map(({ volume }) => volume)),
+];
 
 /** The leader notes a moment later that a one-shot service has completed. It must not be `starting` meanwhile. */
 function stepView(applying: Applying, step: Step): Step {

@@ -1,6 +1,7 @@
 /** Reports of cells about instances: started, crashed, stopped. */
 
 import type { CellRequestParams } from '../../api/cells/cell-protocol.ts';
+import { endedSidecarsText } from '../../api/lrps/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { spanOf } from '../../base/core/words.ts';
 import { type ActualLrp, awaitingHome, crash, start } from '../../model/actual-lrp.ts';
@@ -144,6 +145,11 @@ function decideStarted(
           cause: { code: 'unready', reason: checkOutput },
         } as const);
     puts.push(...journalPuts(context, { ...line, subject: name }));
+  }
+  const endedSidecars = move.next.endedSidecars?.filter((one) => !before.endedSidecars?.includes(one));
+  if (endedSidecars?.length) {
+    const message = `${endedSidecarsText({ endedSidecars })}; the other containers continue`;
+    puts.push(...journalPuts(context, { type: 'instance.running', subject: name, message }));
   }
   const compare = [{ key: ordinary.key, revision: ordinary.revision }];
   if (suspect === undefined) return { kind: 'write', mutation: { compare, puts } };

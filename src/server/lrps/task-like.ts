@@ -1,5 +1,6 @@
 /** Makes a task from what a service has now. It is pure, and no value of the service passes through a client. */
 
+import { likeSidecar } from '../../api/lrps/sidecar-text.ts';
 import { validate } from '../../api/validation.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
@@ -12,7 +13,8 @@ import { unmounted, volumesOf, volumeText } from '../../model/volume-use.ts';
 import { claimant } from '../../store/core/claims.ts';
 import { lrpOf, lrpToStart } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { noSuchInstance, noSuchLrp } from '../lookup.ts';
+import { noSuchInstance, noSuchLrp, sidecarService } from '../lookup.ts';
+import { refuseBypass, sidecarsLeftOut } from './without-sidecars.ts';
 
 export interface Like {
   /** The name of the task. */
@@ -23,6 +25,8 @@ export interface Like {
   readonly change?: LikeChange | undefined;
   /** The command that `change` names may be the program of the service. */
   readonly allowSecondCopy?: boolean | undefined;
+  /** The task may bypass a sidecar that can route the traffic of the service. */
+  readonly allowBypass?: boolean | undefined;
 }
 
 export interface LikeSpec {
@@ -34,12 +38,13 @@ export interface LikeSpec {
 
 /**
  * During an update the task gets the definition that the instance runs, because that one fits the data. Throws
- * `ResourceNotFound` for an unknown service, and `ResourceConflict` for a second copy of a program that writes a volume.
+ * `ResourceNotFound` for an unknown service, and `ResourceConflict` for a second copy of a program that writes a volume
+ * or a task that would bypass a VPN.
  */
 export function specLike(state: ClusterState, like: Like): LikeSpec {
   const { guid, service, index: named, change = {} } = like;
   const desired = state.desired.get(service)?.value;
-  if (desired === undefined || desired.removedAt !== undefined) throw noSuchLrp(state, service);
+  if (desired === undefined || desired.removedAt !== undefined) throw unknownService(state, service);
   if (named !== undefined && named > 0 && !isWanted(desired, named))
     throw noSuchInstance(state, service, named);
   const index = named ?? firstIndex(state, desired);
@@ -48,6 +53,10 @@ export function specLike(state: ClusterState, like: Like): LikeSpec {
   const isRunning = instance !== undefined && cellId !== undefined;
   const lrp = (isRunning && lrpOf(state, instance)) || lrpToStart(state, desired, index, instance);
   const lastCell = cellId ?? cellOfIndex(desired, index) ?? instance?.completed?.cellId;
+  const hint = `run it inside an instance: skep exec ${service}, or a schedule with --in ${service}`;
+  // During an update that adds a VPN, the instance may not have it yet.
+  if (like.allowBypass !== true)
+    for (const one of [lrp, desired]) refuseBypass('the task', one, { hint, field: 'allowBypass' });
   const own = taskOfService(lrp, { index, cellId: lastCell, isRunning });
   const task = changedTask(own, change);
   // A stopped service may start at any time, and nothing makes it wait for the task.
@@ -66,8 +75,14 @@ export function specLike(state: ClusterState, like: Like): LikeSpec {
     notes: [
       ...(lacksDevices ? [`the task gets no GPU or device, because ${service} uses them`] : []),
       ...(empty === '' ? [] : [noData]),
+      ...sidecarsLeftOut('the task', lrp),
     ],
   };
+}
+
+function unknownService(state: ClusterState, name: string): SkepError {
+  const owner = sidecarService(state, name)?.service;
+  return owner === undefined ? noSuchLrp(state, name) : likeSidecar(name, owner);
 }
 
 function instanceAt({ actual }: ClusterState, guid: ProcessGuid, index: number): ActualLrp | undefined {

@@ -1,10 +1,13 @@
 /** Lists, stores, pauses, runs and removes schedules. loop.ts starts their runs. */
+
 import { authorize } from '../../api/access.ts';
+import { likeSidecar, requireSidecar } from '../../api/lrps/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { TaskGuid } from '../../model/ids.ts';
 import { type Job, runName, type Schedule } from '../../model/schedule.ts';
+import { type ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
-import { noSuchLrp } from '../lookup.ts';
+import { noSuchLrp, sidecarService } from '../lookup.ts';
 import { specLike } from '../lrps/task-like.ts';
 import { journal, latestState, nounOf, put, write } from '../write.ts';
 import { taskOfRun } from './job-task.ts';
@@ -43,13 +46,27 @@ const getSchedule: Handler<'getSchedule'> = async (context, { params: { name } }
   return scheduleView(state, schedule, context.clock.now());
 };
 
+/** A service of a Compose file may run as a sidecar. Throws for a name that means nothing. */
+function withKnownService(state: ClusterState, job: Job): Job {
+  if (job.kind === 'image') return job;
+  const lrp = state.desired.get(job.service)?.value;
+  if (lrp !== undefined) {
+    if (job.kind === 'in' && job.sidecar !== undefined) requireSidecar(lrp.guid, lrp, job.sidecar);
+    return job;
+  }
+  const found = sidecarService(state, job.service);
+  if (found === undefined) throw noSuchLrp(state, job.service);
+  if (job.kind === 'like') throw likeSidecar(job.service, found.service);
+  return { ...job, service: found.service, sidecar: job.sidecar ?? found.sidecar };
+}
+
 const setSchedule: Handler<'setSchedule'> = async (context, { params: { name }, body }, call) => {
-  const { replace, ifChangedAt, ...spec } = body;
-  const { job } = spec;
-  authorizeJob(call, job);
+  const { replace, ifChangedAt, ...given } = body;
+  authorizeJob(call, given.job);
   const state = await latestState(context, call.signal);
+  const job = withKnownService(state, given.job);
+  const spec = { ...given, job };
   refuseUnusable(state, spec, context.clock.now());
-  if (job.kind !== 'image' && !state.desired.has(job.service)) throw noSuchLrp(state, job.service);
   // What the first run would refuse in the night is refused now.
   if (job.kind !== 'in') await taskOfRun(context, { name, job }, name as TaskGuid, call.signal);
   const lacks = job.kind === 'like' ? specLike(state, { ...job, guid: name as TaskGuid }).notes : [];

@@ -1,4 +1,5 @@
 /** Makes the task of one run, from what the cluster has now. */
+import { requireSidecar } from '../../api/lrps/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { instanceName, type TaskGuid } from '../../model/ids.ts';
 import type { Job, Schedule } from '../../model/schedule.ts';
@@ -41,11 +42,12 @@ function taskInside(
   if (actual?.instanceGuid === undefined || lrp === undefined)
     throw new SkepError('Unavailable', noInstanceText(job.service));
   const { cellId, index, instanceGuid } = actual;
+  if (job.sidecar !== undefined) requireSidecar(instanceName(job.service, index), lrp, job.sidecar);
   const action = { kind: 'run', args: job.args, user: job.user };
   const spec = taskSpecSchema.parse({
     guid,
     domain: lrp.domain,
-    image: lrp.image,
+    image: (lrp.sidecars?.find(({ name }) => name === job.sidecar) ?? lrp).image,
     action,
     memoryMb: 0,
     diskMb: 0,
@@ -53,6 +55,10 @@ function taskInside(
   return {
     ...desireTask(spec, now),
     cellId,
-    inside: { instance: instanceName(job.service, index), instanceGuid },
+    inside: {
+      instance: instanceName(job.service, index),
+      instanceGuid,
+      ...(job.sidecar && { sidecar: job.sidecar }),
+    },
   };
 }

@@ -16,6 +16,12 @@ export function serviceFault(state: ClusterState, job: Job): string | undefined 
   if (job.kind === 'image') return undefined;
   const lrp = state.desired.get(job.service)?.value;
   if (lrp === undefined || lrp.removedAt !== undefined) return `its service ${job.service} does not exist`;
+  if (
+    job.kind === 'in' &&
+    job.sidecar !== undefined &&
+    !lrp.sidecars?.some(({ name }) => name === job.sidecar)
+  )
+    return `its service ${job.service} has no sidecar ${job.sidecar}`;
   if (job.kind === 'like' || wantedInstances(lrp) > 0) return undefined;
   return `its service ${job.service} ${lrp.autoscale === undefined ? 'is stopped' : 'sleeps'}`;
 }

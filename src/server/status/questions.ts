@@ -14,6 +14,7 @@ import { capabilities } from '../../model/capabilities.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import type { Rollout } from '../../model/rollout.ts';
+import { type Sidecar } from '../../model/sidecar.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -23,11 +24,12 @@ import { imageOutlook, pinWished } from '../images/images.ts';
 import { sidecarNotes, withPinnedSidecars } from '../images/sidecars.ts';
 import { noSuchLrp } from '../lookup.ts';
 import { refuseRemoved } from '../lrps/lrps.ts';
+import { refusedScheduleNotes } from '../lrps/without-sidecars.ts';
 import { awayEdgeWarnings } from '../routes/host-state.ts';
 import { endedJobWarnings } from '../schedules/inside.ts';
 import { passwordWarnings } from '../secrets/database-password.ts';
 import { admitService } from '../services/admit-service.ts';
-import { mountsLeftOut, taskBefore, taskName, unfinishedTask } from '../updates/update-task.ts';
+import { leftOutBefore, taskBefore, taskName, unfinishedTask } from '../updates/update-task.ts';
 import { wishedOf } from '../updates/update-wish.ts';
 import { withRestores } from '../volumes/backups/why.ts';
 import { foldersAtStake, imageFolders, leavingNotes } from '../volumes/image-data.ts';
@@ -78,10 +80,13 @@ const plan: Handler<'plan'> = async (context, { body }, call) => {
   }
   if (seesValues(call.caller)) return planUpdate(context, state, body, call);
   const { change = {} } = body;
+  const hasValues = (one: Sidecar) =>
+    one.env.length > 0 || one.logging?.options || hiddenWords(one).length > 0;
   const what =
     (change.env && 'environment variables') ??
     (change.logging?.options && 'log options') ??
-    (hiddenWords(change).length > 0 ? 'commands and checks' : undefined);
+    (hiddenWords(change).length > 0 ? 'commands and checks' : undefined) ??
+    (change.sidecars?.some(hasValues) ? 'sidecars' : undefined);
   if (what !== undefined) {
     const message = `a viewer may not plan a change of ${what}, because the plan would give their values away`;
     throw new SkepError('Unauthorized', message, { hint: `leave the ${what} out, or ask an operator` });
@@ -115,7 +120,7 @@ async function planUpdate(
   const { notes = [] } = reached.length === 0 ? {} : await admitService(context, next, desired, call.signal);
   notes.push(...autoscaleNotes(state, desired, next), ...mountNotes(state, desired, next));
   notes.push(...passwordWarnings(state, desired, next), ...(isDone ? [] : sidecarNotes(context, guid, next)));
-  if (wish.before !== undefined) notes.push(...mountsLeftOut(next));
+  if (wish.before !== undefined) notes.push(...leftOutBefore(next));
   const known = { definition, differences, ...(notes.length === 0 ? {} : { warnings: notes }) };
   if (isDone && next !== desired && !isScaled) {
     const setting = watched.length === 0 ? 'autoscaling changes' : 'the watch of the image changes';
@@ -149,6 +154,7 @@ async function planUpdate(
     ...ofImages,
     ...awayEdgeWarnings(state, guid),
     ...endedJobWarnings(state, guid),
+    ...refusedScheduleNotes(state, guid, next),
     ...(planned.warnings ?? []),
   ];
   return {

@@ -9,6 +9,7 @@ import type { Mount } from '../../model/mount.ts';
 import type { Rollout } from '../../model/rollout.ts';
 import { desireTask, type Task, taskSpecSchema } from '../../model/task.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { refuseBypass, sidecarsLeftOut } from '../lrps/without-sidecars.ts';
 
 const guidMaxChars = 100;
 
@@ -22,16 +23,22 @@ export function taskName({ tasks }: ClusterState, guid: string, definition: numb
 
 const isOfOneInstance = (mount: Mount): boolean => mount.kind === 'volume' && mount.each === true;
 
-export const mountsLeftOut = ({ mounts = [] }: DesiredLrp): string[] =>
-  mounts
+/** What the service has and the command does not get. */
+export const leftOutBefore = (next: DesiredLrp): string[] => [
+  ...(next.mounts ?? [])
     .filter(isOfOneInstance)
     .map(
       ({ path }) =>
         `the command before the update has no volume at ${path}, because each instance has its own`,
-    );
+    ),
+  ...sidecarsLeftOut('the command before the update', next),
+];
 
 /** It has the new image, environment, mounts and options, but no ports or checks. The old instances still hold the devices. */
 export function taskBefore(next: DesiredLrp, guid: TaskGuid, args: readonly string[], now: Millis): Task {
+  refuseBypass('the command before the update', next, {
+    hint: `leave --before out. --setup runs a command in each new instance, and skep exec ${next.guid} in one that runs`,
+  });
   const { domain, action, env, memoryMb, diskMb, cpuWeight, cpuMilli, maxPids, privileged, placement } = next;
   const [program = '', ...rest] = args;
   const { sticky: _sticky, maxPerCell: _max, sameCellAs: _same, spreadBy: _spread, ...rules } = placement;

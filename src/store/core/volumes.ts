@@ -10,6 +10,7 @@ import {
   isSameVolume,
   type Mounting,
   type VolumeId,
+  type VolumeMount,
   type VolumeUse,
   volumeMounts,
   volumesOf,
@@ -71,6 +72,8 @@ export interface VolumeUser {
   readonly guid: string;
   /** `guid` names a schedule, whose tasks need it. */
   readonly isSchedule?: true;
+  /** The sidecar that has it at `path`. Absent: the main container. */
+  readonly sidecar?: string;
   /** Where its containers find the volume. */
   readonly path: string;
   readonly readOnly: boolean;
@@ -95,12 +98,28 @@ function isOwnOfInstance(lrp: DesiredLrp, stem: string, name: string): boolean {
   return /^(0|[1-9]\d*)$/.test(own) && (lrp.instances === 0 || isWanted(lrp, Number(own)));
 }
 
+/** The containers of an LRP that mount the volume: the writers first, and among equals the main container. */
+export function containersMounting(lrp: DesiredLrp, id: VolumeId) {
+  const isIt = ({ each, volume }: VolumeMount) =>
+    each === true ? id.name.startsWith(`${volume}.`) : volume === id.name;
+  return [{ ...lrp, name: undefined }, ...(lrp.sidecars ?? [])]
+    .flatMap(({ name: sidecar, image, mounts }) => {
+      const own = volumeMounts({ mounts }).filter(isIt);
+      const mount = own.find(({ readOnly }) => readOnly !== true) ?? own[0];
+      return mount === undefined ? [] : { sidecar, image, mount, readOnly: mount.readOnly === true };
+    })
+    .sort((a, b) => Number(a.readOnly) - Number(b.readOnly));
+}
+
 export function usersOf(state: ClusterState, id: VolumeId): VolumeUser[] {
   const user = (kind: VolumeUser['kind'], guid: string, uses: readonly VolumeUse[]): VolumeUser[] =>
     uses[0] === undefined ? [] : [{ kind, guid, path: uses[0].mount.path, readOnly: onlyReads(uses) }];
   const lrps = state.volumes.lrpsNaming(id.name).flatMap((guid) => {
     const lrp = state.desired.get(guid)?.value;
-    return lrp === undefined ? [] : user('lrp', guid, usesByLrp(state, lrp, id));
+    if (lrp === undefined) return [];
+    const [{ sidecar, mount } = {}] = containersMounting(lrp, id);
+    const own = mount && sidecar !== undefined && { sidecar, path: mount.path };
+    return user('lrp', guid, usesByLrp(state, lrp, id)).map((one) => ({ ...one, ...own }));
   });
   const tasks = state.volumes.tasksNaming(id.name).flatMap((guid) => {
     const task = state.tasks.get(guid)?.value;

@@ -66,9 +66,9 @@ export const shownFields = words({
   backup: 'target schedule timeZone s3.region ssh.hostKeys backup',
   application: `spec.services.name spec.services.dependsOn.service spec.services.dialled.by
     spec.services.schedules.cron spec.services.schedules.timeZone
-    spec.services.schedules.user spec.externalNetworks basis message only keep`,
+    spec.services.schedules.user spec.services.schedules.sidecar spec.externalNetworks basis message only keep`,
   volume: 'driver.name adopt fill.folder fill.digest',
-  setSchedule: 'cron timeZone job.user',
+  setSchedule: 'cron timeZone job.user job.sidecar',
   surveyEngines: 'volumes',
   importSecret: 'container secret',
   takeOverVolume: 'copies',

@@ -5,7 +5,6 @@ import { withDeadline } from '../../../base/clock.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import { commandHider } from '../../core/hide-options.ts';
-import { byTurn } from '../../core/sidecars.ts';
 import { backupsAmong, type Snapshot } from '../core/restic-text.ts';
 import type { Paused } from '../pauses.ts';
 import type { OpenRepository, Pass, PassOptions } from './ports.ts';
@@ -128,10 +127,10 @@ async function runCommand(
   if (commands === undefined || !command) return;
   work.tell(`runs the command ${when} the backup`);
   const containers = await cell.volumes.mounting(volume.id, signal);
-  const own = containers
-    .filter(({ identity }) => identity.instanceGuid === commands.instanceGuid)
-    .sort(byTurn);
-  const container = own.find(({ identity }) => identity.sidecar === undefined) ?? own[0];
+  const container = containers.find(
+    ({ identity }) =>
+      identity.instanceGuid === commands.instanceGuid && identity.sidecar === commands.sidecar,
+  );
   if (container === undefined) throw new SkepError('NotRunning', 'its instance no longer runs');
   const late = () => new SkepError('Timeout', 'it did not end within an hour');
   const { status, output } = await withDeadline(cell.clock, commandDeadlineMs, signal, late, (within) =>

@@ -1,15 +1,17 @@
 /** The leader's part of a backup: it asks the home, notes the result, and has the repository tidied. */
+
 import { z } from 'zod';
 import { LostStream, madeSchema } from '../../../api/volumes/backup-asks.ts';
 import { sizeText } from '../../../api/volumes/volume-text.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
 import type { Volume } from '../../../model/volume.ts';
-import type { BackupSettings, VolumeBackup, Writer } from '../../../model/volume-backup.ts';
+import type { BackupSettings, VolumeBackup } from '../../../model/volume-backup.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import { lrpOf } from '../../../store/core/definitions.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
-import { mountersOf, usersOf } from '../../../store/core/volumes.ts';
+import { containersMounting, mountersOf, usersOf } from '../../../store/core/volumes.ts';
+import { sidecarService } from '../../lookup.ts';
 import type { JobKind } from '../jobs.ts';
 import type { RunningJob } from '../running-job.ts';
 import { askAboutBackups, homeWithData, storedRepository, writersOf } from './repository.ts';
@@ -28,15 +30,19 @@ export const backupJob: JobKind<'backup'> = {
   run,
 };
 
-/** The LRP in which the commands run. Throws when that is not clear. */
+/** The LRP in which the commands run, and the sidecar if `runIn` names one. Throws when that is not clear. */
 export function commandsLrp(
   state: ClusterState,
   volume: Volume,
   { runIn }: BackupSettings,
-): string | undefined {
+): { readonly service: string | undefined; readonly sidecar?: string } {
+  const named = runIn === undefined || state.desired.has(runIn) ? undefined : sidecarService(state, runIn);
+  const owner = named && state.desired.get(named.service)?.value;
+  if (named && owner && containersMounting(owner, volume).some(({ sidecar }) => sidecar === named.sidecar))
+    return named;
   const users = usersOf(state, volume).filter(({ kind }) => kind === 'lrp');
   const names = users.filter(({ guid, readOnly }) => (runIn === undefined ? !readOnly : guid === runIn));
-  if (names.length === 1 || (names.length === 0 && runIn === undefined)) return names[0]?.guid;
+  if (names.length === 1 || (names.length === 0 && runIn === undefined)) return { service: names[0]?.guid };
   const message =
     runIn === undefined ? 'several LRPs write to the volume' : `${runIn} does not mount the volume`;
   throw new SkepError('InvalidRequest', `${message}, so it is not clear where the commands run`, {
@@ -50,26 +56,26 @@ function runningInstances(state: ClusterState, volume: Volume) {
     const actual =
       instance && state.actual.get(guid as ProcessGuid)?.get(instance.index)?.[instance.slot]?.value;
     const lrp = actual?.state === 'RUNNING' && cellId === volume.home ? lrpOf(state, actual) : undefined;
-    return lrp && instance
-      ? [{ guid, instanceGuid: instance.guid, definition: lrp.generation, image: lrp.image }]
-      : [];
+    return lrp && instance ? [{ lrp, instanceGuid: instance.guid }] : [];
   });
 }
 
 /** During an update an instance may still run the old definition, and that one wrote the data. */
 function whoRuns(state: ClusterState, volume: Volume, settings: BackupSettings) {
   const running = runningInstances(state, volume);
-  const writers = writersOf(state, volume).map((writer): Writer => {
-    const { definition, image } = running.find(({ guid }) => guid === writer.guid) ?? writer;
-    return { ...writer, definition, image };
-  });
+  const writers = writersOf(
+    state,
+    volume,
+    running.map(({ lrp }) => lrp),
+  );
   const { before, after } = settings;
   if (!before && !after) return { writers, note: '' };
-  const lrp = commandsLrp(state, volume, settings);
-  const { instanceGuid } = running.find(({ guid }) => guid === lrp) ?? {};
-  if (instanceGuid === undefined)
+  const named = commandsLrp(state, volume, settings);
+  const { instanceGuid, lrp } = running.find((one) => one.lrp.guid === named.service) ?? {};
+  if (instanceGuid === undefined || lrp === undefined)
     return { writers, note: '; no instance ran, so the commands were left out' };
-  return { writers, commands: { instanceGuid, before, after }, note: '' };
+  const sidecar = named.sidecar ?? containersMounting(lrp, volume)[0]?.sidecar;
+  return { writers, commands: { instanceGuid, sidecar, before, after }, note: '' };
 }
 
 /** An agent that ends in the middle cannot run the last command. So the backup is made again when the next one is there. */

@@ -15,6 +15,7 @@ import { SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
 import { parseTarget, targetKey } from '../../../model/backup-target.ts';
 import type { CellId } from '../../../model/ids.ts';
+import { type ProcessGuid } from '../../../model/ids.ts';
 import type { Volume } from '../../../model/volume.ts';
 import {
   type BackupKeys,
@@ -26,7 +27,7 @@ import { volumeText } from '../../../model/volume-use.ts';
 import { clipReason } from '../../../model/workload.ts';
 import { backupKeysKey, volumeKey } from '../../../store/core/keys.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
-import { usersOf } from '../../../store/core/volumes.ts';
+import { containersMounting, usersOf } from '../../../store/core/volumes.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../../context.ts';
 import { sealedPut } from '../../routes/https/sealed.ts';
 import { journal, nounOf, put, write } from '../../write.ts';
@@ -171,9 +172,12 @@ export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { par
 };
 
 function proposalOf(state: ClusterState, volume: Volume) {
-  const users = usersOf(state, volume);
-  const pathOf = (lrp: string): string => users.find(({ guid }) => guid === lrp)?.path ?? '';
-  return writersOf(state, volume).flatMap(({ guid, image }) => proposalFor(image, pathOf(guid)) ?? [])[0];
+  return usersOf(state, volume).flatMap(({ kind, guid }) => {
+    const lrp = kind === 'lrp' ? state.desired.get(guid as ProcessGuid)?.value : undefined;
+    // The commands run in this container.
+    const [writer] = lrp === undefined ? [] : containersMounting(lrp, volume);
+    return (writer?.readOnly === false ? proposalFor(writer.image, writer.mount.path) : undefined) ?? [];
+  })[0];
 }
 
 function refuseWhileInUse(volume: Volume): void {

@@ -1,17 +1,20 @@
 /** How a server reaches the repository of a volume: with the keys from the vault, and through a cell. */
+
 import { json } from 'node:stream/consumers';
 import type { z } from 'zod';
 import { type BackupAsk, dataOf, silenceMaxMs } from '../../../api/volumes/backup-asks.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { incoming } from '../../../base/incoming.ts';
 import type { Socket } from '../../../base/socket.ts';
+import { type DesiredLrp } from '../../../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
+import { withSidecarName } from '../../../model/sidecar-use.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { type Repository, repositorySchema, type Writer } from '../../../model/volume-backup.ts';
 import { type VolumeId, volumeText } from '../../../model/volume-use.ts';
 import { backupKeysKey } from '../../../store/core/keys.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
-import { usersOf } from '../../../store/core/volumes.ts';
+import { containersMounting, usersOf } from '../../../store/core/volumes.ts';
 import type { ApiContext } from '../../context.ts';
 import { openSealed } from '../../routes/https/sealed.ts';
 
@@ -72,11 +75,26 @@ export async function askAboutBackups<T>(
   }
 }
 
-/** The LRPs that may write to the volume, with the definitions that they should run. */
-export function writersOf(state: ClusterState, volume: VolumeId): Writer[] {
+/**
+ * The containers that may write to the volume. A sidecar is called `LRP:SIDECAR`.
+ * @param running these count in place of the definitions that their LRPs should run
+ */
+export function writersOf(
+  state: ClusterState,
+  volume: VolumeId,
+  running: readonly DesiredLrp[] = [],
+): Writer[] {
   return usersOf(state, volume).flatMap(({ kind, guid, readOnly }) => {
-    const lrp = kind === 'lrp' && !readOnly ? state.desired.get(guid as ProcessGuid)?.value : undefined;
-    return lrp === undefined ? [] : [{ guid, definition: lrp.generation, image: lrp.image }];
+    if (kind !== 'lrp' || readOnly) return [];
+    const lrp = running.find((one) => one.guid === guid) ?? state.desired.get(guid as ProcessGuid)?.value;
+    if (lrp === undefined) return [];
+    const own = containersMounting(lrp, volume).filter((one) => !one.readOnly);
+    // During an update, only the other definition may write to it.
+    return (own.length > 0 ? own : [{ sidecar: undefined, image: lrp.image }]).map(({ sidecar, image }) => ({
+      guid: withSidecarName(guid, sidecar),
+      definition: lrp.generation,
+      image,
+    }));
   });
 }
 

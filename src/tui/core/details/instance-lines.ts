@@ -1,5 +1,6 @@
 /** Describes the record of an instance as lines of keys and values. */
 
+import { endedSidecarsText } from '../../../api/lrps/sidecar-text.ts';
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
 import { withPort } from '../../../model/address.ts';
 import type { LogLine } from '../logs/log-buffer.ts';
@@ -25,6 +26,7 @@ export function factLines(record: ActualLrp, context: PageContext): readonly Tex
       updateOf(context.status, record.guid) === undefined ? '' : String(record.definition ?? 1),
     ),
     fact('check said', record.checkOutput, 'warn'),
+    fact('sidecars', endedSidecarsText(record)),
     fact('cell', record.cellId),
     fact('ports', ports?.join(', ')),
     fact('address', netInfo?.instanceAddress),

@@ -1,0 +1,45 @@
+/** A task has no sidecars. So one that takes after a service must not send past the VPN of that service unnoticed. */
+import { SkepError } from '../../base/core/errors.ts';
+import type { Defined } from '../../model/definition.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+
+type Work = { readonly sidecars?: Defined['sidecars'] | null };
+
+/** Only with these rights can a sidecar route or filter the traffic of the other containers. */
+const tunnelOf = ({ sidecars }: Work): string | undefined =>
+  sidecars?.find(
+    ({ privileged, capAdd = [] }) => privileged || capAdd.includes('NET_ADMIN') || capAdd.includes('ALL'),
+  )?.name;
+
+/** @param what such as `the task` */
+export function refuseBypass(
+  what: string,
+  lrp: Work & { readonly guid: string },
+  wayOut: { readonly hint: string; readonly field?: string },
+): void {
+  const tunnel = tunnelOf(lrp);
+  if (tunnel === undefined) return;
+  const message = `${what} would run without sidecar ${tunnel} of ${lrp.guid}. If that is a VPN or a firewall, its traffic would bypass it`;
+  throw new SkepError('ResourceConflict', message, wayOut);
+}
+
+export function sidecarsLeftOut(
+  what: string,
+  { guid, sidecars }: Work & { readonly guid: string },
+): string[] {
+  const names = sidecars?.map(({ name }) => name).join(', ');
+  return names
+    ? [`${what} runs without the sidecars of ${guid} (${names}), so it does not reach them at 127.0.0.1`]
+    : [];
+}
+
+/** For a change that gives a service such a sidecar. */
+export function refusedScheduleNotes({ schedules }: ClusterState, guid: string, work: Work): string[] {
+  const tunnel = tunnelOf(work);
+  if (tunnel === undefined) return [];
+  return [...schedules.values()].flatMap(({ value: { name, job } }) =>
+    job.kind === 'like' && job.service === guid
+      ? `each run of schedule ${name} will fail, because a new container would bypass sidecar ${tunnel}. Let it run inside the instance: --in ${guid}`
+      : [],
+  );
+}
