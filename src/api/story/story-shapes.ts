@@ -16,7 +16,7 @@ export const storyQuerySchema = z.object({
 
 const standingSchema = z.object({
   name: z.string(),
-  /** `running`, `unready`, `starting`, `waiting`, `crashed`, `lost`, `completed`, `failed` or `cancelled`; a cell is `present` or `lost`. */
+  /** `running`, `unready`, `starting`, `waiting`, `crashed`, `stopped`, `lost`, `completed`, `failed` or `cancelled`; a cell is `present` or `lost`. */
   state: z.string(),
   since: z.number(),
   cellId: z.string().optional(),

@@ -11,7 +11,7 @@ import type { ClusterState } from '../../../store/core/state.ts';
 import { volumesKept } from '../../../store/core/volumes.ts';
 import { isChange, originOf, returnOf } from './outage.ts';
 import type { Scene } from './scene.ts';
-import { namesOf } from './states.ts';
+import { isForcedOut, namesOf } from './states.ts';
 
 export function responseText(
   scene: Scene,
@@ -118,7 +118,15 @@ export function outageTexts(
       (one) =>
         one.type === 'instance.crashed' && incident.type === one.type && one.subject === incident.subject,
     );
-  if (!isHost && (!outages.includes(incident.type) || scene.old || isOld || isRestarted || isLoop)) return [];
+  if (
+    !isHost &&
+    ((!outages.includes(incident.type) && !isForcedOut(incident)) ||
+      scene.old ||
+      isOld ||
+      isRestarted ||
+      isLoop)
+  )
+    return [];
   const starts = isHost ? sequel.filter(({ type }) => type === 'instance.suspect') : [incident];
   const later = Map.groupBy(
     journal.filter(({ at }) => at >= incident.at - 10_000),

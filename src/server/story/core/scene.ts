@@ -8,7 +8,7 @@ import type { Millis } from '../../../model/ids.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { firstOfLoop, originOf, taskOfRun, withLateCrashes } from './outage.ts';
 import { recordedEvents } from './recorded.ts';
-import { instanceStates, type Known, knownBy, namesOf } from './states.ts';
+import { instanceStates, isForcedOut, type Known, knownBy, namesOf } from './states.ts';
 
 /** People remember a time roughly, and notice trouble after it began. */
 export const beforeMs = 15 * 60_000;
@@ -88,7 +88,8 @@ function weightOf(event: JournalEvent): number {
   const { type, cellId } = event;
   if (
     ['cell.lost', 'instance.crashed', 'instance.suspect', 'schedule.failed'].includes(type) ||
-    isFailedTask(event)
+    isFailedTask(event) ||
+    isForcedOut(event)
   )
     return 2;
   const isRefused = type === 'task.rejected' || (type === 'instance.unplaced' && cellId === undefined);
@@ -178,19 +179,17 @@ function incidentOf(
   troubles: readonly JournalEvent[],
   states: readonly Known[],
 ): JournalEvent | undefined {
-  // What is still down then has its reason in an earlier event, and not in a later one.
+  // What is still down then has its reason in an earlier event, and not in a later one or in an alert.
   const down = states.filter((one) => one.state !== 'running' && weightOf(one.event) > 0);
   const isTooLate = (event: JournalEvent): boolean =>
-    event.at > at && down.some(({ name }) => name === event.subject);
+    down.some(({ name }) => event.type === 'alert.sent' || (event.at > at && name === event.subject));
   const near = troubles.filter(
     (event) => event.at >= at - beforeMs && event.at <= at + afterMs && !isTooLate(event),
   );
-  // The loss of a host says more than the crashes around it.
+  // Each step of weight counts as two minutes. The loss of a host says more than the crashes around it.
   const distance = (event: JournalEvent): number =>
-    Math.abs(event.at - at) - (event.type === 'cell.lost' ? 120_000 : 0);
-  return [...near, ...down.map(({ event }) => event)].sort(
-    (a, b) => weightOf(b) - weightOf(a) || distance(a) - distance(b),
-  )[0];
+    Math.abs(event.at - at) - 120_000 * (event.type === 'cell.lost' ? 3 : weightOf(event));
+  return [...near, ...down.map(({ event }) => event)].sort((a, b) => distance(a) - distance(b))[0];
 }
 
 /** The minutes whose metrics the page shows. */

@@ -27,6 +27,14 @@ const states: Partial<Record<EventType, string>> = {
   'cell.lost': 'lost',
 };
 
+/** Skep has stopped an instance that is still wanted, and no replacement ran first. */
+export function isForcedOut(event: JournalEvent): boolean {
+  if (event.type !== 'instance.retired' && event.type !== 'instance.unplaced') return false;
+  const code = event.cause?.code ?? '';
+  if (code === 'drained-by-force' || code === 'drain-deadline') return true;
+  return ['drained', 'preempted'].includes(code) && !eventFacts(event).isOld;
+}
+
 export function knownBy(event: JournalEvent, name = event.subject): Known | undefined {
   const state = isFailedTask(event)
     ? 'failed'
@@ -80,6 +88,9 @@ function after({ current, old }: Slots, event: JournalEvent, name: string): Slot
   if (event.type === 'instance.recovered') return { current: old?.state === 'running' ? old : next };
   if (event.type === 'instance.retired') {
     if (code === 'killed') return { current, old };
+    // An LRP with one instance on every cell leaves a drained cell for good.
+    if (isForcedOut(event) && code !== 'drained' && !isOld)
+      return { old, current: { name, state: 'stopped', since: event.at, cellId: event.cellId, event } };
     // A cell gives no cause when its instance takes over from a suspect one.
     const isReplaced = code === 'replaced' || (code === undefined && event.actor === undefined);
     return isOld || isReplaced ? { current } : { old };

@@ -195,3 +195,35 @@ test('the alert of a second loss is no answer to the first', () => {
   expect(page).toContain('a was lost again at 03:13:00');
   expect(page).not.toContain('alert');
 });
+
+const drained = [
+  ...begun,
+  killed('03:04:00'),
+  runs('03:04:03'),
+  event('03:10:00', 'cell.draining', 'a', { actor: 'ann', message: 'is being drained by force: kernel' }),
+  event('03:10:01', 'instance.retired', 'web/0', {
+    cellId: 'a',
+    cause: { code: 'drained-by-force', cellId: 'a' },
+  }),
+  runs('03:10:20', 'web/0', 'b'),
+];
+
+test.each(['03:10:05', '03:11:00'])(
+  'at %s a drain by force is the incident, and not a healed crash',
+  (time) => {
+    const { page } = tell(drained, time);
+    expect(page).toContain('Skep stopped web/0 at 03:10:01 on a: cell a is being drained by force.');
+    expect(page).toContain('ann began the drain at 03:10:00: a is being drained by force: kernel.');
+    expect(page).toContain('web/0 was back after 19 s');
+  },
+);
+
+test('the page of a drained host says who drained it', () =>
+  expect(tell(drained, '03:11:00', { question: { name: 'a', kind: 'cell' } }).page).toContain(
+    'ann began the drain at 03:10:00',
+  ));
+
+test('a refusal at the time wins against a crash that is long over', () => {
+  const refused = event('03:10:00', 'instance.unplaced', 'web/0');
+  expect(tell([...drained.slice(0, 4), refused], '03:10:01').incident).toEqual(refused);
+});

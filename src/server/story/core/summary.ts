@@ -8,12 +8,13 @@ import { wantedInstances } from '../../../model/desired-lrp.ts';
 import { type JournalEvent } from '../../../model/event.ts';
 import { eventFacts, isFailedTask } from '../../../model/event-facts.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
+import { type MoveCause, moveText } from '../../../model/move-cause.ts';
 import { serves } from '../../../model/trouble.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { dataText, outageTexts, responseText, unplacedText } from './response.ts';
 import { afterMs, beforeMs, gapIn, isBeforeEvents, type Scene } from './scene.ts';
 import { endOf, nextLoss } from './sequel.ts';
-import type { Known } from './states.ts';
+import { isForcedOut, type Known } from './states.ts';
 
 export function verdictOf(scene: Scene): Story['verdict'] {
   const { incident, own, at } = scene;
@@ -30,10 +31,11 @@ export function summaryOf(
   const { incident } = scene;
   const sentences =
     incident === undefined
-      ? [stopText(scene), calmText(scene), stateText(state, scene), otherTroubleText(scene)]
+      ? [stopText(scene), drainText(scene), calmText(scene), stateText(state, scene), otherTroubleText(scene)]
       : [
           incidentText(incident),
           timingText(scene, incident),
+          drainText(scene),
           scene.old && `That was a replacement: the old ${scene.old.name} still ran on ${scene.old.cellId}`,
           changeText(incident, change),
           repeatsText(scene),
@@ -64,6 +66,8 @@ function incidentText(event: JournalEvent): string {
   if (type === 'alert.sent')
     return `Skep sent an alert to ${subject} ${atText(at)}: ${title}${reason ? `. Its reason: ${reason.replace(/\.$/, '')}` : ''}`;
   if (type === 'instance.unready') return `${subject} stopped being ready ${when}: ${reason ?? text}`;
+  if (isForcedOut(event) && cause !== undefined)
+    return `Skep stopped ${count ? `${count} instances of ` : ''}${subject} ${when}: ${moveText(cause as MoveCause)}`;
   if (type === 'cell.lost') return `${subject} was lost ${atText(at)}: ${text}`;
   if (type === 'instance.suspect')
     return `${count ? `${count} instances of ${subject} lost their` : `${subject} lost its`} host ${cellId} ${atText(at)}`;
@@ -121,11 +125,27 @@ function stopText({ own, at, name }: Scene): string | undefined {
   return isStop ? `${name} was stopped ${atText(last.at)}${byText(last.actor)}` : undefined;
 }
 
+/** The drain of the cell of the story, or the one that has stopped its instances. */
+function drainText({ kind, journal, incident, cellId, at }: Scene): string | undefined {
+  const isCause = incident !== undefined && isForcedOut(incident);
+  if (kind !== 'cell' && !isCause) return undefined;
+  const until = (isCause ? incident.at : at) + 1_000;
+  const last = journal.findLast(
+    (one) =>
+      one.subject === cellId &&
+      one.at < until &&
+      ['cell.draining', 'cell.undrained', 'cell.uncordoned'].includes(one.type),
+  );
+  if (last?.type !== 'cell.draining') return undefined;
+  return `${personOf(last.actor ?? 'somebody')} began the drain ${atText(last.at)}: ${cellId} ${clipped(last.message, 200)}`;
+}
+
 const byText = (actor: string | undefined): string => (actor ? ` by ${personOf(actor)}` : '');
 
 const phrases: Readonly<Record<string, (where: string, when: number) => string>> = {
   running: (where, when) => `ran${where} ${sinceText(when)}`,
   unready: (where, when) => `ran${where}, but was not ready ${sinceText(when)}`,
+  stopped: (where, when) => `had been stopped${where} ${atText(when)}`,
   starting: (where) => `was starting${where}`,
   waiting: (_, when) => `waited for a place ${sinceText(when)}`,
   crashed: (_, when) => `was down after its crash ${atText(when)}`,
