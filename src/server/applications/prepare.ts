@@ -26,6 +26,7 @@ import { basisOf, guidsOf, plannedBasis } from './basis.ts';
 import { checkedRoute, compareRoutes, goneRoutes, type RouteChange } from './compare-routes.ts';
 import { refusalOf, type ServiceChange } from './compare-services.ts';
 import { idleWarnings, rerunWarnings, sparingCompleted } from './completed.ts';
+import { handoverWarnings } from './handover.ts';
 import { compareOnOneCell } from './host-data.ts';
 import { hostPathWarnings } from './host-paths.ts';
 import { compareKeepingData } from './image-volumes.ts';
@@ -132,6 +133,7 @@ export async function prepare(
     ...rightsWarnings(state, services),
     ...hostPathWarnings(state, services),
     ...sidecarWarnings(context, services),
+    ...handoverWarnings(state, target, services),
     ...(await admitPorts(context, after, target, services, signal)),
   ];
   const hasChanges =

@@ -1,6 +1,6 @@
 /** What servers do with sidecars: their images, secrets, volumes and room, and what a viewer sees of them. */
 
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import {
   ApplicationWorld,
   buildSecret,
@@ -279,4 +279,43 @@ test('the sidecar that writes a volume is its writer, and runs the commands of i
   ]);
   const settings = { ...backupDefaults, target: '/b', runIn: 'shop_vpn' as ProcessGuid };
   expect(commandsLrp(state, volume, settings)).toEqual({ service: guid, sidecar: 'vpn' });
+});
+
+describe('a service that gets the volume of a sidecar', () => {
+  const mountsOf = (volume: string) => [{ kind: 'volume' as const, volume, path: '/data' }];
+  const db = { name: 'db', image: 'db', mounts: mountsOf('data') };
+  const apart = (web: object = {}, lrp: object = {}) =>
+    buildShop([buildService('db', { mounts: db.mounts }), { ...buildService('web', lrp), ...web }]);
+
+  test.each([{}, { dependsOn: [{ service: 'db', condition: 'healthy' }] }])(
+    'starts when the old instance is gone: %j',
+    async (web) => {
+      const { world, state } = await begin();
+      await world.up(buildShop([buildService('web', { sidecars: [db] })]));
+      expect((await world.plan(apart(web))).warnings).toContainEqual(
+        expect.stringContaining('db waits until web is updated, because both would write to volume data'),
+      );
+      expect((await world.up(apart(web))).state).toBe('up');
+      const updatedAt = state.rollouts.get(guid)?.value.ended?.at ?? Infinity;
+      expect(state.desired.get('shop_db' as ProcessGuid)?.value.createdAt).toBeGreaterThanOrEqual(updatedAt);
+    },
+  );
+
+  test('does not start when the sidecar stays, because the update has failed', async () => {
+    const { world, state } = await begin();
+    await world.up(buildShop([buildService('web', { sidecars: [db] })]));
+    expect((await world.up(apart({}, { memoryMb: 100_000 }))).state).toBe('failed');
+    expect(state.desired.has('shop_db' as ProcessGuid)).toBe(false);
+  });
+
+  test('cannot give another one in exchange', async () => {
+    const { world } = await begin();
+    const both = (a: string, b: string) =>
+      buildShop([
+        buildService('a', { sidecars: [{ ...db, name: a, mounts: mountsOf(a) }] }),
+        buildService('b', { sidecars: [{ ...db, name: b, mounts: mountsOf(b) }] }),
+      ]);
+    await world.up(both('x', 'y'));
+    await expect(world.plan(both('y', 'x'))).rejects.toThrow(/in exchange/);
+  });
 });

@@ -7,6 +7,7 @@ import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { imagePort, routeName } from '../../model/route.ts';
 import { stopTimeMs } from '../../model/sidecar-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { handoversOf, waitsFor } from './handover.ts';
 import { isOver } from './next-record.ts';
 import { ownLrp } from './records.ts';
 import { hasStarted, judge } from './service-health.ts';
@@ -97,8 +98,15 @@ const goals = { started: 'has started', healthy: 'is healthy', completed: 'has c
 
 function beforeService({ state, application, revision, now }: Applying, steps: readonly Step[], step: Step) {
   const { dependsOn = [] } = revision.services.find(({ name }) => name === step.name) ?? {};
-  return dependsOn.map(({ service, condition, optional }) => {
-    const other = steps.find(({ kind, name }) => kind === 'service' && name === service);
+  const services = steps.filter(({ kind }) => kind === 'service');
+  const handovers = handoversOf(state, revision, services);
+  const givers = services.filter(({ name }) =>
+    handovers.some(({ from, to }) => from === name && to === step.name),
+  );
+  const isGiver = handovers.some(({ from }) => from === step.name);
+  const needs = dependsOn.map(({ service, condition, optional }) => {
+    if (isGiver && waitsFor(revision, handovers, service, step.name)) return undefined;
+    const other = services.find(({ name }) => name === service);
     if (other === undefined || (optional === true && isOver(other))) return undefined;
     // An update may still fail and return, so only its end counts.
     const guid =
@@ -107,6 +115,7 @@ function beforeService({ state, application, revision, now }: Applying, steps: r
     if (lrp && hasStarted(state, lrp, now)) return undefined;
     return behind(other, other.action === 'update' ? 'is updated' : goals[condition]);
   });
+  return [...givers.map((other) => behind(other, 'is updated')), ...needs];
 }
 
 /** Clients go to a new target when it is healthy. Other settings, such as a password, do not wait. */

@@ -1,0 +1,89 @@
+/**
+ * Data that one service of an apply gives up and another one gets, as when a sidecar becomes a service of its own. The
+ * second one waits, because both would write to it.
+ */
+import { SkepError } from '../../base/core/errors.ts';
+import type { Revision, Step } from '../../model/application-record.ts';
+import { allMounts, type WithMounts } from '../../model/volume-use.ts';
+import { lrpAt } from '../../store/core/definitions.ts';
+import { activeRollout } from '../../store/core/rollouts.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+
+export interface Handover {
+  readonly from: string;
+  readonly to: string;
+  /** Such as `volume data`. */
+  readonly data: string;
+}
+
+type Services = Pick<Revision, 'services'>;
+type Change = Pick<Step, 'name' | 'action'>;
+
+const writtenBy = (lrp: WithMounts | undefined): string[] =>
+  allMounts(lrp ?? {})
+    .filter(({ readOnly }) => readOnly !== true)
+    .map((mount) => (mount.kind === 'volume' ? `volume ${mount.volume}` : `host directory ${mount.source}`));
+
+/** @param changes of services, and not of routes */
+export function handoversOf(
+  state: ClusterState,
+  { services }: Services,
+  changes: readonly Change[],
+): Handover[] {
+  const actions = new Map(changes.map(({ name, action }) => [name, action]));
+  const all = services.flatMap(({ name, lrp }) => {
+    const action = actions.get(name);
+    if (action !== 'create' && action !== 'update') return [];
+    const desired = action === 'update' ? state.desired.get(lrp.guid)?.value : undefined;
+    // An update in progress may still return to that definition.
+    const from = activeRollout(state, lrp.guid)?.change?.from;
+    const before = writtenBy(
+      desired && from !== undefined ? (lrpAt(state, desired, from) ?? desired) : desired,
+    );
+    return { name, before, after: writtenBy(lrp) };
+  });
+  return all.flatMap((giver) => {
+    const freed = giver.before.filter((data) => !giver.after.includes(data));
+    return (freed.length === 0 ? [] : all).flatMap(({ name, before, after }) => {
+      const data = freed.find((one) => after.includes(one) && !before.includes(one));
+      return data === undefined ? [] : { from: giver.name, to: name, data };
+    });
+  });
+}
+
+/** Whether one service waits for another, directly or through others. */
+export function waitsFor(
+  { services }: Services,
+  handovers: readonly Handover[],
+  first: string,
+  last: string,
+): boolean {
+  const reached = new Set([first]);
+  for (const name of reached) {
+    for (const { service } of services.find((one) => one.name === name)?.dependsOn ?? [])
+      reached.add(service);
+    for (const { from, to } of handovers) if (to === name) reached.add(from);
+  }
+  return reached.has(last);
+}
+
+/** Throws when services exchange their data, because none of them could be first. */
+export function handoverWarnings(
+  state: ClusterState,
+  target: Services,
+  changes: readonly Change[],
+): string[] {
+  const handovers = handoversOf(state, target, changes);
+  return handovers.map(({ from, to, data }) => {
+    if (waitsFor({ services: [] }, handovers, from, to))
+      throw new SkepError(
+        'InvalidRequest',
+        `${to} gets ${data} from ${from}, which gets other data in exchange, so two containers would write to the same data`,
+        { hint: `do it in two steps: first take the data away from ${from}, and then give it to ${to}` },
+      );
+    const order = waitsFor(target, handovers, from, to)
+      ? `. So ${from} is updated without ${to}, although it depends on it`
+      : '';
+    return `${to} waits until ${from} is updated, because both would write to ${data}${order}`;
+  });
+}
