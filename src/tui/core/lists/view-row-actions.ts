@@ -40,7 +40,7 @@ export function rowAction(action: ActionId, chosen: Chosen): readonly Effect[] |
   if (action === 'why' && kind === listKinds.events) {
     const question = questionOfEvent(row);
     return question
-      ? open(chosen.pages.story(question))
+      ? openOne(chosen.pages.story(question), question.name, rows.length)
       : warn('this key takes an event of an LRP, a task, a schedule or a cell');
   }
   const here = kind.subjectOf(row);
@@ -65,8 +65,11 @@ function singleAction(
   { kind, pages, row }: Chosen,
 ): readonly Effect[] | undefined {
   const to = singlePage(action, subject, kind, pages, row);
-  if (to === undefined) return undefined;
-  const text = `this key takes one row: ${subjectName(subject)}`;
+  return to && openOne(to, subjectName(subject), count);
+}
+
+function openOne(to: Page, name: string, count: number): readonly Effect[] {
+  const text = `this key takes one row: ${name}`;
   return count === 1 ? open(to) : [...open(to), { do: 'flash', level: 'info', text }];
 }
 
