@@ -53,7 +53,7 @@ const networkFailures = (sender: string, noun: string): readonly (readonly [RegE
   ],
   [
     /self[- ]signed|unable to (verify|get)/i,
-    `the receiver's certificate is not from a known CA: add the ${noun} with --ca FILE`,
+    `the receiver's certificate is not from a known CA: add the ${noun} with --ca FILE, and the CA that signed it in that file`,
   ],
 ];
 

@@ -67,8 +67,10 @@ export async function readLog(
   for (;;) {
     try {
       const end = await readOnce(reader, query, listener, seen, join);
-      if (end !== 'again') return end;
-      continue;
+      if (end === 'again') continue;
+      // An older agent that stops ends the log of a running container, without a status.
+      const isCut = query.follow && !query.task && end.code === undefined && end.at === undefined;
+      if (!isCut || reader.signal.aborted || !isCurrent()) return end;
     } catch (error) {
       const mayRetry = query.follow && error instanceof SkepError && error.retryable && isCurrent();
       if (reader.signal.aborted) return {};

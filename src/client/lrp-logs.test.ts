@@ -1,8 +1,10 @@
 /** The follower of an LRP's logs. src/tui/log-feed.test.ts has the cases that a page shows. */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { buildActual } from '../../test/kit/builders.ts';
 import { fakeClient } from '../../test/kit/fake-client.ts';
+import { socketPair } from '../../test/kit/socket-pair.ts';
 import { virtualClock } from '../../test/kit/virtual-clock.ts';
+import { packFrame } from '../api/cells/stream-frames.ts';
 import { SkepError } from '../base/core/errors.ts';
 import type { Client } from './client.ts';
 import { followLrpLogs } from './lrp-logs.ts';
@@ -33,6 +35,7 @@ test('it reads the lowest indexes, and stops reading when the server is lost for
       isAsked: () => true,
       range: { tail: 10, since: undefined },
       streamsMax: 2,
+      onAway: tell,
       onCrowd: (shown, waiting) => tell(`${shown} shown, ${waiting} left out`),
       open({ name }) {
         tell(name);
@@ -46,4 +49,71 @@ test('it reads the lowest indexes, and stops reading when the server is lost for
   expect(told).toEqual(['web/0', 'web/1', '2 shown, 1 left out', '-- h1 is away; trying again --']);
   // A log that tried again for ever would keep `skep logs -f` alive after its error.
   expect(clock.pendingTimers).toBe(0);
+});
+
+/** One instance. Each stream of its log ends at once, as that of an older agent that stops. */
+async function following() {
+  const [clock, stop] = [virtualClock(), new AbortController()];
+  const seen = { streams: 0, notes: [] as string[], isAway: false };
+  let change = Promise.withResolvers<typeof rows>();
+  const client: Client = {
+    ...fakeClient({ clock, address: 'h1' }),
+    async *watch() {
+      while (!stop.signal.aborted) {
+        const next = await change.promise;
+        change = Promise.withResolvers();
+        yield { type: 'snapshot', revision: 1, rows: next } as const;
+      }
+    },
+    async openStream() {
+      if (seen.isAway) throw new SkepError('Unavailable', 'c-1 is away');
+      const { left, right } = socketPair();
+      seen.streams += 1;
+      await right.send(packFrame('control', Buffer.from('{"kind":"exit"}')));
+      return left;
+    },
+  };
+  const note = (text: string): void => void seen.notes.push(text);
+  void followLrpLogs(
+    { client, clock, signal: stop.signal, note },
+    {
+      guid: 'web',
+      isAsked: () => true,
+      range: { tail: 10, since: undefined },
+      streamsMax: 2,
+      onAway: note,
+      onCrowd: () => undefined,
+      open: () => ({
+        opened: () => undefined,
+        line: () => Promise.resolve(),
+        ended: () => note('ended'),
+        failed: (error) => note(String(error)),
+      }),
+    },
+  );
+  onTestFinished(() => stop.abort());
+  const show = async (next: typeof rows): Promise<void> => {
+    change.resolve(next);
+    await clock.advance(2_500);
+  };
+  await show(rows.slice(0, 1));
+  return { seen, show };
+}
+
+test('a log that ends without a status is opened again while its instance is there', async () => {
+  const { seen, show } = await following();
+  expect([seen.streams, seen.notes]).toEqual([3, []]);
+  await show([]);
+  expect(seen.notes).toEqual(['ended']);
+});
+
+test('an instance on a lost host has not ended, and its lines are named as missing', async () => {
+  const { seen, show } = await following();
+  seen.isAway = true;
+  await show(rows.slice(0, 1).map(({ key, row }) => ({ key, row: { ...row, presence: 'SUSPECT' } })));
+  await show([]);
+  expect(seen.notes).toEqual([
+    'lines of web/2 on c-1 are missing: the host is away',
+    expect.stringContaining('skep logs web/2 --history'),
+  ]);
 });

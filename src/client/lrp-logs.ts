@@ -1,6 +1,7 @@
 /** Follows the logs of an LRP's instances, also of new ones. Crashes, restarts and moves do not end it. */
 
 import type { LogEnd } from '../api/cells/log-end.ts';
+import { SkepError } from '../base/core/errors.ts';
 import type { ActualLrp } from '../model/actual-lrp.ts';
 import { instanceName } from '../model/instance-name.ts';
 import { type LogListener, type LogQuery, type LogReader, readLog } from './log-source.ts';
@@ -39,9 +40,14 @@ export interface LrpLogs {
   readonly onStart?: (instances: readonly ActualLrp[]) => void;
   /** Called when the number of instances without room changes. */
   readonly onCrowd: (shown: number, waiting: number) => void;
+  /** Called with a sentence when the host of an instance is lost. */
+  readonly onAway: (text: string) => void;
   /** @param isNew it was not read from the start */
   readonly open: (instance: FollowedInstance, isNew: boolean) => InstanceListener;
 }
+
+export const awayText = ({ guid, index, cellId }: ActualLrp): string =>
+  `lines of ${instanceName(guid, index)} on ${cellId} are missing: the host is away`;
 
 /** Ends when the signal aborts. Throws when the list of instances is lost for good. All logs are closed by then. */
 export async function followLrpLogs(retry: Retry, logs: LrpLogs): Promise<void> {
@@ -72,6 +78,7 @@ class Follower {
   /** A log that has ended is not read again. */
   readonly #opened = new Set<string>();
   readonly #reading = new Set<string>();
+  readonly #away = new Set<string>();
   #waiting = 0;
 
   constructor(logs: LrpLogs, reader: LogReader) {
@@ -89,6 +96,13 @@ class Follower {
     this.#atStart ??= new Set(this.#current.keys());
     if (isStart) this.#logs.onStart?.(instances);
     this.#fill(!isStart);
+    for (const [id, instance] of this.#current) {
+      if (instance.presence !== 'SUSPECT') this.#away.delete(id);
+      else if (this.#reading.has(id) && !this.#away.has(id)) {
+        this.#away.add(id);
+        this.#logs.onAway(awayText(instance));
+      }
+    }
   }
 
   #fill(isNew: boolean): void {
@@ -112,6 +126,7 @@ class Follower {
     // One note of a new instance is enough.
     await Promise.all([main, ...sidecars.map((name) => this.#read(id, actual, name, isNew && !main))]);
     this.#reading.delete(id);
+    this.#away.delete(id);
     if (!this.#reader.signal.aborted) this.#fill(true);
   }
 
@@ -134,7 +149,11 @@ class Follower {
     const listener = this.#logs.open({ name, id, cellId, definition, ...own }, isNew);
     const outcome = await readLog(this.#reader, query, listener, () => this.#current.has(id)).then(
       (end) => ({ end }),
-      (error: unknown) => (this.#current.has(id) ? { error } : { end: {} }),
+      (error: unknown) => {
+        if (this.#current.has(id)) return { error };
+        const text = `its host is away, so its last lines are missing. When it is back: skep logs ${name} --history`;
+        return this.#away.has(id) ? { error: new SkepError('Unavailable', text) } : { end: {} };
+      },
     );
     if (this.#reader.signal.aborted) return;
     const record = this.#instances.find((each) => each.index === index && each.presence === 'ORDINARY');

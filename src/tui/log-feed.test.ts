@@ -260,7 +260,7 @@ describe('all instances of an LRP', () => {
     world.begin();
     await world.instances();
     await world.clock.advance(500);
-    expect(world.texts()[0]).toBe('-- there is no LRP "web": ":lrps" lists them --');
+    expect(world.texts()[0]).toBe('-- there is no LRP "web" now: ":lrps" lists them --');
     await world.end();
   });
 });

@@ -147,6 +147,7 @@ class LogFeed {
         if (instances.length === 0) void this.#tellNone();
         this.#tellSilent(instances.filter((each) => each.instanceGuid === undefined));
       },
+      onAway: (text) => this.#note(`-- ${text} --`),
       onCrowd: (shown, waiting) =>
         this.#note(`-- this shows ${shown} instances; to see one of the other ${waiting}, open it --`),
       open: ({ name, id, cellId: cell, sidecar }, isNew) => {
@@ -156,7 +157,7 @@ class LogFeed {
     }).catch((error: unknown) => this.#note(`-- ${messageOf(error)} --`));
   }
 
-  /** Nothing to read: a name that does not exist is a slip, and nothing is ever going to come. */
+  /** Nothing to read: the name is wrong, or only the stored logs know it. */
   async #tellNone(): Promise<void> {
     const { request, connection } = this.#options;
     if ('task' in request.target) return;
@@ -167,7 +168,7 @@ class LogFeed {
         () => false,
         (error: unknown) => error instanceof SkepError && error.code === 'ResourceNotFound',
       );
-    if (isUnknown) this.#note(`-- there is no LRP "${guid}": ":lrps" lists them --`);
+    if (isUnknown) this.#note(`-- there is no LRP "${guid}" now: ":lrps" lists them --`);
     else this.#note('-- no instance has a container yet --');
   }
 

@@ -97,13 +97,21 @@ test('a filter finds old lines, and without it the page shows what was around th
   expect(world.visible()).toEqual([7]);
   await world.act('up', 'escape');
   expect([world.visible(), world.follows(), world.place()]).toEqual([
-    range(7, 16),
+    range(4, 13),
     false,
     'PAST  2020-01-02',
   ]);
   for (let pages = 0; pages < 600 && !world.follows(); pages++) await world.act('pageDown');
   await world.come([5_000, 5_001]);
   expect(world.all()).toEqual(range(1, 5_001));
+});
+
+test('N chooses among matches that all fit on the screen', async () => {
+  const world = await opened();
+  await world.send({ kind: 'filter', text: 'line (7|70|700)$' });
+  await world.send({ kind: 'tick' });
+  await world.act('previousMatch', 'previousMatch', 'escape');
+  expect(world.visible()).toEqual(range(67, 76));
 });
 
 test('where the pattern only marks lines, N goes to an old match, and G back to the present', async () => {

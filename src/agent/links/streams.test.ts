@@ -71,6 +71,13 @@ test('a log that is followed ends with the exit status of its container', async 
   await world.stopAgent();
 });
 
+test('an agent that stops does not say that a log has ended', async () => {
+  const { world, instanceGuid } = await running({ images: { app: { writes: ['one'] } } });
+  const { seen } = await open(world, { kind: 'logs', instanceGuid, follow: true, previous: false });
+  await world.stopAgent();
+  expect(controls(seen).map(({ kind }) => kind)).not.toContain('exit');
+});
+
 test('the log of the container that crashed before can be read', async () => {
   const app = { writes: ['last words'], exits: { afterMs: 1_000, code: 1 } };
   const { world } = await running({ images: { app } });

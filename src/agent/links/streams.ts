@@ -252,6 +252,9 @@ async function serveLogs(
     await socket.send(packFrame(stream, encoder.encode(JSON.stringify(frame))));
   }
   const ended = follow && !signal.aborted ? await untilEnded(options, container, signal) : container;
+  // After an error a client that follows opens the log again.
+  if (signal.aborted || (follow && ended.state === 'running'))
+    throw new SkepError('Unavailable', `the agent or the container engine on ${options.cellId} restarts`);
   const end = ended.state === 'exited' ? endOf(options, ended) : undefined;
   // Older clients know only the status, and only of a log that was followed.
   const code = follow ? end?.code : undefined;

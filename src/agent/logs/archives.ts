@@ -1,5 +1,6 @@
 /** All archives of a cell. It writes what has waited long enough, and keeps them within their days and their disk space. */
-import { mkdir, readdir, statfs } from 'node:fs/promises';
+import { mkdir, readdir, rmdir, statfs } from 'node:fs/promises';
+import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf } from '../../base/core/errors.ts';
@@ -18,6 +19,7 @@ import {
 import { type LogSource, logKey, type StoredLog } from './core/stored-log.ts';
 import { noteDeleted } from './deleted-logs.ts';
 import { LogArchive } from './log-archive.ts';
+import { LossMarks } from './loss-marks.ts';
 
 /** Each takes about a kilobyte of the agent's memory. */
 const logsMax = 5_000;
@@ -49,6 +51,7 @@ export interface ArchivesOptions {
 export class Archives {
   readonly all = new Map<string, LogArchive>();
   troubles: readonly HostTrouble[] = [];
+  readonly marks: LossMarks;
   readonly #options: ArchivesOptions;
   /** Archives with entries in memory, and when they are written. */
   readonly #due = new Map<LogArchive, number>();
@@ -63,6 +66,7 @@ export class Archives {
 
   constructor(options: ArchivesOptions) {
     this.#options = options;
+    this.marks = new LossMarks(options.directory);
     this.#expiredAt = options.clock.monotonic();
     this.#trusted = trustClock(undefined, options.clock.now(), this.#expiredAt);
   }
@@ -77,9 +81,17 @@ export class Archives {
         if (errnoOf(error) !== 'ENOENT') throw error;
         return [];
       });
+      await this.marks.load(
+        found.map(({ name }) => name),
+        clock.now(),
+      );
       for (const { name } of found.filter((one) => one.isDirectory() && one.name !== 'lost+found')) {
         await LogArchive.load(directory, name, clock.now()).then(
-          (archive) => this.all.set(name, archive),
+          // On a full disk, a log may have got only its directory.
+          (archive) =>
+            archive.bytes === 0
+              ? rmdir(join(directory, name)).catch(() => undefined)
+              : this.all.set(name, archive),
           (error: unknown) => log.warn('logs.not_loaded', { log: name, reason: messageOf(error) }),
         );
       }
@@ -125,10 +137,14 @@ export class Archives {
       this.flushSoon(archive, retryMs);
       this.#report(error);
       void this.#trim();
+      // The engine soon has them no more.
+      if (archive.isEnded && archive.next > archive.stored) await this.marks.set(archive.storedUntil);
       throw error;
     }
-    if (this.troubles.length > 0 && ![...this.all.values()].some(({ failure }) => failure !== undefined))
+    if (this.troubles.length > 0 && ![...this.all.values()].some(({ failure }) => failure !== undefined)) {
       this.#report(undefined);
+      await this.marks.clear();
+    }
     if (this.#writtenChars >= 2 ** 20) await this.#trim();
   }
 
@@ -166,6 +182,7 @@ export class Archives {
     this.#trusted = trustClock(this.#trusted, clock.now(), clock.monotonic());
     const now = clock.monotonic() + this.#trusted.offset;
     const keptFrom = now - this.#options.settings().logDays * dayMs;
+    await this.marks.expire(keptFrom);
     for (const archive of this.all.values()) {
       await this.#tried(archive, async () => {
         const isOver = archive.lastAt < keptFrom || archive.summary.next === 0;

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { readdirSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { logSource } from '../../../test/kit/logs/fake-log-store.ts';
@@ -152,6 +152,51 @@ test('while the store cannot write it says so, holds no removal up, and loses no
   const texts = await world.texts('b');
   expect(texts).toEqual([...numbers(0, texts.length - 1), '[gap disk]']);
   expect(world.logs.troubles).toEqual([]);
+});
+
+test('lines of a removed container that the disk did not take wait in memory, and the next agent names their loss', async () => {
+  const world = new LogWorld();
+  const web = world.run('a');
+  await world.observe();
+  // It takes the name of the directory, and an empty directory is what a full disk leaves of another log.
+  writeFileSync(join(world.directory, 'a'), '');
+  mkdirSync(join(world.directory, 'empty'));
+  const from = world.now();
+  web.write(lines(0, 2));
+  await world.remove(web);
+  expect(world.logs.unsaved('a')).toMatchObject({
+    first: 0,
+    count: 2,
+    text: expect.stringContaining('line 1'),
+  });
+  await world.restart(() => world.clock.advance(5_000));
+  const lost = [{ from, to: from + 5_000 }];
+  expect([world.logs.lost, await world.logs.list()]).toEqual([lost, []]);
+  await world.restart(() => world.clock.advance(5_000));
+  expect(world.logs.lost).toEqual(lost);
+});
+
+test('lines that the disk took later are not named as lost', async () => {
+  const world = new LogWorld();
+  const web = world.run('a');
+  await world.observe();
+  writeFileSync(join(world.directory, 'a'), '');
+  web.write(lines(0, 2));
+  await world.remove(web);
+  rmSync(join(world.directory, 'a'));
+  expect(await world.texts('a')).toEqual(numbers(0, 2));
+  await world.restart();
+  expect(world.logs.lost).toEqual([]);
+});
+
+test('a log gets its application when the cell learns it later', async () => {
+  const world = new LogWorld();
+  world.application = undefined;
+  world.run('a');
+  await world.observe();
+  world.application = 'shop';
+  await world.observe();
+  expect(await world.logs.list()).toMatchObject([{ application: 'shop' }]);
 });
 
 longTest(

@@ -14,7 +14,7 @@ import { gapOf } from './core/log-entry.ts';
 import { dayMs } from './core/retention.ts';
 import { type LogSource, logKey, type StoredLog } from './core/stored-log.ts';
 import type { LogArchive } from './log-archive.ts';
-import type { LateLog, LogBatch, LogStore, LogWriter, ReadOptions } from './log-store.ts';
+import type { LateLog, LogBatch, LogStore, LogWriter, ReadOptions, UnsavedRun } from './log-store.ts';
 import { archiveWriter } from './log-writer.ts';
 import { readArchive } from './read-archive.ts';
 
@@ -78,6 +78,14 @@ export class CellLogs implements LogStore {
 
   get keptMs(): number {
     return this.#options.settings().logDays * dayMs;
+  }
+
+  get lost(): LogStore['lost'] {
+    return this.#archives.marks.lost;
+  }
+
+  unsaved(key: string): UnsavedRun | undefined {
+    return this.#archives.all.get(key)?.unsaved;
   }
 
   /** Takes in the list of all containers. */
@@ -262,9 +270,12 @@ export class CellLogs implements LogStore {
     const application = identity.application ?? this.#options.applicationOf(identity);
     const source = { ...sourceOf(identity), application };
     const before = this.#collectors.get(logKey(source));
-    if (before?.isDone === false) return before.container.id === id ? before : undefined;
+    if (before?.isDone === false && before.container.id !== id) return undefined;
+    // A server may have named the application only now.
+    const archive = this.#archives.of(source);
+    if (before?.isDone === false) return before;
     this.#stored.delete(id);
-    const collector = new Collector(this.#collecting, { id, identity }, this.#archives.of(source));
+    const collector = new Collector(this.#collecting, { id, identity }, archive);
     this.#collectors.set(collector.archive.key, collector);
     void collector.catchUp();
     this.#rest.end();

@@ -5,11 +5,12 @@
 import { constants, mkdir, open, readdir, readFile, rm, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { renameDurably, syncFolder, writeDurably } from '../../base/durable.ts';
-import { type EntryRun, gapOf, type LogEntry, parseEntries, runOf } from './core/log-entry.ts';
+import { type EntryRun, gapOf, joinRuns, type LogEntry, parseEntries, runOf } from './core/log-entry.ts';
 import { noteName, segmentName, segmentsOf } from './core/segment.ts';
 import { type LogNote, type LogSource, logNoteSchema, type StoredLog } from './core/stored-log.ts';
 import { type BlockHead, blockBytes, blocksIn, joinBlocks, packBlock, wholeBlocks } from './log-blocks.ts';
 import { unlessMissing } from './log-files.ts';
+import type { UnsavedRun } from './log-store.ts';
 
 const segmentBytes = 2 * 2 ** 20;
 /** What a file or a directory takes at least. */
@@ -88,6 +89,10 @@ export class LogArchive {
   /** The position after its last entry. */
   get next(): number {
     return this.#stored + this.#pendingCount;
+  }
+
+  get unsaved(): UnsavedRun | undefined {
+    return this.#pending.length === 0 ? undefined : { ...joinRuns(this.#pending), first: this.#stored };
   }
 
   get pendingChars(): number {
@@ -205,10 +210,11 @@ export class LogArchive {
   }
 
   async #append(): Promise<void> {
-    if (this.#pending.length === 0) return;
-    const [runs, chars] = [this.#pending.length, this.#pendingChars];
-    const head = headOf(this.#pending, this.#stored, this.cursor());
-    const block = packBlock(head, this.#pending.map(({ text }) => text).join(''));
+    const { unsaved } = this;
+    if (unsaved === undefined) return;
+    const runs = this.#pending.length;
+    const head = { ...unsaved, cursor: this.cursor() };
+    const block = packBlock(head, unsaved.text);
     const { first, bytes, blocks, times } = this.#open ?? { first: this.#stored, bytes: 0, blocks: 0 };
     // Somebody may have deleted the directory to make room.
     const isNew = (await mkdir(this.#pathOf(''), { recursive: true, mode: 0o700 })) !== undefined;
@@ -236,7 +242,7 @@ export class LogArchive {
     this.#passed(head);
     this.#pending = this.#pending.slice(runs);
     this.#pendingCount -= head.count;
-    this.#pendingChars -= chars;
+    this.#pendingChars -= unsaved.text.length;
   }
 
   #passed({ first, count, cursor, from, to }: BlockHead): void {
@@ -319,17 +325,6 @@ export async function readNote(path: string): Promise<LogNote | undefined> {
   } catch {
     return undefined;
   }
-}
-
-function headOf(runs: readonly EntryRun[], first: number, cursor: string): BlockHead {
-  let [from, to, count, marks] = [Infinity, 0, 0, 0];
-  for (const run of runs) {
-    from = Math.min(from, run.from);
-    to = Math.max(to, run.to);
-    count += run.count;
-    marks += run.marks;
-  }
-  return { first, count, marks, from: Math.floor(from), to: Math.ceil(to), cursor };
 }
 
 /** A file that somebody has deleted comes back empty, and readers then find a gap. */

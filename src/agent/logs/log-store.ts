@@ -1,5 +1,5 @@
 /** The interface to the logs that a cell keeps. `log-files.ts` reads the same logs from another process. */
-import type { LogEntry } from './core/log-entry.ts';
+import type { EntryRun, LogEntry } from './core/log-entry.ts';
 import type { LogSource, StoredLog } from './core/stored-log.ts';
 
 export interface LogBatch {
@@ -25,6 +25,9 @@ export interface LateLog {
   readonly reason: string;
 }
 
+/** Entries that wait in memory, and the position of the first one. */
+export type UnsavedRun = EntryRun & { readonly first: number };
+
 /** Takes output as it comes. It makes lines of it, and hides the secrets of its instance or task. */
 export interface LogWriter {
   write(stream: 'stdout' | 'stderr', data: Uint8Array | string): void;
@@ -37,6 +40,8 @@ export interface LogStore {
   readonly directory: string;
   /** For how long the cell keeps lines, in ms. */
   readonly keptMs: number;
+  /** Periods in which the disk took no lines, and the agent stopped before it did. */
+  readonly lost: readonly { readonly from: number; readonly to: number }[];
   /** All logs, from memory. */
   list(): Promise<readonly StoredLog[]>;
   /**
@@ -46,6 +51,8 @@ export interface LogStore {
   read(key: string, options: ReadOptions): AsyncIterable<LogBatch>;
   /** Brings the files of these logs up to now, for a reader in another process. It waits a few seconds at most. */
   flush(keys: readonly string[]): Promise<readonly LateLog[]>;
+  /** What a reader in another process cannot find in the files. */
+  unsaved(key: string): UnsavedRun | undefined;
   /** For lines that do not come from the engine. A second writer of the same source continues its log. */
   writer(source: LogSource): LogWriter;
 }

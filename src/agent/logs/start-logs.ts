@@ -13,7 +13,10 @@ export function startLogs(
   const { logFiles } = options;
   function applicationOf({ kind, guid, instanceGuid }: ContainerIdentity): string | undefined {
     const { lrps, tasks } = options.assigned();
-    return kind === 'lrp' ? lrps.get(instanceGuid)?.desired.domain : tasks.get(guid)?.domain;
+    if (kind === 'task') return tasks.get(guid)?.domain;
+    // After a crash, only its successor is assigned.
+    return (lrps.get(instanceGuid) ?? [...lrps.values()].find(({ desired }) => desired.guid === guid))
+      ?.desired.domain;
   }
   return (
     logFiles && new CellLogs({ ...options, ...logFiles, secrets, applicationOf, onTrouble: options.onChange })

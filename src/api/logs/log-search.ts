@@ -98,9 +98,10 @@ export type PresentLog = z.infer<typeof presentLogSchema>;
 const missingLogsSchema = z.object({
   /**
    * `away`, `removed`, `older` (its release keeps no logs) and `failed` are about a cell. `limit`: the cell has deleted
-   * the lines. `late`: it has not stored them yet. `clock`: they are there, but their times are wrong.
+   * the lines. `late`: it has not stored them yet. `unsaved`: its disk did not take them.
+   * `clock`: they are there, but their times are wrong.
    */
-  reason: z.enum(['away', 'removed', 'older', 'failed', 'limit', 'late', 'clock']),
+  reason: z.enum(['away', 'removed', 'older', 'failed', 'limit', 'late', 'unsaved', 'clock']),
   cellId: z.string(),
   /** `web/2`, or a task. Absent: all logs of the cell. */
   name: z.string().optional(),

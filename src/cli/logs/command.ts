@@ -3,6 +3,7 @@
 import { Command } from 'commander';
 import { lastCrashText } from '../../api/lrps/crash-text.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { awayText } from '../../client/lrp-logs.ts';
 import { type ContainerChoice, sidecarNames } from '../../client/sidecar-names.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { neverRan } from '../../model/crash-cause.ts';
@@ -92,7 +93,7 @@ export async function logs(cli: Cli, names: readonly string[], flags: Flags): Pr
   const options = await printerOptionsOf(cli, flags);
   const asked = rangeOf(cli, flags);
   const printer = new LogPrinter(cli, { ...options, since: asked.since, until: asked.until });
-  const { about, lrps, instances, isAsked, isGone } = await findTargets(cli, names, flags);
+  const { about, lrps, instances, away, isAsked, isGone } = await findTargets(cli, names, flags);
   const range = isGone || (flags.cell ?? flags.definition) !== undefined ? asSearch(asked) : asked;
   const previous = flags.previous === true;
   if (previous && flags.follow === true) {
@@ -105,6 +106,7 @@ export async function logs(cli: Cli, names: readonly string[], flags: Flags): Pr
     if (flags.follow !== true)
       return await readAll({ cli, printer, stored, range }, instances, {
         lrps,
+        away,
         previous,
         choice: about.sidecar,
       });
@@ -120,6 +122,7 @@ export async function logs(cli: Cli, names: readonly string[], flags: Flags): Pr
 
 interface Asked {
   readonly lrps: readonly Target[] | undefined;
+  readonly away: readonly ActualLrp[];
   readonly previous: boolean;
   readonly choice: ContainerChoice;
 }
@@ -140,7 +143,7 @@ function containersToRead(cli: Cli, { previous, choice }: Pick<Asked, 'previous'
 async function readAll(
   reading: Reading,
   all: readonly ActualLrp[],
-  { lrps = [], previous, choice }: Asked,
+  { lrps = [], away, previous, choice }: Asked,
 ): Promise<number> {
   const { cli, printer, stored, range } = reading;
   const isNamed = (lrp: ActualLrp): boolean =>
@@ -187,7 +190,8 @@ async function readAll(
   printer.finish();
   const codes = outcomes.map((tell) => tell());
   for (const note of notes.slice(0, notesMax)) cli.note(note);
-  if (instances.length === 0 && lrps.length > 0 && !range.isSearch) {
+  if (!range.isSearch) for (const lrp of away.slice(0, notesMax)) cli.warn(`-- ${awayText(lrp)} --`);
+  if (instances.length + away.length === 0 && lrps.length > 0 && !range.isSearch) {
     const why = [...new Set(lrps.map(({ name }) => `skep why ${name}`))].join(', ');
     cli.note(`No instance has a container, so there is no log: ${why}`);
   }

@@ -38,6 +38,7 @@ export const printLrpLogs = (
         return present && rangeAfter(present.last, range.since);
       },
       isAsked: (instance) => (index === undefined || instance.index === index) && isAsked(instance),
+      onAway: (text) => cli.warn(`-- ${escapeText(text)} --`),
       onCrowd: (shown, waiting) =>
         cli.warn(
           `-- this shows ${shown} instances; to see one of the other ${waiting}: skep logs -f ${guid ?? 'NAME'}/INDEX --`,

@@ -27,6 +27,7 @@ export interface LogFlags {
   readonly prefix: boolean;
   readonly stream?: string;
   readonly grep?: string;
+  readonly ignoreCase?: boolean;
   readonly timestamps?: boolean;
   readonly utc?: boolean;
   readonly raw?: boolean;
@@ -35,7 +36,7 @@ export interface LogFlags {
 export const defaultLines = 100;
 
 /** Which lines of a log are wanted. */
-export interface LogRange extends Period, Pick<LogSearch, 'grep' | 'stream'> {
+export interface LogRange extends Period, Pick<LogSearch, 'grep' | 'ignoreCase' | 'stream'> {
   /** Undefined: all. */
   readonly tail: number | undefined;
   /**
@@ -69,7 +70,8 @@ export function withLogFlags(command: Command): Command {
     )
     .option('--no-prefix', 'do not print where a line comes from')
     .option('--stream <out|err>', 'only standard output, or only standard error')
-    .option('--grep <regexp>', 'only lines that match')
+    .option('--grep <regexp>', "only lines that match, in JavaScript's syntax: 'timeout|status=5\\d\\d'")
+    .option('-i, --ignore-case', 'capitals do not count in --grep')
     .option('--timestamps', 'print when each line was written, in local time')
     .option('--utc', 'print when each line was written, in UTC')
     .option('--raw', 'print control characters as they are');
@@ -90,8 +92,8 @@ export async function printerOptionsOf(cli: Cli, flags: LogFlags): Promise<Print
     raw: flags.raw === true,
     time: flags.utc === true ? 'utc' : local,
     streams: streamsOf(flags.stream),
-    matches: await matcherOf(flags.grep),
-    json: format === 'jsonl',
+    matches: await matcherOf(cli, flags),
+    json: format === 'jsonl' || format === 'json',
   };
 }
 
@@ -105,7 +107,7 @@ export function sinceOf({ io, note }: Cli, { since }: Pick<LogFlags, 'since'>): 
 
 /** Throws `InvalidRequest` for a wrong value. */
 export function rangeOf(cli: Cli, flags: LogFlags): LogRange {
-  const { grep, follow } = flags;
+  const { grep, ignoreCase, follow } = flags;
   if (follow === true && flags.until !== undefined)
     throw new SkepError('InvalidRequest', '--until: this period ends, so -f cannot follow it', {
       field: '--until',
@@ -119,6 +121,7 @@ export function rangeOf(cli: Cli, flags: LogFlags): LogRange {
     since,
     until,
     grep,
+    ignoreCase,
     stream: flags.stream === undefined ? undefined : streamsOf(flags.stream)[0],
     tail: lines === 'all' ? undefined : lines,
     isSearch: mustBeWhole || since !== undefined,
@@ -144,13 +147,20 @@ function streamsOf(text: string | undefined): readonly ('stdout' | 'stderr')[] {
  * Workloads write these lines. No expression may take much longer on a line than the line is long, or one line could
  * block the command.
  */
-async function matcherOf(pattern: string | undefined): Promise<(text: string) => boolean> {
+async function matcherOf(
+  cli: Cli,
+  { grep: pattern, ignoreCase = false }: LogFlags,
+): Promise<(text: string) => boolean> {
   if (pattern === undefined) return () => true;
-  const { isLiteral, test } = expressionOf(pattern, await loadLinear(), false);
+  if (/\[:[a-z]+:\]|\\<\w+\\>/.test(pattern))
+    cli.warn(
+      "--grep has JavaScript's syntax: write \\d, \\s or \\w for [[:digit:]] and the like, and \\b for \\< and \\>",
+    );
+  const { isLiteral, test } = expressionOf(pattern, await loadLinear(), ignoreCase);
   if (!isLiteral) return test;
   const message = `--grep: ${JSON.stringify(pattern)} is not a regular expression that Skep can use`;
   throw new SkepError('InvalidRequest', message, {
     field: '--grep',
-    hint: 'leave out references such as \\1 and look-ahead, and use at most 300 characters; or pipe into grep',
+    hint: "use JavaScript's syntax, -i in place of (?i), at most 300 characters, and no \\1 or look-ahead beside repetitions; or pipe into grep",
   });
 }

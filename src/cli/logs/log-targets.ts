@@ -34,6 +34,8 @@ export interface LogTargets {
   readonly lrps: readonly Target[] | undefined;
   /** Their records now. */
   readonly instances: readonly ActualLrp[];
+  /** Those on lost hosts. */
+  readonly away: readonly ActualLrp[];
   isAsked(instance: ActualLrp): boolean;
   /** Only the stored logs know one of the names. */
   readonly isGone: boolean;
@@ -70,7 +72,8 @@ export async function findTargets(
   return {
     about: { ...about, cell, definition, sidecar },
     lrps,
-    instances: all.filter(isAsked),
+    instances: all.filter((lrp) => lrp.presence === 'ORDINARY' && isAsked(lrp)),
+    away: all.filter((lrp) => lrp.presence === 'SUSPECT' && isAsked(lrp)),
     isAsked,
     isGone,
   };
@@ -167,8 +170,14 @@ async function instancesOf(
   { follow }: TargetFlags,
 ): Promise<ActualLrp[] | undefined> {
   const { name, index } = target;
-  const all = (await listInstances(cli, name)).filter((lrp) => lrp.presence === 'ORDINARY');
+  const all = await listInstances(cli, name);
   const found = all.filter((lrp) => index === undefined || lrp.index === index);
   if (index === undefined || found.length > 0 || follow === true) return found;
-  return (await hasStored(cli, { lrp: [textOf(target)] })) ? undefined : noSuchInstance(name, index, all);
+  return (await hasStored(cli, { lrp: [textOf(target)] }))
+    ? undefined
+    : noSuchInstance(
+        name,
+        index,
+        all.filter((lrp) => lrp.presence === 'ORDINARY'),
+      );
 }

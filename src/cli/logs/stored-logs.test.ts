@@ -3,7 +3,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { buildActual, buildCell, buildDesired, buildTask } from '../../../test/kit/builders.ts';
 import { logLine, logSource } from '../../../test/kit/logs/fake-log-store.ts';
 import { logScene } from '../../../test/kit/logs/log-scene.ts';
-import { gapOf } from '../../agent/logs/core/log-entry.ts';
+import { gapOf, runOf } from '../../agent/logs/core/log-entry.ts';
 
 const { scene, engine, seed } = logScene();
 const { skep, start } = scene;
@@ -116,6 +116,17 @@ test('a task is read after its container has gone, and not mixed with an earlier
   expect(await skep(['task', 'logs', 'night'])).toEqual({ code: 0, out: 'night a | line 2\n', err: '' });
 });
 
+test('-i ignores capitals, and what would silently find nothing gets a note', async () => {
+  await updated();
+  engine.set('new', lines(3, 5));
+  expect(await numbers('web', '-i', '--grep', 'LINE [25]')).toEqual([5]);
+  expect(await numbers('web', '-i', '--grep', 'LINE [25]', '--history')).toEqual([2, 5]);
+  for (const grep of ['[[:digit:]]', '\\<line\\>'])
+    expect((await skep(['logs', 'web', '--grep', grep])).err).toContain('JavaScript');
+  expect((await skep(['logs', 'web', '--definition', '9'])).err).toContain('skep history');
+  expect(JSON.parse((await skep(['logs', 'web', '-n', '1', '-o', 'json'])).out)).toMatchObject({ id: 'new' });
+});
+
 test('escapes of a workload and of a mark do not reach the terminal', async () => {
   const { a } = await seed();
   const evil = '\u001b]0;owned\u0007\u009b2J';
@@ -168,6 +179,38 @@ describe('what is missing', () => {
     const { code, out, err } = await skep(['logs', 'web', '--since', time(0), '--until', time(3)]);
     expect([code, numbersIn(out)]).toEqual([0, [1, 2, 3]]);
     expect(err).toMatch(/lines on old from .* may be missing: it runs an older release/);
+  });
+
+  test('what a full disk kept of an ended container comes from memory, and what it lost is named', async () => {
+    const { a } = await updated();
+    const run = runOf(logLine(base + 4_500, 'line 45'));
+    a.add(logSource({ instanceGuid: 'old' }), [logLine(base + 4_500, 'line 45')]);
+    a.end('old');
+    a.late = [{ key: 'old', since: base + 4_000, reason: 'the disk is full' }];
+    // The disk has taken the first one meanwhile.
+    a.waiting.set('old', {
+      ...run,
+      first: 3,
+      count: 2,
+      text: run.text + run.text.replace('line 45', 'line 46'),
+    });
+    const { out, err } = await skep(['logs', 'web/0', '--history', '--grep', 'line']);
+    expect([numbersIn(out), err]).toEqual([[1, 2, 3, 4, 45, 46, 5], '']);
+    a.lost = [{ from: base, to: base + 1_000 }];
+    expect((await skep(['logs', 'web', '--since', time(1)])).err).toMatch(
+      /on a from .* could not write them/,
+    );
+    expect((await skep(['logs', 'web', '--since', time(2)])).err).toBe('');
+  });
+
+  test('what ran only on a host that is away is not called unknown', async () => {
+    const roster = { v: 1, cells: { lost: { zone: '', lostAt: base } } } as const;
+    const task = buildTask({ guid: 'night', state: 'RUNNING', cellId: 'lost', attempt: 'try' as never });
+    const actual = [{ ...running('lost', 'cut'), presence: 'SUSPECT' } as const];
+    await seed({ roster, tasks: [task], desired: [buildDesired()], actual });
+    const away = expect.stringMatching(/^-- [^\n]* on lost [^\n]*the host is away[^\n]*\n$/);
+    expect(await skep(['logs', 'night'])).toEqual({ code: 9, out: '', err: away });
+    expect(await skep(['logs', 'web'])).toEqual({ code: 0, out: '', err: away });
   });
 
   test('what a full disk kept out of the store comes from the engine', async () => {

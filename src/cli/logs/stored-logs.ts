@@ -41,8 +41,15 @@ export async function openStored(
   range: LogRange,
   about: LogSearch,
 ): Promise<StoredLogs> {
-  const { tail, since, until, grep, stream, isSearch } = range;
-  const query = { ...about, tail, tailEach: true, since, until, ...(isSearch && { grep, stream }) };
+  const { tail, since, until, grep, ignoreCase, stream, isSearch } = range;
+  const query = {
+    ...about,
+    tail,
+    tailEach: true,
+    since,
+    until,
+    ...(isSearch && { grep, ignoreCase, stream }),
+  };
   const messages = searchLogs(cli, query);
   if (tail === 0) return nothingStored;
   const first = await messages.next();
@@ -60,6 +67,8 @@ export async function openStored(
       );
       if (isSearch && range.isTailImplied && [...counts.values()].some((count) => count >= defaultLines))
         cli.note(`-- these are the last ${defaultLines} lines of each instance; for more: -n all --`);
+      if (about.definition !== undefined && counts.size === 0)
+        cli.note(`-- no line of definition ${about.definition} fits; skep history lists the definitions --`);
       const isPartial =
         range.mustBeWhole && missing.some(({ reason }) => reason === 'away' || reason === 'failed');
       tellMissing(cli, isSearch ? missing : missing.filter(({ reason }) => reason !== 'older'));
@@ -110,7 +119,7 @@ function tellMissing(cli: Cli, missing: readonly MissingLogs[]): void {
   if (missing.length > missingMax) cli.warn(`-- and ${missing.length - missingMax} more such periods --`);
 }
 
-/** Whether a cell has lines of something that no record names. If none has, it says which cells it could not ask. */
+/** Whether a cell has lines of something, or ran it and cannot be asked. If not, it says what else is missing. */
 export async function hasStored(cli: Cli, about: LogSearch, tellsMissing = true): Promise<boolean> {
   const missing: MissingLogs[] = [];
   if (![...(about.lrp ?? []), ...(about.task ?? [])].every((name) => /^[\w-]{1,256}(\/\d+)?$/.test(name)))
@@ -119,6 +128,8 @@ export async function hasStored(cli: Cli, about: LogSearch, tellsMissing = true)
     if (message.type === 'logs') return true;
     if (message.type === 'missing') missing.push(message.missing);
   }
+  if (missing.some(({ reason }) => reason === 'away' || reason === 'failed' || reason === 'removed'))
+    return true;
   if (tellsMissing) tellMissing(cli, missing);
   return false;
 }

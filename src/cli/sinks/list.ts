@@ -61,7 +61,9 @@ function notesOf({ name, cells }: SinkView, now: number): string[] {
       note === undefined ? [] : `on ${cellsText(group)}, ${note}`,
     ),
     ...(older.length > 0 ? [`${olderText(older)}: skep upgrade`] : []),
-    ...(unknown.length > 0 ? [`no report from ${cellsText(unknown)}: skep cells`] : []),
+    ...(unknown.length > 0
+      ? [`no report from ${cellsText(unknown)} yet. If that lasts for more than 10 s: skep cells`]
+      : []),
   ].map((text) => `${name}: ${text}`);
 }
 

@@ -11,6 +11,7 @@ import type {
   LogStore,
   LogWriter,
   ReadOptions,
+  UnsavedRun,
 } from '../../../src/agent/logs/log-store.ts';
 
 export const logSource = (fields: Partial<LogSource> = {}): LogSource => ({
@@ -42,6 +43,9 @@ export class FakeLogStore implements LogStore {
   keptMs = 14 * 86_400_000;
   /** What `flush` answers. */
   late: LateLog[] = [];
+  lost: LogStore['lost'] = [];
+  /** What `unsaved` answers, by key. */
+  readonly waiting = new Map<string, UnsavedRun>();
   /** How many entries a batch has at most. */
   batchSize = 1_000;
   readonly #logs = new Map<string, FakeLog>();
@@ -109,6 +113,10 @@ export class FakeLogStore implements LogStore {
 
   flush(keys: readonly string[]): Promise<LateLog[]> {
     return Promise.resolve(this.late.filter(({ key }) => keys.includes(key)));
+  }
+
+  unsaved(key: string): UnsavedRun | undefined {
+    return this.waiting.get(key);
   }
 
   writer(source: LogSource): LogWriter {

@@ -114,6 +114,8 @@ export class LogWorld {
   secrets: Hidden[] | undefined = [];
   /** How far somebody has set the clock ahead. */
   jumpMs = 0;
+  /** Undefined: no server has said it yet. */
+  application: string | undefined = 'default';
   logs: CellLogs;
   #stop = new AbortController();
 
@@ -224,7 +226,7 @@ export class LogWorld {
       log: recordingLog().log,
       signal: this.#stop.signal,
       settings: () => this.settings,
-      applicationOf: () => 'default',
+      applicationOf: () => this.application,
       onTrouble: () => undefined,
     });
   }

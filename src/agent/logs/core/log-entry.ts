@@ -81,6 +81,18 @@ export const runOf = (entry: LogEntry): EntryRun => ({
   lastAt: entry.at,
 });
 
+export function joinRuns(runs: readonly EntryRun[]): EntryRun {
+  let [from, to, count, marks] = [Infinity, 0, 0, 0];
+  for (const run of runs) {
+    from = Math.min(from, run.from);
+    to = Math.max(to, run.to);
+    count += run.count;
+    marks += run.marks;
+  }
+  const text = runs.map((run) => run.text).join('');
+  return { text, count, marks, from: Math.floor(from), to: Math.ceil(to), lastAt: runs.at(-1)?.lastAt ?? 0 };
+}
+
 /** @param line without its newline */
 export function parseEntry(line: string): LogEntry {
   const space = line.indexOf(' ');

@@ -13,12 +13,15 @@ import { type Batch, mergeBatches } from '../../../base/merge-batches.ts';
 import { type LogEntry, parseEntries } from '../core/log-entry.ts';
 import type { StoredLog } from '../core/stored-log.ts';
 import type { DeletedLog } from '../deleted-logs.ts';
-import { type ReadBlock, readBlocks, readFiles } from '../log-files.ts';
+import { type BlockFilter, type ReadBlock, readFiles } from '../log-files.ts';
+import type { UnsavedRun } from '../log-store.ts';
 import { type LineFilter, shownText } from './line-filter.ts';
 import { everyBlock } from './skip-blocks.ts';
 
 export interface SearchedLog extends Pick<StoredLog, 'key' | 'firstAt' | 'lastAt'> {
   readonly found: FoundLog;
+  /** Its last entries, if the disk has not taken them. */
+  readonly unsaved?: UnsavedRun | undefined;
   /** Set when the client may continue this log from the engine. */
   readonly present?: PresentLog | undefined;
 }
@@ -83,15 +86,15 @@ function* inMessages(merged: readonly FoundLine[]): Generator<LogMessage> {
 
 async function endOf(
   { directory }: SearchJob,
-  { key, lastAt }: SearchedLog,
+  log: SearchedLog,
 ): Promise<{ end: number; last: LastStored | undefined }> {
   let end = 0;
   let last: LastStored | undefined;
-  for await (const block of readBlocks(directory, key, { isNewestFirst: true })) {
+  for await (const block of everyBlock(readLog(directory, log, { isNewestFirst: true }))) {
     end ||= block.first + block.count;
     for (const entry of parseEntries(block.text().toString()).reverse()) {
       if (entry.kind !== 'line' || entry.goesOn === true) continue;
-      last ??= { at: entry.at, count: 0, highest: lastAt };
+      last ??= { at: entry.at, count: 0, highest: log.lastAt };
       if (Math.abs(entry.at - last.at) > disorderMs) return { end, last };
       if (entry.at >= last.at) last.count += 1;
     }
@@ -99,10 +102,24 @@ async function endOf(
   return { end, last };
 }
 
+/** The disk may take the unsaved entries while it runs. */
+async function* readLog(
+  directory: string,
+  { key, unsaved }: SearchedLog,
+  filter: BlockFilter,
+): AsyncGenerator<ReadBlock[]> {
+  if (unsaved === undefined) return yield* readFiles(directory, key, filter);
+  const last = { ...unsaved, text: () => Buffer.from(unsaved.text) };
+  if (filter.isNewestFirst === true) yield [last];
+  for await (const blocks of readFiles(directory, key, filter))
+    yield blocks.splice(0).filter(({ first }) => first < last.first);
+  if (filter.isNewestFirst !== true) yield [last];
+}
+
 async function* filesOf(job: SearchJob, part: Part, isNewestFirst: boolean): AsyncGenerator<ReadBlock[]> {
   const { since, until } = job.query;
   const position = isNewestFirst ? undefined : [...part.taken.keys()].at(-1);
-  for await (const blocks of readFiles(job.directory, part.log.key, {
+  for await (const blocks of readLog(job.directory, part.log, {
     since,
     until,
     position,

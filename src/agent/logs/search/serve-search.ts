@@ -24,12 +24,13 @@ const searchLimits = {
   /** A pager that somebody left open must not keep its place. */
   stalledMs: 300_000,
 };
+const unsavedText = 'the cell could not write them to its disk, and then its agent stopped';
 const beatMs = 2_000;
 /** A line from further in the future shows that the clock was set back. */
 const clockSlackMs = 60_000;
 
 export interface SearchOptions {
-  readonly store: Pick<LogStore, 'directory' | 'keptMs' | 'list' | 'flush'>;
+  readonly store: Pick<LogStore, 'directory' | 'keptMs' | 'lost' | 'list' | 'flush' | 'unsaved'>;
   readonly clock: Clock;
   readonly cellId: string;
 }
@@ -136,18 +137,23 @@ async function jobOf(
 ): Promise<{ job: SearchJob; missing: MissingLogs[] }> {
   const { since = -Infinity, until = Infinity } = query;
   const list = async (): Promise<StoredLog[]> => (await store.list()).filter((log) => isAsked(query, log));
-  const open = (await list()).filter(({ isEnded }) => !isEnded).map(({ key }) => key);
-  const late = new Map<string, LateLog>((await store.flush(open)).map((log) => [log.key, log]));
+  const keys = (await list()).map(({ key }) => key);
+  const late = new Map<string, LateLog>((await store.flush(keys)).map((log) => [log.key, log]));
   const named = new Set(present);
   const deleted = await goneOf(store.directory, query);
   const logs: SearchedLog[] = [];
   const missing = expiredOf(query, cellId, store.keptMs, clock.now());
+  for (const { from, to } of store.lost)
+    if (from <= until && to >= since)
+      missing.push({ reason: 'unsaved', cellId, from, to, text: unsavedText });
   for (const log of await list()) {
     const { key, kind, guid, index, instanceGuid, sidecar, firstAt, lastAt, deletedBefore } = log;
     const isPresent = named.has(instanceGuid);
-    const { since: from = Infinity, reason: text = '' } = late.get(key) ?? {};
-    if (from <= until && late.has(key))
-      missing.push({ reason: 'late', cellId, name: logName(log), from, text });
+    const unsaved = late.has(key) ? store.unsaved(key) : undefined;
+    const isLate = late.has(key) && !log.isEnded;
+    const { since: storedAt = Infinity, reason: text = '' } = late.get(key) ?? {};
+    const from = unsaved?.to ?? storedAt;
+    if (isLate && from <= until) missing.push({ reason: 'late', cellId, name: logName(log), from, text });
     if (deletedBefore !== undefined) deleted.push({ ...log, lastAt: deletedBefore });
     if (!isPresent && (lastAt < since || firstAt > until)) continue;
     if (lastAt > clock.now() + clockSlackMs && !missing.some(({ reason }) => reason === 'clock'))
@@ -157,8 +163,9 @@ async function jobOf(
       key,
       firstAt,
       lastAt,
+      unsaved,
       found: { ...found, definition: definitionOf(log) },
-      present: isPresent ? { instanceGuid, sidecar, isLate: late.has(key) } : undefined,
+      present: isPresent ? { instanceGuid, sidecar, isLate } : undefined,
     });
   }
   return { job: { directory: store.directory, query, logs, deleted, cellId }, missing };

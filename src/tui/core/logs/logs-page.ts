@@ -299,6 +299,10 @@ function found(state: LogsState, context: PageContext, step: 1 | -1): Turn {
   }
   const asking = step === -1 ? withMatchAsked(state, size) : undefined;
   if (asking !== undefined) return { page: pageOf(asking) };
+  // All matches fit on the screen. The top line is the chosen one, so the choice begins at the last.
+  const last = selection.from(buffer, buffer.next - 1, -1);
+  if (step === -1 && state.hides && state.top === undefined && last !== undefined)
+    return { page: pageOf(withDay(pausedAt(state, { line: last, row: 0 }), context)) };
   if (step === 1 && until !== undefined)
     return say('no match in the next lines: G goes to the present, and N searches back');
   return say(step === 1 ? 'no match further down' : 'no match further up');

@@ -14,7 +14,7 @@ import {
   logBounds,
 } from './log-buffer.ts';
 import { unionOf } from './log-union.ts';
-import { keptPlace, placeOfEnd, placeOfStart } from './log-window.ts';
+import { keptPlace, movedUp, placeOfEnd, placeOfStart } from './log-window.ts';
 import { dayText, secondText } from './logs-draw.ts';
 import { type LogsState, windowOf, withSources } from './logs-state.ts';
 import { type StoredAnswer, type StoredAsk, type StoredPart, storedPartFrom } from './stored-part.ts';
@@ -131,8 +131,12 @@ export function refiltered(before: LogsState, after: LogsState, size: Size): Log
     line !== undefined &&
     line.at < reach &&
     before.stored.shownReach < reach
-  )
-    return around(after, line, size);
+  ) {
+    // What led to the line matters as much as what followed.
+    const past = around(after, line, size);
+    const { asked } = past.stored;
+    return withPart(past, { asked: asked && { ...asked, rowsUp: Math.floor(size.rows / 3) } });
+  }
   return withPart(after, { shownReach: reach, asked: undefined, isDue: true, problem: '' });
 }
 
@@ -196,8 +200,10 @@ export function withStored(given: LogsState, answer: StoredAnswer, context: Page
   const next = withPart(state, { noted });
   const lines = unionOf(answer.lines, notes, 'before');
   switch (asked?.kind) {
-    case 'earlier':
-      return withEarlier(next, answer, lines, context.size);
+    case 'earlier': {
+      const page = withEarlier(next, answer, lines, context.size);
+      return { ...page, top: page.top && movedUp(windowOf(page, context.size), page.top, asked.rowsUp ?? 0) };
+    }
     case 'later':
       return withLater(next, answer, lines);
     case 'match': {

@@ -8,6 +8,8 @@ export interface StoredAsk {
   readonly query: LogSearch;
   /** The first lines of the answer, or with `tail` the last ones. */
   readonly count: number;
+  /** The page then scrolls up by so many rows. */
+  readonly rowsUp?: number;
 }
 
 export interface StoredAnswer {
