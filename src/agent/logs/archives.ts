@@ -85,21 +85,23 @@ export class Archives {
         found.map(({ name }) => name),
         clock.now(),
       );
-      for (const { name } of found.filter((one) => one.isDirectory() && one.name !== 'lost+found')) {
-        await LogArchive.load(directory, name, clock.now()).then(
-          // On a full disk, a log may have got only its directory.
-          (archive) =>
-            archive.bytes === 0
-              ? rmdir(join(directory, name)).catch(() => undefined)
-              : this.all.set(name, archive),
-          (error: unknown) => log.warn('logs.not_loaded', { log: name, reason: messageOf(error) }),
+      for (const { name } of found.filter((one) => one.isDirectory() && one.name !== 'lost+found'))
+        await this.#loadOne(name).catch((error: unknown) =>
+          log.warn('logs.not_loaded', { log: name, reason: messageOf(error) }),
         );
-      }
       this.#report(undefined);
     } catch (error) {
       this.#report(error);
       throw error;
     }
+  }
+
+  async #loadOne(name: string): Promise<void> {
+    const { directory, clock } = this.#options;
+    const archive = await LogArchive.load(directory, name, clock.now());
+    // On a full disk, a log may have got only its directory.
+    if (archive.bytes === 0) await rmdir(join(directory, name));
+    else this.all.set(name, archive);
   }
 
   of(source: LogSource): LogArchive {
