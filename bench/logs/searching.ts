@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { logKey } from '../../src/agent/logs/core/stored-log.ts';
 import { LogArchive } from '../../src/agent/logs/log-archive.ts';
 import type { LocalAgent } from '../../src/cli/run/local-cluster.ts';
-import { e2eCluster, run } from '../../test/kit/e2e-cluster.ts';
+import { e2eCluster, run, testImage } from '../../test/kit/e2e-cluster.ts';
 import type { Bundle } from '../bundle.ts';
 import { type Figures, median } from '../report.ts';
 
@@ -100,8 +100,10 @@ export async function measureSearch(
         throw new Error(`${args.slice(0, 4).join(' ')} found ${found} lines: ${stderr}`);
       return performance.now() - startedAt;
     };
-    const skep = (...more: string[]): string[] => [...bundle.program, 'logs', 'web', ...more];
+    const skep = (...more: string[]): string[] => [...bundle.program, 'logs', 'web', '--history', ...more];
     const [ours, theirs]: [number[], number[]] = [[], []];
+    // Without a record, the command would first search for the name.
+    await cluster.skep(['run', 'web', testImage, '-n', '0', '-d']);
     await timed(skep('-n', '1'));
     for (let sample = 0; sample < samples; sample++) {
       ours.push(await timed(skep('--grep', needle)));

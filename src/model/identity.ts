@@ -45,7 +45,7 @@ export const rightMeanings: Readonly<Record<Right, string>> = {
   none: 'ask for the version or join',
   read: 'see the state of the cluster',
   change: 'change workloads, cells or settings',
-  admin: 'change users, tokens, certificates, members or alert channels',
+  admin: 'change users, tokens, certificates, members, alert channels or sinks',
   console: 'enter containers',
   server: 'speak as a server',
   cell: 'speak as a cell',

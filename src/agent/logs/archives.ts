@@ -140,7 +140,8 @@ export class Archives {
       this.#report(error);
       void this.#trim();
       // The engine soon has them no more.
-      if (archive.isEnded && archive.next > archive.stored) await this.marks.set(archive.storedUntil);
+      const unsaved = archive.isEnded ? archive.unsaved : undefined;
+      if (unsaved !== undefined) await this.marks.set(unsaved.from);
       throw error;
     }
     if (this.troubles.length > 0 && ![...this.all.values()].some(({ failure }) => failure !== undefined)) {

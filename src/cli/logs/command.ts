@@ -21,6 +21,7 @@ import { endNote } from './end-note.ts';
 import { printLrpLogs } from './follow-lrp-logs.ts';
 import {
   asSearch,
+  defaultLines,
   engineRange,
   type LogFlags,
   type LogRange,
@@ -195,11 +196,7 @@ async function readAll(
     const why = [...new Set(lrps.map(({ name }) => `skep why ${name}`))].join(', ');
     cli.note(`No instance has a container, so there is no log: ${why}`);
   }
-  // Cron would mail this hint.
-  if (cli.io.stderr.isTTY === true && !range.isSearch && !previous && mayWantHistory(range, instances))
-    cli.note(
-      '-- these are only the last lines of the present containers; for earlier ones, add --history --',
-    );
+  if (!range.isSearch && !previous) hintAtHistory(cli, range, instances);
   const failed = codes.filter((each) => each !== exitCodes.done);
   if (failed.length === 0) return code;
   return failed.length < codes.length || counts.size > 0
@@ -207,10 +204,18 @@ async function readAll(
     : (failed[0] ?? exitCodes.failed);
 }
 
-const mayWantHistory = ({ grep }: LogRange, instances: readonly ActualLrp[]): boolean =>
-  grep !== undefined ||
-  instances.length === 0 ||
-  instances.some(({ crashCount, definition = 1 }) => crashCount > 0 || definition > 1);
+/** Cron mails what a script writes to standard error. So a script gets the hint only where silence would mislead. */
+function hintAtHistory(cli: Cli, { grep, isTailImplied }: LogRange, instances: readonly ActualLrp[]): void {
+  const hasEarlier =
+    instances.length === 0 ||
+    instances.some(({ crashCount, definition = 1 }) => crashCount > 0 || definition > 1);
+  if (grep !== undefined && isTailImplied)
+    cli.note(
+      `-- --grep has seen only the last ${defaultLines} lines of each container; to search all, add --history --`,
+    );
+  else if (cli.io.stderr.isTTY === true && (grep !== undefined || hasEarlier))
+    cli.note('-- these are only lines of the present containers; for earlier ones, add --history --');
+}
 
 /** For an instance that could not start, the useful answer is why, and not that it has no log. */
 function whySilent(lrp: ActualLrp | undefined, error: unknown): unknown {

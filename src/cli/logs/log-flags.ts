@@ -70,7 +70,10 @@ export function withLogFlags(command: Command): Command {
     )
     .option('--no-prefix', 'do not print where a line comes from')
     .option('--stream <out|err>', 'only standard output, or only standard error')
-    .option('--grep <regexp>', "only lines that match, in JavaScript's syntax: 'timeout|status=5\\d\\d'")
+    .option(
+      '--grep <regexp>',
+      "only those of the lines that match, in JavaScript's syntax: 'timeout|status=5\\d\\d'",
+    )
     .option('-i, --ignore-case', 'capitals do not count in --grep')
     .option('--timestamps', 'print when each line was written, in local time')
     .option('--utc', 'print when each line was written, in UTC')

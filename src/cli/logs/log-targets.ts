@@ -90,10 +90,7 @@ async function namesOf(
     const sidecars = new Set<string | undefined>();
     let isGone = false;
     for (const [text, typed] of names.map(splitSidecar)) {
-      const found = await findName(
-        cli,
-        parseTarget(application === undefined ? text : lrpNameOf(application, text)),
-      );
+      const found = await findName(cli, await targetIn(cli, application, text));
       isGone ||= typeof found === 'string' || found.isGone === true;
       if (typeof found === 'string') task.push(found);
       else if (!lrps.some((one) => textOf(one) === textOf(found)))
@@ -117,6 +114,15 @@ async function namesOf(
   throw new SkepError('ResourceNotFound', `nothing of an application "${application}" runs`, {
     hint: '`skep apps` lists them',
   });
+}
+
+/** `skep run --app` gives an LRP no prefix. A service of that name counts first. */
+async function targetIn(cli: Cli, application: string | undefined, text: string): Promise<Target> {
+  if (application === undefined) return parseTarget(text);
+  const service = parseTarget(lrpNameOf(application, text));
+  const names = (await listLrps(cli, application)).map(({ desired }): string => desired.guid);
+  const [name = ''] = text.split('/');
+  return names.includes(name) && !names.includes(service.name) ? { ...service, name } : service;
 }
 
 /** The whole name of a removed LRP counts before the beginning of another name. Text is the name of a task. */

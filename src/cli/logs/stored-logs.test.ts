@@ -72,12 +72,13 @@ describe('a script that is older than the stored logs', () => {
     expect(numbersIn(run.out.text)).toEqual([3, 5]);
   });
 
-  test('greps only the last lines, and only a terminal gets a hint', async () => {
+  test('greps only the last lines, and gets a hint unless it has asked for their number', async () => {
     await updated();
     engine.set('new', lines(3, 5));
     const args = ['logs', 'web', '-n', '1', '--grep', '3'];
     expect(await skep(args)).toEqual({ code: 0, out: '', err: '' });
     expect((await skep(args, { terminal: true })).err).toContain('--history');
+    expect((await skep(['logs', 'web', '--grep', '3'])).err).toMatch(/only the last 100 lines.*--history/);
   });
 
   test('greps only the last lines of a task', async () => {
@@ -106,6 +107,13 @@ test('what was removed is read by its whole name, before a name that begins with
   expect((await skep(['task', 'logs', 'night'])).out).toBe('night a | line 2\n');
   for (const args of [['nothing'], ['--app', 'blog'], ['web/7'], ['--cell', 'c'], ['no such']])
     expect((await skep(['logs', ...args])).code).toBe(3);
+});
+
+test('--app also takes the whole name of one of its LRPs', async () => {
+  await updated();
+  engine.set('new', lines(3));
+  expect(await numbers('--app', buildDesired().domain, 'web')).toEqual([3]);
+  expect((await skep(['logs', '--app', 'blog', 'web'])).code).toBe(3);
 });
 
 test('a task is read after its container has gone, and not mixed with an earlier one of its name', async () => {
