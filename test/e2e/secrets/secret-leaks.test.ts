@@ -1,6 +1,6 @@
 /**
- * A secret and a login go through a new key, a change of servers and a restore. Then everything that the cluster wrote
- * or answers is searched for them. Real agents with TLS, real etcd, real Docker.
+ * A secret, a login and a sink go through a new key, a change of servers and a restore. Then everything that the cluster
+ * wrote or answers is searched for them. Real agents with TLS, real etcd, real Docker.
  */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -9,10 +9,12 @@ import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join, relative } from 'node:path';
 import { Readable } from 'node:stream';
+import { text as readText } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { secretFolder } from '../../../src/agent/host/secret-folder.ts';
 import { type RouteName, routes, watchQuerySchema } from '../../../src/api/endpoints.ts';
+import type { LogSearch } from '../../../src/api/logs/log-search.ts';
 import { metricsPath } from '../../../src/api/paths.ts';
 import { viewKinds } from '../../../src/api/views/view-shapes.ts';
 import type { SkepError } from '../../../src/base/core/errors.ts';
@@ -21,18 +23,20 @@ import { systemClock } from '../../../src/base/node/system-clock.ts';
 import { wsDial } from '../../../src/base/node/ws-socket.ts';
 import { x509Maker } from '../../../src/base/node/x509-maker.ts';
 import { createClient } from '../../../src/client/client.ts';
+import { searchLogs } from '../../../src/client/log-search.ts';
 import { secretsIn } from '../../../src/daemon/backup-secrets.ts';
 import type { SecretsKeyFile } from '../../../src/daemon/pki-files.ts';
 import { inspectBackup, readBackup } from '../../../src/store/backup-file.ts';
 import { docker } from '../../kit/cells/docker.ts';
 import { ensureTestImage, eventually, run, testImage } from '../../kit/e2e-cluster.ts';
 import { control, marker, Planter } from '../../kit/secrets/plant-passwords.ts';
+import { formsOf, withoutRoom } from '../../kit/secrets/search-bytes.ts';
 import { hiddenFields } from '../../kit/secrets/text-fields.ts';
 import { ViewerAnswers, viewerTargets } from '../../kit/secrets/viewer-answers.ts';
 import { type TlsCluster, tlsCluster } from '../../kit/tls-cluster.ts';
 
 const draw = (): string => `x${randomBytes(16).toString('base64url')}`;
-const [secret, password, passphrase] = [draw(), draw(), draw()] as const;
+const [secret, password, passphrase, sinkPassword] = [draw(), draw(), draw(), draw()] as const;
 /** The control: it is not secret, so the same search must find it. */
 const plain = draw();
 
@@ -57,19 +61,16 @@ const registry = createServer((request, answer) => {
   serveNoImage(request, answer);
 });
 
-/** Inside a longer text, base64 has three forms. Their first and last characters depend on the neighbours. */
-function formsOf(value: Buffer): string[] {
-  const shifted = [0, 1, 2].map((shift) => Buffer.concat([Buffer.alloc(shift), value]));
-  const base64 = shifted.flatMap((bytes) => [bytes.toString('base64'), bytes.toString('base64url')]);
-  const hex = value.toString('hex');
-  return [
-    value.toString('latin1'),
-    hex,
-    hex.toUpperCase(),
-    value.join(),
-    ...base64.map((text) => text.slice(4, -4)),
-  ];
-}
+const sink = createServer((request, answer) => {
+  seen.push(['sink', request.headers.authorization ?? '']);
+  void readText(request).then(
+    (body) => {
+      seen.push(['sink', body]);
+      answer.writeHead(204).end();
+    },
+    () => undefined,
+  );
+});
 
 function placesOf(value: string, encoding: BufferEncoding = 'utf8'): string[] {
   const forms = formsOf(Buffer.from(value, encoding));
@@ -111,6 +112,15 @@ async function expectOpens(name: string): Promise<void> {
   expect(value).toBe(secret);
 }
 
+/** For the test, a server decrypts the URL again. */
+async function expectSinkWorks(name: string): Promise<void> {
+  await skep(`task run ${name} ${testImage} -m 16 -- echo line-of-${name}`);
+  await eventually('the sink has the line', waitMs, async () =>
+    expect(placesOf(`line-of-${name}`)).toContain('sink'),
+  );
+  await skep('sink test kept');
+}
+
 beforeAll(async () => {
   await ensureTestImage();
   await once(registry.listen(0, '127.0.0.1'), 'listening');
@@ -125,6 +135,9 @@ beforeAll(async () => {
     params: { host: registryHost },
     body: { plainHttp: true, login: { username: 'ann', password } },
   });
+  await once(sink.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://ann:${sinkPassword}@127.0.0.1:${(sink.address() as AddressInfo).port}`;
+  await ask('addSink', { body: { name: 'kept', url } });
   writeFileSync(at('phrase'), `${passphrase}\r\n`);
   await expectOpens('db');
 }, 300_000);
@@ -134,6 +147,7 @@ afterEach(({ task }) => {
 afterAll(async () => {
   registry.close();
   await cluster?.close();
+  sink.close();
   for (const owner of inMemory?.owners() ?? []) inMemory.remove(owner);
 }, waitMs);
 
@@ -151,9 +165,10 @@ test('new authorities give every value a new key, and it still opens', async () 
     expect(cluster.log(cluster.agent('a'))).toContain('vault.encrypted_again'),
   );
   await expectOpens('rotated');
+  await expectSinkWorks('after-rotation');
   expect(await skep(`backup save ${at('new.skep-backup')}`)).not.toContain('passphrase');
   const [old] = await keysIn('old.skep-backup');
-  expect((await keysIn('new.skep-backup')).filter((id) => id !== old)).toHaveLength(4);
+  expect((await keysIn('new.skep-backup')).filter((id) => id !== old)).toHaveLength(5);
 }, 600_000);
 
 test('a host with an empty disk restores the secrets only with the passphrase', async () => {
@@ -166,14 +181,49 @@ test('a host with an empty disk restores the secrets only with the passphrase', 
   cluster.start(a.name, a.address);
   await until('listCells', '"presence"');
   await expectOpens('restored');
+  await expectSinkWorks('after-restore');
 }, 600_000);
 
-async function viewerAnswers(): Promise<ViewerAnswers> {
-  const { key, request } = await x509Maker.request('vera');
-  const body = { name: 'vera', role: 'viewer', console: false, ttlMs: 3_600_000, request } as const;
+async function viewerTls(name: string) {
+  const { key, request } = await x509Maker.request(name);
+  const body = { name, role: 'viewer', console: false, ttlMs: 3_600_000, request } as const;
   const { ca, certificate } = await client().call('addUser', { body }, limits);
-  return new ViewerAnswers(`127.0.0.1:${cluster.ports.api}`, { current: () => ({ ca, certificate, key }) });
+  return { current: () => ({ ca, certificate, key }) };
 }
+
+test('a viewer reads the stored lines of what was removed, and can find no secret in them', async () => {
+  const spelled = draw();
+  const script = 'echo "is $(cat /run/secrets/db) and $0"; exec sleep 100000';
+  const command = ['sh', '-c', script, `postgres://ann:${spelled}@db`];
+  const flags = `run gone ${testImage} -m 16 --stop-grace 1s --secret db --`.split(' ');
+  expect(await cluster.skep([...flags, ...command])).toMatchObject({ code: 0 });
+  await skep('rm gone --yes');
+  await eventually('its container is gone', waitMs, async () =>
+    expect(await cluster.containers('gone')).toBe(''),
+  );
+  const servers = [`127.0.0.1:${cluster.ports.api}`];
+  const viewer = createClient({ servers, tls: await viewerTls('val'), dial: wsDial, clock: systemClock });
+  const found = async (query: LogSearch): Promise<string> =>
+    JSON.stringify(
+      await Readable.from(searchLogs({ client: viewer, signal: limits.signal }, query)).toArray(),
+    );
+  const all = await found({});
+  seen.push(['stored lines', all]);
+  expect(all).toContain('is [secret db] and postgres://ann:[password of the command]@db');
+  for (const text of [secret, spelled, 'sleep 100000']) expect(all).not.toContain(text);
+  // An expression that matched the hidden text would give it away piece by piece.
+  const lines = await Promise.all(
+    ['postgres', secret.slice(0, 6), spelled.slice(0, 6)].map((grep) => found({ lrp: ['gone'], grep })),
+  );
+  expect(lines.map((answer) => answer.includes('"lines"'))).toEqual([true, false, false]);
+  for (const name of ['addSink', 'testSink', 'removeSink'] as const) {
+    const input = {
+      params: { name: 'kept' },
+      body: { url: `http://127.0.0.1:${(sink.address() as AddressInfo).port}` },
+    };
+    await expect(viewer.call(name, input as never, limits)).rejects.toMatchObject({ code: 'Unauthorized' });
+  }
+}, 600_000);
 
 async function hostOf(server: Server): Promise<string> {
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -187,7 +237,7 @@ test('a viewer gets no password, whatever fails', async () => {
     rude: await hostOf(createServer((request) => request.socket.destroy())),
     backupFolder: at('a/backups'),
   });
-  const viewer = await viewerAnswers();
+  const viewer = new ViewerAnswers(`127.0.0.1:${cluster.ports.api}`, await viewerTls('vera'));
   onTestFinished(() => viewer.close());
   const names = ['shop', 'share', 'data', 'pw', 'web.test', 'shop.test'];
   const named = { lrps: [], tasks: [], cell: 'a', domains: ['default', 'shop'], names };
@@ -285,14 +335,6 @@ async function readFiles(): Promise<void> {
   }
 }
 
-/** etcd fills its logs with zeros up to 64 MB. */
-function withoutRoom(bytes: Buffer): Buffer {
-  const zeros = Buffer.alloc(65_536);
-  let end = bytes.length;
-  while (end >= zeros.length && zeros.equals(bytes.subarray(end - zeros.length, end))) end -= zeros.length;
-  return bytes.subarray(0, end);
-}
-
 test('only the container has the secret, and only the registry has the password', async () => {
   await until('drainCell', 'revision', { params: { id: 'b' }, body: {} });
   await start('other', `-e PLAIN=${plain}`);
@@ -323,6 +365,7 @@ test('only the container has the secret, and only the registry has the password'
 
   expect(placesOf(secret)).toEqual(['container db']);
   expect(placesOf(password)).toEqual(['registry']);
+  expect(placesOf(sinkPassword)).toEqual(['sink']);
   expect(placesOf(passphrase)).toEqual(['phrase']);
   const { keys } = JSON.parse(readFileSync(at(keyFile('a/data')), 'utf8')) as SecretsKeyFile;
   const keyFiles = [keyFile('a/data'), keyFile('a/lost')];
