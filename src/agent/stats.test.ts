@@ -95,3 +95,14 @@ test('an instance that is not there is refused with a reason', async () => {
   expect(controls).toEqual([expect.objectContaining({ kind: 'error', code: 'NotRunning' })]);
   expect(samples).toEqual([]);
 });
+
+test('an instance has all its containers, the main one first', async () => {
+  const cell = await cellWorld({});
+  onTestFinished(() => cell.stopAgent());
+  cell.servers.desire({ guid: 'web', image: 'app', sidecars: [{ name: 'vpn', image: 'vpn' }] });
+  const guid = cell.servers.claim('web');
+  await cell.until(() => cell.servers.actual('web').state === 'RUNNING');
+  const { samples } = await look(cell, guid);
+  await cell.clock.advance(500);
+  expect(samples[0]?.containers.map(({ name }) => name)).toEqual(['web/0', 'web/0:vpn']);
+});

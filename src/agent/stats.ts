@@ -129,7 +129,11 @@ export class Stats implements StreamService<StatsRequest> {
     const running = this.#options.running();
     if (looks.some(({ instanceGuid }) => instanceGuid === undefined)) return running;
     const guids = new Set(looks.map(({ instanceGuid }) => instanceGuid));
-    return running.filter(({ identity }) => guids.has(containerKey(identity)));
+    const own = running.filter(({ identity }) => guids.has(identity.instanceGuid));
+    // Older clients read only the first one.
+    return own.sort(
+      (a, b) => Number(a.identity.sidecar !== undefined) - Number(b.identity.sidecar !== undefined),
+    );
   }
 
   async #read(looks: readonly Look[]): Promise<Round> {

@@ -1,5 +1,6 @@
 /** The errors for unknown names. They suggest the name that was probably meant. */
 
+import { sidecarHint } from '../api/lrps/sidecar-text.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { didYouMean } from '../base/core/words.ts';
 import { lrpNameOf } from '../model/application-names.ts';
@@ -20,9 +21,9 @@ export function sidecarService(
 }
 
 export function noSuchLrp(state: ClusterState, guid: string): SkepError {
-  const owner = sidecarService(state, guid)?.service;
-  const hint = owner
-    ? `it is a sidecar of ${owner}`
+  const found = sidecarService(state, guid);
+  const hint = found
+    ? `${sidecarHint} ${found.service}:${found.sidecar}`
     : (didYouMean(guid, state.desired.keys()) ?? '`skep ps` lists the LRPs');
   return new SkepError('ResourceNotFound', `there is no LRP "${guid}"`, { field: 'guid', hint });
 }

@@ -5,6 +5,7 @@
 
 import { describeEnd } from '../api/cells/log-end.ts';
 import { gapNote, type LogFrame, lineText } from '../api/cells/stream-frames.ts';
+import { sidecarHint } from '../api/lrps/sidecar-text.ts';
 import { type Clock, pause, type Timer } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import { LogMerge } from '../client/core/log-merge.ts';
@@ -140,6 +141,7 @@ class LogFeed {
     const { tail, since, isBrief = false } = request;
     await followLrpLogs(this.#reader, {
       guid: partsOf(target).guid,
+      sidecar: request.sidecar,
       range: { tail, since },
       streamsMax: isBrief ? briefStreams : streamsMax,
       isAsked: (instance) => isAsked(request, instance),
@@ -162,13 +164,15 @@ class LogFeed {
     const { request, connection } = this.#options;
     if ('task' in request.target) return;
     const { guid } = partsOf(request.target);
-    const isUnknown = await connection.client
+    const unknown = await connection.client
       .call('getLrp', { params: { guid } }, { signal: this.#signal })
       .then(
-        () => false,
-        (error: unknown) => error instanceof SkepError && error.code === 'ResourceNotFound',
+        () => undefined,
+        (error: unknown) =>
+          error instanceof SkepError && error.code === 'ResourceNotFound' ? error : undefined,
       );
-    if (isUnknown) this.#note(`-- there is no LRP "${guid}" now: ":lrps" lists them --`);
+    if (unknown?.hint?.startsWith(sidecarHint) === true) this.#note(`-- ${guid}: ${unknown.hint} --`);
+    else if (unknown) this.#note(`-- there is no LRP "${guid}" now: ":lrps" lists them --`);
     else this.#note('-- no instance has a container yet --');
   }
 
@@ -245,7 +249,7 @@ class LogFeed {
     const task = kind === 'task';
     const range =
       kind === 'lastWords' ? { tail: Math.min(tail, lastWordsLines), since: undefined } : { tail, since };
-    const sidecar = record?.crashCause?.sidecar;
+    const sidecar = record && (this.#options.request.sidecar ?? record.crashCause?.sidecar);
     const query = {
       target: source.name,
       task,

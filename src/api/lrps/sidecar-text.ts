@@ -1,5 +1,7 @@
 /** Sidecars in words. */
+
 import { SkepError } from '../../base/core/errors.ts';
+import { plural } from '../../base/core/text.ts';
 
 interface Work {
   readonly sidecars?: readonly { readonly name: string; readonly image: string }[] | undefined;
@@ -12,6 +14,9 @@ export const sidecarsText = ({ sidecars = [] }: Work): string =>
 /** `app:7 +proxy +vpn`, for lists. */
 export const imageWithSidecars = ({ image, sidecars = [] }: Work & { readonly image: string }): string =>
   [image, ...sidecars.map(({ name }) => `+${name}`)].join(' ');
+
+/** How the hint begins when the name of an unknown LRP is that of a service which runs as a sidecar. */
+export const sidecarHint = 'it runs as a sidecar, so name it';
 
 /** Throws `ResourceNotFound`. */
 export function requireSidecar(owner: string, { sidecars = [] }: Work, name: string): void {
@@ -39,3 +44,14 @@ export function endedSidecarsText({
   const names = endedSidecars.join(', ');
   return `${endedSidecars.length === 1 ? `sidecar ${names} has` : `sidecars ${names} have`} exited with status 0`;
 }
+
+/** The numbers of a service, for one of its sidecars. `ended`: in how many instances it has exited with status 0. */
+export const sidecarCounts = (
+  { wanted, ready, completed }: Readonly<Record<'wanted' | 'ready' | 'completed', number>>,
+  ended: number,
+) => ({
+  wanted,
+  ready: Math.max(0, ready - ended),
+  completed: completed + ended,
+  why: ended === 0 ? '' : `exited with status 0${wanted > 1 ? ` in ${plural(ended, 'instance')}` : ''}`,
+});

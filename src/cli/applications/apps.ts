@@ -2,7 +2,7 @@
 
 import { Command } from 'commander';
 import type { ApplicationRow, ApplicationServiceView } from '../../api/applications/application-shapes.ts';
-import { plural } from '../../base/core/text.ts';
+import { sidecarCounts } from '../../api/lrps/sidecar-text.ts';
 import { type ProcessGuid } from '../../model/ids.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
@@ -95,12 +95,7 @@ const withSidecarRows = (service: ApplicationServiceView): ApplicationServiceVie
     ...service,
     ...own,
     guid: withSidecarName(service.guid, own.name) as ProcessGuid,
-    ready: Math.max(0, service.ready - ended),
-    completed: service.completed + ended,
-    why:
-      ended === 0
-        ? ''
-        : `exited with status 0${service.wanted > 1 ? ` in ${plural(ended, 'instance')}` : ''}`,
+    ...sidecarCounts(service, ended),
   })),
 ];
 

@@ -10,6 +10,7 @@ import {
   type Old,
   restartedSpec,
   stoppedSpec,
+  withJoiners,
 } from '../../compose/take-over/old.ts';
 import { titleOf } from '../../compose/take-over/review.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
@@ -22,6 +23,9 @@ const lookEveryMs = 250;
 /** On top of the time that its containers get to stop. */
 const stopMs = 60_000;
 const updateTries = 5;
+
+const among = (all: readonly Old[], olds: readonly Old[]): Old[] =>
+  all.filter((old) => olds.some((one) => titleOf(one) === titleOf(old)));
 
 export class OldServices {
   readonly #cli: Cli;
@@ -58,7 +62,8 @@ export class OldServices {
   /** Returns when none of their containers runs. */
   async stop(olds: readonly Old[]): Promise<void> {
     const { io, signal, note } = this.#cli;
-    const up = await this.#again(olds, ({ isUp }) => isUp);
+    const { own } = olds.length === 0 ? { own: [] } : await this.look();
+    const up = withJoiners(among(own, olds), own).filter(({ isUp }) => isUp);
     if (up.length === 0) return;
     const local = await io.localEngine(signal);
     note(escapeText(`Stopping the old ${up.map(titleOf).join(', ')}`));
@@ -90,7 +95,7 @@ export class OldServices {
 
   async #again(olds: readonly Old[], isMeant = (_old: Old) => true): Promise<Old[]> {
     const { own } = olds.length === 0 ? { own: [] } : await this.look();
-    return own.filter((old) => olds.some((one) => titleOf(one) === titleOf(old)) && isMeant(old));
+    return among(own, olds).filter(isMeant);
   }
 
   /** Swarm changes a service by itself too, and then refuses an update that was made from the older one. */

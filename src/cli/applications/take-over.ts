@@ -10,6 +10,7 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Old } from '../../compose/take-over/old.ts';
 import {
   inOneStep,
+  returnsEarly,
   serviceFor,
   type Turn,
   turnOf,
@@ -306,7 +307,7 @@ class TakeOver {
     try {
       cli.warn(`Rolling back to the old ${name}.`);
       await this.#olds.start(
-        own.filter((old) => turnOf(this.#spec, old) === 'last'),
+        own.filter((old) => returnsEarly(this.#spec, old)),
         since,
       );
       const view = await applicationIfAny(cli, name);

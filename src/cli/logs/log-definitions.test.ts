@@ -1,11 +1,15 @@
 /** During an update, `skep logs` and `skep ps` tell the old instance from its replacement. */
+
 import { expect, test, vi } from 'vitest';
 import { buildActual, buildDesired } from '../../../test/kit/builders.ts';
 import { cliScene } from '../../../test/kit/cli/cli-scene.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
+import { sidecarsSchema } from '../../model/sidecar.ts';
 
 const scene = cliScene();
 const until = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 20_000, interval: 10 });
+const frame = (channel: 'stdout' | 'control', value: object): Uint8Array =>
+  packFrame(channel, Buffer.from(JSON.stringify(value)));
 
 test('lines of an instance and its replacement name their definitions', async () => {
   const running = { state: 'RUNNING', cellId: 'c-1', routable: true } as const;
@@ -18,8 +22,6 @@ test('lines of an instance and its replacement name their definitions', async ()
   });
   const run = scene.start(['logs', '-f', 'web']);
   await until(() => expect(scene.api.opened).toHaveLength(2));
-  const frame = (channel: 'stdout' | 'control', value: object): Uint8Array =>
-    packFrame(channel, Buffer.from(JSON.stringify(value)));
   for (const { cell, request } of scene.api.opened) {
     const text = request.kind === 'logs' ? request.instanceGuid : '';
     await cell.send(frame('control', { kind: 'opened' }));
@@ -38,4 +40,30 @@ test('`skep ps` blames no drain for the old instance of an update', async () => 
   await run.code;
   expect(run.out.text).toContain('it stops when its replacement is ready');
   expect(run.out.text).not.toContain('drain');
+});
+
+test.each([
+  [['web'], ['web/0 main', 'web/0:vpn vpn']],
+  [['web:vpn'], ['web/0:vpn vpn']],
+  [['web', '--main'], ['web/0 main']],
+])('`skep logs -f %j` follows the containers of an instance with a sidecar', async (words, lines) => {
+  await scene.seed({
+    desired: [buildDesired({ sidecars: sidecarsSchema.parse([{ name: 'vpn', image: 'vpn' }]) })],
+    actual: [buildActual({ state: 'RUNNING', cellId: 'c-1', routable: true, instanceGuid: 'i' })],
+  });
+  const run = scene.start(['logs', '-f', ...words]);
+  await until(() => expect(scene.api.opened).toHaveLength(lines.length));
+  for (const { cell, request } of scene.api.opened) {
+    await cell.send(frame('control', { kind: 'opened' }));
+    await cell.send(frame('stdout', { at: 1, text: (request.kind === 'logs' && request.sidecar) || 'main' }));
+  }
+  const printed = () =>
+    run.out.text
+      .replaceAll(/ +c-1 +\|/g, '')
+      .trim()
+      .split('\n')
+      .sort();
+  await until(() => expect(printed()).toEqual(lines));
+  run.signal('SIGINT');
+  await run.code;
 });

@@ -109,3 +109,17 @@ test('a container is written without what its image says, and with its volume th
     expect.stringContaining('web: BlkioWeight'),
   ]);
 });
+
+test('a container with the network of another is read back as a sidecar', () => {
+  const containers = [
+    oldContainer('vpn', { Id: 'v' }),
+    oldContainer('torrent', { Id: 't', HostConfig: { NetworkMode: 'container:v' } }),
+  ];
+  const { text } = importProject(
+    { containers, images: new Map(), networks: [], volumes: [], cellId: 'a' },
+    'shop',
+  );
+  expect(specOf(translated(text)).services).toMatchObject([
+    { name: 'vpn', lrp: { sidecars: [{ name: 'torrent', image: 'torrent:1' }] } },
+  ]);
+});

@@ -124,8 +124,24 @@ function ofContainers(key: string, containers: readonly Container[], { hostname 
   };
 }
 
+/** It has the network of another container. Docker starts it only while that one runs. */
+export const joinsNetwork = ({ containers }: Old): boolean =>
+  containers.some(({ HostConfig }) => HostConfig.NetworkMode?.startsWith('container:'));
+
+/** With those that have their network. One that ran on would not get it back when the other starts again. */
+export function withJoiners(olds: readonly Old[], all: readonly Old[]): Old[] {
+  const found = new Set(olds);
+  for (const { containers } of found) {
+    const modes = containers.flatMap((one) => [`container:${one.Id}`, `container:${nameOf(one)}`]);
+    for (const other of all)
+      if (other.containers.some(({ HostConfig }) => modes.includes(HostConfig.NetworkMode ?? '')))
+        found.add(other);
+  }
+  return [...found];
+}
+
 /**
- * `own` have a service in the file. `others` are all else that is up. A job is never stopped, because it ends by itself.
+ * `own` have a service in the file, and come in an order in which Docker can start them. `others` are all else that is up. A job is never stopped, because it ends by itself.
  * @param keys the services that Skep runs
  */
 export function findOld(engine: Engine, { name, services }: Project, keys: readonly string[]) {
@@ -147,6 +163,7 @@ export function findOld(engine: Engine, { name, services }: Project, keys: reado
     ),
   ];
   const own = all.flatMap(({ old, isOurs }) => (isOurs && keys.includes(old.key) ? old : []));
+  own.sort((a, b) => Number(joinsNetwork(a)) - Number(joinsNetwork(b)));
   const rest = all.filter(({ old }) => old.isUp && !own.includes(old));
   return {
     own,

@@ -6,7 +6,7 @@ import { rolloutAtOnceMax } from '../../model/rollout.ts';
 import { allMounts, volumeMounts } from '../../model/volume-use.ts';
 import type { Project } from '../read/project.ts';
 import { textsOf } from '../translate/dialled.ts';
-import type { Old, OldMount } from './old.ts';
+import { joinsNetwork, type Old, type OldMount } from './old.ts';
 
 /**
  * `first`: before Skep starts anything, because no cell can keep two writers apart, or the new one needs its port too.
@@ -139,3 +139,7 @@ export function inOneStep(spec: ApplicationSpec): ApplicationSpec {
   const update = { atOnce: rolloutAtOnceMax, steadyMs: 1_000, watchMs: 0 };
   return { ...spec, services: spec.services.map((one) => ({ ...one, update })) };
 }
+
+/** On the way back it starts while Skep still runs, because it has neither data nor ports. */
+export const returnsEarly = (spec: ApplicationSpec, old: Old): boolean =>
+  turnOf(spec, old) === 'last' && !joinsNetwork(old);

@@ -6,8 +6,8 @@ import type { ApplicationSpec } from '../../model/application.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { nameOf } from '../import/engine.ts';
-import { commandBack, type Engine, isIngress, type Old, type OldMount, pinOf } from './old.ts';
-import { entryOf, heldPorts, holdsData, mentions, serviceFor, turnOf } from './order.ts';
+import { commandBack, type Engine, isIngress, joinsNetwork, type Old, type OldMount, pinOf } from './old.ts';
+import { entryOf, heldPorts, holdsData, mentions, returnsEarly, serviceFor, turnOf } from './order.ts';
 
 export interface Scene {
   readonly spec: ApplicationSpec;
@@ -194,8 +194,8 @@ function whenText({ spec }: Scene, old: Old): string {
 /** Those that share nothing with Skep start first, so that clients find them when the routes go. */
 export function wayBack({ spec, own, since }: Scene): string[] {
   const commands = (olds: readonly Old[]) =>
-    olds.flatMap((old) => commandBack(old, since, turnOf(spec, old) === 'last') ?? []);
-  const early = own.filter((old) => turnOf(spec, old) === 'last');
+    olds.flatMap((old) => commandBack(old, since, returnsEarly(spec, old)) ?? []);
+  const early = own.filter((old) => returnsEarly(spec, old));
   const late = commands(own.filter((old) => !early.includes(old)));
   return [...commands(early), [`skep down ${spec.name} --yes`, ...late].join(' && ')];
 }
@@ -208,6 +208,7 @@ export function takeOverLines(scene: Scene): string[] {
   const { spec, own, left } = scene;
   const up = own.filter(({ isUp }) => isUp);
   const notes = (old: Old): string[] => [
+    ...(joinsNetwork(old) ? ['At the latest it stops with the container whose network it has'] : []),
     ...(pinOf(old)
       ? [`It gets the constraint ${pinOf(old)}, so that it finds its volume if you roll back`]
       : []),

@@ -6,7 +6,7 @@ import type { ApplicationPlan } from '../../api/applications/application-shapes.
 import type { CellId } from '../../model/ids.ts';
 import { newVolume } from '../../model/volume.ts';
 import type { Container, SwarmService } from '../import/engine.ts';
-import { findOld, type Old, restartedSpec, stoppedSpec } from './old.ts';
+import { findOld, type Old, restartedSpec, stoppedSpec, withJoiners } from './old.ts';
 import { turnOf, withOrder, withoutPorts } from './order.ts';
 import { refuseTakeOver, refuseUnseenData, type Scene, takeOverLines, wayBack } from './review.ts';
 
@@ -128,4 +128,22 @@ test('it refuses whatever would leave data behind, or let two write', () => {
   const volumes = [{ name: 'shop_data', isPlain: true, isAwaited: false, set, users: [{ name: 'backup' }] }];
   const survey = { cells: [{ cellId, hostname: 'here', nodeId: 'n', volumes }], silent: [] };
   expect(refusing({ ...sceneOf([db]), survey })).toThrow('backup runs on the Docker volume');
+});
+
+test('a container with the network of another stops with it, and starts after it', () => {
+  const ports = { '80/tcp': [{ HostPort: '8080' }] };
+  const scene = sceneOf(
+    [],
+    [
+      oldContainer('worker', { Id: 'w', HostConfig: { NetworkMode: 'container:a' } }),
+      oldContainer('api', { Id: 'a', HostConfig: { PortBindings: ports } }),
+      oldContainer('web'),
+    ],
+  );
+  const api = scene.own.filter(({ key }) => key === 'api');
+  expect(withJoiners(api, scene.own).map(({ key }) => key)).toEqual(['api', 'worker']);
+  expect(wayBack(scene)).toEqual([
+    'docker start shop-web-1',
+    'skep down shop --yes && docker start shop-api-1 && docker start shop-worker-1',
+  ]);
 });

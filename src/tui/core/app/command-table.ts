@@ -171,16 +171,34 @@ const logsCommand: Command = {
   help: 'Show its output; of several in the order of time; -p: that of the container that crashed',
   run: ({ words, model, pages }) => {
     const previous = words.some((word) => word === '-p' || word === '--previous');
-    const named = words.filter((word) => !word.startsWith('-')).map((name) => subjectNamed(name, model));
+    const names = words.filter((word) => !word.startsWith('-')).map(withoutSidecar);
+    const [sidecar, ...others] = new Set(names.map(([, one]) => one));
+    if (others.length > 0)
+      return warn('one page shows one sidecar, or all containers', 'leave the sidecar out');
+    const named = names.map(([name]) => subjectNamed(name, model));
     const here = subjectHere(model);
     const subjects = named.length === 0 && here !== undefined ? [here] : named;
     if (subjects.some(({ kind }) => kind === 'cell'))
       return warn('this page shows no logs of cells', 'type "journalctl -u skep" on the host');
     const [target, ...beside] = subjects.map(logTarget);
     if (target === undefined) return [{ do: 'action', action: previous ? 'previousLogs' : 'logs' }];
-    return open(pages.logs({ target, ...(beside.length === 0 ? {} : { beside }), tail: 200, previous }));
+    return open(
+      pages.logs({
+        target,
+        ...(beside.length === 0 ? {} : { beside }),
+        tail: 200,
+        previous,
+        ...(sidecar && { sidecar }),
+      }),
+    );
   },
 };
+
+/** Cuts `web:proxy` and `web/0:proxy`, but not `task:night`. */
+function withoutSidecar(name: string): readonly [name: string, sidecar?: string | undefined] {
+  const [, target, sidecar] = /^(?!(?:cell|task|lrp):)([^:]+):(.+)$/.exec(name) ?? [];
+  return [target ?? name, sidecar];
+}
 
 function logTarget(subject: Subject): LogRequest['target'] {
   if (subject.kind === 'task') return { task: subject.guid };
@@ -193,6 +211,11 @@ function consoleCommand(action: 'shell' | 'attach', names: readonly string[]): C
     takes: action === 'shell' ? '[NAME/INDEX | task:GUID | cell:CELL]' : '[NAME/INDEX | task:GUID]',
     help: actions[action].help,
     run: ({ words: [name], model }) => {
+      // A console session reaches only the main container.
+      if (action === 'shell' && name !== undefined && withoutSidecar(name)[1] !== undefined)
+        return [
+          { do: 'console', open: { target: `skep exec ${name}`, kind: 'command', args: ['exec', name] } },
+        ];
       const subject = name === undefined ? subjectHere(model) : subjectNamed(name, model);
       if (subject === undefined) return [{ do: 'action', action }];
       if (subject.kind === 'cell') {

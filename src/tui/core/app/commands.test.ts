@@ -259,3 +259,12 @@ test('a number alone scales what the console is open in', () => {
   app.press('enter');
   expect(frameText(app.draw())).toMatch(/Scale web .*to 4/s);
 });
+
+test(':logs and :shell reach a sidecar', () => {
+  expect(top(run('logs web/0:cache'))?.wants).toContainEqual(
+    expect.objectContaining({
+      request: expect.objectContaining({ target: { instance: 'web/0' }, sidecar: 'cache' }),
+    }),
+  );
+  expect(focusedPane(run('shell web:cache').model.workspace)?.request.args).toEqual(['exec', 'web:cache']);
+});

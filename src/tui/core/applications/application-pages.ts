@@ -7,8 +7,10 @@ import type {
 } from '../../../api/applications/application-shapes.ts';
 import { stepWord } from '../../../api/applications/application-text.ts';
 import type { RouteOutput } from '../../../api/endpoints.ts';
+import { sidecarCounts } from '../../../api/lrps/sidecar-text.ts';
 import { personOf } from '../../../api/status/event-text.ts';
 import { instanceName } from '../../../model/instance-name.ts';
+import { withSidecarName } from '../../../model/sidecar-use.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import type { Command } from '../app/command-settings.ts';
 import { imageName } from '../columns-format.ts';
@@ -33,7 +35,7 @@ import type { TextLine } from '../text-line.ts';
 import { volumePage } from '../volumes/volume-pages.ts';
 import { downDialog, editApplicationDialog, revisionDialog } from './application-dialogs.ts';
 import { drawing } from './drawing.ts';
-import { instanceSeverity, readyText, signOf, volumesOf } from './service-facts.ts';
+import { instanceSeverity, mounterText, readyText, signOf, volumesOf } from './service-facts.ts';
 
 const everyMs = 2_000;
 
@@ -191,6 +193,7 @@ function serviceRows(service: ApplicationServiceView, pages: PageFactories, cont
       keys,
       details,
     },
+    ...(service.sidecars ?? []).map((one) => sidecarRow(service, one, pages)),
     ...own.sort(brokenFirst).slice(0, instancesShown),
     ...(more > 0
       ? [{ key: `${guid}/`, values: { name: '  and more', ready: '', cell: '', why: '' }, keys }]
@@ -198,11 +201,32 @@ function serviceRows(service: ApplicationServiceView, pages: PageFactories, cont
   ];
 }
 
+function sidecarRow(
+  service: ApplicationServiceView,
+  { name, image, ended }: NonNullable<ApplicationServiceView['sidecars']>[number],
+  pages: PageFactories,
+): Row {
+  const { guid } = service;
+  const key = withSidecarName(guid, name);
+  const counts = sidecarCounts(service, ended);
+  return {
+    key,
+    values: { name: `  +${name}`, ready: readyText(counts), cell: '', why: counts.why || imageName(image) },
+    severity: ended > 0 && counts.ready === 0 ? 'idle' : signOf(service),
+    keys: {
+      ...serviceKeys(service, pages),
+      logs: opens(() => pages.logs({ target: { lrp: guid }, sidecar: name, tail: 200, previous: false })),
+      copy: copies(key),
+    },
+    details: () => [{ text: `A sidecar of ${service.name} with ${image}. For a shell: ":shell ${key}"` }],
+  };
+}
+
 function volumeRows(view: ApplicationView, pages: PageFactories): Row[] {
   return view.volumes.map(({ name, home = '' }) => {
     const id = { domain: view.name, name };
     const users = view.services.filter((one) => volumesOf(view, one).some((volume) => volume.name === name));
-    const why = `mounted by ${users.map((one) => one.name).join(', ') || 'no service'}`;
+    const why = `mounted by ${users.map((one) => mounterText(one, name)).join(', ') || 'no service'}`;
     return {
       key: volumeText(id),
       values: { name: `volume ${name}`, ready: '', cell: home, why },

@@ -33,5 +33,14 @@ export function instanceSeverity({
 }
 
 /** With a volume for each instance, `data` stands for `data.0`, `data.1` and so on. */
+const isAmong = (mounted: readonly string[], name: string): boolean =>
+  mounted.some((own) => name === own || name.startsWith(`${own}.`));
+
 export const volumesOf = ({ volumes }: ApplicationView, service: ApplicationServiceView) =>
-  volumes.filter(({ name }) => service.volumes.some((own) => name === own || name.startsWith(`${own}.`)));
+  volumes.filter(({ name }) => isAmong(service.volumes, name));
+
+/** `vpn`, or `vpn (sidecar cache)` when sidecars of it mount the volume. */
+export function mounterText({ name, sidecars = [] }: ApplicationServiceView, volume: string): string {
+  const own = sidecars.filter(({ volumes }) => isAmong(volumes, volume)).map((one) => one.name);
+  return own.length === 0 ? name : `${name} (sidecar ${own.join(', ')})`;
+}

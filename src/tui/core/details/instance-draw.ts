@@ -12,7 +12,7 @@ import type { TextLine } from '../text-line.ts';
 import { waitingText } from '../waiting.ts';
 import { chartsOf, drawChart } from './chart.ts';
 import { historyLines } from './event-lines.ts';
-import { crashLines, factLines } from './instance-lines.ts';
+import { containerLines, crashLines, factLines } from './instance-lines.ts';
 import { type InstanceState, recordOf } from './instance-state.ts';
 import { gap, heading, standingLines, whyLines } from './lines.ts';
 
@@ -76,6 +76,7 @@ export function instanceLines(state: InstanceState, context: PageContext): reado
     ...problems.map((text): TextLine => ({ text, role: 'bad' })),
     ...(why === undefined ? [] : [...whyLines({ ...why, standing: undefined, events: [] }, context), gap]),
     ...(records === undefined ? [] : recordLines(state, context)),
+    ...containerLines(state.containers),
     ...crashLines(recordOf(state), lastLines, context),
     ...standingLines(why ?? {}),
     ...(history.length === 0 ? [] : [gap, heading('History'), ...history]),

@@ -1,6 +1,8 @@
 /** Describes the record of an instance as lines of keys and values. */
 
+import { type ContainerSample } from '../../../api/cells/stats-shapes.ts';
 import { endedSidecarsText } from '../../../api/lrps/sidecar-text.ts';
+import { formatBytes } from '../../../base/core/text.ts';
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
 import { withPort } from '../../../model/address.ts';
 import type { LogLine } from '../logs/log-buffer.ts';
@@ -57,6 +59,21 @@ function healthLine({ state, routable }: ActualLrp): TextLine | undefined {
   return routable
     ? { key: 'health', text: 'healthy and ready', role: 'ok' }
     : { key: 'health', text: 'healthy, but not ready: it gets no traffic', role: 'warn' };
+}
+
+/** Empty for an instance without sidecars. */
+export function containerLines(containers: readonly ContainerSample[] = []): readonly TextLine[] {
+  const example = containers[1]?.name;
+  if (example === undefined) return [];
+  return [
+    gap,
+    heading('Containers'),
+    ...containers.map(({ name, cpuPercent, memoryBytes }) => ({
+      key: name.split(':')[1] ?? 'main',
+      text: `runs; CPU ${Math.round(cpuPercent)}%, memory ${formatBytes(memoryBytes)}`,
+    })),
+    { text: `For one of them: ":logs ${example}", ":shell ${example}"`, role: 'dim' },
+  ];
 }
 
 /** The last crash with its message, and where the instance crashed before. Empty when it never crashed. */

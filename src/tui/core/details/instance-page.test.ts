@@ -163,3 +163,19 @@ describe('keys', () => {
     expect(driver.screen()).toBe(end);
   });
 });
+
+test('the charts add up the sidecars, and each container has a line', () => {
+  const { driver } = open({ columns: 80, rows: 60 });
+  driver.send(records(actualOf(0)));
+  const sample = sampleOf(0, false);
+  const one = (name: string, mb: number) => ({
+    ...(sample.containers[0] ?? expect.unreachable()),
+    name,
+    memoryBytes: mb * 2 ** 20,
+  });
+  const containers = [one('web/0', 3), one('web/0:cache', 40)];
+  driver.send({ kind: 'data', want: 'stats', data: { kind: 'stats', sample: { ...sample, containers } } });
+  expect(driver.screen()).toMatch(
+    /memory.* 43(\.0)? ?M.*main: .*memory 3.*cache: .*memory 40.*:shell web\/0:cache/s,
+  );
+});

@@ -22,7 +22,9 @@ export interface InstanceState {
   readonly records?: readonly ActualLrp[] | undefined;
   readonly why?: Why | undefined;
   readonly events: readonly ListedEvent[];
+  /** Of all its containers together. */
   readonly sample?: ContainerSample | undefined;
+  readonly containers?: readonly ContainerSample[] | undefined;
   readonly history: History<Measure>;
   /** The last lines of the container that crashed last. */
   readonly lastLines: readonly LogLine[];
@@ -88,14 +90,30 @@ export function instanceWithData(state: InstanceState, want: string, data: Data)
         ? { ...next, lastLines: [...state.lastLines, ...data.lines].slice(-lastLinesMax) }
         : state;
     case 'stats': {
-      const sample = data.sample.containers[0];
-      if (sample === undefined) return next;
-      return { ...next, sample, history: withSample(state.history, measuresOf(sample, sample.memoryBytes)) };
+      const { containers } = data.sample;
+      if (containers.length === 0) return next;
+      const sample = containers.reduce(together);
+      return {
+        ...next,
+        sample,
+        containers,
+        history: withSample(state.history, measuresOf(sample, sample.memoryBytes)),
+      };
     }
     default:
       return next;
   }
 }
+
+/** They share one network, so each has the traffic of all. */
+const together = (a: ContainerSample, b: ContainerSample): ContainerSample => ({
+  ...a,
+  cpuPercent: a.cpuPercent + b.cpuPercent,
+  memoryBytes: a.memoryBytes + b.memoryBytes,
+  memoryLimitBytes: a.memoryLimitBytes && b.memoryLimitBytes && a.memoryLimitBytes + b.memoryLimitBytes,
+  diskReadBytesPerS: a.diskReadBytesPerS + b.diskReadBytesPerS,
+  diskWriteBytesPerS: a.diskWriteBytesPerS + b.diskWriteBytesPerS,
+});
 
 /** When the instance has a new container, the measurements and lines of the old one are removed. */
 function withRecords(state: InstanceState, value: unknown): InstanceState {
@@ -109,6 +127,6 @@ function withRecords(state: InstanceState, value: unknown): InstanceState {
   return {
     ...next,
     ...(crashedAgain ? { lastLines: [] } : {}),
-    ...(isOther ? { history: noMeasures, sample: undefined } : {}),
+    ...(isOther ? { history: noMeasures, sample: undefined, containers: undefined } : {}),
   };
 }

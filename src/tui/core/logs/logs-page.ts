@@ -1,6 +1,7 @@
 /** The page with the output of instances. You can follow or pause it without losing lines, and filter or search it. */
 
 import type { CompileLinear } from '../../../base/core/expression.ts';
+import { withSidecarName } from '../../../model/sidecar-use.ts';
 import { type ActionId, scrolling } from '../actions.ts';
 import type { LogRequest } from '../log-request.ts';
 import { freshLines, requestAfter, resumeOf } from '../log-request.ts';
@@ -52,7 +53,9 @@ const targetName = (target: LogRequest['target']): string =>
 const namesOf = ({ target, beside = [] }: LogRequest): readonly string[] =>
   [target, ...beside].map(targetName);
 const nameOf = (request: LogRequest): string => {
-  const names = namesOf(request).join(', ');
+  const names = namesOf(request)
+    .map((name) => withSidecarName(name, request.sidecar))
+    .join(', ');
   return request.definition === undefined ? names : `${names}, definition ${request.definition}`;
 };
 

@@ -36,6 +36,7 @@ function about({ request }: LogsState): LogSearch {
     ),
     task: all.flatMap((target) => ('task' in target ? target.task : [])),
     definition: request.definition,
+    ...(request.sidecar && { sidecar: request.sidecar }),
   };
 }
 
