@@ -165,12 +165,33 @@ longTest(
 );
 
 describe('logs -f', () => {
+  longTest(
+    'continues with each line once when the agent restarts',
+    async () => {
+      await run('steady', counts, '--constraint', 'node.hostname==cell-2');
+      const child = follow('steady', '-n', 'all', '--no-prefix');
+      const seen = (): string[] => child.stdout().split('\n').slice(0, -1);
+      await eventually('it follows', 20_000, async () => expect(seen()).not.toEqual([]));
+      const agent = cluster.agentNamed('cell-2');
+      await cluster.kill(agent, 'SIGTERM');
+      const before = seen().length;
+      cluster.start(agent);
+      await eventually('it continues', 60_000, async () =>
+        expect(seen().length).toBeGreaterThan(before + 10),
+      );
+      expect(seen()).toEqual(seen().map((_, at) => `line ${at + 1}`));
+      expect(child.stderr()).not.toContain('ended');
+      await remove('steady');
+    },
+    180_000,
+  );
+
   it('agrees with the stored log about what a rate limit drops', async () => {
     await run('loud', `${quits}; seq 2000; sleep 1.1; echo calm; sleep 100000 & wait`, '--log-lines', '5');
     const child = follow('loud', '--no-prefix');
     await eventually('it has followed', 20_000, async () => expect(child.stdout()).toContain('calm'));
     await remove('loud');
-    const stored = await cluster.skep(['logs', 'loud', '--no-prefix', '--since', '1h']);
+    const stored = await cluster.skep(['logs', 'loud', '--no-prefix', '-n', 'all']);
     const numbers = (text: string) => text.split('\n').filter((line) => /^\d+$/.test(line));
     expect(numbers(stored.stdout)).toEqual(numbers(child.stdout()));
     expect(numbers(stored.stdout).slice(0, 1)).toEqual(['1']);
@@ -234,7 +255,7 @@ describe('logs that stay', () => {
       ...Array.from({ length: 3_000 }, (_, at) => `${word} ${at + 1}`),
       'odd \ufffd^[]0;owned^G',
     ]);
-    expect(await logs('moves', '--since', '1h', '--no-prefix')).toEqual(written);
+    expect(await logs('moves', '-n', 'all', '--no-prefix')).toEqual(written);
     expect(await logs('moves', '--definition', '1', '--grep', ' 77$', '--no-prefix')).toEqual(['first 77']);
 
     const ui = openTerminal([...skepProgram, 'ui'], {

@@ -102,7 +102,7 @@ export const storedLogs: RowDefinition = {
     row.count('logs without their last line', tally.unended, 0);
     const ends = await must(
       'h1',
-      `skep logs ${guid} --since 1h --grep end 2>/dev/null | grep -c ' end$' || true`,
+      `skep logs ${guid} -n all --grep end 2>/dev/null | grep -c ' end$' || true`,
     );
     row.count('last lines that skep logs finds after the removal', Number(ends), keys.length, true);
   },
