@@ -39,6 +39,8 @@ export interface ContainerIdentity {
   readonly joined?: readonly string[] | undefined;
   /** What the cell must know to show its log: values of secrets, or only the passwords that its definition spells out. */
   readonly hides?: 'secrets' | 'passwords' | undefined;
+  /** Says which values its secrets with a signal had at its start. Absent: it has none. */
+  readonly secretsStamp?: string | undefined;
 }
 
 /** Tells the containers of one instance apart. */

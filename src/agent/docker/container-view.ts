@@ -26,6 +26,7 @@ const names = {
   /** One path in each line. */
   joined: 'skep.joined',
   hides: 'skep.hides',
+  secretsStamp: 'skep.secrets-stamp',
   /** `LINES/BYTES`. One of them may be empty. */
   logLimit: 'skep.log-limit',
 } as const;
@@ -53,6 +54,7 @@ export function labelsOf(identity: ContainerIdentity): Record<string, string> {
     ...(identity.volumes === undefined ? {} : { [names.volumes]: identity.volumes.map(setText).join(' ') }),
     ...(identity.joined === undefined ? {} : { [names.joined]: identity.joined.join('\n') }),
     ...(identity.hides === undefined ? {} : { [names.hides]: identity.hides }),
+    ...(identity.secretsStamp === undefined ? {} : { [names.secretsStamp]: identity.secretsStamp }),
     ...(identity.logLimit && {
       [names.logLimit]: [identity.logLimit.lines, identity.logLimit.bytes].join('/'),
     }),
@@ -121,6 +123,7 @@ export function identityOf(
   const volumes = labels[names.volumes];
   const joined = labels[names.joined];
   const hides = labels[names.hides];
+  const secretsStamp = labels[names.secretsStamp];
   return {
     clusterId,
     cellId,
@@ -137,6 +140,7 @@ export function identityOf(
     ...(volumes ? { volumes: setsOf(volumes) } : {}),
     ...(joined ? { joined: joined.split('\n') } : {}),
     ...(hides ? { hides: hides === 'passwords' ? hides : 'secrets' } : {}),
+    ...(secretsStamp ? { secretsStamp } : {}),
     ...logLimitIn(labels[names.logLimit]),
   };
 }

@@ -71,7 +71,11 @@ export class CellSecrets {
     const uses = usesOf(work);
     if (held.has(uses)) return;
     const [instances] = this.#options.units();
-    const stamp = instances.get(owner)?.assigned?.secretsStamp;
+    // A container that has ended has no assignment of its own.
+    const { secretsStamp: stamp } =
+      instances.get(owner)?.assigned ??
+      [...this.#options.assigned().lrps.values()].find(({ desired }) => desired === work) ??
+      {};
     const values = await this.#fetch([...uses.entries()], signal);
     held.fill(
       await Promise.all(values.map(async (one) => ({ ...one, entries: await entriesOf(one) }))),
@@ -101,17 +105,22 @@ export class CellSecrets {
     const work = this.#workOf(identity);
     // The containers of older releases have no such label.
     const hides = identity.hides ?? (work && this.#hidesOf(work));
-    if (hides === undefined || this.#held.get(owner)?.knows(hides)) return this.hider(owner);
+    if (hides === undefined) return this.hider(owner);
     const refusal = (why: string): SkepError =>
       new SkepError(
         'InvalidStateTransition',
         `its host restarted and forgot the secrets that this log must hide, and ${why}`,
         { hint: `root reads the log with its secrets on ${identity.cellId}: docker logs ${id.slice(0, 12)}` },
       );
-    if (work === undefined) throw refusal('nothing runs there with the same definition now');
-    await this.ensure(owner, work, signal).catch((error: unknown) => {
-      throw refusal(messageOf(error));
-    });
+    if (this.#held.get(owner)?.knows(hides) !== true) {
+      if (work === undefined) throw refusal('nothing runs there with the same definition now');
+      await this.ensure(owner, work, signal).catch((error: unknown) => {
+        throw refusal(messageOf(error));
+      });
+    }
+    const [atStart, known] = [identity.secretsStamp, this.#held.get(owner)?.firstStamp];
+    if (atStart !== undefined && known !== undefined && atStart !== known)
+      throw refusal('a signal has replaced one of them since the container started');
     return this.hider(owner);
   }
 

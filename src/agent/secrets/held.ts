@@ -19,6 +19,8 @@ const noteSchema = z.object({
   names: z.array(z.string()).optional(),
   /** The stamp of the assignment that the files follow. */
   stamp: z.string().optional(),
+  /** The stamp of the first values that it got. It has lost any that were before them. */
+  firstStamp: z.string().optional(),
   /** Signals that the containers have yet to get: `SIGHUP`, or `SIGHUP proxy` for a sidecar. */
   owed: z.array(z.string()),
 });
@@ -30,6 +32,8 @@ const spelledSchema = z.array(
 
 /** Linux starts no program with a longer `NAME=VALUE`. */
 const variableMaxBytes = 131_071;
+
+const replacedMax = 9;
 
 export interface Fetched {
   /** Its place in the list of uses. */
@@ -48,6 +52,8 @@ export class HeldSecrets {
   /** It is written last, so without it the files are not complete. */
   #note: Note | undefined;
   #spelled: readonly Hidden[] = [];
+  /** By file: older values than the one before, whose lines the store of logs may not have read yet. */
+  readonly #replaced = new Map<string, string[]>();
   #hide: Hide | undefined;
 
   constructor(folder: SecretFolder, owner: string) {
@@ -81,6 +87,10 @@ export class HeldSecrets {
     return this.#note?.stamp;
   }
 
+  get firstStamp(): string | undefined {
+    return this.#note?.firstStamp;
+  }
+
   knows(what: 'secrets' | 'passwords'): boolean {
     return what === 'secrets' ? this.#note !== undefined : this.#spelled.length > 0;
   }
@@ -97,7 +107,7 @@ export class HeldSecrets {
       .filter((one) => one.use.kind === 'secret' && !isOnlyAName(one, work))
       .map(({ at, use: { name, ref } }) => ({ file: `${at}`, name, isRef: ref !== undefined }));
     const names = [...new Set(values.flatMap((one) => one.names ?? []))];
-    this.#save({ hidden, names, stamp, owed: [] });
+    this.#save({ hidden, names, stamp, firstStamp: stamp, owed: [] });
   }
 
   /** Returns the signals to send. They are noted first, so that an agent that dies here loses none. */
@@ -108,8 +118,7 @@ export class HeldSecrets {
     this.#save({ hidden: [], ...this.#note, owed });
     for (const one of changed) {
       // The log may still have the value before.
-      if (one.use.kind === 'secret')
-        this.#folder.write(this.#owner, `${one.at}.old`, this.#read(`${one.at}`));
+      if (one.use.kind === 'secret') this.#keepOld(`${one.at}`);
       this.#write(one);
     }
     return owed;
@@ -122,6 +131,7 @@ export class HeldSecrets {
   /** The container with its mounts and variables. */
   addTo(spec: ContainerSpec, uses: readonly KnownUse[]): ContainerSpec {
     const { sidecar } = spec.identity;
+    const secretsStamp = this.firstStamp;
     const files = uses.flatMap((use, at) =>
       use.sidecar === sidecar && (use.env ?? use.ref) === undefined
         ? [
@@ -140,6 +150,7 @@ export class HeldSecrets {
     const fill = this.filler(uses, sidecar);
     return {
       ...spec,
+      identity: { ...spec.identity, ...(secretsStamp && { secretsStamp }) },
       files,
       entrypoint: spec.entrypoint?.map(fill),
       args: spec.args.map(fill),
@@ -179,10 +190,17 @@ export class HeldSecrets {
     this.#folder.remove(this.#owner);
   }
 
-  /** The value and the one before it, or the files of a directory. */
+  #keepOld(file: string): void {
+    const older = [this.#read(`${file}.old`).toString(), ...(this.#replaced.get(file) ?? [])];
+    this.#replaced.set(file, older.slice(0, replacedMax));
+    this.#folder.write(this.#owner, `${file}.old`, this.#read(file));
+  }
+
+  /** The value and those before it, or the files of a directory. */
   #textsOf(file: string): string[] {
     const files = this.#folder.readFolder(this.#owner, `${file}.d`)?.filter((one) => isUtf8(one));
-    return (files ?? [this.#read(file), this.#read(`${file}.old`)]).map((one) => Buffer.from(one).toString());
+    const values = files ?? [this.#read(file), this.#read(`${file}.old`)];
+    return [...values.map((one) => Buffer.from(one).toString()), ...(this.#replaced.get(file) ?? [])];
   }
 
   #read(name: string): Buffer {

@@ -102,3 +102,36 @@ test.each([
   const read = world.runtime.running().map(({ spec }) => identityOf(labelsOf(spec.identity))?.hides);
   expect(read).toEqual([hides]);
 });
+
+test.each([
+  ['1', /got \[secret db\]/],
+  ['2', /forgot the secrets.*a signal has replaced/],
+])('a host that restarts cannot hide a value that a signal has replaced: stamp %s', async (stamp, answer) => {
+  const world = await scene();
+  const { servers } = world;
+  servers.secretsStamp = '1';
+  await world.crash({ secrets: [{ name: 'db', signal: 'SIGHUP' }] });
+  expect(identityOf(labelsOf(world.runtime.containers.get('c1')!.spec.identity))?.secretsStamp).toBe('1');
+  servers.secretsStamp = stamp;
+  servers.claim('web');
+  await world.until(() => servers.actual('web').state === 'RUNNING');
+  await world.restartHost();
+  // The second time the cell has the newest values already.
+  for (const _time of [1, 2]) expect(await world.log()).toMatch(answer);
+});
+
+test('a value stays hidden when several signals have replaced it', async () => {
+  const world = await scene();
+  const { servers } = world;
+  servers.secretsStamp = '1';
+  servers.desire({ guid: 'web', image: 'app', secrets: [{ name: 'db', signal: 'SIGHUP' }] });
+  const instanceGuid = servers.claim('web');
+  await world.until(() => servers.actual('web').state === 'RUNNING');
+  for (const stamp of ['2', '3', '4']) {
+    servers.secret = () => `another ${stamp}`;
+    servers.secretsStamp = stamp;
+    servers.update('web', {});
+    await world.clock.advance(2_000);
+  }
+  expect(await world.log(instanceGuid)).toContain('got [secret db]');
+});
