@@ -7,6 +7,9 @@ RULES_UNIT=$(dirname "$UNIT")/skep-rules.service
 DNS_UNIT=$(dirname "$UNIT")/skep-dns@.service
 PROXY_UNIT=$(dirname "$UNIT")/skep-proxy.service
 SERVICE_UNITS='skep-rules.service skep-dns@1.service skep-dns@2.service'
+IMPATIENT_APT='-o Acquire::Retries=0 -o Acquire::http::Timeout=10 -o Acquire::https::Timeout=10'
+STATIC_BUSYBOX=$ROOT/usr/local/bin/busybox.static
+STEPS_LOSS='set-ups, downloads and callbacks do not work'
 
 # The agent keeps there what it needs for services.
 network_folder() { printf '%s/network' "$(data_folder)"; }
@@ -50,9 +53,36 @@ volume_packages() {
   try_packages 'copies and backups of volumes do not work' rsync:rsync restic:restic ssh:openssh-client
 }
 
-# busybox-static would replace Debian's busybox, which the initramfs uses. That is the admin's choice.
+# The package busybox-static would replace Debian's busybox, which the initramfs uses. So a host with that one gets
+# only the program of the package, under a name that the agent looks for.
 action_packages() {
-  if runs_containers; then try_packages 'set-ups and downloads do not work' busybox:busybox-static; fi
+  if ! runs_containers || have busybox.static; then return 0; fi
+  if ! have busybox; then
+    try_packages "$STEPS_LOSS" busybox:busybox-static
+  elif ! static_busybox && change "copy busybox from the package busybox-static to $STATIC_BUSYBOX"; then
+    APT_OPTIONS=$IMPATIENT_APT
+    if have apt-get && unpack_busybox; then
+      made file "$STATIC_BUSYBOX"
+      put_file "$(find "$WORK/busybox" -type f -path '*/bin/busybox')" "$STATIC_BUSYBOX" 755
+      note "installed $STATIC_BUSYBOX"
+    else
+      note "$STEPS_LOSS here before you install busybox-static"
+    fi
+    APT_OPTIONS=
+  fi
+}
+
+unpack_busybox() (
+  mkdir -p "$WORK/busybox" && cd "$WORK/busybox" || exit 1
+  apt_get download busybox-static || { apt_get update && apt_get download busybox-static; } || exit 1
+  quietly dpkg-deb -x ./busybox-static_*.deb .
+)
+
+remove_busybox() {
+  if was_made file "$STATIC_BUSYBOX" && change "remove $STATIC_BUSYBOX"; then
+    rm -f "$STATIC_BUSYBOX" "$STATIC_BUSYBOX.skep-new"
+    forget file "$STATIC_BUSYBOX"
+  fi
 }
 
 disable_package_service() {
@@ -74,7 +104,7 @@ try_packages() {
     have "${pair%:*}" || absent="$absent ${pair#*:}"
   done
   if [ -z "$absent" ] || ! change "apt-get install$absent"; then return 0; fi
-  APT_OPTIONS='-o Acquire::Retries=0 -o Acquire::http::Timeout=10 -o Acquire::https::Timeout=10'
+  APT_OPTIONS=$IMPATIENT_APT
   # shellcheck disable=SC2086 # a list of names
   if have apt-get && apt_try package $absent; then
     note "installed$absent"

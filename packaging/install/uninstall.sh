@@ -127,6 +127,7 @@ remove_containers() {
 remove_service() {
   step 'Removing the command, the service and the group' 12
   remove_services
+  remove_busybox
   if [ -e "$OPENRC_SCRIPT" ] && [ "$INIT" = openrc ] && change "disable and remove $OPENRC_SCRIPT"; then
     disable_service
     rm -f "$OPENRC_SCRIPT" "$OPENRC_SCRIPT.skep-before" "$OPENRC_SCRIPT.skep-new"

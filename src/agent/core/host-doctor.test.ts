@@ -45,6 +45,8 @@ test('a host that is well has no finding, and no remedy', () => {
 test.each<[string, Partial<HostProbe>, Record<string, string>]>([
   ['all programs for volumes', { lackingPrograms: [] }, {}],
   ['no restic', { lackingPrograms: ['restic'] }, { 'volumes.programs': 'warn' }],
+  ['a static busybox', { busybox: '/bin/busybox' }, {}],
+  ['no static busybox', { busybox: null }, { 'actions.busybox': 'warn' }],
   ['no engine', { engine: { missing: 'ECONNREFUSED' } }, { engine: 'bad' }],
   ['an old engine', { engine: { found: { ...engine, name: 'docker 19.03.1' } } }, { engine: 'warn' }],
   [

@@ -48,6 +48,8 @@ export interface HostProbe {
   readonly lackingPrograms?: readonly string[] | undefined;
   /** Absent: this host runs no containers. */
   readonly volumeFolder?: Found<VolumeFolderFacts> | undefined;
+  /** The path of the static busybox, or null without one. Absent: this host runs no containers. */
+  readonly busybox?: string | null | undefined;
 }
 
 /**
@@ -67,6 +69,7 @@ export function hostChecks(probe: HostProbe, troubles: readonly HostTrouble[] = 
     unitCheck(probe.unit),
     ...(probe.lackingPrograms === undefined ? [] : [programsCheck(probe.lackingPrograms)]),
     ...(probe.volumeFolder === undefined ? [] : [volumeFolderCheck(probe.volumeFolder)]),
+    ...(probe.busybox === undefined ? [] : [busyboxCheck(probe.busybox)]),
   ];
   const rootless = 'found' in probe.engine ? probe.engine.found.rootless : undefined;
   if (rootless === undefined) return checks;
@@ -100,6 +103,14 @@ function programsCheck(names: readonly string[]): Check {
     `apt-get install ${lacking.map(({ debian }) => debian).join(' ')}`,
   );
 }
+
+const busyboxCheck = (path: string | null): Check =>
+  check(
+    'actions.busybox',
+    path === null ? 'warn' : 'ok',
+    path ?? 'there is no static busybox, so this cell runs no set-ups, downloads, uploads or callbacks',
+    'apt-get install busybox-static',
+  );
 
 /** Space and memory have their own checks, with figures. */
 export function troubleChecks(troubles: readonly HostTrouble[]): Check[] {

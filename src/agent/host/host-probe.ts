@@ -25,6 +25,7 @@ import {
 } from '../core/isolation.ts';
 import { isInSwarm } from '../core/swarm.ts';
 import type { VolumeFolderFacts } from '../volumes/core/volume-doctor.ts';
+import { findBusybox } from './step-host.ts';
 import { volumeFolders } from './volume-folders.ts';
 
 export interface HostProbeOptions {
@@ -63,6 +64,7 @@ export async function probeHost(options: HostProbeOptions): Promise<HostProbe> {
     ...host,
     engine: engineFacts,
     lackingPrograms: options.runsContainers ? lackingPrograms() : undefined,
+    busybox: options.runsContainers ? (findBusybox() ?? null) : undefined,
     volumeFolder: options.runsContainers
       ? await find('the directory of the volumes', () => askVolumeFolder(options))
       : undefined,

@@ -152,7 +152,24 @@ describe('the package for actions', () => {
     [{ COMMANDS: 'apt-get', DRY_RUN: '1' }, ['change: apt-get install busybox-static']],
     [{ COMMANDS: 'busybox apt-get', DRY_RUN: '1' }, []],
   ])('with %o', (settings, expected) => {
-    expect(run('action_packages', settings)).toEqual(expected);
+    expect(run('static_busybox() { :; }; action_packages', settings)).toEqual(expected);
+  });
+
+  const dynamic = `static_busybox() { false; }; apt_get() { [ -z "\${OFFLINE:-}" ]; }; made() { :; }
+    was_made() { :; }; forget() { :; }; mkdir -p "$WORK/tools" "$ROOT/usr/local/bin"; PATH=$WORK/tools:$PATH
+    echo 'mkdir bin; echo static >bin/busybox' >"$WORK/tools/dpkg-deb"; chmod +x "$WORK/tools/dpkg-deb"`;
+
+  it("leaves Debian's own busybox installed, and adds the static program until Skep is removed", () => {
+    const path = join(folder, 'usr/local/bin/busybox.static');
+    const said = run(`${dynamic}; action_packages; cat ${path}; remove_busybox; ls "$ROOT/usr/local/bin"`, {
+      COMMANDS: 'busybox apt-get',
+    });
+    expect(said.slice(1)).toEqual([`note: installed ${path}`, 'static', `change: remove ${path}`]);
+  });
+
+  it('says what a host without a network lacks', () => {
+    const said = run(`${dynamic}; action_packages`, { COMMANDS: 'busybox apt-get', OFFLINE: '1' });
+    expect(said.at(-1)).toMatch('callbacks do not work here before you install busybox-static');
   });
 });
 
