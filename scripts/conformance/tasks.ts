@@ -148,7 +148,11 @@ export const taskRetries: Section = {
         'it is left alone, and reported by `skep status`: a later version may understand what this one cannot',
     },
     61: { does: 'A callback is called once with the guid, then the task is gone' },
-    62: { does: 'A callback that answers 4xx or 500 deletes the task all the same' },
+    62: {
+      does: 'A callback that answers 4xx or 500 deletes the task all the same',
+      differs:
+        'it is not sent again either, but the task stays with its result and is a problem. 429 counts as 503',
+    },
     63: { does: 'A callback that answers 503 is tried again' },
     64: { does: 'A callback that always answers 503 or 504 is tried three times; the task stays' },
     65: { does: 'Without RESOLVING recorded no callback is made' },

@@ -34,14 +34,15 @@ export const awaitsCallback = ({ state, completionCallbackUrl, callbackGaveUpAt 
 export const callbackDueAt = ({ state, callbackError, updatedAt }: Calling): Millis =>
   state === 'COMPLETED' && callbackError === undefined ? 0 : updatedAt + callbackRules.againMs;
 
-export const isBusyStatus = (status: number): boolean => status === 503 || status === 504;
+/** Diego's 503 and 504, and what a proxy answers while the receiver restarts or has too much to do. */
+export const isBusyStatus = (status: number): boolean => [429, 502, 503, 504].includes(status);
 
 /** How a round has ended. `unsent`: no cell could ask the receiver. */
 export type RoundEnd =
   | { readonly kind: 'answered'; readonly status: number }
   | { readonly kind: 'failed' | 'unsent'; readonly reason: string };
 
-/** `delivered`: the task is deleted. As in Diego, also after 404 or 500. */
+/** `delivered`: the task is deleted. After any other end it may hold the only copy of the result, so it stays. */
 export function afterRound(
   { firstCompletedAt = 0 }: Calling,
   end: RoundEnd,
@@ -54,7 +55,7 @@ export function afterRound(
   if (isBusyStatus(end.status)) return { next, text };
   if (end.status >= 300 && end.status < 400)
     return { next: 'giveUp', text: `${text}, and Skep follows no redirect` };
-  return { next: 'delivered', text };
+  return { next: end.status < 300 ? 'delivered' : 'giveUp', text };
 }
 
 /** Undefined unless a round has failed. */

@@ -23,7 +23,7 @@ export async function sendCallback(
   return answer;
 }
 
-/** As in Diego, only 503, 504 and silence get another try at once. */
+/** As in Diego, only a busy or silent receiver gets another try at once. */
 export async function sendRound(
   send: SendHttp,
   clock: Clock,

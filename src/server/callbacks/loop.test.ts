@@ -97,7 +97,7 @@ async function scene(answers: Answer[], cells: CellPresence[] = [knowingCell('a'
   };
 }
 
-test.each([200, 404, 500])('[diego 61, 62, 69] after status %i the task is deleted', async (status) => {
+test.each([200, 204])('[diego 61, 69] after status %i the task is deleted', async (status) => {
   const { ended, posts, task, events } = await scene([status]);
   await ended({ result: 'r', annotation: 'note', exitCode: 0, env: [{ name: 'A', value: 'private' }] });
   expect(posts).toMatchObject([{ cellId: 'b', url, state: 'RESOLVING' }]);
@@ -126,6 +126,8 @@ test('[diego 63] 503 is tried again', async () => {
 });
 
 test.each<[Answer, number]>([
+  [429, 3],
+  [502, 3],
   [503, 3],
   [504, 3],
   ['silence', 3],
@@ -153,13 +155,13 @@ test.each<[Answer, number]>([
   },
 );
 
-test('a redirect is given up at once, and the task stays', async () => {
-  const { ended, posts, task } = await scene([308]);
+test.each([308, 401, 404, 500])('[diego 62] %i is given up at once, and the task stays', async (status) => {
+  const { ended, posts, task } = await scene([status]);
   await ended();
   expect(posts).toHaveLength(1);
   expect(task()).toMatchObject({
     callbackGaveUpAt: expect.any(Number),
-    callbackError: expect.stringContaining('308'),
+    callbackError: expect.stringContaining(`${status}`),
   });
 });
 
