@@ -94,7 +94,7 @@ export const networking: Section = {
     },
     330: {
       does: 'A task likewise',
-      differs: 'the same (number 329); a task gets rules through the API or `--like`',
+      differs: 'the same (number 329)',
     },
     331: {
       does: 'Each form of a destination yields its rules; an invalid one fails',

@@ -204,6 +204,11 @@ export const capabilities = {
   },
   // The cell reports them again.
   endedSidecars: { what: 'sidecars that have ended', format: 1, fields: { actual: ['endedSidecars'] } },
+  stepCrashes: {
+    what: 'which step ran out of memory',
+    format: 1,
+    fields: { actual: ['crashCause.step'], task: ['crashCause.step'] },
+  },
   // An older cell would run the command without its steps.
   steps: {
     servers: 'steps',

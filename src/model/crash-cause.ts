@@ -49,6 +49,8 @@ export const crashCauseSchema = z.object({
   code: z.string(),
   /** The sidecar that it happened to. Absent: the main container. */
   sidecar: z.string().max(63).optional(),
+  /** The step that ran out of memory, such as `set-up step 2 (run pip)`. */
+  step: z.string().max(200).optional(),
   /** The exit status of the main process. */
   status: z.number().int().optional(),
   /** The signal that ended it, such as `SIGSEGV`. */

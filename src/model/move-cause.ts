@@ -56,7 +56,9 @@ const phrases = {
 
   'task-expired': () => 'not started within time limit',
   'task-late': ({ minutes }) => `it did not end within ${minutes} minutes`,
-  'task-limit': () => 'it reached its time limit',
+  /** `said` is the step that its cell reported last. */
+  'task-limit': ({ said }) =>
+    `it reached its time limit${said === undefined ? '' : `, last seen at ${said}`}`,
   'task-cell-lost': ({ cellId }) => `cell ${cellId} was lost before it started the task`,
   'task-cell-drained': ({ cellId }) => `cell ${cellId} is being drained and had not started the task`,
   'task-lost': () => 'cell disappeared before completion',

@@ -69,7 +69,7 @@ export const leavesOf = (step: Step | null | undefined): Leaf[] =>
 
 export const allLeaves = ({ setup, main }: WithSteps): Leaf[] => [...leavesOf(setup), ...leavesOf(main)];
 
-function mapLeaves(step: Step, change: (leaf: Leaf) => Leaf): Step {
+export function mapLeaves(step: Step, change: (leaf: Leaf) => Leaf): Step {
   if (isLeaf(step)) return change(step);
   if ('action' in step) return { ...step, action: mapLeaves(step.action, change) };
   return { ...step, actions: step.actions.map((one) => mapLeaves(one, change)) };
@@ -106,7 +106,38 @@ export function leafName(step: Leaf): string {
   if (step.kind === 'download') return `download to ${step.to}`;
   if (step.kind === 'upload') return `upload of ${step.from}`;
   if (step.path === undefined) return 'the command';
-  const [program = '', flag, line = ''] = shownCommand([step.path, ...(step.args ?? [])]);
-  const inner = flag === '-c' && /^[a-z./]/.test(line) ? line.split(' ')[0] : undefined;
-  return `run ${inner ?? program}`.slice(0, 100);
+  const [flag, line = ''] = step.args ?? [];
+  const isOneCommand = /(^|\/)[a-z]*sh$/.test(step.path) && flag === '-c' && !/[;&|\n]/.test(line);
+  // Unlike an argument, the name of a program is no password. An assignment before it may hold one.
+  const names = [isOneCommand ? (line.split(' ')[0] ?? '') : '', step.path];
+  return `run ${names.find((name) => /^[\w./+-]+$/.test(name)) ?? hidden}`.slice(0, 100);
+}
+
+export const inOrder = (actions: readonly Step[]): Step | undefined =>
+  actions.length > 1 ? { kind: 'serial', actions } : actions[0];
+
+/** The steps that run one after the other. */
+export const stepsOf = (tree: Step | undefined): readonly Step[] =>
+  tree?.kind === 'serial' ? tree.actions : tree === undefined ? [] : [tree];
+
+/** Downloads and then commands, as `--download` and `--setup` make them. */
+export const isPlainSetup = (tree: Step | undefined): boolean =>
+  /^(download )*(run )*$/.test(stepsOf(tree).reduce((text, { kind }) => `${text}${kind} `, ''));
+
+/**
+ * New downloads replace the downloads, and new commands the commands. Any other tree is replaced whole.
+ * @param removed the kinds of steps that go in any case
+ */
+export function mergedSetup(
+  before: Step | undefined,
+  given: Step | undefined,
+  removed: readonly string[] = [],
+): Step | undefined {
+  if (!isPlainSetup(before) || !isPlainSetup(given)) return given;
+  const ofKind = (tree: Step | undefined, kind: string) => stepsOf(tree).filter((one) => one.kind === kind);
+  return inOrder(
+    ['download', 'run'].flatMap((kind) =>
+      ofKind(removed.includes(kind) || ofKind(given, kind).length > 0 ? given : before, kind),
+    ),
+  );
 }

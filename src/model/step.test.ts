@@ -61,3 +61,11 @@ test('the refusal of a URL does not quote it', () => {
   const body = { guid: 'job', image: 'job:1', setup: download('ftp://ann:s3cret@files') };
   expect(() => validate(taskSpecSchema, body, 'body')).toThrow(/must begin with http[^3]*$/);
 });
+
+test('a step is named by its program, and a line of several commands by its shell', () => {
+  const programs = ['python3', '/usr/bin/php8.2', 'PW=1'].map((path) => ({ kind: 'run', path }) as const);
+  const lines = ['pip3 install "a"', 'cd /app && make', 'echo a; exit 7'].map((line) => sh(line));
+  expect([...programs, ...lines].map(leafName).join()).toBe(
+    'run python3,run /usr/bin/php8.2,run (hidden),run pip3,run sh,run sh',
+  );
+});

@@ -7,6 +7,7 @@ import type { Mount } from './mount.ts';
 import type { PlacementRules } from './placement.ts';
 import type { SecretUse } from './secret.ts';
 import { placeOf, type SecretId, usesOf } from './secret-use.ts';
+import { mergedSetup } from './step-tree.ts';
 import { type TaskSpec, taskSpecSchema } from './task.ts';
 import { type Place, volumesOf } from './volume-use.ts';
 
@@ -144,6 +145,7 @@ export function changedTask(task: UnnamedTask, change: LikeChange): UnnamedTask 
   const main = args.length > 0 || entrypoint !== undefined ? undefined : task.main;
   return {
     ...overlay({ ...task, env, main }, rest),
+    ...(rest.setup && { setup: mergedSetup(task.setup, rest.setup) }),
     action: {
       ...overlay(task.action, process),
       args: args.length > 0 || entrypoint !== undefined ? args : task.action.args,

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,7 +16,6 @@ afterAll(() => rmSync(directory, { recursive: true }));
 async function unpacked(archive: Buffer | Promise<Buffer>, maxBytes = 2 ** 20): Promise<string[]> {
   const unpacking = {
     file: join(directory, 'a'),
-    to: '/app',
     maxBytes,
     signal: new AbortController().signal,
   };
@@ -37,7 +37,7 @@ describe.each([
   ['tgz', tgzOf],
   ['zip', zipOf],
 ])('%s', (_format, archiveOf) => {
-  test('keeps names, modes and links that stay inside, and drops owners and the setuid bit', async () => {
+  test('keeps names, modes and links, and drops owners and the setuid bit', async () => {
     const entries: Entry[] = [
       { name: '.', type: 'directory' },
       { name: './bin', type: 'directory', mode: 0o555 },
@@ -45,6 +45,7 @@ describe.each([
       { name: 'empty', mode: 0o600 },
       link('lib/up', '../bin'),
       link('whole', '/app/bin'),
+      link('bin/python', '/usr/bin/python3'),
     ];
     expect(await unpacked(archiveOf(entries))).toEqual([
       'bin 755 0',
@@ -52,15 +53,22 @@ describe.each([
       'empty 600 0',
       'lib/up 777 0 ../bin',
       'whole 777 0 /app/bin',
+      'bin/python 777 0 /usr/bin/python3',
     ]);
   });
 
   test.each<[string, Entry[], string]>([
     ['a path that climbs', [{ name: 'a/../../x' }], 'leads outside'],
     ['an absolute path', [{ name: '/etc/x' }], 'leads outside'],
-    ['an absolute link', [link('a', '/application')], 'link that leads outside'],
-    ['a link that climbs', [link('a/b', '../..')], 'link that leads outside'],
-    ['a link that climbs behind another', [link('a', '.'), link('b', 'a/..')], 'link that leads outside'],
+    ['a file below an absolute link', [link('a', '/etc'), { name: 'a/x' }], 'below a link'],
+    ['a link below a link that climbs', [link('a/b', '../..'), link('a/b/c/d', 'x')], 'below a link'],
+    ['a file in the place of a link', [link('a', '/etc/passwd'), { name: './a' }], 'there twice'],
+    [
+      'a directory in the place of a link',
+      [link('a', '/etc'), { name: 'a', type: 'directory' }],
+      'there twice',
+    ],
+    ['a link in the place of the directory itself', [link('.', '/etc')], 'leads outside'],
     ['a file below a link', [link('a', 'b'), { name: 'a/x' }], 'below a link'],
     ['a link in the place of a directory', [{ name: 'a/x' }, link('a', 'b')], 'there twice'],
     [
@@ -81,6 +89,9 @@ test('a hard link must name a file of the archive, and a device is refused', asy
   expect(await unpacked(tarOf(hard('./a')))).toEqual(['a 644 0', 'b 644 0 a']);
   await expect(unpacked(tarOf(hard('../a')))).rejects.toThrow('leads outside');
   await expect(unpacked(tarOf(hard('c')))).rejects.toThrow('hard link to no file');
+  await expect(unpacked(tarOf([link('c', '/etc/passwd'), ...hard('c')]))).rejects.toThrow(
+    'hard link to no file',
+  );
   await expect(unpacked(tarOf([{ name: 'a', type: 'block-device' }]))).rejects.toThrow(
     'is no file, directory',
   );
@@ -105,4 +116,20 @@ test.each([0xff, 0x39])('a directory with a damaged size is refused: %d', async 
   const sum = tar.subarray(0, 512).reduce((all, one) => all + one);
   tar.write(`${sum.toString(8).padStart(6, '0')}\0`, 148);
   await expect(unpacked(tar)).rejects.toThrow('impossible size');
+});
+
+test.each(['gnu', 'pax'])('a sparse file of a %s tar is named as such', async (format) => {
+  const make = `truncate -s 1M holes && echo x >>holes && tar cS --format=${format} holes`;
+  await expect(unpacked(execFileSync('sh', ['-c', make], { cwd: directory }))).rejects.toThrow(
+    'without --sparse',
+  );
+});
+
+test.each([
+  [8, 1, 'has a password'],
+  [10, 12, 'compressed with another method than deflate'],
+])('a sound zip that Skep cannot read is not called damaged: byte %d', async (at, value, words) => {
+  const zip = await zipOf([{ name: 'a', content: 'x' }]);
+  zip[zip.indexOf('PK\x01\x02') + at] = value;
+  await expect(unpacked(zip)).rejects.toThrow(new RegExp(`^"a" in the archive .*${words}`));
 });

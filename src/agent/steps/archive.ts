@@ -8,7 +8,7 @@ import { crc32, createGunzip } from 'node:zlib';
 import { extract, type Headers, pack } from 'tar-stream';
 import yauzl, { type Entry, type Options, type ZipFile } from 'yauzl';
 import { messageOf } from '../../base/core/errors.ts';
-import { ArchiveCheck, type ArchiveEntry } from './core/archive-entries.ts';
+import { ArchiveCheck, type ArchiveEntry, wrong } from './core/archive-entries.ts';
 import { StepError } from './core/step-error.ts';
 
 interface Found extends ArchiveEntry {
@@ -19,8 +19,6 @@ interface Found extends ArchiveEntry {
 
 interface Unpacking {
   readonly file: string;
-  /** The directory in the container. */
-  readonly to: string;
   readonly maxBytes: number;
   readonly signal: AbortSignal;
 }
@@ -48,7 +46,8 @@ async function* tarEntries(file: string, isCompressed: boolean): AsyncGenerator<
     for await (const entry of tar) {
       const { name, type, size = 0, mode = 0o644, linkname, mtime, pax } = entry.header as TarHeader;
       allowed = read + size + headerMaxBytes;
-      const isSparse = Object.keys(pax ?? {}).some((key) => key.startsWith('GNU.sparse.'));
+      // tar-stream has no name for the type that GNU tar gives a sparse file.
+      const isSparse = type === null || Object.keys(pax ?? {}).some((key) => key.startsWith('GNU.sparse.'));
       const kind = isSparse ? 'sparse' : type === 'contiguous-file' ? 'file' : `${type}`;
       // tar-stream would wait for ever for the end of such an entry.
       if (type === 'directory' ? size !== 0 : !Number.isSafeInteger(size) || size < 0)
@@ -91,6 +90,9 @@ async function* zipEntries(file: string): AsyncGenerator<Found> {
       // Programs on Unix write UTF-8 without saying so.
       const flags = entry.generalPurposeBitFlag | (isUnix ? 0x800 : 0);
       const name = yauzl.getFileNameLowLevel(flags, entry.fileNameRaw, entry.extraFields, isUnix);
+      if (entry.isEncrypted()) throw wrong(name, 'has a password, which Skep cannot use');
+      if (![0, 8].includes(entry.compressionMethod))
+        throw wrong(name, 'is compressed with another method than deflate');
       const type = name.endsWith('/') ? 'directory' : (unixTypes[mode >> 12] ?? 'other');
       const size = entry.uncompressedSize;
       if (type !== 'file' && size > linkMaxBytes) throw new Error('a link or a directory in it is too long');
@@ -122,33 +124,35 @@ async function entriesOf(file: string): Promise<AsyncGenerator<Found>> {
 }
 
 async function eachEntry(
-  { file, to, maxBytes, signal }: Unpacking,
+  { file, maxBytes, signal }: Unpacking,
   take: (entry: ArchiveEntry | undefined, found: Found) => Promise<void>,
-): Promise<void> {
-  const check = new ArchiveCheck(to, maxBytes);
+): Promise<ArchiveCheck> {
+  const check = new ArchiveCheck(maxBytes);
   for await (const found of await entriesOf(file)) {
     signal.throwIfAborted();
     await take(check.admit(found), found);
   }
+  return check;
 }
 
 async function skip({ content }: Found, signal: AbortSignal): Promise<void> {
   for await (const _chunk of content) signal.throwIfAborted();
 }
 
-/** Reads all of it. Throws `StepError` with the reason when it may not be unpacked. */
-export async function checkArchive(unpacking: Unpacking): Promise<void> {
+/** Reads all of it, and returns its directories. Throws `StepError` with the reason when it may not be unpacked. */
+export async function checkArchive(unpacking: Unpacking): Promise<string[]> {
   let entries = 0;
   try {
-    await eachEntry(unpacking, (_entry, found) => {
+    const { directories } = await eachEntry(unpacking, (_entry, found) => {
       entries += 1;
       return skip(found, unpacking.signal);
     });
+    if (entries === 0) throw new StepError('the archive is empty');
+    return directories;
   } catch (error) {
     if (error instanceof StepError || unpacking.signal.aborted) throw error;
     throw new StepError(`the archive is damaged: ${messageOf(error)}`);
   }
-  if (entries === 0) throw new StepError('the archive is empty');
 }
 
 /** The largest time that a header of tar has room for. */

@@ -51,7 +51,8 @@ function cell(limits: Partial<typeof transferLimits> = {}) {
   const claimed = new Set<string | undefined>();
   const runner = {
     async call({ input }: Call, verb: string, number?: string) {
-      if (input) unpacked.push(/content \w+/.exec((await buffer(input)).toString())?.[0] ?? '');
+      if (input && verb === 'unpack')
+        unpacked.push(/content \w+/.exec((await buffer(input)).toString())?.[0] ?? '');
       return verb === 'claim' && !claimed.has(number) && claimed.add(number) ? 'first' : '';
     },
     async *output() {

@@ -3,6 +3,7 @@ import { createHash, type Hash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { rm, stat, statfs } from 'node:fs/promises';
 import { join, posix } from 'node:path';
+import { Readable } from 'node:stream';
 import { goDuration } from '../../api/lrps/steps-text.ts';
 import type { Clock } from '../../base/clock.ts';
 import { writeDurably } from '../../base/durable.ts';
@@ -62,6 +63,18 @@ function redirected(url: string, location: string, { checksum }: DownloadStep): 
   return next.href;
 }
 
+/** @param stranger the user of the step, if it could not write to the directory before */
+function withRemedy(error: unknown, to: string, stranger: string | undefined): unknown {
+  if (!(error instanceof StepError)) return error;
+  if (error.message.includes('Read-only file system'))
+    return new StepError(`${to} is read-only: mount a tmpfs or a volume there, such as --tmpfs ${to}:exec`);
+  if (stranger !== undefined && error.message.includes('Permission denied'))
+    return new StepError(
+      `user ${stranger} may not write to ${to}: unpack into a new directory outside of mounts, or give the step another user`,
+    );
+  return error;
+}
+
 export class Transfers {
   readonly #options: Options;
   readonly #cache: DownloadCache;
@@ -87,7 +100,9 @@ export class Transfers {
           this.#tries(one, () => this.#fetch(one, step, key), true),
         );
       await this.#inTurn(key, waiting.signal, fetch);
-      await this.#limited(this.#downloads, waiting, (transfer) => this.#unpack(transfer, step));
+      const unpack = () => this.#limited(this.#downloads, waiting, (one) => this.#unpack(one, step));
+      // One archive at a time, so that none adds a link after another one has looked for links.
+      await this.#inTurn(place.containerId, waiting.signal, unpack);
     });
   }
 
@@ -226,11 +241,21 @@ export class Transfers {
   async #unpack(transfer: Transfer, { to: given, user }: DownloadStep): Promise<void> {
     const { runner } = this.#options;
     const to = posix.resolve(given);
-    await checkArchive({ ...transfer, to });
+    const directories = await checkArchive(transfer);
     const owner = await runner.call({ ...transfer, user }, 'directory', to);
-    if (/^\d+:\d+$/.test(owner))
-      await runner.call({ ...transfer, user: owner.replace(/^\d+/, '0') }, 'give', to, owner);
-    await runner.call({ ...transfer, user, input: plainTar({ ...transfer, to }) }, 'unpack', to);
+    const [, stranger] = /^(\d+):\d+$/.exec(owner) ?? [];
+    try {
+      if (stranger !== undefined)
+        await runner.call({ ...transfer, user: owner.replace(/^\d+/, '0') }, 'give', to, owner);
+      // An earlier archive may have left a link that leads outside. Nothing is outside of the root directory.
+      if (directories.length > 0 && to !== '/') {
+        const input = Readable.from(Buffer.from(`${directories.join('\n')}\n`));
+        await runner.call({ ...transfer, user, input }, 'links', to);
+      }
+      await runner.call({ ...transfer, user, input: plainTar(transfer) }, 'unpack', to);
+    } catch (error) {
+      throw withRemedy(error, to, stranger);
+    }
   }
 
   async #send(

@@ -61,9 +61,12 @@ export async function failureOf(
   const { outcome, open } = nextSteps(work, (await readJournal(tools, container.id)).progress, 0, 0);
   if (outcome?.isFailed === false) return undefined;
   // Without an outcome, something ended the container during a step.
-  const during = `${open.map(({ name }) => name).join(', ')}: ${exitReason({ ...container, oomKilled: false })}`;
-  const reason = outcome?.error ?? during;
-  if (container.oomKilled) return { reason: `${reason} (out of memory)`, cause };
+  const running = open.map(({ name }) => name).join(', ');
+  const reason = outcome?.error ?? `${running}: ${exitReason({ ...container, oomKilled: false })}`;
+  if (container.oomKilled) {
+    const step = (outcome?.step ?? running).slice(0, 200);
+    return { reason: `${reason} (out of memory)`, cause: { ...cause, ...(step !== '' && { step }) } };
+  }
   // The last line of output helps only when a process has failed.
   const line = [reason, outcome?.status !== undefined && cause.line ? cause.line : []].flat().join(': ');
   return { reason, cause: { ...cause, code: 'step-failed', said: reason, line: line.slice(0, 400) } };
@@ -72,9 +75,19 @@ export async function failureOf(
 const sizeText = (bytes: number): string =>
   bytes < 2 ** 20 ? `${Math.ceil(bytes / 1_024)}K` : `${(bytes / 2 ** 20).toFixed(1)}M`;
 
+/** A shell has its own use for `${NAME}`, but in a URL it can only be a reference. */
+function filledUrl(url: string, fill: (text: string) => string): string {
+  for (const [whole, name] of url.matchAll(/\$\{([\w.-]+)\}/g))
+    if (fill(whole) === whole)
+      throw new StepError(
+        `its URL has ${whole}, but no secret has that reference: add --secret NAME,ref=${name}`,
+      );
+  return fill(url);
+}
+
 function filled(step: Leaf, fill: (text: string) => string): Leaf {
-  if (step.kind === 'download') return { ...step, from: fill(step.from) };
-  if (step.kind === 'upload') return { ...step, to: fill(step.to) };
+  if (step.kind === 'download') return { ...step, from: filledUrl(step.from, fill) };
+  if (step.kind === 'upload') return { ...step, to: filledUrl(step.to, fill) };
   const env = step.env?.map(({ name, value }) => ({ name, value: fill(value) }));
   return { ...step, args: step.args?.map(fill), env };
 }
@@ -206,7 +219,7 @@ export class TreeRun {
 
   async #work(open: OpenStep, { cancel }: Worker): Promise<void> {
     const { cell, container, work } = this.#options;
-    const step = filled(open.step, this.#fill);
+    const { step } = open;
     const place = this.#placeOf(open, AbortSignal.any([this.#signal, cancel.signal]));
     const outcome = await this.#outcomeOf(step, place).catch((error: unknown): Outcome => {
       const why = cell.secrets.errorHider(container.identity.instanceGuid, work)(messageOf(error));
@@ -216,7 +229,8 @@ export class TreeRun {
     this.#rest.end();
   }
 
-  async #outcomeOf(step: Leaf, place: StepPlace): Promise<Outcome> {
+  async #outcomeOf(given: Leaf, place: StepPlace): Promise<Outcome> {
+    const step = filled(given, this.#fill);
     if (step.kind !== 'run') return await this.#transfer(step, place);
     const status = await this.#insist(() => this.#options.tools.run(place, step));
     return status === 0 ? { isFailed: false } : { isFailed: true, error: exitText(status), status };

@@ -27,7 +27,7 @@ function exitedText(cause: CrashCause): string {
 
 /** The kernel may have killed only a child. Then the main process ends with a status of its own. */
 function outOfMemoryText(cause: CrashCause, count: number): string {
-  const text = `out of memory${count < 2 ? '' : ` ${often(count)}`}`;
+  const text = `out of memory${count < 2 ? '' : ` ${often(count)}`}${cause.step === undefined ? '' : ` in ${cause.step}`}`;
   if (cause.status === undefined || cause.status === killedStatus) return text;
   return `${text}, then ${exitedText(cause)}`;
 }

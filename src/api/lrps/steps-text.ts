@@ -1,6 +1,7 @@
-/** A tree of steps in one line, for plans, diffs and details. Each field shows, so that each change does. */
+/** A tree of steps in one line, for plans, diffs and details. Each field shows, so that each change is found. */
 import { shellWord } from '../../base/core/text.ts';
-import { childrenOf, isLeaf, type Leaf, type Step } from '../../model/step-tree.ts';
+import { hidden } from '../../model/shown-command.ts';
+import { childrenOf, isLeaf, type Leaf, mapLeaves, type Step, stepsOf } from '../../model/step-tree.ts';
 
 /** As Diego prints it: `500ms`, `2s`, `5m0s`. */
 export function goDuration(ms: number): string {
@@ -34,7 +35,28 @@ function innerText(step: Step): string {
   return `emitProgress${optionsText({ start, success, failure })} ${inner}`;
 }
 
-export const stepsText = (tree: Step): string =>
-  tree.kind === 'serial' && tree.actions.length > 1
-    ? tree.actions.map(innerText).join(', then ')
-    : innerText(tree);
+export const stepsText = (tree: Step): string => stepsOf(tree).map(innerText).join(', then ');
+
+/** A plan lands in the log of a CI job. The path of a URL stays, because it names the version. */
+const withoutLogin = (url: string): string =>
+  url.replace(/(?<=\/\/)[^/?#]*@/, `${hidden}@`).replace(/\?.+/s, `?${hidden}`);
+
+const withoutLogins = (tree: Step): Step =>
+  mapLeaves(tree, (step) => {
+    if (step.kind === 'download') return { ...step, from: withoutLogin(step.from) };
+    return step.kind === 'upload' ? { ...step, to: withoutLogin(step.to) } : step;
+  });
+
+/** What a plan says of two trees that differ. It leaves out the equal steps at both ends. */
+export function changedStepsText(before: Step | undefined, after: Step | undefined): [string, string] {
+  const [old, fresh] = [[...stepsOf(before)], [...stepsOf(after)]];
+  const textAt = (steps: readonly Step[], at: number) => steps.slice(at).slice(0, 1).map(innerText).join();
+  // One step stays on each side, so an added step has a neighbour that shows its place.
+  for (const at of [0, -1])
+    while (Math.min(old.length, fresh.length) > 1 && textAt(old, at) === textAt(fresh, at))
+      for (const steps of [old, fresh]) steps.splice(at, 1);
+  const textOf = (steps: readonly Step[]) =>
+    steps.map(withoutLogins).map(innerText).join(', then ') || 'none';
+  const [was, is] = [textOf(old), textOf(fresh)];
+  return [was, was === is ? 'the same, with another login or query' : is];
+}

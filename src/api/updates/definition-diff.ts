@@ -14,7 +14,7 @@ import { withoutSidecars } from '../../model/sidecar-use.ts';
 import { mountFacts } from '../../model/volume-use.ts';
 import { shownEnv } from '../lrps/hidden-values.ts';
 import { healthcheckText, optionFacts } from '../lrps/option-facts.ts';
-import { stepsText } from '../lrps/steps-text.ts';
+import { changedStepsText, stepsText } from '../lrps/steps-text.ts';
 import type { Difference } from '../status/plan-shapes.ts';
 
 /**
@@ -67,10 +67,14 @@ function ownDifferences(before: Defined, after: Defined): Difference[] {
   const same = Object.entries(before).filter(([name]) => meansTheSame(name as keyof Defined, before, after));
   const [old, fresh] = [factsOf(before), factsOf({ ...after, ...Object.fromEntries(same) })];
   const fields = new Set([...fresh.keys(), ...old.keys()]);
+  const textsOf = (field: string): [string | undefined, string | undefined] => {
+    if (field === 'set-up') return changedStepsText(before.setup, after.setup);
+    return field === 'steps' ? changedStepsText(before.main, after.main) : [old.get(field), fresh.get(field)];
+  };
   return [...fields]
     .filter((field) => old.get(field) !== fresh.get(field))
     .sort((a, b) => rankOf(a) - rankOf(b))
-    .map((field) => ({ field, ...shortened(old.get(field), fresh.get(field)) }));
+    .map((field) => ({ field, ...shortened(...textsOf(field)) }));
 }
 
 const fieldTexts = new Map([

@@ -12,12 +12,12 @@ export interface ServiceFlags {
   readonly service?: string;
   readonly alias?: readonly string[];
   readonly nameInstances?: boolean;
-  readonly mayReach?: readonly string[];
-  readonly egress?: readonly string[];
+  readonly mayReach?: readonly string[] | undefined;
+  readonly egress?: readonly string[] | undefined;
 }
 
 export function withServiceFlags(command: Command): Command {
-  return command
+  command
     .option(
       '-p, --port <port>',
       'publish a port of the container: 8080:80 on port 8080 of every host, 80 on a free port of its own host; may be repeated',
@@ -35,7 +35,12 @@ export function withServiceFlags(command: Command): Command {
     )
     .option('--service <name>', 'its name for other containers (default: NAME)')
     .option('--alias <name>', 'one more such name; may be repeated', collect)
-    .option('--name-instances', 'give each instance a name, too: 0.NAME, 1.NAME')
+    .option('--name-instances', 'give each instance a name, too: 0.NAME, 1.NAME');
+  return withReachFlags(command);
+}
+
+export function withReachFlags(command: Command): Command {
+  return command
     .option('--may-reach <app>', 'let its containers reach this application, too; may be repeated', collect)
     .option(
       '--egress <rule>',

@@ -54,3 +54,23 @@ test('a plan has words for it, and a viewer gets none of them', () => {
   ]);
   expect(differences.map(hiddenDifference).map(differenceText)).toEqual(['set-up (hidden) → (hidden)']);
 });
+
+test('a plan has only the steps that differ, without the login and the query of a URL', () => {
+  const planOf = (...urls: string[]) => {
+    const [before, after] = urls.map((url) =>
+      buildDesired({ setup: serial(sh('a'), download(url), sh('b')) }),
+    );
+    return differencesOf(before as never, after as never).map(differenceText);
+  };
+  expect(planOf('http://bob:s3cret@a/1?t=s3cret', 'http://a/2?t=${TOKEN}')).toEqual([
+    'set-up download http://(hidden)@a/1?(hidden) to /app → download http://a/2?(hidden) to /app',
+  ]);
+  expect(planOf('http://a/1?old', 'http://a/1?new')).toEqual([
+    'set-up download http://a/1?(hidden) to /app → the same, with another login or query',
+  ]);
+});
+
+test('a set-up that could only change its own shell is refused', () => {
+  for (const line of ['cd /tmp', 'export A=1', '. venv/bin/activate'])
+    expect(() => setupOf({ setup: [line] })).toThrow('has no effect on the steps after it');
+});

@@ -1,7 +1,16 @@
 /** `--download`, `--setup` and `--upload`: the usual trees of steps. */
 import type { Command } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
-import type { DownloadStep, RunStep, Step, UploadStep } from '../../model/step-tree.ts';
+import {
+  type DownloadStep,
+  inOrder,
+  isPlainSetup,
+  mergedSetup,
+  type RunStep,
+  type Step,
+  stepsOf,
+  type UploadStep,
+} from '../../model/step-tree.ts';
 
 export interface StepFlags {
   readonly download?: readonly string[];
@@ -43,6 +52,11 @@ function parseSetup(text: string): RunStep {
   const [path = '', ...args] = text.trim().split(/ +/);
   if (path === '') throw wrong('--setup', "a command such as 'pip install -r requirements.txt'");
   const isPlain = /^[\w./-]+( [\w ./:,=@%+-]*)?$/.test(text.trim());
+  if (isPlain && ['cd', 'export', 'source', '.', 'umask'].includes(path))
+    throw new SkepError('InvalidRequest', `--setup: ${path} has no effect on the steps after it`, {
+      field: '--setup',
+      hint: `join the commands, as in --setup '${path} … && make', or use --dir or -e`,
+    });
   return isPlain ? { kind: 'run', path, args } : { kind: 'run', path: 'sh', args: ['-c', text] };
 }
 
@@ -52,9 +66,6 @@ function parseUpload(text: string): UploadStep {
     throw wrong('--upload', 'a file and a URL, such as /out/report.pdf=https://files.example/reports');
   return { kind: 'upload', from, to, ...(put && { method: 'PUT' }) };
 }
-
-const inOrder = (actions: readonly Step[]): Step | undefined =>
-  actions.length > 1 ? { kind: 'serial', actions } : actions[0];
 
 export function setupOf({ download = [], setup = [] }: StepFlags): { readonly setup?: Step } {
   const tree = inOrder([...download.map(parseDownload), ...setup.map(parseSetup)]);
@@ -66,9 +77,6 @@ export const uploadsOf = (uploads: readonly string[] | undefined): { readonly ma
     ? {}
     : { main: { kind: 'serial', actions: [{ kind: 'run' }, ...uploads.map(parseUpload)] } };
 
-const stepsOf = (tree: Step | undefined): readonly Step[] =>
-  tree?.kind === 'serial' ? tree.actions : tree === undefined ? [] : [tree];
-
 /**
  * The set-up after `skep update`. Downloads and commands are replaced each by themselves. Null: none.
  * @param removed the kinds of steps that `--no-…` names
@@ -79,10 +87,7 @@ export function changedSetup(
   removed: readonly string[],
 ): Step | null {
   const replaced = new Set([...removed, ...stepsOf(given).map(({ kind }) => kind)]);
-  const isFromFlags = /^(download )*(run )*$/.test(
-    stepsOf(before).reduce((text, { kind }) => `${text}${kind} `, ''),
-  );
-  if (!isFromFlags && replaced.size < 2)
+  if (!isPlainSetup(before) && replaced.size < 2)
     throw new SkepError(
       'InvalidRequest',
       'its set-up is a tree of steps, of which flags cannot change a part',
@@ -90,7 +95,5 @@ export function changedSetup(
         hint: 'change it where it was written, or replace all of it: add --no-download --no-setup',
       },
     );
-  const all = [...stepsOf(before).filter(({ kind }) => !replaced.has(kind)), ...stepsOf(given)];
-  const kept = isFromFlags ? all : stepsOf(given);
-  return inOrder(['download', 'run'].flatMap((one) => kept.filter(({ kind }) => kind === one))) ?? null;
+  return mergedSetup(before, given, removed) ?? null;
 }

@@ -3,6 +3,7 @@
 import { expect, test, vi } from 'vitest';
 import { buildDesired, buildTask } from '../../../test/kit/builders.ts';
 import { cliScene, runningPut } from '../../../test/kit/cli/cli-scene.ts';
+import { serial } from '../../../test/kit/steps/steps.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId, InstanceGuid, ProcessGuid, TaskGuid } from '../../model/ids.ts';
@@ -282,5 +283,26 @@ test('a task says which sidecars it lacks, and none is like a sidecar', async ()
   expect(tasks()).toEqual([]);
   expect((await skep('task run -d --like db -- id'.split(' '))).err).toContain(
     'without the sidecars of db (vpn)',
+  );
+});
+
+test('as in an update, --setup keeps the downloads of the service, and --download its commands', async () => {
+  const download = (from: string) => ({ kind: 'download', from, to: '/app' }) as const;
+  const run = (path: string) => ({ kind: 'run', path, args: [] }) as const;
+  await service({ setup: serial(download('http://a/1'), run('make')) });
+  expect((await like('--like', 'db', '--setup', 'mine')).setup).toEqual(
+    serial(download('http://a/1'), run('mine')),
+  );
+  expect((await like('--like', 'db', '--download', 'http://a/2:/app')).setup).toEqual(
+    serial(download('http://a/2'), run('make')),
+  );
+});
+
+test('a task gets network rules from flags, unless it has those of a service', async () => {
+  await service();
+  const own = await like('own', 'job:1', '--egress', 'none', '--may-reach', 'shop');
+  expect(own.service).toEqual({ egress: [], mayReach: ['shop'] });
+  expect((await skep('task run -d --like db --egress none'.split(' '))).err).toContain(
+    'with its network rules',
   );
 });

@@ -16,6 +16,7 @@ import { tellInterrupt, tellTimeout } from '../follow.ts';
 import type { Host } from '../io.ts';
 import { findTask } from '../lookup.ts';
 import { type PlacementFlags, placementOf, withPlacementFlags } from '../lrps/placement-flags.ts';
+import { type ServiceFlags, serviceFieldsOf, withReachFlags } from '../lrps/service-flags.ts';
 import { inFlags, type SpecFlags, specOf, withSpecFlags } from '../lrps/spec-flags.ts';
 import { uploadsOf, withUploadFlag } from '../lrps/step-flags.ts';
 import { confirm } from '../prompt.ts';
@@ -23,7 +24,7 @@ import { checkInteractive, joinTask } from './interactive.ts';
 import { passOn, TaskOutput } from './output.ts';
 import { type WatchOptions, watchTask } from './watch.ts';
 
-interface RunFlags extends SpecFlags, PlacementFlags, WaitFlags {
+interface RunFlags extends SpecFlags, PlacementFlags, WaitFlags, Pick<ServiceFlags, 'mayReach' | 'egress'> {
   readonly app?: string;
   readonly resultFile?: string;
   readonly callback?: string;
@@ -85,7 +86,7 @@ export function taskRunCommand(host: Host): Command {
     .option('--callback <url>', 'POST its end and its result there, then delete it; implies --detach')
     .option('--app <app>', 'the application whose volumes and services it uses (default: default)');
   withSpecFlags(withUploadFlag(command));
-  withPlacementFlags(command);
+  withPlacementFlags(withReachFlags(command));
   withWaitFlags(command);
   command.addHelpText('after', runManual).action(() => {
     const input = inputOf(command);
@@ -130,11 +131,15 @@ function inputOf(command: Command): Input {
   const names = typed.includes('--')
     ? command.args.length - (typed.length - 1 - typed.indexOf('--'))
     : Number(isFirst);
-  if (names > 1 || flags.app !== undefined) {
-    throw new SkepError('InvalidRequest', '--like takes the image and the application from the service', {
-      field: '--like',
-      hint: 'skep task run [NAME] --like SERVICE -- COMMAND',
-    });
+  if (names > 1 || (flags.app ?? flags.mayReach ?? flags.egress) !== undefined) {
+    throw new SkepError(
+      'InvalidRequest',
+      '--like takes the image and the application from the service, with its network rules',
+      {
+        field: '--like',
+        hint: 'skep task run [NAME] --like SERVICE -- COMMAND',
+      },
+    );
   }
   const name = names === 1 ? command.args[0] : undefined;
   return { name, source: { like: flags.like }, args: command.args.slice(names), flags };
@@ -156,6 +161,7 @@ async function create(cli: Cli, { name, source, args, flags }: Input): Promise<T
       guid: name ?? '',
       ...source,
       ...(flags.app !== undefined && { domain: flags.app }),
+      ...serviceFieldsOf({ mayReach: flags.mayReach, egress: flags.egress }),
       ...fields,
     };
     return (await inFlags(client.call('desireTask', { body }, { signal }))).task;

@@ -1,8 +1,9 @@
 /** The converger's table for tasks. */
 import { describe, expect, test } from 'vitest';
-import { buildState, buildTask, builtAt } from '../../../test/kit/builders.ts';
+import { buildCell, buildState, buildTask, builtAt } from '../../../test/kit/builders.ts';
 import { defaults } from '../../model/defaults.ts';
-import type { MoveCode } from '../../model/move-cause.ts';
+import type { InstanceGuid } from '../../model/ids.ts';
+import { type MoveCode, moveText } from '../../model/move-cause.ts';
 import type { Task } from '../../model/task.ts';
 import { serverKey } from '../../store/core/keys.ts';
 import { converge } from './converge.ts';
@@ -51,6 +52,21 @@ describe('a RUNNING task', () => {
   test('on a living cell is left alone, however long it takes', () => {
     const task = buildTask({ state: 'RUNNING', cellId: 'a', attempt: 'x' });
     expect(verdict(task, pendingEnd * 2)).toEqual({ what: 'nothing', due: [] });
+  });
+  test('that reaches its time limit names the step that its cell reported', () => {
+    const task = buildTask({
+      state: 'RUNNING',
+      cellId: 'a',
+      attempt: 'x',
+      startedAt: builtAt,
+      timeLimitMs: 500,
+    });
+    const steps = [{ instanceGuid: 'x' as InstanceGuid, step: 'step 2 (upload of /out)' }];
+    const state = buildState({ tasks: [task], cells: [buildCell('a', { steps })] });
+    const { decisions } = converge({ state, scope: fullScope(), now: soon });
+    expect(decisions.map(({ because }) => moveText(because))).toEqual([
+      'it reached its time limit, last seen at step 2 (upload of /out)',
+    ]);
   });
   test('[diego 54] on a lost cell fails and is never run again', () => {
     const task = buildTask({ state: 'RUNNING', cellId: 'lost', attempt: 'x' });

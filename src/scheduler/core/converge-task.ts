@@ -3,6 +3,7 @@
  * start yet, another cell may take it.
  */
 
+import { stepOn } from '../../model/cell.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import type { MoveCause, MoveCode } from '../../model/move-cause.ts';
@@ -94,12 +95,17 @@ function pendingInside(state: ConvergeContext['state'], task: Versioned<Task>, d
 /** A cell ends a command inside an instance by itself, and needs this long to report it with its output. */
 const cellFirstMs = 60_000;
 
-function withinLimit({ now }: ConvergeContext, task: Versioned<Task>, verdict: TaskVerdict): TaskVerdict {
+function withinLimit(
+  { state, now }: ConvergeContext,
+  task: Versioned<Task>,
+  verdict: TaskVerdict,
+): TaskVerdict {
   const { startedAt, timeLimitMs, inside } = task.value;
   if (startedAt === undefined || timeLimitMs === undefined || verdict.decision !== undefined) return verdict;
   const endsAt = startedAt + timeLimitMs + (inside === undefined ? 0 : cellFirstMs);
-  if (endsAt <= now) return { decision: fail(task, 'task-limit'), pending: false };
-  return { pending: false, dueAt: Math.min(endsAt, verdict.dueAt ?? endsAt) };
+  if (endsAt > now) return { pending: false, dueAt: Math.min(endsAt, verdict.dueAt ?? endsAt) };
+  const step = stepOn(state.cells, task.value.cellId, task.value.attempt);
+  return { decision: fail(task, 'task-limit', step), pending: false };
 }
 
 /** A running task never moves. It runs to its end, or until the drain of its cell reaches its deadline. */
@@ -132,8 +138,8 @@ function givenUpAt(
   return member.lostAt === undefined ? now + 1_000 : member.lostAt + runPatienceMs;
 }
 
-function fail(task: Versioned<Task>, code: MoveCode): TaskDecision {
-  return { kind: 'failTask', task, because: { code, cellId: task.value.cellId } };
+function fail(task: Versioned<Task>, code: MoveCode, said?: string): TaskDecision {
+  return { kind: 'failTask', task, because: { code, cellId: task.value.cellId, ...(said && { said }) } };
 }
 
 function lost(task: Versioned<Task>): TaskDecision {

@@ -6,6 +6,7 @@ import { CellNetwork } from '../../../src/agent/cell-network.ts';
 import type { CellParts } from '../../../src/agent/cell-parts.ts';
 import { findBusybox } from '../../../src/agent/host/step-host.ts';
 import { withStandIn } from '../../../src/agent/steps/stand-in.ts';
+import { crashText } from '../../../src/api/lrps/crash-text.ts';
 import { systemClock as clock } from '../../../src/base/node/system-clock.ts';
 import { systemRng as rng } from '../../../src/base/node/system-rng.ts';
 import type { DesiredLrpInput } from '../../../src/model/desired-lrp.ts';
@@ -14,7 +15,7 @@ import { desireTask, taskSpecSchema } from '../../../src/model/task.ts';
 import { docker, testImage } from '../../kit/cells/docker.ts';
 import { longTest } from '../../kit/long-run.ts';
 import { recordingLog } from '../../kit/recording-log.ts';
-import { tarOf, tgzOf, zipOf } from '../../kit/steps/archives.ts';
+import { type Entry, tarOf, tgzOf, zipOf } from '../../kit/steps/archives.ts';
 import { type DockerCell, dockerCell, until } from '../../kit/steps/docker-cell.ts';
 import { type FileServer, fileServer, sumOf } from '../../kit/steps/file-server.ts';
 import { codependent, parallel, serial, sh, timeout, tried } from '../../kit/steps/steps.ts';
@@ -110,7 +111,7 @@ longTest('a step and its output outlive the agent, and the next agent learns its
   cell.startAgent();
   expect(await cell.ended('alone')).toMatchObject({
     exitCode: 7,
-    failureReason: 'step 2 (run echo): Exited with status 7',
+    failureReason: 'step 2 (run sh): Exited with status 7',
     crashCause: { code: 'step-failed' },
     output: ['once', 'begun', 'alone'],
   });
@@ -131,9 +132,10 @@ longTest('an image with one static program and no shell gets downloads and runs 
     const setup = serial(
       { kind: 'download', from, to: '/data' },
       { kind: 'run', path: '/cat', args: ['/data/link'] },
+      sh('echo "a b" | /cat'),
     );
     const task = await cell.task('bare', { ...onHost, ...command('/data/link'), image, setup });
-    expect([task.failureReason, task.output]).toEqual([undefined, ['unpacked', 'unpacked']]);
+    expect([task.failureReason, task.output]).toEqual([undefined, ['unpacked', 'a b', 'unpacked']]);
   } finally {
     await docker('rmi', '-f', image);
   }
@@ -182,6 +184,10 @@ longTest('a missing program, directory or user fails its step with the reason', 
   expect(await reasonOf('directory', sh('true', { dir: '/no' }))).toMatch(/cannot enter the directory \/no/);
   expect(await reasonOf('user', sh('true', { user: 'nobody-here' }))).toMatch(/nobody-here/);
   const to = files.serve('/never', (response) => response.end());
+  expect(await reasonOf('reference', { kind: 'download', from: `${to}?t=\${NOPE}`, to: '/app' })).toMatch(
+    'its URL has ${NOPE}, but no secret has that reference: add --secret NAME,ref=NOPE',
+  );
+  expect(await reasonOf('folder', { kind: 'upload', from: '/tmp', to })).toMatch('/tmp is a directory');
   expect(await reasonOf('file', { kind: 'upload', from: '/no', to })).toMatch(
     /payload: there is no file \/no/,
   );
@@ -277,6 +283,7 @@ longTest('a step that runs out of memory says so, and the next one does not run'
   );
   const task = await cell.task('memory', { memoryMb: 16, main });
   expect(task.failureReason).toMatch(/out of memory/);
+  expect(crashText(task.crashCause)).toBe('out of memory in step 2 (run tail)');
   expect(task.output).toEqual(['before']);
 });
 
@@ -320,4 +327,79 @@ longTest('a download reaches a sidecar, and the instance runs after its set-up',
   const [main = ''] = await cell.containers('skep.guid=beside', 'skep.kind=lrp');
   await until(async () => (await docker('logs', main)) === 'from-sidecar');
   expect(lrp().crashCount).toBe(0);
+});
+
+const unpacks = async (name: string, ...entries: Entry[]) =>
+  ({ kind: 'download', from: files.serve(`/${name}.tar`, await tarOf(entries)), to: '/app' }) as const;
+
+longTest('an archive keeps links that lead outside, and no later one writes through them', async () => {
+  const link = (name: string, linkname: string): Entry => ({ name, type: 'symlink', linkname });
+  const venv = await unpacks(
+    'venv',
+    link('bin/sh', '/bin/sh'),
+    link('bin/out', '../../www'),
+    link('page', '/www/index.html'),
+  );
+  const over = await unpacks('over', { name: 'page', content: 'replaced\n' });
+  const below = await unpacks('below', { name: 'bin/out/deep/x' });
+  const mode = await unpacks('mode', { name: 'bin/out', type: 'directory', mode: 0o700 });
+  const state = 'ls -ld /www; ls /www; cat /www/index.html';
+  const task = await cell.task('links', {
+    ...onHost,
+    main: serial(
+      sh(`(${state}) >/tmp/before`),
+      venv,
+      over,
+      tried(mode),
+      tried(below),
+      { kind: 'run', path: '/app/bin/sh', args: ['-c', `(${state}) | cmp /tmp/before && cat /app/page`] },
+      below,
+    ),
+  });
+  const reason =
+    'step 7 (download to /app): Downloading failed: /app/bin/out is a link, and Skep unpacks nothing through a link';
+  expect(task.output).toEqual(['replaced', `! ${reason}`]);
+});
+
+longTest('a download to a directory that its user cannot write says what to do', async () => {
+  const setup = await unpacks('unwritten', hello);
+  const reasonOf = async (guid: string, more: object) =>
+    (await cell.task(guid, { ...onHost, setup, ...more })).failureReason;
+  expect(await reasonOf('read-only', { readOnly: true })).toMatch(
+    '/app is read-only: mount a tmpfs or a volume',
+  );
+  const foreign = { tmpfs: [{ path: '/app', options: 'mode=755' }], action: { kind: 'run', user: 'app' } };
+  expect(await reasonOf('foreign', foreign)).toMatch('user 1000 may not write to /app: ');
+});
+
+longTest('[diego 168, 170, 171, 172, 173, 174, 175] one tree has each kind of step', async () => {
+  const messages = { startMessage: 'begins', successMessage: 'done', failureMessagePrefix: 'broke' };
+  const reported = (action: Step): Step => tried({ kind: 'emitProgress', action, ...messages });
+  const polite = sh(`trap 'echo cancelled; exit 0' TERM; touch /tmp/up; ${forever}`);
+  const endless = files.serve('/endless', (response) => response.writeHead(200).write('x'));
+  const named = await unpacks('named', hello);
+  const task = await cell.task('kinds', {
+    ...onHost,
+    main: serial(
+      reported({ ...named, from: `${named.from}?token=s3cret`, artifact: 'app' }),
+      reported(parallel(sh('exit 1'), sh('sleep 0.5; exit 2'))),
+      reported(codependent(serial(polite, sh('echo no')), sh('until [ -e /tmp/up ]; do sleep 0.1; done'))),
+      timeout(
+        10_000,
+        parallel(sh('exit 3'), { kind: 'download', from: `${endless}?token=s3cret`, to: '/app' }),
+      ),
+      sh('echo no'),
+    ),
+  });
+  const reason = 'exceeded 10s timeout; step 7 (run exit): Exited with status 3';
+  expect(task).toMatchObject({ failureReason: reason, exitCode: 3 });
+  // The two streams are not in order with each other.
+  expect(Object.groupBy(task.output, (line) => (line.startsWith('!') ? 'stderr' : 'stdout'))).toEqual({
+    stdout: ['begins', 'Downloading app...', 'Downloaded app (2K)', 'done', 'begins', 'begins', 'cancelled'],
+    stderr: [
+      '! broke: step 2 (run exit): Exited with status 1; step 3 (run sh): Exited with status 2',
+      '! broke: Codependent step exited',
+    ],
+  });
+  await until(() => files.requestsOf('/endless')[0]?.response.closed);
 });

@@ -60,7 +60,7 @@ async function survivesTheAgent(net: NetworkHosts): Promise<void> {
     'sh',
     'run.sh',
   ]);
-  for (const words of ['ps', 'why web']) await shows(net, words, 'set-up step 2 (run echo)');
+  for (const words of ['ps', 'why web']) await shows(net, words, 'set-up step 2 (run sh)');
   await net.signalAgent('h2', 'KILL');
   await net.rig.must('h2', 'docker exec $(docker ps -qf label=skep.guid=web) touch /tmp/go');
   await net.startAgent('h2');

@@ -18,29 +18,32 @@ const pathMaxChars = 4_096;
 const namesMaxChars = 32 * 2 ** 20;
 const blockBytes = 512;
 
-const wrong = (name: string, why: string): StepError =>
+export const wrong = (name: string, why: string): StepError =>
   new StepError(`${JSON.stringify(name.slice(0, 200))} in the archive ${why}`);
 
-const partsOf = (path: string): string[] => path.split('/').filter((part) => part !== '' && part !== '.');
+const isUsable = (path: string): boolean => path.length <= pathMaxChars && !/[\0\n]/.test(path);
 
 export class ArchiveCheck {
-  readonly #top: readonly string[];
   readonly #maxBytes: number;
   readonly #types = new Map<string, string>();
   #bytes = 0;
   #entries = 0;
   #chars = 0;
 
-  /** @param directory where the archive is unpacked */
-  constructor(directory: string, maxBytes: number) {
-    this.#top = partsOf(directory);
+  constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
+  }
+
+  /** All that the entries name or lie in. A parent comes before its children. */
+  get directories(): string[] {
+    return [...this.#types].flatMap(([path, type]) => (type === 'directory' ? path : []));
   }
 
   /** The entry as it is unpacked. Undefined: it is the directory itself. Throws `StepError`. */
   admit({ name, type, size, mode, target = '' }: ArchiveEntry): ArchiveEntry | undefined {
     const path = this.#pathOf(name);
     this.#count(type === 'file' ? size : 0);
+    if (type === 'sparse') throw wrong(name, 'is a sparse file: pack it without --sparse');
     if (!['file', 'directory', 'symlink', 'link'].includes(type))
       throw wrong(name, 'is no file, directory or link');
     if (path === '' && type === 'directory') return undefined;
@@ -48,8 +51,8 @@ export class ArchiveCheck {
     const linked = type === 'link' ? this.#pathOf(target, name) : target;
     if (type === 'link' && (this.#types.get(linked) !== 'file' || linked === path))
       throw wrong(name, 'is a hard link to no file of the archive');
-    if (type === 'symlink' && !this.#staysInside(path, target))
-      throw wrong(name, 'is a link that leads outside the directory');
+    // A symbolic link may lead anywhere, as those of a Python venv do, because nothing is written through it.
+    if (type === 'symlink' && (target === '' || !isUsable(target))) throw wrong(name, 'has no usable target');
     this.#note(name, path, type === 'link' ? 'file' : type);
     // The user must be able to fill a directory, and no file gets the setuid bit.
     const rights = (mode & 0o777) | (type === 'directory' ? 0o700 : 0);
@@ -57,8 +60,8 @@ export class ArchiveCheck {
   }
 
   #pathOf(text: string, name = text): string {
-    if (text.length > pathMaxChars || /[\0\n]/.test(text)) throw wrong(name, 'has no usable name');
-    const parts = partsOf(text);
+    if (!isUsable(text)) throw wrong(name, 'has no usable name');
+    const parts = text.split('/').filter((part) => part !== '' && part !== '.');
     if (text.startsWith('/') || parts.includes('..')) throw wrong(name, 'leads outside the directory');
     return parts.join('/');
   }
@@ -68,16 +71,6 @@ export class ArchiveCheck {
     this.#bytes += Math.max(1, Math.ceil(size / blockBytes)) * blockBytes;
     if (this.#bytes > this.#maxBytes) throw tooLarge('the archive unpacks to', this.#maxBytes);
     if (++this.#entries > entriesMax) throw new StepError(`the archive has more than ${entriesMax} files`);
-  }
-
-  /** `..` counts only at the beginning: behind another link it could lead anywhere. */
-  #staysInside(path: string, target: string): boolean {
-    if (target === '' || target.length > pathMaxChars || /[\0\n]/.test(target)) return false;
-    const parts = partsOf(target);
-    const ups = parts.lastIndexOf('..') + 1;
-    if (parts.slice(0, ups).some((part) => part !== '..')) return false;
-    if (target.startsWith('/')) return ups === 0 && this.#top.every((part, at) => parts[at] === part);
-    return ups < path.split('/').length;
   }
 
   /** A path keeps its type, so nothing is ever written through a link of the archive. */

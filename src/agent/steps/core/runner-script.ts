@@ -54,11 +54,17 @@ pack_variables() {
 }
 
 # The shell would prefer a program of busybox to that of the image, so this searches PATH itself.
+# An image without sh gets that of busybox.
 launch() {
   [ $# -gt 0 ] || fail 127 'skep: the image has no command, and none was given'
   skep_program=$1 skep_rest=$PATH:
   shift
   while [ "\${skep_program#*/}" = "$skep_program" ]; do
+    if [ -z "$skep_rest" ] && [ "$skep_program" = sh ]; then
+      set -- sh "$@"
+      skep_program=$skep_box
+      break
+    fi
     [ -n "$skep_rest" ] || fail 127 "skep: \${skep_program%% *}: executable file not found in \\$PATH"
     skep_file=\${skep_rest%%:*}/$skep_program skep_rest=\${skep_rest#*:}
     if [ -f "$skep_file" ] && [ -x "$skep_file" ]; then skep_program=$skep_file; fi
@@ -200,9 +206,17 @@ do_give() {
   box chown "$2" . 2>/dev/null || { box chgrp "\${2#*:}" . && box chmod g+rwx .; }
 }
 
+# links PATH: fails if a line of its input names a link below PATH. tar replaces a link to a file, but enters one to a directory.
+do_links() {
+  while IFS= read -r skep_line; do
+    [ ! -L "$1/$skep_line" ] || fail 1 "$1/$skep_line is a link, and Skep unpacks nothing through a link"
+  done
+}
+
 do_unpack() { exec "$skep_box" tar -x -o -f - -C "$1"; }
 
 do_read() {
+  [ ! -d "$1" ] || fail 1 "$1 is a directory: pack it into one file first"
   [ -f "$1" ] || fail 1 "there is no file $1"
   exec "$skep_box" cat "$1"
 }

@@ -42,6 +42,7 @@ test('[diego 170] serial stops at the first failure, and a cancel reaches only t
   expect(failing.end('b', 3)).toEqual({
     isFailed: true,
     error: 'step 2 (run b): Exited with status 3',
+    step: 'step 2 (run b)',
     status: 3,
   });
   const cancelled = tree({ main: timeout(2_000, serial(a, tried(b), c)) });

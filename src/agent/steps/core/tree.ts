@@ -21,6 +21,8 @@ const outcomeSchema = z.object({
   error: z.string().optional(),
   /** The exit status of the process that failed. */
   status: z.number().optional(),
+  /** The name of the step with that status. */
+  step: z.string().optional(),
 });
 export type Outcome = z.infer<typeof outcomeSchema>;
 
@@ -102,7 +104,11 @@ export function nextSteps(work: WithSteps, progress: Progress, now: number, grac
 export function stepEnded(progress: Progress, { number, name }: OpenStep, outcome: Outcome): Progress {
   const record = progress[number];
   if (record === undefined || record.outcome !== undefined) return progress;
-  const named = outcome.error === undefined ? outcome : { ...outcome, error: `${name}: ${outcome.error}` };
+  const named = {
+    ...outcome,
+    ...(outcome.error !== undefined && { error: `${name}: ${outcome.error}` }),
+    ...(outcome.status !== undefined && { step: name }),
+  };
   return {
     ...progress,
     [number]: { ...record, outcome: record.cancelledAt === undefined ? named : cancelled },
@@ -112,8 +118,8 @@ export function stepEnded(progress: Progress, { number, name }: OpenStep, outcom
 function joined(outcomes: readonly Outcome[]): Outcome {
   if (!outcomes.some(({ isFailed }) => isFailed)) return succeeded;
   const error = outcomes.flatMap((one) => one.error ?? []).join('; ');
-  const status = outcomes.find((one) => one.status !== undefined)?.status;
-  return { isFailed: true, ...(error !== '' && { error }), ...(status !== undefined && { status }) };
+  const ofProcess = outcomes.find(({ status }) => status !== undefined);
+  return { ...ofProcess, isFailed: true, ...(error !== '' && { error }) };
 }
 
 class Walk {

@@ -5,6 +5,7 @@ import { watchText } from '../../../api/images/watch-text.ts';
 import { asleepWords, autoscaleText, isAsleep } from '../../../api/lrps/autoscale-text.ts';
 import { shownEnv } from '../../../api/lrps/hidden-values.ts';
 import { healthcheckText, optionFacts } from '../../../api/lrps/option-facts.ts';
+import type { TaskView } from '../../../api/lrps/row-shapes.ts';
 import { sidecarsText } from '../../../api/lrps/sidecar-text.ts';
 import { stepsText } from '../../../api/lrps/steps-text.ts';
 import { serviceDifferences } from '../../../api/services/service-diff.ts';
@@ -74,13 +75,14 @@ function sidecarLines(own: Sidecar): readonly (TextLine | undefined)[] {
   ];
 }
 
-export function taskLines(task: Task, context: PageContext): readonly TextLine[] {
+export function taskLines(task: TaskView, context: PageContext): readonly TextLine[] {
   const { state, failed, createdAt, startedAt, firstCompletedAt } = task;
   const ended = firstCompletedAt !== undefined;
   const outcome = !ended ? state : failed ? `${state}: failed` : `${state}: succeeded`;
   const ran = startedAt === undefined ? undefined : (firstCompletedAt ?? context.now) - startedAt;
   return present([
     { key: 'state', text: outcome, role: failed ? 'bad' : ended ? 'ok' : 'strong' },
+    fact('step', task.step),
     fact('failure', task.failureReason, 'bad'),
     fact('exit code', task.exitCode === undefined ? undefined : String(task.exitCode)),
     fact('result', task.result),

@@ -1,6 +1,7 @@
 /** Describes the record of an instance as lines of keys and values. */
 
 import { type ContainerSample } from '../../../api/cells/stats-shapes.ts';
+import type { InstanceView } from '../../../api/lrps/row-shapes.ts';
 import { endedSidecarsText } from '../../../api/lrps/sidecar-text.ts';
 import { formatBytes } from '../../../base/core/text.ts';
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
@@ -12,7 +13,7 @@ import type { TextLine } from '../text-line.ts';
 import { updateOf } from '../updates/running.ts';
 import { gap, heading, timeText } from './lines.ts';
 
-export function factLines(record: ActualLrp, context: PageContext): readonly TextLine[] {
+export function factLines(record: InstanceView, context: PageContext): readonly TextLine[] {
   const { state, presence, netInfo, retire } = record;
   const bad = state === 'CRASHED' || presence === 'SUSPECT';
   const word = presence === 'ORDINARY' ? stateName(state) : `${stateName(state)}, ${presence}`;
@@ -22,6 +23,7 @@ export function factLines(record: ActualLrp, context: PageContext): readonly Tex
   const lines: (TextLine | undefined)[] = [
     { key: 'state', text: `${word} since ${timeText(record.since, context)}`, role: bad ? 'bad' : 'strong' },
     healthLine(record),
+    fact('step', record.step),
     // Otherwise all instances of the LRP have the same one.
     fact(
       'definition',
