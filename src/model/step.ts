@@ -53,45 +53,56 @@ const run = z
     message: 'must name the program that gets args',
   });
 
+const notAList = 'must be one step: put a list into {kind: serial, actions: […]}';
+const notAStep = 'must be a step, such as {kind: run, path: make}';
+const kinds = 'must be run, download, upload, serial, parallel, codependent, timeout, try or emitProgress';
+
 const tree: z.ZodType<Step> = z.lazy(() =>
-  z.discriminatedUnion('kind', [
-    run,
-    z.strictObject({
-      kind: z.literal('download'),
-      from: url,
-      to: path,
-      checksum: checksum.optional(),
-      ...transfer,
-    }),
-    z.strictObject({
-      kind: z.literal('upload'),
-      from: path,
-      to: url,
-      method: z.enum(['POST', 'PUT']).optional(),
-      ...transfer,
-    }),
-    z.strictObject({
-      kind: z.enum(['serial', 'parallel', 'codependent']),
-      actions: z.array(tree).min(1, 'must have at least one step'),
-    }),
-    z.strictObject({
-      kind: z.literal('timeout'),
-      action: tree,
-      timeoutMs: z
-        .number()
-        .int()
-        .min(1)
-        .max(2 ** 31 - 1),
-    }),
-    z.strictObject({ kind: z.literal('try'), action: tree }),
-    z.strictObject({
-      kind: z.literal('emitProgress'),
-      action: tree,
-      startMessage: message,
-      successMessage: message,
-      failureMessagePrefix: message,
-    }),
-  ]),
+  z.discriminatedUnion(
+    'kind',
+    [
+      run,
+      z.strictObject({
+        kind: z.literal('download'),
+        from: url,
+        to: path,
+        checksum: checksum.optional(),
+        ...transfer,
+      }),
+      z.strictObject({
+        kind: z.literal('upload'),
+        from: path,
+        to: url,
+        method: z.enum(['POST', 'PUT']).optional(),
+        ...transfer,
+      }),
+      z.strictObject({
+        kind: z.enum(['serial', 'parallel', 'codependent']),
+        actions: z.array(tree).min(1, 'must have at least one step'),
+      }),
+      z.strictObject({
+        kind: z.literal('timeout'),
+        action: tree,
+        timeoutMs: z
+          .number()
+          .int()
+          .min(1)
+          .max(2 ** 31 - 1),
+      }),
+      z.strictObject({ kind: z.literal('try'), action: tree }),
+      z.strictObject({
+        kind: z.literal('emitProgress'),
+        action: tree,
+        startMessage: message,
+        successMessage: message,
+        failureMessagePrefix: message,
+      }),
+    ],
+    {
+      error: ({ input }) =>
+        Array.isArray(input) ? notAList : typeof input === 'object' && input ? kinds : notAStep,
+    },
+  ),
 );
 
 /** It goes level by level, because the schema would follow a deep tree until the stack is full. */

@@ -13,6 +13,7 @@ import { crashBackoffMs } from '../../model/restart-policy.ts';
 import type { Container } from './container.ts';
 import { exitReason } from './exit-reason.ts';
 import { lastOutput } from './health.ts';
+import { restartedText, wasRestarted } from './restarted.ts';
 import { type Parts } from './sidecars.ts';
 
 /** An instance that ended by itself or never ran, before the servers know it. */
@@ -40,7 +41,9 @@ export interface InstanceView extends Parts {
   /** The engine has listed its containers since the cell first heard of this instance. */
   readonly looked: boolean;
   /** This agent follows the steps of that container. Health checks begin when they are ready. */
-  readonly steps?: { readonly containerId: string; readonly isReady: boolean } | undefined;
+  readonly steps?:
+    | { readonly containerId: string; readonly startedAt?: number | undefined; readonly isReady: boolean }
+    | undefined;
   readonly crash: Crash | undefined;
   /** Restarts by this cell alone, while no server answered. */
   readonly localRestart: Pick<Crash, 'count' | 'reason' | 'cause'> | undefined;
@@ -146,7 +149,10 @@ function nextWanted(seen: InstanceView, actual: ActualLrp): InstanceStep {
     case 'exited':
       return { kind: 'crash', container, reason: health?.verdict ?? exitReason(container) };
     case 'running':
-      if (seen.steps?.containerId === container.id && !seen.steps.isReady) return none;
+      if (seen.steps?.containerId === container.id) {
+        if (wasRestarted(seen.steps, container)) return stop(seen, container, restartedText);
+        if (!seen.steps.isReady) return none;
+      }
       if (health === undefined) return { kind: 'watch', container };
       return health.verdict === undefined ? none : stop(seen, container, health.verdict);
   }

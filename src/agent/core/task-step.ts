@@ -12,6 +12,7 @@ import { startFailure } from '../../model/start-failure.ts';
 import { hasSteps } from '../../model/step-tree.ts';
 import type { Task, TaskOutcome } from '../../model/task.ts';
 import type { Container } from './container.ts';
+import { restartedText, wasRestarted } from './restarted.ts';
 
 /** What the cell knows about one attempt. */
 export interface TaskView {
@@ -43,8 +44,8 @@ export interface TaskView {
   readonly foreign: boolean;
   /** It has ended, and the servers keep its record. So its container stays too, for its log. */
   readonly isKept: boolean;
-  /** This agent carries out the steps of its container. */
-  readonly isFollowed?: boolean | undefined;
+  /** This agent carries out the steps of its container, which it saw so. */
+  readonly followed?: Container | undefined;
   /** It is interactive, and its client has disconnected. */
   readonly isLeft?: boolean | undefined;
 }
@@ -95,8 +96,10 @@ export function nextTaskStep(seen: TaskView, now: Millis): TaskStep {
       if (!seen.own) return { kind: 'fail', reason: 'agent restarted before the task started' };
       return seen.started ? { kind: 'fail', reason: 'failed to run container' } : unstarted;
     case 'running':
+      if (seen.followed !== undefined && wasRestarted(seen.followed, container))
+        return { kind: 'stop', containerId: container.id, graceMs: leftGraceMs, because: restartedText };
       if (!hasLostClient(seen))
-        return hasSteps(seen.assigned) && !seen.isFollowed
+        return hasSteps(seen.assigned) && seen.followed === undefined
           ? { kind: 'follow', container, task: seen.assigned }
           : none;
       return { kind: 'stop', containerId: container.id, graceMs: leftGraceMs, because: leftReason };

@@ -41,6 +41,13 @@ export interface StepPlace extends InContainer {
   readonly diskMb: number;
 }
 
+interface RunOptions {
+  /** All its output goes to standard error. */
+  readonly isAside: boolean;
+  /** It gets the signals that tell a program to reload, such as SIGHUP. */
+  readonly reloads: boolean;
+}
+
 /** One text for each container, which outlives the agent. */
 interface Journal {
   read(containerId: string): Promise<string | undefined>;
@@ -58,7 +65,7 @@ export interface StepTools {
   asSleeper(spec: ContainerSpec, seconds: number): ContainerSpec;
   readonly emptyImage: Commands['emptyImage'];
   /** Starts the process unless it has begun, and returns its exit status. When the signal aborts, it runs on. */
-  run(place: StepPlace, step: RunStep): Promise<number>;
+  run(place: StepPlace, step: RunStep, how: RunOptions): Promise<number>;
   /** A process that has not begun then never does. */
   signal(place: StepPlace, name: 'TERM' | 'KILL'): Promise<void>;
   /** Returns the size of the archive in bytes. */

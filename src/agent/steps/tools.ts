@@ -76,14 +76,18 @@ export async function stepTools(options: ToolsOptions): Promise<StepTools> {
       args: [`${seconds}`],
       files: [mount],
     }),
-    async run(place, { path, args = [], dir = '', user, env, resourceLimits, suppressLogOutput }) {
+    async run(
+      place,
+      { path, args = [], dir = '', user, env, resourceLimits, suppressLogOutput },
+      { isAside, reloads },
+    ) {
       const words =
         path === undefined ? await commands.ofContainer(place.containerId, place.signal) : [path, ...args];
       const how = [
         `${place.number}`,
         dir,
         `${resourceLimits?.nofile ?? ''}`,
-        suppressLogOutput ? 'quiet' : '',
+        `${suppressLogOutput ? 'quiet' : isAside ? 'aside' : ''},${reloads ? 'reloads' : ''}`,
       ];
       const status = await runner.call({ ...place, user, env }, 'run', ...how, ...words);
       if (/^\d{1,3}$/.test(status)) return Number(status);

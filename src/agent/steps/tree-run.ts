@@ -7,12 +7,20 @@ import type { KnownCause } from '../../model/crash-cause.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { exitText } from '../../model/exit-status.ts';
-import type { DownloadStep, Leaf, UploadStep } from '../../model/step-tree.ts';
+import {
+  childrenOf,
+  type DownloadStep,
+  type Leaf,
+  leavesOf,
+  type Step,
+  type UploadStep,
+} from '../../model/step-tree.ts';
 import type { Task } from '../../model/task.ts';
 import { clipReason } from '../../model/workload.ts';
 import type { CellParts } from '../cell-parts.ts';
 import type { Container } from '../core/container.ts';
 import { exitReason } from '../core/exit-reason.ts';
+import { restartedText, wasRestarted } from '../core/restarted.ts';
 import { StepError } from './core/step-error.ts';
 import {
   type Line,
@@ -29,6 +37,8 @@ const journalSchema = z.object({
   progress: progressSchema,
   /** The first process has got its last order. */
   isOver: z.boolean().optional(),
+  /** Of the container. A restart ends its steps, and deletes the marks that keep them from running twice. */
+  startedAt: z.number().optional(),
 });
 type Journal = z.infer<typeof journalSchema>;
 
@@ -58,7 +68,10 @@ export async function failureOf(
   work: Work,
   cause: KnownCause,
 ): Promise<StepsFailure | undefined> {
-  const { outcome, open } = nextSteps(work, (await readJournal(tools, container.id)).progress, 0, 0);
+  const journal = await readJournal(tools, container.id);
+  if (wasRestarted(journal, container))
+    return { reason: restartedText, cause: { code: 'step-failed', line: restartedText } };
+  const { outcome, open } = nextSteps(work, journal.progress, 0, 0);
   if (outcome?.isFailed === false) return undefined;
   // Without an outcome, something ended the container during a step.
   const running = open.map(({ name }) => name).join(', ');
@@ -67,10 +80,22 @@ export async function failureOf(
     const step = (outcome?.step ?? running).slice(0, 200);
     return { reason: `${reason} (out of memory)`, cause: { ...cause, ...(step !== '' && { step }) } };
   }
-  // The last line of output helps only when a process has failed.
-  const line = [reason, outcome?.status !== undefined && cause.line ? cause.line : []].flat().join(': ');
-  return { reason, cause: { ...cause, code: 'step-failed', said: reason, line: line.slice(0, 400) } };
+  const line = `${reason}${detailOf(work, outcome, reason, cause.line)}`.slice(0, 400);
+  return { reason, cause: { ...cause, code: 'step-failed', said: reason, line } };
 }
+
+/** Diego's reasons for a timeout and for codependent name no step. The last line of output helps when a process has failed. */
+function detailOf(work: Work, outcome: Outcome | undefined, reason: string, lastLine = ''): string {
+  const { status, step } = outcome ?? {};
+  if (step === undefined) return '';
+  if (status === undefined) return reason.includes(step) ? '' : `: ${step}`;
+  if (lastLine === '' || lastLine.includes(step)) return '';
+  return `${[work.setup, work.main].some(hasNeighbours) ? '; last output' : ''}: ${lastLine}`;
+}
+
+const hasNeighbours = (step: Step | undefined): boolean =>
+  step !== undefined &&
+  (['parallel', 'codependent'].includes(step.kind) || childrenOf(step).some(hasNeighbours));
 
 const sizeText = (bytes: number): string =>
   bytes < 2 ** 20 ? `${Math.ceil(bytes / 1_024)}K` : `${(bytes / 2 ** 20).toFixed(1)}M`;
@@ -99,6 +124,8 @@ function failureText(step: Leaf, why: string): string {
     return `Downloading${step.artifact ? ` ${step.artifact}` : ''} failed: ${why}`;
   return `Failed to upload payload${step.artifact ? ` for ${step.artifact}` : ''}: ${why}`;
 }
+
+const isCommand = (step: Leaf): boolean => step.kind === 'run' && step.path === undefined;
 
 interface Worker {
   readonly cancel: AbortController;
@@ -146,21 +173,23 @@ export class TreeRun {
     const graceMs = 'stopGraceMs' in work ? work.stopGraceMs : defaults.stopGraceMs;
     const journal = await readJournal(tools, container.id);
     let { progress } = journal;
+    const { startedAt } = container;
+    if (wasRestarted(journal, container)) return await this.#stop();
     if (journal.isOver) return onNext(nextSteps(work, progress, cell.clock.now(), graceMs));
     this.#fill = await cell.secrets.filler(container.identity.instanceGuid, work, this.#signal);
     await this.#catchUp(progress, graceMs);
-    for (let stored = JSON.stringify({ progress }); !this.#signal.aborted; ) {
+    for (let stored = JSON.stringify({ progress, startedAt }); !this.#signal.aborted; ) {
       for (const [open, outcome] of this.#ended.splice(0)) progress = stepEnded(progress, open, outcome);
       const next = nextSteps(work, progress, cell.clock.now(), graceMs);
       progress = next.progress;
-      const text = JSON.stringify({ progress });
+      const text = JSON.stringify({ progress, startedAt });
       if (text !== stored) await tools.journal.write(container.id, text);
       stored = text;
       for (const line of next.lines) await this.#say(line);
       if (next.outcome !== undefined) {
         await this.#end(next.outcome);
         onNext(next);
-        return await tools.journal.write(container.id, JSON.stringify({ progress, isOver: true }));
+        return await tools.journal.write(container.id, JSON.stringify({ progress, startedAt, isOver: true }));
       }
       for (const open of next.open) this.#drive(open);
       onNext(next);
@@ -186,15 +215,32 @@ export class TreeRun {
     // The output of a process says why it failed, and that of a task may be piped.
     if (error !== undefined && status === undefined) await this.#say({ stream: 'stderr', text: error });
     const how = isFailed ? (status ?? 1) : work.main ? 0 : 'command';
-    await this.#insist(() => tools.end({ containerId: container.id, signal: this.#signal }, how));
+    await this.#insist(() => tools.end({ containerId: container.id, signal: this.#signal }, how)).catch(
+      async (failure: unknown) => {
+        // A step has deleted the files through which the first process takes its orders.
+        if (!(failure instanceof StepError)) throw failure;
+        await this.#stop();
+      },
+    );
+  }
+
+  async #stop(): Promise<void> {
+    const { cell, container } = this.#options;
+    await cell.runtime.stop(container.id, { graceMs: retryMs, signal: this.#signal });
   }
 
   /** A line that cannot be written is no reason to fail. */
-  async #say(line: Line): Promise<void> {
+  async #say({ stream, text, isSetup = false }: Line): Promise<void> {
     const { tools, container } = this.#options;
+    const line = { stream: this.#isAside(isSetup) ? 'stderr' : stream, text } as const;
     await this.#insist(() => tools.say({ containerId: container.id, signal: this.#signal }, line)).catch(() =>
       this.#signal.throwIfAborted(),
     );
+  }
+
+  /** The output of a task may be a dump, and that of its set-up is no part of it. */
+  #isAside(isSetup: boolean): boolean {
+    return isSetup && this.#options.container.identity.kind === 'task';
   }
 
   #drive(open: OpenStep): void {
@@ -221,7 +267,7 @@ export class TreeRun {
     const { cell, container, work } = this.#options;
     const { step } = open;
     const place = this.#placeOf(open, AbortSignal.any([this.#signal, cancel.signal]));
-    const outcome = await this.#outcomeOf(step, place).catch((error: unknown): Outcome => {
+    const outcome = await this.#outcomeOf(open, place).catch((error: unknown): Outcome => {
       const why = cell.secrets.errorHider(container.identity.instanceGuid, work)(messageOf(error));
       return { isFailed: true, error: clipReason(failureText(step, why)) };
     });
@@ -229,24 +275,27 @@ export class TreeRun {
     this.#rest.end();
   }
 
-  async #outcomeOf(given: Leaf, place: StepPlace): Promise<Outcome> {
+  async #outcomeOf({ step: given, isSetup }: OpenStep, place: StepPlace): Promise<Outcome> {
     const step = filled(given, this.#fill);
-    if (step.kind !== 'run') return await this.#transfer(step, place);
-    const status = await this.#insist(() => this.#options.tools.run(place, step));
+    if (step.kind !== 'run') return await this.#transfer(step, place, isSetup);
+    // SIGHUP would kill a worker beside the command.
+    const reloads = !isSetup && (isCommand(step) || !leavesOf(this.#options.work.main).some(isCommand));
+    const how = { isAside: this.#isAside(isSetup), reloads };
+    const status = await this.#insist(() => this.#options.tools.run(place, step, how));
     return status === 0 ? { isFailed: false } : { isFailed: true, error: exitText(status), status };
   }
 
-  async #transfer(step: DownloadStep | UploadStep, place: StepPlace): Promise<Outcome> {
+  async #transfer(step: DownloadStep | UploadStep, place: StepPlace, isSetup: boolean): Promise<Outcome> {
     const { tools } = this.#options;
     const verb = step.kind === 'download' ? 'Download' : 'Upload';
     place.signal.throwIfAborted();
-    if (step.artifact) await this.#say({ stream: 'stdout', text: `${verb}ing ${step.artifact}...` });
+    if (step.artifact) await this.#say({ stream: 'stdout', text: `${verb}ing ${step.artifact}...`, isSetup });
     const bytes = await this.#insist(
       () => (step.kind === 'download' ? tools.download(place, step) : tools.upload(place, step)),
       place.signal,
     );
     if (step.artifact)
-      await this.#say({ stream: 'stdout', text: `${verb}ed ${step.artifact} (${sizeText(bytes)})` });
+      await this.#say({ stream: 'stdout', text: `${verb}ed ${step.artifact} (${sizeText(bytes)})`, isSetup });
     return { isFailed: false };
   }
 
@@ -255,20 +304,33 @@ export class TreeRun {
     return { containerId: container.id, number, application: work.domain, diskMb: work.diskMb, signal };
   }
 
-  /** Repeats a call while the engine is away or the container is paused. Ends the run when the container has ended. */
+  /**
+   * Repeats a call while the engine is away or the container is paused. Ends the run when the container has ended or
+   * was restarted.
+   */
   async #insist<T>(call: () => Promise<T>, signal = this.#signal): Promise<T> {
-    const { cell, container } = this.#options;
-    for (let failures = 0; ; await pause(cell.clock, retryMs, signal)) {
+    for (let failures = 0; ; ) {
       signal.throwIfAborted();
       try {
         return await call();
       } catch (error) {
-        signal.throwIfAborted();
-        const now = await cell.runtime.inspect(container.id, { signal }).catch(() => 'away' as const);
-        if (now === 'away' || now?.isPaused === true) continue;
-        if (now?.state !== 'running') this.#over.abort();
-        else if (error instanceof StepError || ++failures === triesMax) throw error;
+        const isReady = await this.#isReady(signal);
+        if (isReady && (error instanceof StepError || ++failures === triesMax)) throw error;
       }
+      // It looks right before the next call, because a restart may take less time than the pause.
+      do await pause(this.#options.cell.clock, retryMs, signal);
+      while (!(await this.#isReady(signal)));
     }
+  }
+
+  /** Whether the container can take a call now. */
+  async #isReady(signal: AbortSignal): Promise<boolean> {
+    const { cell, container } = this.#options;
+    signal.throwIfAborted();
+    const now = await cell.runtime.inspect(container.id, { signal }).catch(() => 'away' as const);
+    if (now === 'away' || now?.isPaused === true) return false;
+    if (now?.state === 'running' && !wasRestarted(container, now)) return true;
+    this.#over.abort();
+    return false;
   }
 }

@@ -133,7 +133,11 @@ export function awaitsSteps(
   if (container.identity.sidecar !== undefined) return false;
   if (desired === undefined || !hasSteps(desired) || instance.steps?.containerId === container.id)
     return false;
-  const steps = { containerId: container.id, isReady: assigned?.actual.containerId === container.id };
+  const steps = {
+    containerId: container.id,
+    startedAt: container.startedAt,
+    isReady: assigned?.actual.containerId === container.id,
+  };
   instance.steps = steps;
   cell.steps.follow(container, desired, () => {
     steps.isReady = true;

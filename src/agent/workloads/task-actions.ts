@@ -108,7 +108,7 @@ export class TaskActions {
     attempt: TaskAttempt,
     { container, task }: Extract<TaskStep, { kind: 'follow' }>,
   ): Promise<void> {
-    attempt.isFollowed = true;
+    attempt.followed = container;
     this.#cell.steps.follow(container, task);
   }
 

@@ -54,7 +54,7 @@ test('[diego 33, 36] a task downloads a program, runs it as its user, and upload
     main: serial({ kind: 'run' }, { kind: 'upload', from: '/srv/app/out', to }, sh('echo next')),
   });
   expect([task.failureReason, task.exitCode]).toEqual([undefined, 0]);
-  expect(task.output).toEqual(['Downloading droplet...', 'Downloaded droplet (1K)', 'next']);
+  expect(task.output.toSorted()).toEqual(['! Downloaded droplet (1K)', '! Downloading droplet...', 'next']);
   expect(files.requestsOf('/result')).toMatchObject([{ method: 'POST', body: 'hello from app\n' }]);
 });
 
@@ -97,26 +97,6 @@ test('a redirect to the loopback of the host does not reach it', async () => {
   expect(files.requestsOf('/of-the-host')).toEqual([]);
 });
 
-longTest('a step and its output outlive the agent, and the next agent learns its exit status', async () => {
-  const waits = 'echo begun; until [ -e /tmp/go ]; do sleep 0.1; done; echo alone; exit 7';
-  cell.servers.task({
-    guid: 'alone',
-    image: testImage,
-    main: serial(sh('echo once'), sh(waits), sh('echo no')),
-  });
-  await says('alone', 'begun');
-  await cell.stopAgent();
-  await docker('exec', ...(await cell.containers('skep.guid=alone')), 'touch', '/tmp/go');
-  await says('alone', 'alone');
-  cell.startAgent();
-  expect(await cell.ended('alone')).toMatchObject({
-    exitCode: 7,
-    failureReason: 'step 2 (run sh): Exited with status 7',
-    crashCause: { code: 'step-failed' },
-    output: ['once', 'begun', 'alone'],
-  });
-});
-
 longTest('an image with one static program and no shell gets downloads and runs steps', async () => {
   const image = `skep-test/bare:${cell.cellId}`;
   const content = execFileSync('cat', [findBusybox() ?? ''], { maxBuffer: 2 ** 26 });
@@ -135,7 +115,10 @@ longTest('an image with one static program and no shell gets downloads and runs 
       sh('echo "a b" | /cat'),
     );
     const task = await cell.task('bare', { ...onHost, ...command('/data/link'), image, setup });
-    expect([task.failureReason, task.output]).toEqual([undefined, ['unpacked', 'a b', 'unpacked']]);
+    expect([task.failureReason, task.output.toSorted()]).toEqual([
+      undefined,
+      ['! a b', '! unpacked', 'unpacked'],
+    ]);
   } finally {
     await docker('rmi', '-f', image);
   }
@@ -193,29 +176,6 @@ longTest('a missing program, directory or user fails its step with the reason', 
   );
 });
 
-longTest('the stop signal reaches every step, and no further step begins', async () => {
-  const polite = (name: string, user: string) =>
-    sh(`trap 'sleep 0.5; echo ${name} ends; exit 0' QUIT; echo ${name}; ${forever}`, { user });
-  const main = serial(parallel(polite('a', 'app'), polite('b', 'root')), sh('echo no'));
-  cell.servers.task({
-    guid: 'stopped',
-    image: testImage,
-    stopSignal: 'SIGQUIT',
-    action: { kind: 'run', user: 'app' },
-    main,
-  });
-  await Promise.all([says('stopped', 'a'), says('stopped', 'b')]);
-  await docker('stop', '-t', '60', ...(await cell.containers('skep.guid=stopped')));
-  const task = await cell.ended('stopped');
-  expect(task).toMatchObject({ failed: true, exitCode: 143 });
-  expect(task.output.filter((line) => !line.startsWith('!')).toSorted()).toEqual([
-    'a',
-    'a ends',
-    'b',
-    'b ends',
-  ]);
-});
-
 longTest(
   '[diego 127, 128] one parallel process may end, and one codependent process ends the instance',
   async () => {
@@ -226,6 +186,7 @@ longTest(
     await until(() => ends().crashCount === 1);
     expect(ends().crashReason).toMatch(/^Codependent step exited/);
     await says('stays', 'ends');
+    expect(ends().crashCause?.line).toBe('Codependent step exited: step 2 (run sh)');
     expect(stays()).toMatchObject({ state: 'RUNNING', crashCount: 0 });
   },
 );

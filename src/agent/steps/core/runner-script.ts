@@ -38,7 +38,9 @@ soon() {
   done
 }
 
-await_init() { soon 3000 test -p "$skep_init/orders" || fail 1 'its first process does not answer'; }
+has_init() { [ -p "$skep_init/orders" ]; }
+has_init_later() { box sleep 1 && has_init; }
+await_init() { soon 200 has_init || soon 20 has_init_later || fail 1 'its first process does not answer'; }
 
 # The watcher of a step holds this pipe open.
 await_step() { [ ! -p "$1/alive" ] || { read -r skep_line <&6; } 7<>"$1/alive" 6<"$1/alive" 7>&-; }
@@ -81,9 +83,10 @@ launch() {
   exec "$@"
 }
 
+# forward SIGNAL [MARK]: to each step, or to each that has this file.
 forward() {
   for skep_pipe in "$skep_state"/[0-9]*/signals; do
-    [ ! -p "$skep_pipe" ] || echo "$1" 1<>"$skep_pipe"
+    [ ! -p "$skep_pipe" ] || [ ! -e "\${skep_pipe%/*}/$2" ] || echo "$1" 1<>"$skep_pipe"
   done
 }
 
@@ -114,7 +117,8 @@ do_init() {
   skep_out=$!
   pass <"$skep_init/err" >&2 4>&- 5>&- &
   skep_err=$!
-  for skep_name in HUP INT QUIT USR1 USR2 WINCH; do trap "forward $skep_name" $skep_name; done
+  for skep_name in INT QUIT; do trap "forward $skep_name" $skep_name; done
+  for skep_name in HUP USR1 USR2 WINCH; do trap "forward $skep_name reloads" $skep_name; done
   for skep_name in TERM "$1"; do command trap 'stop '"$skep_name" "$skep_name" 2>/dev/null; done
   shift
   box mkfifo -m 600 "$skep_init/new" && exec 3<>"$skep_init/new" && box mv "$skep_init/new" "$skep_init/orders"
@@ -139,11 +143,12 @@ do_end() { await_init && echo "$1" 1<>"$skep_init/orders"; }
 # say out|err TEXT
 do_say() { await_init && printf '%s\\n' "$2" 1<>"$skep_init/$1"; }
 
-# run STEP DIRECTORY NOFILE QUIET COMMAND...: starts the step unless it has begun, and prints its exit status.
+# run STEP DIRECTORY NOFILE [quiet|aside],[reloads] COMMAND...: starts the step unless it has begun, and prints its exit status.
 do_run() {
   await_init
   skep_step=$skep_state/$1
   if [ ! -e "$skep_init/stopping" ] && box mkdir -m 755 "$skep_step" 2>/dev/null; then
+    case $4 in *,reloads) : >"$skep_step/reloads" ;; esac
     box mkfifo -m 666 "$skep_step/alive" "$skep_step/signals"
     pack_variables
     # The second setsid forks. A job of the shell would ignore SIGINT and SIGQUIT for ever.
@@ -165,7 +170,10 @@ relay_signals() {
 
 do_watch() {
   skep_step=$skep_state/$1
-  [ -z "$4" ] || exec >/dev/null 2>&1
+  case $4 in
+    quiet*) exec >/dev/null 2>&1 ;;
+    aside*) exec >&2 ;;
+  esac
   exec 9>&2 2>/dev/null
   relay_signals >/dev/null 7>&- 9>&- &
   (exec "$skep_box" setsid "$skep_box" sh "$0" start "$@" 2>&9 7>&- 8>&- 9>&-)

@@ -141,3 +141,13 @@ test('every tree ends, opens no step twice, and leaves none open', () => {
     }),
   );
 });
+
+test('a timeout knows the step that it cancelled, and codependent the one that ended', () => {
+  const late = tree({ main: timeout(500, serial(a, b, c)) });
+  late.end('a', 0, 100);
+  late.pass(400);
+  expect(late.end('b', 143)?.step).toBe('step 2 (run b)');
+  const ended = tree({ main: codependent(tried(a), serial(b, c)) });
+  for (const path of ['b', 'c']) ended.end(path);
+  expect(ended.end('a', 143)?.step).toBe('step 3 (run c)');
+});

@@ -21,7 +21,7 @@ const outcomeSchema = z.object({
   error: z.string().optional(),
   /** The exit status of the process that failed. */
   status: z.number().optional(),
-  /** The name of the step with that status. */
+  /** The name of the step with that status. Otherwise that of one which took too long, or ended its neighbours. */
   step: z.string().optional(),
 });
 export type Outcome = z.infer<typeof outcomeSchema>;
@@ -39,6 +39,7 @@ export interface OpenStep {
   readonly step: Leaf;
   /** `set-up step 2 (run pip)`. */
   readonly name: string;
+  readonly isSetup: boolean;
   /** The signal that it must have got by now. */
   readonly signal?: 'TERM' | 'KILL';
 }
@@ -46,6 +47,7 @@ export interface OpenStep {
 export interface Line {
   readonly stream: 'stdout' | 'stderr';
   readonly text: string;
+  readonly isSetup?: boolean;
 }
 
 export interface Next {
@@ -94,6 +96,7 @@ export function nextSteps(work: WithSteps, progress: Progress, now: number, grac
   const [setup, main] = nodesOf(work);
   const before = setup ? walk.visit(setup, false) : succeeded;
   const isSetUp = before?.isFailed === false;
+  walk.isSetup = false;
   const outcome = isSetUp && main ? walk.visit(main, false) : before;
   const isReady = isSetUp && outcome?.isFailed !== true && (main === undefined || walk.isReady(main));
   const dueAt = walk.moments.length === 0 ? undefined : Math.min(...walk.moments);
@@ -118,8 +121,8 @@ export function stepEnded(progress: Progress, { number, name }: OpenStep, outcom
 function joined(outcomes: readonly Outcome[]): Outcome {
   if (!outcomes.some(({ isFailed }) => isFailed)) return succeeded;
   const error = outcomes.flatMap((one) => one.error ?? []).join('; ');
-  const ofProcess = outcomes.find(({ status }) => status !== undefined);
-  return { ...ofProcess, isFailed: true, ...(error !== '' && { error }) };
+  const first = outcomes.find(({ status }) => status !== undefined) ?? outcomes.find(({ step }) => step);
+  return { ...first, isFailed: true, ...(error !== '' && { error }) };
 }
 
 class Walk {
@@ -127,6 +130,8 @@ class Walk {
   readonly open: OpenStep[] = [];
   readonly lines: Line[] = [];
   readonly moments: number[] = [];
+  /** The set-up is visited first. */
+  isSetup = true;
   readonly #now: number;
   readonly #graceMs: number;
 
@@ -163,7 +168,7 @@ class Walk {
       case 'download':
       case 'upload':
         if (isCancelled) record.cancelledAt ??= this.#now;
-        this.open.push({ number, step, name, ...this.#signalFor(record.cancelledAt) });
+        this.open.push({ number, step, name, isSetup: this.isSetup, ...this.#signalFor(record.cancelledAt) });
         return undefined;
       case 'serial':
         return this.#serial(children, isCancelled);
@@ -214,8 +219,17 @@ class Walk {
       outcome = this.#parallel(children, true);
     }
     if (outcome === undefined || isCancelled || outcome.error !== undefined) return outcome;
-    return { isFailed: true, error: 'Codependent step exited' };
+    const ended = children.map((child) => this.#begun([child])).find((all) => !all.some(this.#wasCancelled));
+    return { isFailed: true, error: 'Codependent step exited', step: ended?.at(-1)?.name };
   }
+
+  /** The runs, downloads and uploads among these steps that have begun. */
+  #begun(nodes: readonly Node[]): Node[] {
+    const begun = nodes.filter(({ number }) => this.progress[number] !== undefined);
+    return begun.flatMap((node) => (isLeaf(node.step) ? node : this.#begun(node.children)));
+  }
+
+  readonly #wasCancelled = ({ number }: Node): boolean => this.progress[number]?.cancelledAt !== undefined;
 
   #timeout(
     children: readonly Node[],
@@ -229,7 +243,8 @@ class Walk {
     if (isLate && !isDone) record.cancelledAt ??= this.#now;
     const outcome = this.#serial(children, isCancelled || record.cancelledAt !== undefined);
     if (outcome === undefined || record.cancelledAt === undefined) return outcome;
-    return joined([{ isFailed: true, error: `exceeded ${goDuration(timeoutMs)} timeout` }, outcome]);
+    const step = this.#begun(children).find(this.#wasCancelled)?.name;
+    return joined([{ isFailed: true, error: `exceeded ${goDuration(timeoutMs)} timeout`, step }, outcome]);
   }
 
   #wouldEnd(children: readonly Node[]): boolean {
@@ -244,6 +259,6 @@ class Walk {
   }
 
   #say(stream: Line['stream'], text: string | undefined): void {
-    if (text) this.lines.push({ stream, text });
+    if (text) this.lines.push({ stream, text, isSetup: this.isSetup });
   }
 }
