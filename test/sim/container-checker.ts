@@ -117,8 +117,14 @@ export class ContainerChecker {
     this.#options.fail(`${host.name} starts ${guid} as ${instanceGuid} again: it is ${state}`);
   }
 
-  #mayEnd(host: SimHost, verb: string, { identity, image }: ContainerSpec): void {
-    if (mayBeUnwell(image) || this.#options.ledger?.isCutOff(identity) === true) return;
+  #mayEnd(host: SimHost, verb: string, { identity }: ContainerSpec): void {
+    const isUnwell = ({ spec }: { spec: ContainerSpec }) =>
+      spec.identity.instanceGuid === identity.instanceGuid && mayBeUnwell(spec.image);
+    if (
+      [...host.engine.containers.values()].some(isUnwell) ||
+      this.#options.ledger?.isCutOff(identity) === true
+    )
+      return;
     const { guid, index, instanceGuid, kind } = identity;
     // The containers of an instance end together.
     if (hasLostContainer(host, identity, this.#made.get(instanceGuid)?.size ?? 0)) return;

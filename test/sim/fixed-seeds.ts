@@ -4,7 +4,7 @@
 
 import { describe, test } from 'vitest';
 import { isLongRun } from '../kit/long-run.ts';
-import { firstApplicationSeed, firstVolumeSeed, report, simulate } from './simulate.ts';
+import { firstApplicationSeed, firstSidecarSeed, firstVolumeSeed, report, simulate } from './simulate.ts';
 
 /** A plain `vitest run` takes 8, and `npm test` 32 (scripts/test.sh). */
 const seedCount = isLongRun ? 200 : Number(process.env['SKEP_SIM_SEEDS'] ?? 8);
@@ -17,9 +17,10 @@ export async function runSeed(seed: number): Promise<void> {
 
 /** @param part the seeds are dealt out to two parts, 0 and 1 */
 export function testFixedSeeds(part: 0 | 1): void {
-  // Of every sixteen, two have volumes and four have applications. Both parts get as many.
+  // Of every sixteen, two have volumes, two have sidecars and four have applications. Both parts get as many.
   const rangeAt = (n: number): number => {
     if ([6, 7].includes(n % 16)) return firstVolumeSeed;
+    if ([14, 15].includes(n % 16)) return firstSidecarSeed;
     return [4, 5].includes(n % 8) ? firstApplicationSeed : 0;
   };
   const seedAt = (n: number): number => 1_001 + n + rangeAt(n);

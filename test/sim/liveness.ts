@@ -7,7 +7,7 @@ import type { CellPresence } from '../../src/model/cell.ts';
 import type { CellSpec } from '../../src/model/cell-spec.ts';
 import { cellOfIndex, type DesiredLrp, isWanted, wantedIndexes } from '../../src/model/desired-lrp.ts';
 import type { CellId } from '../../src/model/ids.ts';
-import { resourceNames } from '../../src/model/resources.ts';
+import { reservedDiskMb, reservedMb, resourceNames } from '../../src/model/resources.ts';
 import { nextStartOf } from '../../src/model/restart-policy.ts';
 import { cellSpecKey, domainKey, presenceKey, root } from '../../src/store/core/keys.ts';
 import type { ClusterState } from '../../src/store/core/state.ts';
@@ -187,7 +187,7 @@ function roomFor({ hosts, checker, store }: Cluster, lrp: DesiredLrp, own?: Cell
     if (admits(presence, parsed, lrp) !== true || isRepelled(checker, cellId, lrp)) return false;
     const used = checker.usedBy(cellId);
     const overheadMb = (presence.overheadMemoryMb ?? 0) * (used.containers + 1);
-    const needed = { memoryMb: lrp.memoryMb + overheadMb, diskMb: lrp.diskMb, containers: 1 };
+    const needed = { memoryMb: reservedMb(lrp) + overheadMb, diskMb: reservedDiskMb(lrp), containers: 1 };
     return resourceNames.every((name) => used[name] + needed[name] <= capacity[name]);
   })?.name;
 }

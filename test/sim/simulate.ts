@@ -16,6 +16,8 @@ import { strikeVolumes } from './volume-faults.ts';
 import { VolumeWorkload } from './volume-workload.ts';
 import { Workload } from './workload.ts';
 
+/** From here to the next range, most LRPs have sidecars. */
+export const firstSidecarSeed = 500_000;
 /** Clusters of this seed and the next million work with volumes. */
 export const firstVolumeSeed = 1_000_000;
 /** From this one on they work with an application, its routes, a secret, autoscaling and schedules. */
@@ -106,7 +108,12 @@ class Run {
     const { ledger } = this.#stage.cluster;
     if (ledger) this.#workload = new VolumeWorkload(this.#client, ledger);
     else if (hasApplications) this.#workload = new ApplicationWorkload(this.#client);
-    else this.#workload = new Workload(this.#client, options.dump?.guids);
+    else
+      this.#workload = new Workload(
+        this.#client,
+        options.dump?.guids,
+        options.seed >= firstSidecarSeed && options.seed < firstVolumeSeed,
+      );
     this.#schedules = hasApplications ? new ScheduleWorkload(this.#client) : undefined;
   }
 

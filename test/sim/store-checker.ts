@@ -3,6 +3,7 @@
  * own: legal moves only, one claim an index, no cell over-committed, no write of a deposed leader, nothing
  * acknowledged that is lost. It also is the memory of the simulation: what was ever claimed and granted.
  */
+
 import type { ActualLrp } from '../../src/model/actual-lrp.ts';
 import type { CellSpec } from '../../src/model/cell-spec.ts';
 import type { DesiredLrp } from '../../src/model/desired-lrp.ts';
@@ -11,6 +12,7 @@ import type { Resources } from '../../src/model/resources.ts';
 import { resourceNames } from '../../src/model/resources.ts';
 import type { Rollout } from '../../src/model/rollout.ts';
 import type { Service } from '../../src/model/service.ts';
+import { containersOf, type WithSidecars } from '../../src/model/sidecar-use.ts';
 import type { Task } from '../../src/model/task.ts';
 import type { Fence } from '../../src/store/bbs.ts';
 import { desiredKey, leaderKey, parseKey, presenceKey, root } from '../../src/store/core/keys.ts';
@@ -336,10 +338,14 @@ export class StoreChecker {
   /** What claims and tasks ask of a cell, its overhead left out. */
   usedBy(cellId: string): Resources {
     const used = { memoryMb: 0, diskMb: 0, containers: 0 };
-    const add = (limits: { readonly memoryMb: number; readonly diskMb: number } | undefined): void => {
+    const add = (
+      work: WithSidecars<{ readonly memoryMb: number; readonly diskMb: number }> | undefined,
+    ): void => {
       used.containers += 1;
-      used.memoryMb += limits?.memoryMb ?? 0;
-      used.diskMb += limits?.diskMb ?? 0;
+      for (const { memoryMb, diskMb } of work === undefined ? [] : containersOf(work)) {
+        used.memoryMb += memoryMb;
+        used.diskMb += diskMb;
+      }
     };
     for (const lrp of this.actual.values()) {
       if (lrp.cellId === cellId) add(this.desired.get(`/skep/v1/desired/${lrp.guid}`));

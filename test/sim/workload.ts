@@ -32,9 +32,11 @@ export class Workload {
   #names = 0;
 
   readonly #isGiven: boolean;
+  readonly #hasSidecars: boolean;
 
   /** @param given LRPs that there are: then nothing is run, scaled or removed, only stopped and drained */
-  constructor(client: Client, given?: readonly ProcessGuid[]) {
+  constructor(client: Client, given?: readonly ProcessGuid[], hasSidecars = false) {
+    this.#hasSidecars = hasSidecars;
     this.#client = client;
     this.#cluster = client.cluster;
     this.#rng = client.rng;
@@ -95,6 +97,7 @@ export class Workload {
       stopGraceMs: this.#client.oneOf([0, 1_000, 10_000]),
       priority: this.#client.oneOf([0, 0, 0, 5, -5]),
       placement: rules,
+      ...(this.#hasSidecars && { sidecars: this.#sidecars() }),
       ...(this.#names % 3 === 0 ? { service: { nameInstances: true } } : {}),
     });
     this.#client.call(
@@ -104,6 +107,19 @@ export class Workload {
         this.#cluster.checker.acknowledged(desiredKey(desired.guid), revision, encode('desired', desired));
       },
     );
+  }
+
+  #sidecars(): object[] | undefined {
+    const sidecar = (name: string, after?: string) => ({
+      name,
+      after,
+      image: this.#client.oneOf(['web', 'web', 'stubborn', 'flaky']),
+      memoryMb: 16,
+      diskMb: 0,
+      stopGraceMs: 1_000,
+    });
+    const [vpn, proxy] = [sidecar('vpn'), sidecar('proxy', 'started')];
+    return this.#client.oneOf([undefined, [vpn], [proxy], [vpn, proxy]]);
   }
 
   /** Mostly none. */
