@@ -90,6 +90,8 @@ export interface LogPlace {
 }
 
 export interface ExecOptions {
+  /** It is a check. It is refused while several of its earlier runs continue that this host could not end. */
+  readonly isRepeated?: boolean;
   readonly args: readonly string[];
   readonly tty: boolean;
   readonly stdin: boolean;

@@ -1,4 +1,5 @@
 /** Runs another process in a container, with its streams, terminal size, signals and exit status. */
+
 import { lstatSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
 import type Docker from 'dockerode';
@@ -9,6 +10,7 @@ import { openConsole } from './console.ts';
 import type { Engine } from './engine.ts';
 import { type ExecSignaller, execSignaller, inspectUntil } from './exec-processes.ts';
 import type { Frame } from './frames.ts';
+import { noteLeft, refuseMoreLeft } from './left-execs.ts';
 
 // When the engine cannot start a command, it writes the reason as if the command had written it, and reports status
 // 126.
@@ -67,6 +69,7 @@ export const detachKeys = 'ctrl-@,ctrl-^';
 export async function execIn(engine: Engine, id: string, options: ExecOptions): Promise<ProcessStream> {
   const { signal, tty } = options;
   const what = `run a command in container ${id.slice(0, 12)}`;
+  if (options.isRepeated === true) await refuseMoreLeft(engine, id, options.args, signal);
   const mustWait = tty && options.size !== undefined && (await startsWithoutSize(engine, id, signal));
   const args = mustWait ? onceSized(options.args) : options.args;
   const exec = await engine.call({ what, signal }, (docker, abortSignal) =>
@@ -90,7 +93,10 @@ export async function execIn(engine: Engine, id: string, options: ExecOptions): 
     },
     kill: signaller.send,
     exitCode: async () => refusal.statusOf(await exitCode(engine, exec, signal)),
-    onLeft: () => void endExec(engine, signaller, id, tty),
+    onLeft: () =>
+      void endExec(engine, signaller, id, tty).then((isEnded) => {
+        if (!isEnded && options.isRepeated === true) noteLeft(id, options.args, exec);
+      }),
   });
   return { ...console, output: refusal.read(console.output) };
 }
@@ -167,17 +173,20 @@ async function exitCode(engine: Engine, exec: Docker.Exec, signal: AbortSignal):
 
 /**
  * A shell gets a hang-up first, as after any lost connection, and is then killed. A process without a terminal is
- * usually a check that took too long. This can happen often, so it must not leave zombies.
+ * usually a check that took too long. This can happen often, so it must not leave zombies. False: it may
+ * still run.
  */
-async function endExec(engine: Engine, signaller: ExecSignaller, id: string, tty: boolean): Promise<void> {
+async function endExec(engine: Engine, signaller: ExecSignaller, id: string, tty: boolean): Promise<boolean> {
   try {
-    if (!tty) return await signaller.end();
+    if (!tty) return await signaller.end().then(() => true);
     await signaller.send('SIGHUP');
     await engine.clock.sleep(hangUpGraceMs, new AbortController().signal);
     await signaller.send('SIGKILL');
+    return true;
   } catch (error) {
     // If the container is gone, the process is gone too.
-    if (error instanceof SkepError && error.code === 'ResourceNotFound') return;
+    if (error instanceof SkepError && error.code === 'ResourceNotFound') return true;
     engine.log.warn('exec.left_running', { container: id, reason: messageOf(error) });
+    return false;
   }
 }

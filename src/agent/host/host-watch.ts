@@ -124,8 +124,10 @@ class Watch implements HostWatch {
     const disks: DiskLook[] = [{ path: dataDir, space, error, writeMs, ofEngine: engines === own }];
     if (engines !== undefined && engines !== own) {
       const refusal = await access(containersPath, constants.W_OK).then(() => '', wordOf);
+      // An agent without root may not write there. That says nothing about the disk.
+      const error = refusal === 'EACCES' ? '' : refusal;
       const space = await spaceOf(containersPath);
-      disks.push({ path: containersPath, space, error: refusal, writeMs: 0, ofEngine: true });
+      disks.push({ path: containersPath, space, error, writeMs: 0, ofEngine: true });
     }
     return disks;
   }

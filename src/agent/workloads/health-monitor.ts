@@ -262,7 +262,13 @@ async function probeCommand(
   containerId: string,
   signal: AbortSignal,
 ): Promise<ProbeResult> {
-  const process = await runtime.exec(containerId, { args: args.map(fill), tty: false, stdin: false, signal });
+  const process = await runtime.exec(containerId, {
+    args: args.map(fill),
+    tty: false,
+    stdin: false,
+    isRepeated: true,
+    signal,
+  });
   const decoder = new TextDecoder();
   let text = '';
   for await (const { data } of process.output) {

@@ -1,4 +1,5 @@
 /** test/sim/schedules.test.ts has the other cases, on whole cells. */
+import { once } from 'node:events';
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { buildTask } from '../../../test/kit/builders.ts';
@@ -98,4 +99,36 @@ test.each([
     expect(JSON.stringify(reports)).toContain(shown);
     expect(JSON.stringify(reports)).not.toContain('hunter2');
   }
+});
+
+test('a command in a sidecar that outlives its time limit, because it cannot be signalled, says so', async () => {
+  const clock = virtualClock();
+  const reports: object[] = [];
+  const hider = () => (text: string) => text;
+  const exec = async (_id: string, { signal }: { signal: AbortSignal }) => ({
+    output: Readable.from([]),
+    exitCode: once(signal, 'abort').then(() => undefined),
+    kill: () => Promise.reject(new SkepError('Unavailable', 'this host cannot see it')),
+  });
+  const cell = {
+    clock,
+    signal: new AbortController().signal,
+    rng: seededRng(1),
+    log: silentLog,
+    runtime: { exec },
+    secrets: { hider, errorHider: hider },
+    links: { request: async (_method: string, params: object) => reports.push(params) },
+    volumes: { pauses: { isPausing: () => false, pausedMs: () => 0 } },
+  };
+  const inside = { instance: 'db/0', instanceGuid: 'i' as InstanceGuid, sidecar: 'cache' };
+  const find = ({ sidecar }: { instanceGuid: string; sidecar?: string }) =>
+    sidecar === 'cache' ? ({ id: 'c', state: 'running' } as Container) : undefined;
+  const task = buildTask({ inside, timeLimitMs: 3_000 });
+  new InsideTasks(cell as unknown as CellContext, { hasListed: true, find }).assign(
+    new Map([[task.guid, task]]),
+  );
+  await expect.poll(() => clock.advance(5_000).then(() => reports)).toHaveLength(2);
+  expect(reports[1]).toMatchObject({
+    failureReason: expect.stringMatching(/time limit, but Skep could not end/),
+  });
 });

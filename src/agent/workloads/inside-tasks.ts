@@ -38,6 +38,12 @@ interface Attempt {
   isRefused?: boolean;
 }
 
+/** The host cannot signal a process in gVisor. */
+const leftText = (error: unknown): string =>
+  error instanceof SkepError && error.code === 'Unavailable'
+    ? `, but Skep could not end the command, so it may still run: ${error.message}`
+    : '';
+
 const keyOf = ({ guid, createdAt }: Task): string => `${guid} ${createdAt}`;
 
 export class InsideTasks {
@@ -142,8 +148,8 @@ export class InsideTasks {
       if (!late.signal.aborted && !unwanted.signal.aborted)
         return await this.#outcomeOf(task, container, exitCode, output);
       // Its children may have outlived it.
-      await process.kill('SIGKILL').catch(() => undefined);
-      return { failed: true, failureReason: moveText({ code: 'task-limit' }) };
+      const left = await process.kill('SIGKILL').then(() => '', leftText);
+      return { failed: true, failureReason: moveText({ code: 'task-limit' }) + left };
     } finally {
       limit?.cancel();
       kill.abort();

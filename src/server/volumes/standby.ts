@@ -190,8 +190,13 @@ export function standbyProblems(state: ClusterState, volume: Volume, now: Millis
   const again = standby.pause?.ranOut ? `or do without it: ${command} --off` : `try again: ${command} --now`;
   if (copy?.cellId === home && !hasTarget(state, volume))
     return warn('its standby copy is on its own home', 'add a cell, or uncordon one');
-  if (!hasTarget(state, volume))
-    return warn(`${stands}, and no other cell can take one`, 'add a cell, or uncordon one');
+  if (!hasTarget(state, volume)) {
+    const [owners] = [...state.cells.keys()].flatMap((cellId) => whyOtherOwners(state, volume, cellId) ?? []);
+    const text = `${stands}, and no other cell can take one`;
+    return owners === undefined
+      ? warn(text, 'add a cell, or uncordon one')
+      : warn(`${text}; ${owners}`, 'add or uncordon a cell with the same userns-remap');
+  }
   if (copy !== undefined && !hasSet(state, copy))
     return warn(
       `its standby copy on ${copy.cellId} is out of reach`,

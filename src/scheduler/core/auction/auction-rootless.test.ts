@@ -50,3 +50,15 @@ test('no work can ask for the tag that keeps older leaders away, and only a whol
   expect(requiredTagsOf({ requiredTags, rootless: { unlimited: [] } })).toEqual(['hpc']);
   expect(requiredTagsOf({ requiredTags })).toEqual(requiredTags);
 });
+
+test('root is the reason only when the work chooses that cell', () => {
+  const cells = [
+    buildAuctionCell('h1'),
+    buildAuctionCell('hpc', { rootless: { unlimited: [] }, runtimes: ['kata'] }),
+  ];
+  const codeOf = (rules: object) =>
+    auction(cells, [{ ...buildLrpWork('web', 0, 10, 1), rules: placementSchema.parse(rules) }]).unplaced[0]
+      ?.refusal.cause?.code;
+  expect(codeOf({ runtime: 'kata' })).toBe('runtime');
+  expect(codeOf({ constraints: ['node.id == hpc'] })).toBe('rootless');
+});

@@ -88,11 +88,10 @@ const ociRuntime: Filter = {
 const needingRoot = ({ cell: { rootless } }: Seat, work: Work): RootNeed[] =>
   rootless === undefined ? [] : lackedBy(rootless, work.kind === 'lrp' ? lrpNeeds : (work.rootNeeds ?? []));
 
-const root: Filter = {
+const root: Omit<Filter, 'applies'> = {
   name: 'root',
   // Other cells are nearer, unless the constraints of the work choose this one.
   effort: (_seat, { rules }) => (rules.constraints === undefined ? 50 : 0.5),
-  applies: () => true,
   passes: (seat, work) => seat.cell.rootless === undefined || needingRoot(seat, work).length === 0,
   cause: () => ({ code: 'rootless' }),
   lack: (seat, work) => ({
@@ -106,9 +105,11 @@ export const fixedFilters: readonly Filter[] = [
   platform,
   volumeDrivers,
   placementTags,
+  // A refusal names the last filter that a cell reached. Root is the reason only where tags or constraints chose the cell.
+  { ...root, applies: ({ rules }) => rules.constraints === undefined },
   ociRuntime,
   constraints,
-  root,
+  { ...root, applies: ({ rules }) => rules.constraints !== undefined },
 ];
 
 export const homeOf = (work: Work): CellId | undefined => (work.kind === 'lrp' ? work.home : undefined);
