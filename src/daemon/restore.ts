@@ -110,7 +110,8 @@ async function note(
 ): Promise<void> {
   const { header } = backup;
   const message = `the state of ${new Date(header.at).toISOString()} (revision ${header.revision}) was restored from ${basename(backup.path)}`;
-  const event = { v: 1, type: 'backup.restored', at: restored.at, subject: server, message } as const;
+  const cause = { code: 'restored', since: header.at };
+  const event = { v: 1, type: 'backup.restored', at: restored.at, subject: server, message, cause } as const;
   const key = eventKey(restored.at, randomName(systemRng));
   await bbs.commit([{ compare: [], puts: [{ key, value: encode('event', event) }] }], { signal });
 }

@@ -43,7 +43,7 @@ const factsSchema = z
     title: z.string(),
     /** What an alert or a readiness check said. */
     reason: z.string(),
-    /** Of `events.dropped`: when the period begins. It ends with the event. */
+    /** Of `events.dropped` and `backup.restored`: when the period without events begins. It ends with the event. */
     since: z.number(),
   })
   .partial();

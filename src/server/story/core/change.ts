@@ -9,7 +9,7 @@ import type { ProcessGuid } from '../../../model/ids.ts';
 import { hidden } from '../../../model/shown-command.ts';
 import { historyOf } from '../../../store/core/definitions.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
-import { beforeMs, type Scene } from './scene.ts';
+import { type Scene } from './scene.ts';
 import { isGoodEnd } from './sequel.ts';
 
 interface Found {
@@ -18,6 +18,7 @@ interface Found {
 }
 
 const laterMax = 3;
+const byHandMs = 5 * 60_000;
 /** A definition and its event are written together, but read the clock apart. */
 const togetherMs = 1_000;
 const notKept = `Skep keeps the last ${definitionsKept} definitions, and none of a removed LRP`;
@@ -83,7 +84,7 @@ const byHand = ({ journal, subject, focusAt }: Scene, since: number): JournalEve
     (one) =>
       (one.type === 'console.entered' || (one.type === 'instance.retired' && one.actor !== undefined)) &&
       isAbout(one, subject) &&
-      one.at >= Math.max(since, focusAt - beforeMs) &&
+      one.at >= Math.max(since, focusAt - byHandMs) &&
       one.at <= focusAt,
   );
 

@@ -9,7 +9,7 @@ import { clipped, someLines } from '../../../base/core/text.ts';
 import { eventFacts } from '../../../model/event-facts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { lastChange } from './change.ts';
-import { beforeMs, gapIn, isBeforeEvents, type Scene, storyMinutes } from './scene.ts';
+import { beforeMs, gapIn, isBeforeEvents, isRestore, type Scene, storyMinutes } from './scene.ts';
 import { endOf, hostEvents, sequelOf, shownSequel } from './sequel.ts';
 import { otherTrouble, summaryOf, verdictOf } from './summary.ts';
 
@@ -101,7 +101,12 @@ function missingEvents(scene: Scene): string[] {
   const why = scene.isJournalCut ? ', because it drops the oldest ones' : '';
   return [
     ...(isCut ? [`earlier events: the cluster has events only ${sinceText(oldestAt)}${why}`] : []),
-    ...(gap === undefined
+    ...(gap && isRestore(gap)
+      ? [
+          `events ${sinceText(eventFacts(gap).since ?? gap.at)}: a restore ${atText(gap.at)} went back to that time`,
+        ]
+      : []),
+    ...(gap === undefined || isRestore(gap)
       ? []
       : [
           `most of the repeated events of ${name} ${sinceText(eventFacts(gap).since ?? gap.at)}, the last ${atText(gap.at)}: Skep dropped them to keep room for others`,

@@ -1,4 +1,5 @@
 /** Where an outage began, and when it ended. */
+import { defaults } from '../../../model/defaults.ts';
 import type { JournalEvent } from '../../../model/event.ts';
 import { eventFacts, isFailedTask } from '../../../model/event-facts.ts';
 import type { Millis } from '../../../model/ids.ts';
@@ -77,7 +78,11 @@ export function firstOfLoop(own: readonly JournalEvent[], incident: JournalEvent
   let first = incident;
   if (incident.type !== 'instance.crashed') return first;
   for (const event of own.slice(0, Math.max(0, own.indexOf(incident))).reverse()) {
-    if (isChange(event) || first.at - event.at > loopGapMs) break;
+    const isHealed =
+      event.type === 'instance.running' &&
+      event.subject === incident.subject &&
+      first.at - event.at > defaults.crashResetAfterMs;
+    if (isChange(event) || isHealed || first.at - event.at > loopGapMs) break;
     if (event.type === 'instance.crashed' && event.subject === incident.subject) first = event;
   }
   return first;
@@ -91,7 +96,7 @@ export function firstOfLoop(own: readonly JournalEvent[], incident: JournalEvent
 export function returnOf(later: readonly JournalEvent[], name: string): Millis | 'never' | 'unknown' {
   const isOwn = (event: JournalEvent): boolean => namesOf(event)?.includes(name) === true;
   for (const [place, event] of later.entries()) {
-    if (event.type === 'events.dropped' || event.type === 'lrp.removed') return 'unknown';
+    if (['events.dropped', 'lrp.removed'].includes(event.type)) return 'unknown';
     if (!isOwn(event)) continue;
     if (event.type === 'instance.completed' || event.cause?.code === 'scaled') return 'unknown';
     if (knownBy(event)?.state !== 'running' || eventFacts(event).isRestarted) continue;

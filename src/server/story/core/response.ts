@@ -9,7 +9,7 @@ import { serves } from '../../../model/trouble.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { volumesKept } from '../../../store/core/volumes.ts';
-import { isChange, originOf, returnOf } from './outage.ts';
+import { firstOfLoop, isChange, originOf, returnOf } from './outage.ts';
 import type { Scene } from './scene.ts';
 import { isForcedOut, namesOf } from './states.ts';
 
@@ -51,6 +51,7 @@ function restartText(
     if (first.cellId === incident.cellId) return 'started it again when the host came back';
     return `started a replacement on ${first.cellId}`;
   }
+  if (incident.type !== 'instance.crashed') return undefined;
   const turns = own.filter(({ type }) =>
     ['instance.crashed', 'instance.placed', 'instance.running'].includes(type),
   );
@@ -78,11 +79,15 @@ export function dataText(
 export function unplacedText(incident: JournalEvent, sequel: readonly JournalEvent[]): string | undefined {
   if (incident.type === 'instance.unplaced') return undefined;
   const changedAt = sequel.find(isChange)?.at ?? Infinity;
+  const backAt =
+    sequel.find(
+      ({ type, at }) => type === 'instance.running' && at > incident.at && incident.type !== 'cell.lost',
+    )?.at ?? Infinity;
   // An instance that loses its place has the cell, and one that the auction refuses has none.
   const event = sequel.find(
     ({ type, at, cellId, cause }) =>
       type === 'instance.unplaced' &&
-      at < changedAt &&
+      at < Math.min(changedAt, backAt) &&
       cellId === undefined &&
       !cause?.code.endsWith('start-limit'),
   );
@@ -116,13 +121,13 @@ export function outageTexts(
     first !== incident ||
     sequel.some(
       (one) =>
-        one.type === 'instance.crashed' && incident.type === one.type && one.subject === incident.subject,
+        one.type === 'instance.crashed' && incident.type === one.type && firstOfLoop(own, one) === incident,
     );
   if (
     !isHost &&
     ((!outages.includes(incident.type) && !isForcedOut(incident)) ||
       scene.old ||
-      isOld ||
+      (isOld && !isForcedOut(incident)) ||
       isRestarted ||
       isLoop)
   )

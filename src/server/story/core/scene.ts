@@ -107,11 +107,12 @@ export function sceneOf(state: ClusterState, question: Question): Scene {
   const isMeant = (one: string): boolean => index === undefined || one === subject;
   const journal = withLateCrashes([...state.events.values()]);
   const recorded = recordedEvents(state, kind, name).filter((event) => isMeant(event.subject));
-  const told = journal.filter(
-    (event) =>
-      (isOf(event, kind, name) && (namesOf(event)?.some(isMeant) ?? true)) ||
-      (event.type === 'events.dropped' && event.subject === name),
-  );
+  const told = journal.flatMap((event) => {
+    // A restore leaves a gap in the events of everything.
+    if (event.type === 'backup.restored' && event.cause) return { ...event, type: 'events.dropped' as const };
+    const isOwn = isOf(event, kind, name) && (namesOf(event)?.some(isMeant) ?? true);
+    return isOwn || (event.type === 'events.dropped' && event.subject === name) ? event : [];
+  });
   const own = kind === 'task' || kind === 'schedule' ? withRecorded(told, recorded) : oneLife(told, at + 999);
   const bornAt = own[0]?.type === 'lrp.desired' ? own[0].at : 0;
   const statesOf = (time: Millis): Known[] =>
@@ -119,7 +120,9 @@ export function sceneOf(state: ClusterState, question: Question): Scene {
   // The page shows whole seconds, and all that happened in one belongs to it.
   const states = statesOf(at % 1_000 === 0 ? at + 999 : at);
   const onCell =
-    kind === 'cell' ? journal.filter((one) => one.type === 'instance.crashed' && one.cellId === name) : [];
+    kind === 'cell'
+      ? journal.filter((one) => one.cellId === name && (one.type === 'instance.crashed' || isForcedOut(one)))
+      : [];
   // A full disk or a failing readiness check leaves no other event.
   const alerts = journal.filter(
     (event) => alertSubject(event) === name && event.at >= bornAt && !eventFacts(event).isResolved,
@@ -127,7 +130,7 @@ export function sceneOf(state: ClusterState, question: Question): Scene {
   const troubles = [...own.filter((event) => weightOf(event) > 0), ...onCell, ...alerts].sort(
     (a, b) => a.at - b.at,
   );
-  const nearest = incidentOf(at, troubles, states);
+  const nearest = isRestore(gapIn(own, at, at)) ? undefined : incidentOf(at, troubles, states);
   const incident = nearest && originOf(own, nearest);
   const run = incident?.type === 'schedule.failed' ? taskOfRun(own, incident) : undefined;
   // The host and the run are those of the incident, and not those of the time.
@@ -219,6 +222,8 @@ export const gapIn = (own: readonly JournalEvent[], since: Millis, until: Millis
   own.findLast(
     (one) => one.type === 'events.dropped' && one.at >= since && (eventFacts(one).since ?? one.at) <= until,
   );
+
+export const isRestore = (gap: JournalEvent | undefined): boolean => gap?.cause?.code === 'restored';
 
 function statesAt(
   kind: StoryKind,

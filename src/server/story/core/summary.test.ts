@@ -227,3 +227,39 @@ test('a refusal at the time wins against a crash that is long over', () => {
   const refused = event('03:10:00', 'instance.unplaced', 'web/0');
   expect(tell([...drained.slice(0, 4), refused], '03:10:01').incident).toEqual(refused);
 });
+
+test('the time that a restore has lost is unknown', () => {
+  const restored = event('03:12:00', 'backup.restored', 's', {
+    cause: { code: 'restored', since: at('03:08:00') },
+  });
+  const story = tell([...begun, restored, killed('03:13:00')], '03:10:00');
+  expect(story).toMatchObject({ verdict: 'unknown', states: [] });
+  expect(story.page).toContain(
+    'The cluster was restored at 03:12:00, and the events since 03:08:00 are lost.',
+  );
+});
+
+test('a drain by force that stops two old instances has its length, and later crashes are no part of it', () => {
+  const cause = { code: 'drained-by-force', cellId: 'a', isOld: true, indexes: [0, 1] };
+  const stop = event('03:10:01', 'instance.retired', 'web', { cellId: 'a', count: 2, cause });
+  const events = [
+    ...begun,
+    stop,
+    runs('03:10:20'),
+    runs('03:10:21', 'web/1'),
+    killed('03:14:00'),
+    runs('03:14:01'),
+  ];
+  const { page } = tell(events, '03:10:05');
+  expect(page).toContain('web/1 was back after 20 s');
+  expect(page).not.toContain('started it again');
+  expect(tell(events, '03:10:45', { question: { name: 'a', kind: 'cell' } }).incident).toEqual(stop);
+});
+
+test('two crashes with a long run between them are no loop', () => {
+  const { page } = tell(
+    [...begun, killed('03:00:00'), runs('03:00:01'), killed('03:12:00'), runs('03:12:02')],
+    '03:12:00',
+  );
+  expect(page).toContain('Skep started it again.\n  web/0 was back after 2 s');
+});

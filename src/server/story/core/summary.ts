@@ -12,7 +12,7 @@ import { type MoveCause, moveText } from '../../../model/move-cause.ts';
 import { serves } from '../../../model/trouble.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { dataText, outageTexts, responseText, unplacedText } from './response.ts';
-import { afterMs, beforeMs, gapIn, isBeforeEvents, type Scene } from './scene.ts';
+import { afterMs, beforeMs, gapIn, isBeforeEvents, isRestore, type Scene } from './scene.ts';
 import { endOf, nextLoss } from './sequel.ts';
 import { isForcedOut, type Known } from './states.ts';
 
@@ -31,10 +31,19 @@ export function summaryOf(
   const { incident } = scene;
   const sentences =
     incident === undefined
-      ? [stopText(scene), drainText(scene), calmText(scene), stateText(state, scene), otherTroubleText(scene)]
+      ? [
+          restoreText(scene),
+          stopText(scene),
+          drainText(scene),
+          calmText(scene),
+          stateText(state, scene),
+          otherTroubleText(scene),
+        ]
       : [
           incidentText(incident),
+          lateText(incident),
           timingText(scene, incident),
+          restoreText(scene),
           drainText(scene),
           scene.old && `That was a replacement: the old ${scene.old.name} still ran on ${scene.old.cellId}`,
           changeText(incident, change),
@@ -43,6 +52,7 @@ export function summaryOf(
           responseText(scene, incident, sequel),
           dataText(state, scene, [incident, ...sequel]),
           ...outageTexts(state, scene, incident, sequel),
+          lostAgainText(scene),
           stopText(scene),
           stateText(state, scene),
         ];
@@ -79,10 +89,26 @@ function incidentText(event: JournalEvent): string {
   return `${who} was killed for memory ${when}${text.includes(',') ? `: ${text}` : ''}`;
 }
 
-function timingText({ at }: Scene, incident: JournalEvent): string | undefined {
+function lateText(incident: JournalEvent): string | undefined {
   const { noticedAt } = eventFacts(incident);
-  if (noticedAt !== undefined)
-    return `Skep learned of it only ${atText(noticedAt)}, because a server or the agent was away`;
+  if (noticedAt === undefined) return undefined;
+  return `Skep learned of it only ${atText(noticedAt)}, because a server or the agent was away`;
+}
+
+function restoreText({ own, at, focusAt }: Scene): string | undefined {
+  const gap = gapIn(own.filter(isRestore), Math.min(at, focusAt) - beforeMs, Math.max(at, focusAt));
+  return (
+    gap &&
+    `The cluster was restored ${atText(gap.at)}, and the events ${sinceText(eventFacts(gap).since ?? gap.at)} are lost`
+  );
+}
+
+function lostAgainText(scene: Scene): string | undefined {
+  const again = scene.incident?.type === 'cell.lost' ? nextLoss(scene) : undefined;
+  return again && `${scene.subject} was lost again ${atText(again.at)}`;
+}
+
+function timingText({ at }: Scene, incident: JournalEvent): string | undefined {
   const apartMs = Math.abs(at - incident.at);
   if (apartMs < 2 * 60_000) return undefined;
   return `This page is about that time, ${spanOf(apartMs)} ${incident.at < at ? 'before' : 'after'} the one that you asked for`;
@@ -91,16 +117,13 @@ function timingText({ at }: Scene, incident: JournalEvent): string | undefined {
 function changeText(incident: JournalEvent, change: Change | undefined): string | undefined {
   if (change?.definition === undefined || !incident.type.endsWith('.crashed')) return undefined;
   const { definition: ran = change.definition } = eventFacts(incident);
+  if (ran !== change.definition && incident.at - change.at > beforeMs) return undefined;
   const other = ran === change.definition ? '' : `, but it ran definition ${ran}`;
   return `That was ${spanOf(incident.at - change.at)} after the change to definition ${change.definition}${byText(change.by)}${other}`;
 }
 
 function repeatsText(scene: Scene): string | undefined {
   const { troubles, own, first: began, focusAt, kind, subject } = scene;
-  if (scene.incident?.type === 'cell.lost') {
-    const again = nextLoss(scene);
-    return again && `${subject} was lost again ${atText(again.at)}`;
-  }
   if (scene.incident?.type !== 'instance.crashed') return undefined;
   const [since, until] = [Math.min(focusAt - beforeMs, began?.at ?? Infinity), endOf(scene)];
   const crashes = troubles.filter(
@@ -112,6 +135,7 @@ function repeatsText(scene: Scene): string | undefined {
   const goesOn = troubles.findLast(({ type, at }) => type === 'instance.crashed' && at > until);
   const later = goesOn ? `. It crashed later too, most recently ${atText(goesOn.at)}` : '';
   const who = kind === 'cell' ? `Instances on ${subject}` : subject;
+  if (last.at - first.at < 1_000) return `${who} crashed ${count} within a second${later}`;
   return `${who} crashed ${count}, first ${atText(first.at)} and last ${atText(last.at)}${later}`;
 }
 
