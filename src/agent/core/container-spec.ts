@@ -123,7 +123,13 @@ function common(
 ): Omit<ContainerSpec, 'env' | 'ports'> {
   const logLimit = 'instances' in work ? logLimitOf(work) : undefined;
   return {
-    identity: { clusterId: owner.clusterId, cellId: owner.cellId, ...names, ...(logLimit && { logLimit }) },
+    identity: {
+      clusterId: owner.clusterId,
+      cellId: owner.cellId,
+      ...names,
+      domain: work.domain,
+      ...(logLimit && { logLimit }),
+    },
     image: imageToRun(work),
     labels: work.labels,
     entrypoint: work.entrypoint,

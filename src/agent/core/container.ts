@@ -29,6 +29,8 @@ export interface ContainerIdentity {
   readonly logLimit?: LogLimit | undefined;
   /** The domain of its LRP or task. Absent when it was made without service addresses. */
   readonly application?: string | undefined;
+  /** The same for its log, also without service addresses. Absent for containers of older agents. */
+  readonly domain?: string | undefined;
   /** It had egress rules when it was made. */
   readonly isLimited?: boolean | undefined;
   /** The MAC address to which the kernel binds it. Absent: it is not bound. */

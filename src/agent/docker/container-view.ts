@@ -19,6 +19,7 @@ const names = {
   definition: 'skep.definition',
   stopGraceMs: 'skep.stop-grace-ms',
   application: 'skep.application',
+  domain: 'skep.domain',
   isLimited: 'skep.egress',
   mac: 'skep.mac',
   /** `VOLUME:SET:EPOCH:rw`, with spaces between them. */
@@ -49,6 +50,7 @@ export function labelsOf(identity: ContainerIdentity): Record<string, string> {
     ...(identity.definition === undefined ? {} : { [names.definition]: identity.definition }),
     ...(identity.stopGraceMs === undefined ? {} : { [names.stopGraceMs]: String(identity.stopGraceMs) }),
     ...(identity.application === undefined ? {} : { [names.application]: identity.application }),
+    ...(identity.domain === undefined ? {} : { [names.domain]: identity.domain }),
     ...(identity.isLimited === true ? { [names.isLimited]: 'limited' } : {}),
     ...(identity.mac === undefined ? {} : { [names.mac]: identity.mac }),
     ...(identity.volumes === undefined ? {} : { [names.volumes]: identity.volumes.map(setText).join(' ') }),
@@ -119,6 +121,7 @@ export function identityOf(
   const definition = labels[names.definition];
   const grace = labels[names.stopGraceMs] ?? '';
   const application = labels[names.application];
+  const domain = labels[names.domain];
   const mac = labels[names.mac] ?? '';
   const volumes = labels[names.volumes];
   const joined = labels[names.joined];
@@ -135,6 +138,7 @@ export function identityOf(
     ...(definition ? { definition } : {}),
     ...(/^\d{1,9}$/.test(grace) ? { stopGraceMs: Number(grace) } : {}),
     ...(application ? { application } : {}),
+    ...(domain ? { domain } : {}),
     ...(labels[names.isLimited] ? { isLimited: true } : {}),
     ...(/^[\da-f]{2}(:[\da-f]{2}){5}$/.test(mac) ? { mac } : {}),
     ...(volumes ? { volumes: setsOf(volumes) } : {}),

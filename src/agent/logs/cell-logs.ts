@@ -267,8 +267,11 @@ export class CellLogs implements LogStore {
 
   /** Undefined: the log still belongs to the container before, which had the same instance guid. */
   #collect({ id, identity }: Collected): Collector | undefined {
-    const application = identity.application ?? this.#options.applicationOf(identity);
-    const source = { ...sourceOf(identity), application };
+    const labelled = sourceOf(identity);
+    const source = {
+      ...labelled,
+      application: labelled.application ?? this.#options.applicationOf(identity),
+    };
     const before = this.#collectors.get(logKey(source));
     if (before?.isDone === false && before.container.id !== id) return undefined;
     // A server may have named the application only now.
@@ -325,6 +328,6 @@ export class CellLogs implements LogStore {
 }
 
 export function sourceOf(identity: ContainerIdentity): LogSource {
-  const { kind, guid, index, instanceGuid, application, definition, sidecar } = identity;
+  const { kind, guid, index, instanceGuid, domain, application = domain, definition, sidecar } = identity;
   return { kind, guid, index, instanceGuid, application, definition, sidecar };
 }

@@ -8,6 +8,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrpInput } from '../../model/desired-lrp.ts';
 import { identityOf, labelsOf } from '../docker/container-view.ts';
 import { secretFolder } from '../host/secret-folder.ts';
+import { sourceOf } from '../logs/cell-logs.ts';
 
 const withSecret = { secrets: [{ name: 'db', version: 1 }] };
 const withPassword = { env: [{ name: 'PASSWORD', value: 'value of db' }] };
@@ -134,4 +135,11 @@ test('a value stays hidden when several signals have replaced it', async () => {
     await world.clock.advance(2_000);
   }
   expect(await world.log(instanceGuid)).toContain('got [secret db]');
+});
+
+test('a label names the application of a log, also without service addresses', async () => {
+  const world = await scene();
+  await world.crash({ domain: 'shop' });
+  const read = [...world.runtime.containers.values()].map(({ spec }) => identityOf(labelsOf(spec.identity)));
+  expect(read.map((identity) => identity && sourceOf(identity).application)).toEqual(['shop']);
 });

@@ -199,7 +199,7 @@ async function readAll(
   if (!range.isSearch && !previous) hintAtHistory(cli, range, instances);
   const failed = codes.filter((each) => each !== exitCodes.done);
   if (failed.length === 0) return code;
-  return failed.length < codes.length || counts.size > 0
+  return failed.length < codes.length || counts.size > 0 || code === exitCodes.partial
     ? exitCodes.partial
     : (failed[0] ?? exitCodes.failed);
 }

@@ -221,6 +221,12 @@ describe('what is missing', () => {
     expect(await skep(['logs', 'web'])).toEqual({ code: 0, out: '', err: away });
   });
 
+  test('a search exits with 9 also when the only instance waits for its host', async () => {
+    const roster = { v: 1, cells: { lost: { zone: '', lostAt: base } } } as const;
+    await seed({ roster, desired: [buildDesired()], actual: [running('lost', 'cut')] });
+    expect((await skep(['logs', 'web', '--history'])).code).toBe(9);
+  });
+
   test('what a full disk kept out of the store comes from the engine', async () => {
     const { b } = await updated();
     b.late = [{ key: 'new', since: base + 5_000, reason: 'the disk is full' }];
