@@ -1,6 +1,5 @@
 /** The errors for unknown names. They suggest the name that was probably meant. */
 
-import { sidecarHint } from '../api/lrps/sidecar-text.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { didYouMean } from '../base/core/words.ts';
 import { lrpNameOf } from '../model/application-names.ts';
@@ -22,9 +21,11 @@ export function sidecarService(
 
 export function noSuchLrp(state: ClusterState, guid: string): SkepError {
   const found = sidecarService(state, guid);
-  const hint = found
-    ? `${sidecarHint} ${found.service}:${found.sidecar}`
-    : (didYouMean(guid, state.desired.keys()) ?? '`skep ps` lists the LRPs');
+  if (found !== undefined) {
+    const hint = `it runs as a sidecar, so name it ${found.service}:${found.sidecar}`;
+    return new SkepError('ResourceNotFound', `there is no LRP "${guid}"`, { field: 'sidecar', hint });
+  }
+  const hint = didYouMean(guid, state.desired.keys()) ?? '`skep ps` lists the LRPs';
   return new SkepError('ResourceNotFound', `there is no LRP "${guid}"`, { field: 'guid', hint });
 }
 

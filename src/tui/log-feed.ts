@@ -5,7 +5,6 @@
 
 import { describeEnd } from '../api/cells/log-end.ts';
 import { gapNote, type LogFrame, lineText } from '../api/cells/stream-frames.ts';
-import { sidecarHint } from '../api/lrps/sidecar-text.ts';
 import { type Clock, pause, type Timer } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import { LogMerge } from '../client/core/log-merge.ts';
@@ -171,7 +170,7 @@ class LogFeed {
         (error: unknown) =>
           error instanceof SkepError && error.code === 'ResourceNotFound' ? error : undefined,
       );
-    if (unknown?.hint?.startsWith(sidecarHint) === true) this.#note(`-- ${guid}: ${unknown.hint} --`);
+    if (unknown?.field === 'sidecar') this.#note(`-- ${guid}: ${unknown.hint} --`);
     else if (unknown) this.#note(`-- there is no LRP "${guid}" now: ":lrps" lists them --`);
     else this.#note('-- no instance has a container yet --');
   }

@@ -15,9 +15,6 @@ export const sidecarsText = ({ sidecars = [] }: Work): string =>
 export const imageWithSidecars = ({ image, sidecars = [] }: Work & { readonly image: string }): string =>
   [image, ...sidecars.map(({ name }) => `+${name}`)].join(' ');
 
-/** How the hint begins when the name of an unknown LRP is that of a service which runs as a sidecar. */
-export const sidecarHint = 'it runs as a sidecar, so name it';
-
 /** Throws `ResourceNotFound`. */
 export function requireSidecar(owner: string, { sidecars = [] }: Work, name: string): void {
   const names = sidecars.map((one) => one.name);

@@ -69,7 +69,6 @@ export const shortfallColumns = (now: Millis): readonly ShortfallColumn[] => [
 export function helpLines({
   name,
   helps,
-  cells,
 }: Shortfall): readonly (readonly [change: string, effect: string])[] {
   const isTask = !name.includes('/');
   const guid = name.replace(/\/\d+$/, '');
@@ -91,10 +90,7 @@ export function helpLines({
       case 'change':
         return [[text, `${name} can start there`]];
       case 'join':
-        return cells.some(({ also }) => also.startsWith('lacks root')) &&
-          cells.every((one) => !one.missingMemoryMb)
-          ? [['a cell whose agent is root joins', `${name} can start there`]]
-          : [['a larger cell joins', `${formatMb(memoryMb)} free are enough`]];
+        return [['a larger cell joins', `${formatMb(memoryMb)} free are enough`]];
       default:
         return [];
     }

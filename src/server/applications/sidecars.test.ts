@@ -319,3 +319,12 @@ describe('a service that gets the volume of a sidecar', () => {
     await expect(world.plan(both('y', 'x'))).rejects.toThrow(/in exchange/);
   });
 });
+
+test('a request that takes a sidecar for an LRP learns its name', async () => {
+  const { world } = await begin();
+  await world.up(shop());
+  await expect(world.call('getLrp', { params: { guid: 'shop_vpn' } })).rejects.toMatchObject({
+    field: 'sidecar',
+    hint: expect.stringContaining('shop_web:vpn'),
+  });
+});

@@ -150,6 +150,7 @@ function helpsOf(all: readonly Judged[], work: Work, ranOn: CellId | undefined):
   const change = small === undefined ? nearest?.lack.changes.join('; and ') : undefined;
   if (nearest !== undefined && change)
     helps.push({ code: 'change', cellId: nearest.cell.cellId, text: change });
+  if (nearest?.cell.rootless !== undefined && nearest.lack.free.memoryMb >= memoryMb) return helps;
   // Memory alone would not be enough on a new cell.
   return (work.needs ?? work.storage) === undefined ? [...helps, { code: 'join', memoryMb }] : helps;
 }
