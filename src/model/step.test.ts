@@ -35,6 +35,7 @@ test.each([
   [{ kind: 'timeout', timeoutMs: 0, action: sh('true') }, 'timeoutMs'],
   [{ kind: 'run', args: ['ls'] }, 'path: must name the program'],
   [{ kind: 'try' }, 'action'],
+  [{ kind: 'timeout', timeout: '5m', action: sh('true') }, 'timeoutMs: is missing,: has no field "timeout"'],
   [[sh('true')], 'must be one step: put a list into'],
   [serial({ kind: 'exec' } as never), 'actions.0.kind: must be run, download'],
 ])('[diego 34, 79] a wrong step is refused with its place: %#', (tree, words) => {

@@ -120,6 +120,19 @@ function excessOf(value: unknown): string | undefined {
   return undefined;
 }
 
+/** The words follow the name of the field, or "It". */
+function phrase(issue: z.core.$ZodRawIssue): string | undefined {
+  if (issue.code === 'unrecognized_keys')
+    return `has no field ${issue.keys.map((key) => JSON.stringify(key)).join(' or ')}`;
+  if (issue.code === 'invalid_value') return `must be ${issue.values.join(' or ')}`;
+  if (issue.code === 'too_small' || issue.code === 'too_big') {
+    const bound = issue.code === 'too_small' ? `at least ${issue.minimum}` : `at most ${issue.maximum}`;
+    return `must ${issue.origin === 'number' ? 'be' : 'have a length of'} ${bound}`;
+  }
+  if (issue.code !== 'invalid_type') return undefined;
+  return issue.input === undefined ? 'is missing' : `must be of the type ${issue.expected}`;
+}
+
 const checked = z.unknown().transform((value, context): Step => {
   const refuse = (text: string, at: PropertyKey[] = []): never => {
     context.issues.push({ code: 'custom', message: text, path: at, input: undefined });
@@ -127,7 +140,7 @@ const checked = z.unknown().transform((value, context): Step => {
   };
   const excess = excessOf(value);
   if (excess !== undefined) return refuse(excess);
-  const { data, error } = tree.safeParse(value);
+  const { data, error } = tree.safeParse(value, { error: phrase });
   for (const issue of error?.issues ?? []) refuse(issue.message, issue.path);
   if (data === undefined) return z.NEVER;
   return JSON.stringify(data).length > stepLimits.bytes

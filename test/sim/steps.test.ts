@@ -128,3 +128,36 @@ longTest(
     }
   },
 );
+
+async function runningTask(more: object) {
+  const scene = await Scene.open({ servers: 1, cells: 1 });
+  const body = taskSpecSchema.parse({ ...small, guid: 'job', ...more });
+  await scene.asked(operations.desireTask(apiOf(scene), { body }, call));
+  await scene.until(() => doneIn(scene).length > 0, 60_000);
+  const task = () => apiOf(scene).replica.state.tasks.get('job' as TaskGuid)?.value;
+  return { scene, task, host: scene.host(task()?.cellId ?? '') };
+}
+
+test.each([
+  ['its command', { setup: run('first', 5_000) }],
+  ['a step', { main: serial(run('first', 5_000), run('second')) }],
+])('a task that was cancelled while its agent stalled does not begin %s', async (_what, steps) => {
+  const { scene, host } = await runningTask(steps);
+  host.agent?.process.pause();
+  await scene.advance(30_000);
+  await scene.asked(operations.cancelTask(apiOf(scene), { params: { guid: 'job' as TaskGuid } }, call));
+  host.agent?.process.resume();
+  await scene.advance(30_000);
+  expect([doneIn(scene).map(({ what }) => what), host.engine.running()]).toEqual([['run first'], []]);
+});
+
+test('a task that ended in time has succeeded, although its limit passed while the agent was away', async () => {
+  const { scene, host, task } = await runningTask({ setup: run('first'), timeLimitMs: 30_000 });
+  await scene.advance(2_000);
+  host.agent?.process.pause();
+  host.engine.exit(host.engine.running()[0]?.id ?? '', 0);
+  await scene.advance(45_000);
+  host.agent?.process.resume();
+  await scene.until(() => task()?.state === 'COMPLETED', 60_000);
+  expect(task()).toMatchObject({ failed: false, exitCode: 0 });
+});

@@ -87,6 +87,7 @@ describe.each([
 test('a hard link must name a file of the archive, and a device is refused', async () => {
   const hard = (linkname: string): Entry[] => [{ name: 'a' }, { name: 'b', type: 'link', linkname }];
   expect(await unpacked(tarOf(hard('./a')))).toEqual(['a 644 0', 'b 644 0 a']);
+  expect(await unpacked(tarOf([{ name: 'b' }, ...hard('./b')]))).toEqual(['b 644 0', 'a 644 0']);
   await expect(unpacked(tarOf(hard('../a')))).rejects.toThrow('leads outside');
   await expect(unpacked(tarOf(hard('c')))).rejects.toThrow('hard link to no file');
   await expect(unpacked(tarOf([link('c', '/etc/passwd'), ...hard('c')]))).rejects.toThrow(

@@ -1,7 +1,7 @@
 /** Real HTTP on loopback. A socket of this process stands for the process that connects in a container. */
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -111,6 +111,20 @@ test('a hit needs the same permission as a download', async () => {
   expect(unpacked).toEqual(['content one', 'content one']);
 });
 
+test.each([true, false])('a damaged copy in the cache is fetched again; with a sum: %s', async (hasSum) => {
+  const { download, unpacked, left } = cell();
+  const whole = await archive('one');
+  const [url, checksum] = [files.serve('/a', whole), hasSum ? sumOf(whole) : undefined];
+  await download(url, { checksum });
+  writeFileSync(
+    join(directory, 'cache', left()[0] ?? ''),
+    hasSum ? await archive('rot') : whole.subarray(0, 515),
+  );
+  await download(url, { checksum });
+  await download(url, { checksum });
+  expect([statuses('/a'), [...new Set(unpacked)]]).toEqual([[200, 200, 304], ['content one']]);
+});
+
 test('the cache keeps its bound', async () => {
   const { download, left } = cell({ cacheMb: 5_000 / 2 ** 20 });
   for (const name of ['a', 'b', 'c', 'd']) await download(files.serve(`/${name}`, await archive(name)));
@@ -193,6 +207,19 @@ test('[diego 175] only some downloads run at once, and one that waits or fetches
   first.abort(new Error('first'));
   await expect(fetching).rejects.toThrow('first');
   expect(files.requestsOf('/b')).toEqual([]);
+});
+
+test('a server that stalls leaves room for the downloads from another', async () => {
+  const { download } = cell();
+  const [other, stop] = [await fileServer(), new AbortController()];
+  onTestFinished(() => other.close());
+  const url = other.serve('/stalls', (response) => response.write('x'));
+  const stalled = [1, 2, 3, 4, 5].map((one) => download(`${url}?${one}`, { signal: stop.signal }));
+  await vi.waitUntil(() => other.requestsOf('/stalls').length >= 3, 30_000);
+  await download(files.serve('/a', await archive('a')));
+  expect(other.requestsOf('/stalls')).toHaveLength(3);
+  stop.abort();
+  await Promise.allSettled(stalled);
 });
 
 test('an upload is repeated after a status of 500, and not when nobody knows whether it arrived', async () => {

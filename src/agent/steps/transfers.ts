@@ -18,6 +18,8 @@ import type { Runner } from './runner.ts';
 export const transferLimits = {
   /** Downloads at the same time, and as many uploads. */
   atOnce: 5,
+  /** So one server that stalls does not hold all places. */
+  atOnceByServer: 3,
   tries: 3,
   retryMs: 1_000,
   redirects: 5,
@@ -75,12 +77,27 @@ function withRemedy(error: unknown, to: string, stranger: string | undefined): u
   return error;
 }
 
+/** A disk may damage a copy in the cache. The server would still answer 304. */
+async function isSound(transfer: Transfer, { checksum }: DownloadStep): Promise<boolean> {
+  try {
+    if (checksum === undefined) return Boolean(await checkArchive(transfer));
+    const [algorithm = '', wanted] = checksum.toLowerCase().split(':');
+    const sum = createHash(algorithm);
+    for await (const data of createReadStream(transfer.file, { signal: transfer.signal }))
+      sum.update(data as Buffer);
+    return sum.digest('hex') === wanted;
+  } catch {
+    transfer.signal.throwIfAborted();
+    return false;
+  }
+}
+
 export class Transfers {
   readonly #options: Options;
   readonly #cache: DownloadCache;
   readonly #downloads: Limit;
   readonly #uploads: Limit;
-  /** Instances that want the same archive take turns, so only the first one fetches it. */
+  /** By archive, server and container. Of instances that want the same archive, only the first one fetches it. */
   readonly #turns = new Map<string, { readonly turn: Limit; users: number }>();
   #files = 0;
 
@@ -96,7 +113,7 @@ export class Transfers {
     const key = DownloadCache.keyOf(place.application, step.from, step.checksum);
     return this.#withFile(place, async (waiting) => {
       const fetch = () =>
-        this.#limited(this.#downloads, waiting, (one) =>
+        this.#byServer(this.#downloads, step.from, waiting, (one) =>
           this.#tries(one, () => this.#fetch(one, step, key), true),
         );
       await this.#inTurn(key, waiting.signal, fetch);
@@ -109,7 +126,7 @@ export class Transfers {
   upload(place: StepPlace, step: UploadStep): Promise<number> {
     const { runner } = this.#options;
     return this.#withFile(place, (waiting) =>
-      this.#limited(this.#uploads, waiting, async (transfer) => {
+      this.#byServer(this.#uploads, step.to, waiting, async (transfer) => {
         const sum = createHash('md5');
         await this.#save(transfer, runner.output({ ...transfer, user: step.user }, 'read', step.from), sum);
         if ((await runner.call(transfer, 'claim', `${place.number}`)) !== 'first')
@@ -146,8 +163,14 @@ export class Transfers {
     }, transfer.signal);
   }
 
-  async #inTurn(key: string, signal: AbortSignal, work: () => Promise<void>): Promise<void> {
-    const queue = this.#turns.get(key) ?? { turn: limit(1), users: 0 };
+  #byServer(slots: Limit, url: string, transfer: Transfer, work: (transfer: Transfer) => Promise<void>) {
+    const key = `${slots === this.#uploads ? 'to' : 'from'} ${URL.parse(url)?.host}`;
+    const limited = () => this.#limited(slots, transfer, work);
+    return this.#inTurn(key, transfer.signal, limited, this.#options.limits.atOnceByServer);
+  }
+
+  async #inTurn(key: string, signal: AbortSignal, work: () => Promise<void>, atOnce = 1): Promise<void> {
+    const queue = this.#turns.get(key) ?? { turn: limit(atOnce), users: 0 };
     this.#turns.set(key, queue);
     queue.users += 1;
     try {
@@ -177,7 +200,8 @@ export class Transfers {
     const { containerId, file, signal } = transfer;
     const { http, limits } = this.#options;
     await rm(file, { force: true });
-    const known = await this.#cache.take(key, file);
+    const cached = await this.#cache.take(key, file);
+    const known = cached && (await isSound(transfer, step)) ? cached : undefined;
     const read = async (url: string, answer: HttpAnswer): Promise<string | Validators | undefined> => {
       const { status, headers } = answer;
       if ([301, 302, 303, 307, 308].includes(status))

@@ -1,6 +1,7 @@
 /** Carries out the tree of one container. It stores the progress before it acts, so the next agent continues from there. */
 
 import { z } from 'zod';
+import { cellRequests } from '../../api/cells/cell-protocol.ts';
 import { nap, pause } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import type { KnownCause } from '../../model/crash-cause.ts';
@@ -43,7 +44,7 @@ const journalSchema = z.object({
 type Journal = z.infer<typeof journalSchema>;
 
 export type Work = DesiredLrp | Task;
-type Cell = Pick<CellParts, 'runtime' | 'clock' | 'log' | 'secrets' | 'engine'>;
+type Cell = Pick<CellParts, 'runtime' | 'clock' | 'log' | 'secrets' | 'engine' | 'links'>;
 
 const retryMs = 1_000;
 /** How often a call may fail while the engine answers and the container runs. */
@@ -215,6 +216,7 @@ export class TreeRun {
     // The output of a process says why it failed, and that of a task may be piped.
     if (error !== undefined && status === undefined) await this.#say({ stream: 'stderr', text: error });
     const how = isFailed ? (status ?? 1) : work.main ? 0 : 'command';
+    if (how === 'command') await this.#untilConfirmed(this.#signal);
     await this.#insist(() => tools.end({ containerId: container.id, signal: this.#signal }, how)).catch(
       async (failure: unknown) => {
         // A step has deleted the files through which the first process takes its orders.
@@ -222,6 +224,23 @@ export class TreeRun {
         await this.#stop();
       },
     );
+  }
+
+  /**
+   * A task may have been cancelled, or run again elsewhere, while this agent stalled or was cut off. So nothing of it
+   * begins before the servers have confirmed it. Otherwise the cell stops its container, which ends this wait.
+   */
+  async #untilConfirmed(signal: AbortSignal): Promise<void> {
+    const { cell, container } = this.#options;
+    const { identity, startedAt } = container;
+    if (identity.kind !== 'task') return;
+    const tasks = [{ guid: identity.guid, attempt: identity.instanceGuid, startedAt }];
+    const params = cellRequests.confirm.params.parse({ instances: [], tasks });
+    for (;;) {
+      const answer = await cell.links.request('confirm', params, { signal }).catch(() => undefined);
+      if (answer !== undefined && answer.tasks.length > 0) return;
+      await cell.clock.sleep(retryMs, signal);
+    }
   }
 
   async #stop(): Promise<void> {
@@ -277,6 +296,7 @@ export class TreeRun {
 
   async #outcomeOf({ step: given, isSetup }: OpenStep, place: StepPlace): Promise<Outcome> {
     const step = filled(given, this.#fill);
+    await this.#untilConfirmed(place.signal);
     if (step.kind !== 'run') return await this.#transfer(step, place, isSetup);
     // SIGHUP would kill a worker beside the command.
     const reloads = !isSetup && (isCommand(step) || !leavesOf(this.#options.work.main).some(isCommand));

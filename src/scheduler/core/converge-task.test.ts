@@ -59,14 +59,22 @@ describe('a RUNNING task', () => {
       cellId: 'a',
       attempt: 'x',
       startedAt: builtAt,
-      timeLimitMs: 500,
+      timeLimitMs: 30_000,
     });
     const steps = [{ instanceGuid: 'x' as InstanceGuid, step: 'step 2 (upload of /out)' }];
     const state = buildState({ tasks: [task], cells: [buildCell('a', { steps })] });
-    const { decisions } = converge({ state, scope: fullScope(), now: soon });
+    const { decisions } = converge({ state, scope: fullScope(), now: builtAt + 30_000 });
     expect(decisions.map(({ because }) => moveText(because))).toEqual([
       'it reached its time limit, last seen at step 2 (upload of /out)',
     ]);
+  });
+  test('is not judged by its time limit before a cell that has just started could report its end', () => {
+    const [startedAt, now] = [builtAt, builtAt + 600_000];
+    const task = buildTask({ state: 'RUNNING', cellId: 'a', attempt: 'x', startedAt, timeLimitMs: 30_000 });
+    const state = buildState({ tasks: [task], cells: [buildCell('a', { registeredAt: now })] });
+    const kindsAt = (at: number) =>
+      converge({ state, scope: fullScope(), now: at }).decisions.map(({ kind }) => kind);
+    expect([kindsAt(now), kindsAt(now + 15_000)]).toEqual([[], ['failTask']]);
   });
   test('[diego 54] on a lost cell fails and is never run again', () => {
     const task = buildTask({ state: 'RUNNING', cellId: 'lost', attempt: 'x' });

@@ -94,15 +94,25 @@ function pendingInside(state: ConvergeContext['state'], task: Versioned<Task>, d
 
 /** A cell ends a command inside an instance by itself, and needs this long to report it with its output. */
 const cellFirstMs = 60_000;
+/** A leader that looks later than this has waited for the cell, or was away itself. */
+const onTimeMs = 5_000;
+/** What a cell needs for its reports after it or the leader has started. */
+const reportsMs = 15_000;
 
-function withinLimit(
-  { state, now }: ConvergeContext,
-  task: Versioned<Task>,
-  verdict: TaskVerdict,
-): TaskVerdict {
-  const { startedAt, timeLimitMs, inside } = task.value;
+/** The task may have ended in time while its cell could not report it. So that cell gets the first word. */
+function judgedAt({ state, now }: ConvergeContext, { cellId, inside }: Task, limitAt: Millis): Millis {
+  const waits = inside !== undefined || isLost(state, cellId) || now - limitAt > onTimeMs;
+  const starts = [state.leader?.value.since, cellId && state.cells.get(cellId)?.value.registeredAt];
+  // The clock of a cell may be ahead.
+  const reported = starts.map((at) => (typeof at === 'number' && at <= now ? at + reportsMs : 0));
+  return Math.max(limitAt + (waits ? cellFirstMs : 0), ...reported);
+}
+
+function withinLimit(context: ConvergeContext, task: Versioned<Task>, verdict: TaskVerdict): TaskVerdict {
+  const { state, now } = context;
+  const { startedAt, timeLimitMs } = task.value;
   if (startedAt === undefined || timeLimitMs === undefined || verdict.decision !== undefined) return verdict;
-  const endsAt = startedAt + timeLimitMs + (inside === undefined ? 0 : cellFirstMs);
+  const endsAt = judgedAt(context, task.value, startedAt + timeLimitMs);
   if (endsAt > now) return { pending: false, dueAt: Math.min(endsAt, verdict.dueAt ?? endsAt) };
   const step = stepOn(state.cells, task.value.cellId, task.value.attempt);
   return { decision: fail(task, 'task-limit', step), pending: false };

@@ -20,7 +20,9 @@ function startLrp(guid: string, input: Partial<DesiredLrpInput>) {
   return () => cell.servers.actual(guid);
 }
 
-const says = (guid: string, line: string) => until(async () => (await cell.outputOf(guid)).includes(line));
+// Docker lists a new container before it has a log.
+const says = (guid: string, line: string) =>
+  until(async () => (await cell.outputOf(guid).catch((): string[] => [])).includes(line));
 
 const restarted = 'its container was restarted, so its steps cannot continue';
 

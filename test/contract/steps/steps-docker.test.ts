@@ -41,7 +41,9 @@ function startLrp(guid: string, input: Partial<DesiredLrpInput>) {
   return () => cell.servers.actual(guid);
 }
 
-const says = (guid: string, line: string) => until(async () => (await cell.outputOf(guid)).includes(line));
+// Docker lists a new container before it has a log.
+const says = (guid: string, line: string) =>
+  until(async () => (await cell.outputOf(guid).catch((): string[] => [])).includes(line));
 
 test('[diego 33, 36] a task downloads a program, runs it as its user, and uploads what it wrote', async () => {
   const archive = await tgzOf([hello]);

@@ -39,7 +39,7 @@ export class ArchiveCheck {
     return [...this.#types].flatMap(([path, type]) => (type === 'directory' ? path : []));
   }
 
-  /** The entry as it is unpacked. Undefined: it is the directory itself. Throws `StepError`. */
+  /** The entry as it is unpacked. Undefined: there is nothing to unpack. Throws `StepError`. */
   admit({ name, type, size, mode, target = '' }: ArchiveEntry): ArchiveEntry | undefined {
     const path = this.#pathOf(name);
     this.#count(type === 'file' ? size : 0);
@@ -49,7 +49,9 @@ export class ArchiveCheck {
     if (path === '' && type === 'directory') return undefined;
     if (path === '') throw wrong(name, 'leads outside the directory');
     const linked = type === 'link' ? this.#pathOf(target, name) : target;
-    if (type === 'link' && (this.#types.get(linked) !== 'file' || linked === path))
+    // GNU tar stores a file or a link that is named twice as a hard link to itself.
+    if (type === 'link' && linked === path && this.#types.has(path)) return undefined;
+    if (type === 'link' && this.#types.get(linked) !== 'file')
       throw wrong(name, 'is a hard link to no file of the archive');
     // A symbolic link may lead anywhere, as those of a Python venv do, because nothing is written through it.
     if (type === 'symlink' && (target === '' || !isUsable(target))) throw wrong(name, 'has no usable target');
