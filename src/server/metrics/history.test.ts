@@ -151,3 +151,16 @@ test('a host that was lost in the period is named, also after its return', async
   expect(await missingAt(11)).toMatchObject([{ cell: 'a', code: 'lost' }]);
   expect(await missingAt(12)).toEqual([]);
 });
+
+test('a late report of a crash is no second mark, and a loss before the first row is none', async () => {
+  const event = (type: JournalEvent['type'], at: number, subject: string, cause?: JournalEvent['cause']) =>
+    [`${at} ${type}`, { v: 1, type, at: minute(at), subject, message: '', cause }] as [string, JournalEvent];
+  const events = new Map([
+    event('cell.lost', 1, 'a'),
+    event('brain.elected', 9, 's'),
+    event('instance.crashed', 9, 'web/0', { code: 'exited', endedAt: minute(5) }),
+  ]);
+  const answers = { a: has('web/0', { at: minute(5), minutes: 1, restarts: 1 }) };
+  const { marks } = await ask(answers, { name: 'web', points: 100 }, { events });
+  expect(marks).toMatchObject([{ at: minute(5), kind: 'crash' }]);
+});

@@ -5,6 +5,7 @@ import { isAbout } from '../../model/event.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { historyOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { withLateCrashes } from '../story/core/outage.ts';
 
 export function marksOf(
   state: ClusterState,
@@ -16,6 +17,8 @@ export function marksOf(
   const targets = kind === 'route' ? (state.edge.routes.get(name)?.value.targets ?? []) : [];
   const subjects = kind === 'instance' ? [name] : targets.map(({ guid }) => guid);
   const cells = new Set(kind === 'host' ? [name] : series.flatMap((one) => one.cells));
+  const firstAt =
+    kind === 'host' ? since : Math.min(...series.map(({ points }) => points[0]?.at ?? Infinity));
   const all = [
     // The journal may have dropped an old crash, but the rows still count it.
     ...series.flatMap((one) =>
@@ -30,7 +33,12 @@ export function marksOf(
     ...(kind === 'instance' && series.length === 0 ? [] : subjects).flatMap((subject) =>
       updatesOf(state, subject.split('/')[0] as ProcessGuid),
     ),
-    ...fromJournal(state, subjects, cells, kind === 'host' ? name : undefined),
+    ...fromJournal(
+      state,
+      subjects,
+      (cell, at) => cells.has(cell) && at >= firstAt,
+      kind === 'host' ? name : undefined,
+    ),
   ];
   // Of each kind, the last one in a step stays.
   const byStep = new Map<string, Mark>();
@@ -53,16 +61,16 @@ function updatesOf(state: ClusterState, guid: ProcessGuid): Mark[] {
 function fromJournal(
   { events }: ClusterState,
   subjects: readonly string[],
-  cells: ReadonlySet<string>,
+  wasOn: (cell: string, at: number) => boolean,
   host: string | undefined,
 ): Mark[] {
   const marks: Mark[] = [];
-  for (const event of events.values()) {
+  for (const event of withLateCrashes([...events.values()])) {
     const { type, at, subject, cellId } = event;
     const isOwn = (): boolean => subjects.some((one) => isAbout(event, one));
     if (type === 'instance.crashed' && (isOwn() || (host !== undefined && cellId === host)))
       marks.push({ at, kind: 'crash', text: `${subject} crashed` });
-    if ((type === 'cell.lost' && cells.has(subject)) || (type === 'instance.suspect' && isOwn()))
+    if ((type === 'cell.lost' && wasOn(subject, at)) || (type === 'instance.suspect' && isOwn()))
       marks.push({ at, kind: 'lost', text: `${cellId ?? subject} was lost` });
   }
   return marks;

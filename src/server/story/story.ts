@@ -110,12 +110,16 @@ async function metricsOf(
   const { workload, cellId: known, incident, states } = scene;
   const period = { ...minutesOf(scene), stepMinutes: 1 };
   const cells = new Set([known, ...states.map(({ cellId }) => cellId)].filter((one) => one !== undefined));
+  // A loss of the host before the subject came there is no gap in its story.
+  const wasLost = scene.own.some(
+    ({ type, at }) => (type === 'instance.suspect' || type === 'cell.lost') && at >= period.since,
+  );
   const missingMetrics: string[] = [];
   const ask = async (query: Parameters<typeof metricHistory>[2]): Promise<MetricHistory['series']> => {
     try {
       const { series, missing } = await metricHistory(context, state, { ...period, ...query }, signal);
-      for (const { cell, text } of missing)
-        if (cells.size === 0 || cells.has(cell)) missingMetrics.push(text);
+      for (const { cell, code, text } of missing)
+        if ((cells.size === 0 || cells.has(cell)) && (code !== 'lost' || wasLost)) missingMetrics.push(text);
       return series;
     } catch (error) {
       if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;

@@ -118,7 +118,8 @@ export function sceneOf(state: ClusterState, question: Question): Scene {
   const statesOf = (time: Millis): Known[] =>
     statesAt(kind, time, own, recorded).filter((one) => isMeant(one.name));
   // The page shows whole seconds, and all that happened in one belongs to it.
-  const states = statesOf(at % 1_000 === 0 ? at + 999 : at);
+  const until = at % 1_000 === 0 ? at + 999 : at;
+  const states = statesOf(until).map((one) => (kind === 'lrp' ? one : withItsHost(journal, one, until)));
   const onCell =
     kind === 'cell'
       ? journal.filter((one) => one.cellId === name && (one.type === 'instance.crashed' || isForcedOut(one)))
@@ -164,6 +165,16 @@ export function sceneOf(state: ClusterState, question: Question): Scene {
     cellId,
     workload,
   };
+}
+
+/** A task gets no event when its host is lost. It fails only a minute later. */
+function withItsHost(journal: readonly JournalEvent[], task: Known, at: Millis): Known {
+  if (task.state !== 'running') return task;
+  const last = journal.findLast(
+    (one) =>
+      one.subject === task.cellId && one.at <= at && (one.type === 'cell.lost' || one.type === 'cell.joined'),
+  );
+  return (last?.type === 'cell.lost' && last.at > task.since && knownBy(last, task.name)) || task;
 }
 
 /** A name may be used again after a removal. Only the LRP of that time belongs to the story. */

@@ -263,3 +263,17 @@ test('two crashes with a long run between them are no loop', () => {
   );
   expect(page).toContain('Skep started it again.\n  web/0 was back after 2 s');
 });
+
+test('a task on a lost host is not calm', () => {
+  const events = [
+    event('03:00:00', 'task.started', 'job', { cellId: 'a' }),
+    event('03:10:00', 'cell.lost', 'a', { cellId: 'a' }),
+  ];
+  const story = tell(events, '03:10:30', { question: { name: 'job' } });
+  expect(story).toMatchObject({ verdict: 'trouble', states: [{ name: 'job', state: 'lost' }] });
+});
+
+test('an instance without its image has not crashed', () => {
+  const failed = event('03:10:00', 'instance.crashed', 'web/0', { cause: { code: 'image-not-found' } });
+  expect(tell([...begun, failed], '03:10:00').summary[0]).toMatch(/^web\/0 could not start/);
+});

@@ -4,6 +4,7 @@ import { eventText, personOf } from '../../../api/status/event-text.ts';
 import type { Change, Story } from '../../../api/story/story-shapes.ts';
 import { clipped, plural, someOf } from '../../../base/core/text.ts';
 import { naturalKey, spanOf, times } from '../../../base/core/words.ts';
+import { hasStarted } from '../../../model/crash-cause.ts';
 import { wantedInstances } from '../../../model/desired-lrp.ts';
 import { type JournalEvent } from '../../../model/event.ts';
 import { eventFacts, isFailedTask } from '../../../model/event-facts.ts';
@@ -83,6 +84,7 @@ function incidentText(event: JournalEvent): string {
     return `${count ? `${count} instances of ${subject} lost their` : `${subject} lost its`} host ${cellId} ${atText(at)}`;
   if (isFailedTask(event)) return `${subject} failed ${when}: ${text.replace(/^failed: /, '')}`;
   if (type !== 'instance.crashed') return `${subject} ${when}: ${text}`;
+  if (!hasStarted(cause?.code)) return `${subject} could not start ${when}: ${text}`;
   if (cause?.code !== 'out-of-memory') return `${subject} crashed ${when}: ${text}`;
   // Only a child may have been killed. Then the text goes on with how the main process ended.
   const who = sidecar === undefined ? subject : `Sidecar ${sidecar} of ${subject}`;
