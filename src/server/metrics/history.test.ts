@@ -164,3 +164,9 @@ test('a late report of a crash is no second mark, and a loss before the first ro
   const { marks } = await ask(answers, { name: 'web', points: 100 }, { events });
   expect(marks).toMatchObject([{ at: minute(5), kind: 'crash' }]);
 });
+
+test('an empty answer names a host that was forgotten since', async () => {
+  const forgotten: JournalEvent = { v: 1, type: 'cell.forgotten', at: minute(50), subject: 'b', message: '' };
+  const { missing } = await ask({}, { name: 'web' }, { events: new Map([['1', forgotten]]) });
+  expect(missing).toMatchObject([{ cell: 'b', code: 'lost' }]);
+});

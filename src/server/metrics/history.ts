@@ -76,6 +76,7 @@ export async function metricHistory(
   const all = joined(known, period).sort(inOrder(sort));
   const series = all.slice(0, limit);
   const more = known.reduce((sum, one) => sum + one.more, all.length - series.length);
+  if (series.length === 0 && query.cell === undefined) missing.push(...forgottenSince(state, period));
   // A chart has marks for lost hosts.
   if (name === undefined || (series.length === 0 && (kind === 'host' || query.cell !== undefined)))
     missing.push(...lossesIn(state, present, period));
@@ -141,6 +142,18 @@ function lossesIn({ events }: ClusterState, cells: readonly CellId[], { since, u
   }
   return losses.slice(-5);
 }
+
+const forgottenSince = ({ events, cells }: ClusterState, { since }: Period): Missing[] =>
+  [...events.values()]
+    .filter(
+      ({ type, at, subject }) => type === 'cell.forgotten' && at > since && !cells.has(subject as CellId),
+    )
+    .slice(-5)
+    .map(({ subject: cell, at }) => ({
+      cell,
+      code: 'lost',
+      text: `${cell} was forgotten ${atText(at)}, and its metrics are gone`,
+    }));
 
 const older = (cell: CellId): Missing => ({
   cell,

@@ -93,10 +93,14 @@ export function firstOfLoop(own: readonly JournalEvent[], incident: JournalEvent
  *
  * @param later the events of its LRP from the start of the outage on
  */
-export function returnOf(later: readonly JournalEvent[], name: string): Millis | 'never' | 'unknown' {
+export function returnOf(
+  later: readonly JournalEvent[],
+  name: string,
+): Millis | 'never' | 'removed' | 'unknown' {
   const isOwn = (event: JournalEvent): boolean => namesOf(event)?.includes(name) === true;
   for (const [place, event] of later.entries()) {
-    if (['events.dropped', 'lrp.removed'].includes(event.type)) return 'unknown';
+    if (event.type === 'lrp.removed') return 'removed';
+    if (event.type === 'events.dropped') return 'unknown';
     if (!isOwn(event)) continue;
     if (event.type === 'instance.completed' || event.cause?.code === 'scaled') return 'unknown';
     if (knownBy(event)?.state !== 'running' || eventFacts(event).isRestarted) continue;

@@ -143,6 +143,8 @@ export function outageTexts(
     return (namesOf(start) ?? []).flatMap((name) => {
       const end = returnOf(after, name);
       if (typeof end === 'number') return { end, text: backText(name, start.at, end) };
+      if (end === 'removed')
+        return { end: Number.MAX_VALUE, text: `${name} stayed down until it was removed` };
       return end === 'never' && isDown(state, name)
         ? { end: Number.MAX_VALUE, text: `${name} has not been back since` }
         : [];

@@ -277,3 +277,10 @@ test('an instance without its image has not crashed', () => {
   const failed = event('03:10:00', 'instance.crashed', 'web/0', { cause: { code: 'image-not-found' } });
   expect(tell([...begun, failed], '03:10:00').summary[0]).toMatch(/^web\/0 could not start/);
 });
+
+test('an instance that was removed while it was down stays on the page of its host', () => {
+  const events = [...outage.slice(0, 5), event('03:20:00', 'lrp.removed', 'web')];
+  expect(tell(events, '03:10:01', { question: { name: 'a' } }).page).toContain(
+    'web/0 stayed down until it was removed',
+  );
+});
