@@ -191,13 +191,26 @@ function hostOf(draft: Draft, key: string, { HostConfig }: Container): Data {
   };
 }
 
+const hasNetworkOf = ({ HostConfig }: Container, owner: Container): boolean =>
+  [owner.Id, nameOf(owner)].some((name) => HostConfig.NetworkMode === `container:${name}`);
+
 function networksOf(draft: Draft, key: string, container: Container, facts: DockerFacts): Data {
   const { NetworkMode: mode = '' } = container.HostConfig;
-  const owner = facts.containers.find((one) =>
-    [one.Id, nameOf(one)].some((name) => mode === `container:${name}`),
-  );
+  const owner = facts.containers.find((one) => hasNetworkOf(container, one));
+  for (const other of facts.containers)
+    if (other.State.Running && hasNetworkOf(other, container) && projectOf(other) !== projectOf(container))
+      draft.notes.add(
+        `${nameOf(other)} has the network of ${key}, and loses it when you take over this file alone. Move it into this file first.`,
+      );
   if (owner !== undefined && projectOf(owner) === projectOf(container))
     return { network_mode: `service:${serviceOf(owner)}` };
+  if (owner !== undefined) {
+    const named = container.Config.Labels?.[projectLabel] ? '' : ` and container_name: ${nameOf(container)}`;
+    draft.notes.add(
+      `${key} has the network of ${nameOf(owner)}, so it cannot run alone. Move it into the file of ${projectOf(owner)}, with network_mode: service:${serviceOf(owner)}${named}.`,
+    );
+    return { network_mode: `container:${nameOf(owner)}` };
+  }
   if (/^(host$|none$|container:)/.test(mode)) return { network_mode: mode };
   const given = [key, nameOf(container), container.Id.slice(0, 12), container.Config.Hostname];
   const uses = Object.entries(container.NetworkSettings?.Networks ?? {}).flatMap(

@@ -123,3 +123,18 @@ test('a container with the network of another is read back as a sidecar', () => 
     { name: 'vpn', lrp: { sidecars: [{ name: 'torrent', image: 'torrent:1' }] } },
   ]);
 });
+
+test('both files say so when a container has the network of one in another file', () => {
+  const plain = (name: string, HostConfig = {}) => ({
+    ...oldContainer(name, { Id: `id-${name}`, Name: `/${name}`, HostConfig }),
+    Config: { Image: 'x' },
+  });
+  const containers = [plain('vpn'), plain('web', { NetworkMode: 'container:id-vpn' })];
+  const read = (name: string) =>
+    importProject({ containers, images: new Map(), networks: [], volumes: [], cellId: 'a' }, name);
+  expect(read('vpn').notes).toContainEqual(
+    expect.stringContaining('web has the network of vpn, and loses it'),
+  );
+  expect(read('web').notes).toContainEqual(expect.stringContaining('service:vpn and container_name: web'));
+  expect(read('web').text).toContain('container:vpn');
+});

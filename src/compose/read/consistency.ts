@@ -65,6 +65,10 @@ function checkService(service: Service, refuse: Refuse): void {
   }
 }
 
+/** `network_mode: service:NAME` counts as a dependency, also when the file has no `depends_on`. */
+const keyNaming = (service: Service | undefined, name: string): Path =>
+  service?.network_mode === `service:${name}` ? ['network_mode'] : ['depends_on', name];
+
 function checkNames(service: Service, { project, inactive }: Reading, refuse: Refuse): void {
   const need = (
     section: 'services' | 'networks' | 'volumes' | 'secrets' | 'configs' | 'models',
@@ -84,7 +88,7 @@ function checkNames(service: Service, { project, inactive }: Reading, refuse: Re
       `The file has no ${what}${meant ? `: ${meant}` : `. Add it under "${section}" at the top of the file.`}`,
     );
   };
-  for (const name of Object.keys(service.depends_on ?? {})) need('services', name, ['depends_on', name]);
+  for (const name of Object.keys(service.depends_on ?? {})) need('services', name, keyNaming(service, name));
   for (const section of ['networks', 'models'] as const) {
     for (const name of Object.keys(service[section] ?? {})) need(section, name, [section, name]);
   }
@@ -116,7 +120,10 @@ function checkCycles(services: Named<Service>, refuse: Refuse): void {
       } else if (!done.has(next) && open.has(next)) {
         const names = chain.map(({ name }) => name);
         const circle = [...names.slice(names.indexOf(next)), next].join(' -> ');
-        refuse(['services', last.name, 'depends_on', next], `The services wait for each other: ${circle}.`);
+        refuse(
+          ['services', last.name, ...keyNaming(services[last.name], next)],
+          `The services wait for each other: ${circle}.`,
+        );
         return;
       } else if (!done.has(next)) {
         open.add(next);

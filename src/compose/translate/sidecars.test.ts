@@ -119,7 +119,12 @@ test('a chain ends at the service that has the network', () => {
 
 test('a circle, a container of another file, and too many are refused', () => {
   const circle = readTexts(`services: {a: {image: x, network_mode: "service:b"}, b: {image: x, ${inA}}}`);
-  expect(circle.findings.map(lineOf)).toEqual([expect.stringMatching(/refused.*a -> b -> a/)]);
+  expect(circle.findings.map(lineOf)).toEqual([
+    expect.stringMatching(/refused services.b.network_mode.*a -> b -> a/),
+  ]);
+  expect(readTexts(`services: {b: {image: x, ${inA}}}`).findings.map(lineOf)).toEqual([
+    expect.stringMatching(/refused services.b.network_mode.*no service "a"/),
+  ]);
   expect(
     said(
       'container_name: one, network_mode: "container:two"',
