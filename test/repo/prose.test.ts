@@ -14,6 +14,7 @@ const readers: Readonly<Record<string, string>> = {
   'src/agent/host/': 'files of the kernel, other programs',
   'src/agent/core/cgroup-files.ts': 'files of the kernel',
   'src/agent/steps/container-http.ts': 'what nc says',
+  'src/agent/steps/core/unpack-error.ts': 'what mkdir and tar say',
   'src/agent/volumes/core/restic-text.ts': 'what restic and ssh say',
   'src/agent/volumes/core/tar-text.ts': 'what tar says',
   'src/router/kernel/': 'what iptables and conntrack say',

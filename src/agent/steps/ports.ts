@@ -41,7 +41,7 @@ export interface StepPlace extends InContainer {
   readonly diskMb: number;
 }
 
-interface RunOptions {
+export interface RunOptions {
   /** All its output goes to standard error. */
   readonly isAside: boolean;
   /** It gets the signals that tell a program to reload, such as SIGHUP. */

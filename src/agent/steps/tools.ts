@@ -6,11 +6,12 @@ import { type Clock, withDeadline } from '../../base/clock.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { writeDurably } from '../../base/durable.ts';
+import type { RunStep } from '../../model/step-tree.ts';
 import type { ContainerSpec, Runtime } from '../runtime.ts';
 import { containerHttp } from './container-http.ts';
 import { runnerCommand, runnerScript, statePath, toolsPath } from './core/runner-script.ts';
 import { StepError } from './core/step-error.ts';
-import type { Commands, InContainer, StepTools } from './ports.ts';
+import type { Commands, InContainer, RunOptions, StepTools } from './ports.ts';
 import { Runner } from './runner.ts';
 import { Transfers, transferLimits } from './transfers.ts';
 
@@ -76,20 +77,17 @@ export async function stepTools(options: ToolsOptions): Promise<StepTools> {
       args: [`${seconds}`],
       files: [mount],
     }),
-    async run(
-      place,
-      { path, args = [], dir = '', user, env, resourceLimits, suppressLogOutput },
-      { isAside, reloads },
-    ) {
+    async run(place, step, how) {
+      const { path, args = [], user, env } = step;
       const words =
         path === undefined ? await commands.ofContainer(place.containerId, place.signal) : [path, ...args];
-      const how = [
+      const status = await runner.call(
+        { ...place, user, env },
+        'run',
         `${place.number}`,
-        dir,
-        `${resourceLimits?.nofile ?? ''}`,
-        `${suppressLogOutput ? 'quiet' : isAside ? 'aside' : ''},${reloads ? 'reloads' : ''}`,
-      ];
-      const status = await runner.call({ ...place, user, env }, 'run', ...how, ...words);
+        ...settingsOf(step, how),
+        ...words,
+      );
       if (/^\d{1,3}$/.test(status)) return Number(status);
       throw new StepError('something killed the process that waited for it, so its exit status is lost');
     },
@@ -100,6 +98,16 @@ export async function stepTools(options: ToolsOptions): Promise<StepTools> {
     end: (place, how) => order(place, 'end', `${how}`),
   };
 }
+
+/** As the verb `run` takes them. */
+const settingsOf = (
+  { dir = '', resourceLimits, suppressLogOutput }: RunStep,
+  { isAside, reloads }: RunOptions,
+) => [
+  dir,
+  `${resourceLimits?.nofile ?? ''}`,
+  `${suppressLogOutput ? 'quiet' : isAside ? 'aside' : ''},${reloads ? 'reloads' : ''}`,
+];
 
 /** Each version has a directory of its own, so an upgrade changes nothing in a running container. */
 async function installed({ directory, busybox }: ToolsOptions): Promise<string> {

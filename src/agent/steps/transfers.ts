@@ -11,6 +11,7 @@ import type { DownloadStep, UploadStep } from '../../model/step-tree.ts';
 import { type Limit, limit } from '../limit.ts';
 import { checkArchive, plainTar } from './archive.ts';
 import { HttpError, StepError, tooLarge } from './core/step-error.ts';
+import { withRemedy } from './core/unpack-error.ts';
 import { DownloadCache, type Validators } from './download-cache.ts';
 import type { HttpAnswer, SendHttp, StepPlace } from './ports.ts';
 import type { Runner } from './runner.ts';
@@ -63,18 +64,6 @@ function redirected(url: string, location: string, { checksum }: DownloadStep): 
   if (checksum === undefined && new URL(url).protocol === 'https:' && next.protocol !== 'https:')
     throw new StepError(`${new URL(url).host} redirects from HTTPS to HTTP, which needs a checksum`);
   return next.href;
-}
-
-/** @param stranger the user of the step, if it could not write to the directory before */
-function withRemedy(error: unknown, to: string, stranger: string | undefined): unknown {
-  if (!(error instanceof StepError)) return error;
-  if (error.message.includes('Read-only file system'))
-    return new StepError(`${to} is read-only: mount a tmpfs or a volume there, such as --tmpfs ${to}:exec`);
-  if (stranger !== undefined && error.message.includes('Permission denied'))
-    return new StepError(
-      `user ${stranger} may not write to ${to}: unpack into a new directory outside of mounts, or give the step another user`,
-    );
-  return error;
 }
 
 /** A disk may damage a copy in the cache. The server would still answer 304. */

@@ -1,0 +1,14 @@
+/** Turns what mkdir and tar of busybox say into one sentence with a remedy. */
+import { StepError } from './step-error.ts';
+
+/** @param stranger the user of the step, if it could not write to the directory before */
+export function withRemedy(error: unknown, to: string, stranger: string | undefined): unknown {
+  if (!(error instanceof StepError)) return error;
+  if (error.message.includes('Read-only file system'))
+    return new StepError(`${to} is read-only: mount a tmpfs or a volume there, such as --tmpfs ${to}:exec`);
+  if (stranger !== undefined && error.message.includes('Permission denied'))
+    return new StepError(
+      `user ${stranger} may not write to ${to}: unpack into a new directory outside of mounts, or give the step another user`,
+    );
+  return error;
+}
