@@ -189,6 +189,13 @@ test('lines that the disk took later are not named as lost', async () => {
   expect(world.logs.lost).toEqual([]);
 });
 
+test('a log that cannot be read at all is late since the start of its container', async () => {
+  const world = new LogWorld();
+  world.secrets = undefined;
+  world.run('a').write(lines(0, 1));
+  expect(await world.observe()).toMatchObject([{ key: 'a', since: 1 }]);
+});
+
 test('a log gets its application when the cell learns it later', async () => {
   const world = new LogWorld();
   world.application = undefined;

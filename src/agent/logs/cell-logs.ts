@@ -12,7 +12,7 @@ import { Archives, type LogSettings } from './archives.ts';
 import { type Collected, Collector, type CollectorOptions } from './collector.ts';
 import { gapOf } from './core/log-entry.ts';
 import { dayMs } from './core/retention.ts';
-import { type LogSource, logKey, type StoredLog } from './core/stored-log.ts';
+import { hasOwner, type LogSource, logKey, type StoredLog } from './core/stored-log.ts';
 import type { LogArchive } from './log-archive.ts';
 import type { LateLog, LogBatch, LogStore, LogWriter, ReadOptions, UnsavedRun } from './log-store.ts';
 import { archiveWriter } from './log-writer.ts';
@@ -185,7 +185,11 @@ export class CellLogs implements LogStore {
       else if (this.#hasListed || isEnded || containerId === undefined) late.delete(archive);
     };
     await this.#briefly(Promise.all(archives.map(one)));
-    return [...late].map(([archive, reason]) => ({ key: archive.key, since: archive.storedUntil, reason }));
+    return [...late].map(([archive, reason]) => ({
+      key: archive.key,
+      since: (this.#collectors.get(archive.key) ?? archive).storedUntil,
+      reason,
+    }));
   }
 
   /** @param hide default: it hides the secrets of the instance or task of the source */
@@ -306,7 +310,9 @@ export class CellLogs implements LogStore {
     for (const archive of this.#archives.all.values()) {
       if (archive.isEnded || this.#collectors.has(archive.key) || this.#written.has(archive)) continue;
       const reason = archive.containerId === undefined ? 'restart' : 'removed';
-      archive.add(gapOf(reason, archive.lastAt, this.#options.clock.now()));
+      archive.add(
+        gapOf(hasOwner(archive.source) ? reason : 'damaged', archive.lastAt, this.#options.clock.now()),
+      );
       archive.isEnded = true;
       this.#archives.flushSoon(archive, 0);
     }

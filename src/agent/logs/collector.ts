@@ -107,6 +107,12 @@ export class Collector {
     return this.#running;
   }
 
+  /** The time up to which its lines are in files. */
+  get storedUntil(): number {
+    const { stored, storedUntil } = this.archive;
+    return stored === 0 ? Math.min(this.#createdAt, storedUntil) : storedUntil;
+  }
+
   /** The engine may have more. After a failure readers do not make it ask sooner than `look` does. */
   get hasNews(): boolean {
     const reader = this.#reader;

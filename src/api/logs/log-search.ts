@@ -99,9 +99,9 @@ const missingLogsSchema = z.object({
   /**
    * `away`, `removed`, `older` (its release keeps no logs) and `failed` are about a cell. `limit`: the cell has deleted
    * the lines. `late`: it has not stored them yet. `unsaved`: its disk did not take them.
-   * `clock`: they are there, but their times are wrong.
+   * `damaged`: a log has lost the name of its owner. `clock`: they are there, but their times are wrong.
    */
-  reason: z.enum(['away', 'removed', 'older', 'failed', 'limit', 'late', 'unsaved', 'clock']),
+  reason: z.enum(['away', 'removed', 'older', 'failed', 'limit', 'late', 'unsaved', 'damaged', 'clock']),
   cellId: z.string(),
   /** `web/2`, or a task. Absent: all logs of the cell. */
   name: z.string().optional(),

@@ -227,6 +227,13 @@ describe('what is missing', () => {
     expect((await skep(['logs', 'web', '--history'])).code).toBe(9);
   });
 
+  test('a log that has lost its owner may be that of any LRP', async () => {
+    const { b } = await updated();
+    b.add(logSource({ kind: 'task', guid: 'xyz', instanceGuid: 'xyz' }), lines(1, 2));
+    expect((await skep(['logs', 'web', '--history'])).err).toMatch(/on b from .* damaged.*--cell b/);
+    expect((await skep(['logs', 'web', '--since', time(3)])).err).toBe('');
+  });
+
   test('what a full disk kept out of the store comes from the engine', async () => {
     const { b } = await updated();
     b.late = [{ key: 'new', since: base + 5_000, reason: 'the disk is full' }];

@@ -18,6 +18,10 @@ const sourceSchema = z.object({
 
 export type LogSource = z.infer<typeof sourceSchema>;
 
+/** A log whose `log.json` was damaged passes for a task with the name of its directory. */
+export const hasOwner = ({ kind, guid, instanceGuid }: LogSource): boolean =>
+  kind !== 'task' || guid !== instanceGuid;
+
 /** The name of a log, and of its directory. */
 export function logKey({ instanceGuid, sidecar }: LogSource): string {
   const safe = (name: string): string => name.replace(/[^\w-]/g, (char) => `%${char.charCodeAt(0)}%`);

@@ -9,7 +9,7 @@ import { plural } from '../../../base/core/text.ts';
 import type { Socket } from '../../../base/socket.ts';
 import { limit } from '../../limit.ts';
 import { drain, sendControl } from '../../links/send.ts';
-import type { StoredLog } from '../core/stored-log.ts';
+import { hasOwner, type StoredLog } from '../core/stored-log.ts';
 import { type DeletedLog, readDeleted } from '../deleted-logs.ts';
 import type { LateLog, LogStore } from '../log-store.ts';
 import type { SearchedLog, SearchJob } from './search-files.ts';
@@ -124,6 +124,14 @@ function expiredOf({ since, until }: LogSearch, cellId: string, keptMs: number, 
   return [{ reason: 'limit', cellId, to: now - keptMs, text }];
 }
 
+function ownerlessOf(query: LogSearch, cellId: string, logs: readonly StoredLog[]): MissingLogs[] {
+  const { since = -Infinity, until = Infinity } = query;
+  const text = `a damaged log does not say whose lines it has: skep logs --cell ${cellId}`;
+  return logs
+    .filter((log) => !hasOwner(log) && !isAsked(query, log) && log.firstAt <= until && log.lastAt >= since)
+    .map(({ firstAt: from, lastAt: to }) => ({ reason: 'damaged', cellId, from, to, text }));
+}
+
 /** Their rows do not say which containers they were. */
 async function goneOf(directory: string, query: LogSearch): Promise<DeletedLog[]> {
   const { application, instanceGuid } = query;
@@ -143,6 +151,7 @@ async function jobOf(
   const deleted = await goneOf(store.directory, query);
   const logs: SearchedLog[] = [];
   const missing = expiredOf(query, cellId, store.keptMs, clock.now());
+  missing.push(...ownerlessOf(query, cellId, await store.list()));
   for (const { from, to } of store.lost)
     if (from <= until && to >= since)
       missing.push({ reason: 'unsaved', cellId, from, to, text: unsavedText });
