@@ -31,7 +31,7 @@ function restoreOf({ restored }: ClusterState, now: Millis): Incident[] {
     severity: 'warning',
     applications: [],
     title: 'the store was restored from a backup',
-    text: `The backup was made ${atText(asOf)}. An alert that began after that gets no end. If its problem lasts, it is sent again`,
+    text: `The backup was made ${atText(asOf)}. An alert from before this message gets no end. If its problem lasts, it is sent again`,
     hint: 'skep status',
     affected: [],
     covers: [],

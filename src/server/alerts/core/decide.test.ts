@@ -101,6 +101,17 @@ test.each([
   expect(play.for(200).got['all']).toEqual(once);
 });
 
+test('a restored store trusts no alert as sent, because its end may have left after the backup', () => {
+  const restore = incident('restore', { code: 'store.restored', afterMs: 0, isEvent: true });
+  const play = new Play().for(60, web);
+  play.history = undefined;
+  expect(play.for(10, restore).for(60, restore, web).got['all']).toEqual([
+    'error web',
+    'error restore',
+    'error web',
+  ]);
+});
+
 test('what returns after it was resolved is sent again, and then stays open while it flaps', () => {
   const play = new Play();
   for (let n = 0; n < 30; n++) play.for(60, web).for(240);

@@ -10,7 +10,7 @@ import {
   alertFactsSchema,
 } from '../../../model/alert.ts';
 import type { Millis } from '../../../model/ids.ts';
-import { wants } from './audience.ts';
+import { restoredCode, wants } from './audience.ts';
 import { calmMaxMs, calmMinMs, type History, type Observed, type Track } from './history.ts';
 
 export interface Situation<T extends Observed = Observed> {
@@ -174,11 +174,20 @@ function isKept({ key, isOver, channels }: Alert, history: History): boolean {
 const groupOf = ({ code, isEvent, severity }: Alert | Observed) =>
   kindOfCode(code)?.isNotice ? 'notice' : isEvent ? 'event' : severity;
 
+/** An alert of a backup may have ended since. If it still counted as sent, it would swallow the next outage. */
+function trusted(alerts: readonly Alert[], history: History): readonly Alert[] {
+  const isJustRestored = [...history].some(
+    ([key, track]) => lasting(track)?.code === restoredCode && !alerts.some((alert) => alert.key === key),
+  );
+  return isJustRestored ? alerts.filter(({ isEvent }) => isEvent) : alerts;
+}
+
 export function decide(state: AlertState, situation: Situation, rng: Rng): AlertState {
   const { history, channels } = situation;
-  const covered = coveredKeys(state.alerts, history);
-  const others = { covered, named: namedOutages(state.alerts, situation) };
-  const alerts = state.alerts.flatMap((alert) => {
+  const before = trusted(state.alerts, history);
+  const covered = coveredKeys(before, history);
+  const others = { covered, named: namedOutages(before, situation) };
+  const alerts = before.flatMap((alert) => {
     const track = history.get(alert.key);
     return track === undefined ? alert : (followed(alert, track, situation, others, rng) ?? []);
   });
