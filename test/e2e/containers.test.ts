@@ -208,7 +208,7 @@ test('[diego 73] two sidecars answer at their ports, and logs, exec and update r
   const update = await skep('update trio:second -e MARK=2 --healthy-for 0s --watch-for 0s --yes');
   expect(update.code, update.stderr).toBe(0);
   await answers(['first', 'main', 'second2']);
-  expect(await lines('trio:second')).toEqual(['second', 'second2']);
+  expect(await lines('trio:second --history')).toEqual(['second', 'second2']);
   await skep('rm trio --yes');
 }, 240_000);
 
