@@ -9,7 +9,7 @@ const recordOf = (log: string, stream: string, time: string): string =>
 
 const lines = fc.array(
   fc.record({
-    text: fc.string({ unit: fc.constantFrom(...'an"\\/<\t\r\0\u001bü€😀\u2028\ufffd') }),
+    text: fc.string({ unit: fc.constantFrom(...Array.from('an"\\/<\t\r\0\u001bü€😀\u2028\ufffd')) }),
     stream: fc.constantFrom('stdout', 'stderr'),
     at: fc.integer({ min: 0, max: 20_000 }).map((step) => 1.8e12 + step * 50),
     nanos: fc.constantFrom('000000', '999999', '120000'),
