@@ -1,8 +1,9 @@
 /** Downloads, set-ups and uploads from the command line, on two hosts with names and network rules. */
-import { expect } from 'vitest';
+import { expect, test } from 'vitest';
 import { eventually, testImage } from '../../kit/e2e-cluster.ts';
-import { longTest } from '../../kit/long-run.ts';
+import { isLongRun } from '../../kit/long-run.ts';
 import { type NetworkHosts, networkHosts } from '../../kit/services/network-hosts.ts';
+import { because } from '../../kit/skips.ts';
 
 const on = (host: string) => ['--constraint', `node.hostname == ${host}`];
 
@@ -97,7 +98,8 @@ async function updatesAndUploads(net: NetworkHosts): Promise<void> {
   expect([late.code, late.stderr]).toEqual([1, expect.stringContaining('time limit')]);
 }
 
-longTest(
+// A file with nothing but a `longTest` would fail in the short run, because it has no test.
+test.skipIf(because(isLongRun ? undefined : 'it takes minutes, so it is a part of the long run'))(
   'a program runs from an archive that only its application reaches, and its set-up outlives a killed agent',
   async () => {
     const net = await networkHosts({ servers: 1, count: 2 });
