@@ -181,7 +181,7 @@ async function readAll(
       return () => exitCodes.done;
     } catch (error) {
       // Its turn to start has not come yet.
-      const isEarly = sidecar !== choice && sidecar !== undefined && !previous && lrp.state === 'CLAIMED';
+      const isEarly = (containers[i]?.length ?? 0) > 1 && !previous && lrp.state === 'CLAIMED';
       if (isEarly && error instanceof SkepError && error.code === 'NotRunning') return () => exitCodes.done;
       return () => tellFailure(cli, named, whySilent(lrp, error));
     }

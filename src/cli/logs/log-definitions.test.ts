@@ -67,3 +67,27 @@ test.each([
   run.signal('SIGINT');
   await run.code;
 });
+
+test('while the main container waits for a sidecar, its missing log is no failure, and exec reaches the sidecar', async () => {
+  await scene.seed({
+    desired: [buildDesired({ sidecars: sidecarsSchema.parse([{ name: 'vpn', image: 'vpn' }]) })],
+    actual: [buildActual({ state: 'CLAIMED', cellId: 'c-1', instanceGuid: 'i' })],
+  });
+  const missing = { kind: 'error', code: 'NotRunning', message: 'its container does not exist' };
+  const run = scene.start(['logs', 'web']);
+  await until(() => expect(scene.api.opened).toHaveLength(2));
+  for (const { cell, request } of scene.api.opened) {
+    if (request.kind === 'logs' && request.sidecar === 'vpn') {
+      await cell.send(frame('control', { kind: 'opened' }));
+      await cell.send(frame('stdout', { at: 1, text: 'AUTH_FAILED' }));
+      await cell.send(frame('control', { kind: 'exit' }));
+    } else await cell.send(frame('control', missing));
+    cell.close(1000, '');
+  }
+  expect([await run.code, run.err.text]).toEqual([0, expect.not.stringContaining('does not exist')]);
+  expect(run.out.text).toContain('AUTH_FAILED');
+  const exec = scene.start(['exec', 'web:vpn', '--', 'id']);
+  await until(() => expect(scene.api.opened[2]?.request).toMatchObject({ kind: 'exec', sidecar: 'vpn' }));
+  await scene.api.opened[2]?.cell.send(frame('control', missing));
+  await exec.code;
+});

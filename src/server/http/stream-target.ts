@@ -144,7 +144,8 @@ function instanceTarget(state: ClusterState, call: Call): StreamTarget {
   if (query.previous && crashedOn !== undefined && crashedOn !== cellId && state.cells.has(crashedOn))
     return { cellId: crashedOn, request: requestOf(call, '', { guid, index }) };
   const claimed = cellId !== undefined && instanceGuid !== undefined;
-  if (claimed && (lrp.state === 'RUNNING' || query.kind === 'logs')) {
+  // A VPN that does not pass its check keeps its instance from running, and somebody must look into it.
+  if (claimed && (lrp.state === 'RUNNING' || query.kind === 'logs' || query.sidecar !== undefined)) {
     return { cellId, request: requestOf(call, instanceGuid, { guid, index }) };
   }
   const last = query.kind === 'logs' ? (crashedOn ?? lastCell(state, guid, index)) : undefined;
