@@ -3,10 +3,10 @@ import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { eventually } from '../../kit/e2e-cluster.ts';
-import { longTest } from '../../kit/long-run.ts';
+import { onlyLongTest } from '../../kit/long-run.ts';
 import { tlsCluster } from '../../kit/tls-cluster.ts';
 
-longTest(
+onlyLongTest(
   'the rotation stays finished, and the other servers join again',
   async () => {
     const cluster = await tlsCluster();

@@ -1,9 +1,8 @@
 /** Downloads, set-ups and uploads from the command line, on two hosts with names and network rules. */
-import { expect, test } from 'vitest';
+import { expect } from 'vitest';
 import { eventually, testImage } from '../../kit/e2e-cluster.ts';
-import { isLongRun } from '../../kit/long-run.ts';
+import { onlyLongTest } from '../../kit/long-run.ts';
 import { type NetworkHosts, networkHosts } from '../../kit/services/network-hosts.ts';
-import { because } from '../../kit/skips.ts';
 
 const on = (host: string) => ['--constraint', `node.hostname == ${host}`];
 
@@ -98,8 +97,7 @@ async function updatesAndUploads(net: NetworkHosts): Promise<void> {
   expect([late.code, late.stderr]).toEqual([1, expect.stringContaining('time limit')]);
 }
 
-// A file with nothing but a `longTest` would fail in the short run, because it has no test.
-test.skipIf(because(isLongRun ? undefined : 'it takes minutes, so it is a part of the long run'))(
+onlyLongTest(
   'a program runs from an archive that only its application reaches, and its set-up outlives a killed agent',
   async () => {
     const net = await networkHosts({ servers: 1, count: 2 });
