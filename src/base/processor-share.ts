@@ -5,7 +5,7 @@
  */
 
 import { execFile } from 'node:child_process';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { getPriority } from 'node:os';
 import { promisify } from 'node:util';
 import { type Clock, pause } from './clock.ts';
@@ -64,11 +64,19 @@ export async function yieldToContainers(
   );
 }
 
-function familyOf(pid: string): string[] {
+/** A process and its descendants. Without Linux's /proc, it is only the process. */
+export function familyOf(pid: string): string[] {
+  // Each thread lists the children that it has started.
+  const childrenOf = (thread: string): string[] =>
+    orNone(() => readFileSync(`/proc/${pid}/task/${thread}/children`, 'utf8').split(' ').filter(Boolean));
+  const threads = orNone(() => readdirSync(`/proc/${pid}/task`));
+  return [pid, ...threads.flatMap(childrenOf).flatMap(familyOf)];
+}
+
+function orNone(read: () => string[]): string[] {
   try {
-    const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').filter(Boolean);
-    return [pid, ...children.flatMap(familyOf)];
+    return read();
   } catch {
-    return [pid];
+    return [];
   }
 }

@@ -1,9 +1,11 @@
 /** Runs `docker`, or another builder of this machine. */
-import { spawn } from 'node:child_process';
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { z } from 'zod';
 import { errnoOf } from '../../base/core/errno.ts';
-import { SkepError } from '../../base/core/errors.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { readJson } from '../../base/image-wire.ts';
+import { familyOf } from '../../base/processor-share.ts';
 import type { Build } from '../../compose/translate/builds.ts';
 import type { Cli } from '../cli.ts';
 import { escapeLines, escapeText } from '../core/escape.ts';
@@ -109,26 +111,60 @@ interface ProgramCall extends Partial<Pick<Build, 'input' | 'env'>> {
 }
 
 /** Returns the exit status. Null: a signal ended it. */
-function run(
+async function run(
   { io, signal }: Cli,
   [program = '', ...args]: readonly string[],
   call: ProgramCall,
 ): Promise<number | null> {
-  const child = spawn(program, args, {
-    cwd: call.folder || '.',
-    env: { ...io.env, ...call.env },
-    signal,
-    timeout: call.maxMs,
+  signal.throwIfAborted();
+  // Not the `timeout` of spawn: its timer stays when the program cannot start, and keeps skep running.
+  const child = spawn(program, args, { cwd: call.folder || '.', env: { ...io.env, ...call.env } });
+  await once(child, 'spawn').catch((error: unknown) => {
+    throw notStarted(program, error);
   });
   // It may end without reading.
   child.stdin.on('error', () => undefined).end(call.input);
   for (const stream of [child.stdout, child.stderr])
     stream.setEncoding('utf8').on('data', (text: string) => call.onOutput(text, stream === child.stderr));
-  const hint = `install ${program === 'docker' ? 'Docker' : 'it'}, or build elsewhere and name the result under \`image\``;
-  const missing = new SkepError('InvalidRequest', `\`build\` needs the program ${program} on this machine`, {
-    hint,
+  const late = new AbortController();
+  const timer = setTimeout(() => late.abort(), call.maxMs);
+  const ending = AbortSignal.any([signal, late.signal]);
+  try {
+    return ((await once(child, 'close', { signal: ending })) as [number | null])[0];
+  } catch {
+    stop(child);
+    signal.throwIfAborted();
+    return null;
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+function notStarted(program: string, error: unknown): SkepError {
+  if (errnoOf(error) !== 'ENOENT')
+    return new SkepError(
+      'InvalidRequest',
+      `\`build\` cannot start the program ${program}: ${messageOf(error)}`,
+      {
+        hint: 'check that it is a program, and that you may run it: chmod +x',
+      },
+    );
+  return new SkepError('InvalidRequest', `\`build\` needs the program ${program} on this machine`, {
+    hint: `install ${program === 'docker' ? 'Docker' : 'it'}, or build elsewhere and name the result under \`image\``,
   });
-  return new Promise((resolve, reject) => {
-    child.on('error', (error) => reject(errnoOf(error) === 'ENOENT' ? missing : error)).on('close', resolve);
-  });
+}
+
+/** It has no process group of its own, because then it could not ask for a password on the terminal. */
+function stop(child: ChildProcessWithoutNullStreams): void {
+  // The pid of a child that has ended may belong to another process by now.
+  const hasEnded = (child.exitCode ?? child.signalCode) !== null;
+  for (const pid of hasEnded ? [] : familyOf(String(child.pid))) {
+    try {
+      process.kill(Number(pid), 'SIGTERM');
+    } catch {
+      // It has ended, or belongs to another user.
+    }
+  }
+  for (const pipe of [child.stdin, child.stdout, child.stderr]) pipe.destroy();
+  child.unref();
 }

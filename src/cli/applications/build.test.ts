@@ -172,6 +172,32 @@ test.each([
   expect(await up('--yes')).toMatchObject({ code: 2, err: expect.stringContaining(said) });
 });
 
+test.each(['./nosuch.sh', './main.js'])(
+  '%s cannot start, and leaves no timer that keeps skep running',
+  async (program) => {
+    write(withBuilder(`[${program}, "{image}"]`));
+    const [set, clear] = [vi.spyOn(globalThis, 'setTimeout'), vi.spyOn(globalThis, 'clearTimeout')];
+    const result = await up('--yes');
+    const long = set.mock.results.filter((_, call) => (set.mock.calls[call]?.[1] ?? 0) > 3_600_000);
+    const cleared = new Set(clear.mock.calls.flat());
+    for (const spy of [set, clear]) spy.mockRestore();
+    expect(long.filter(({ value }) => !cleared.has(value) && value.hasRef())).toHaveLength(0);
+    expect(result).toMatchObject({ code: 2, err: expect.stringContaining(`the program ${program}`) });
+  },
+);
+
+test('SIGTERM ends the children of the build command too', async () => {
+  write(withBuilder(`[/bin/sh, -c, '/bin/sleep 77 & echo $$! >../pid; wait', '{image}']`));
+  const run = scene.start(['up', '--yes', '-f', at('compose.yml'), 'shop'], { env: { PATH: top } });
+  const read = (path: string): string => (fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : '');
+  await expect.poll(() => read(at('pid')), { timeout: 20_000 }).toMatch(/\n/);
+  const command = `/proc/${read(at('pid')).trim()}/cmdline`;
+  expect(read(command)).not.toBe('');
+  run.signal('SIGTERM');
+  await expect.poll(() => read(command), { timeout: 5_000 }).toBe('');
+  expect(await run.code).toBe(143);
+});
+
 test('it builds for the processor of the cells', async () => {
   await scene.seed({ cells: [{ ...knowingCell('c-1'), arch: 'arm64' }] });
   expect((await up('--yes')).err).toContain('build --platform=linux/arm64 ');
