@@ -336,6 +336,7 @@ class RunningCell implements Cell {
       this.#cell.network.look();
       this.#cell.logs?.observe(all);
       this.#volumes.lookAtContainers();
+      void this.#cell.steps.removeLeftStandIns();
       await this.#endLeftConsoles(all);
     } catch (error) {
       if (!(await this.#engine.isAwayAfter(error))) throw error;

@@ -8,7 +8,7 @@ import type { Task } from '../../model/task.ts';
 import type { CellParts } from '../cell-parts.ts';
 import type { Container, ContainerSpec } from '../core/container.ts';
 import type { Next } from './core/tree.ts';
-import type { SendHttp, StepHost, StepTools } from './ports.ts';
+import { type SendHttp, type StepHost, type StepTools, standInOwner } from './ports.ts';
 import type { StepsFailure, Work } from './tree-run.ts';
 
 const retryMs = 5_000;
@@ -32,6 +32,8 @@ export class CellSteps {
   /** By the id of the container. */
   readonly #followed = new Map<string, Followed>();
   #prunedAt = -Infinity;
+  #leftRemoved: Promise<void> | undefined;
+  #hasSent = false;
 
   constructor(host: StepHost | undefined, cell: () => CellParts) {
     this.#host = host;
@@ -101,8 +103,28 @@ export class CellSteps {
    * Sends requests as the container of a task would, also when that has ended. `use` has two minutes.
    */
   async httpAs<T>(task: Task, signal: AbortSignal, use: (send: SendHttp) => Promise<T>): Promise<T> {
+    const removed = this.removeLeftStandIns();
+    // From now on, a running stand-in may be one of this agent, so no new removal begins.
+    this.#hasSent = true;
+    await Promise.all([removed, this.#leftRemoved]);
     const { withStandIn } = await import('./stand-in.ts');
     return await withStandIn({ cell: this.#cell(), tools: await this.#tools(), task, signal }, use);
+  }
+
+  /** Removes the containers of `httpAs` that a killed agent has left. It acts once, and again after a failure. */
+  async removeLeftStandIns(): Promise<void> {
+    if (this.#host === undefined || this.#hasSent) return;
+    const cell = this.#cell();
+    const { runtime, signal } = cell;
+    const remove = async (): Promise<void> => {
+      for (const { id } of await runtime.list({ ...standInOwner(cell.owner()), signal }))
+        await runtime.remove(id, { signal });
+    };
+    this.#leftRemoved ??= remove().catch((error: unknown) => {
+      this.#leftRemoved = undefined;
+      cell.log.debug('steps.not_pruned', { reason: messageOf(error) });
+    });
+    await this.#leftRemoved;
   }
 
   async #tools(): Promise<StepTools> {

@@ -102,3 +102,12 @@ export interface Commands {
   /** Without its entrypoint. */
   ofContainer(id: string, signal: AbortSignal): Promise<string[]>;
 }
+
+/** Under another name of the cell, a stand-in is in no list of the cell's work. */
+export const standInOwner = ({
+  clusterId,
+  cellId,
+}: {
+  readonly clusterId: string;
+  readonly cellId: string;
+}) => ({ clusterId, cellId: `${cellId}+http` });

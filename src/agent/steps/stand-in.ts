@@ -3,7 +3,7 @@ import { randomName } from '../../base/core/rng.ts';
 import type { Task } from '../../model/task.ts';
 import type { CellParts } from '../cell-parts.ts';
 import { taskSpec } from '../core/container-spec.ts';
-import type { SendHttp, StepTools } from './ports.ts';
+import { type SendHttp, type StepTools, standInOwner } from './ports.ts';
 
 /** After an agent has died, it ends by itself. The router holds its address for longer. */
 const lifeSeconds = 120;
@@ -23,8 +23,7 @@ export async function withStandIn<T>(
   use: (send: SendHttp) => Promise<T>,
 ): Promise<T> {
   const { runtime, network } = cell;
-  // Under another name of the cell, it is in no list of the cell's work.
-  const owner = { clusterId: cell.owner().clusterId, cellId: `${cell.config.cellId}+http` };
+  const owner = standInOwner(cell.owner());
   for (const left of await runtime.list({ ...owner, signal }))
     if (left.state === 'exited') await runtime.remove(left.id, { signal });
   const { identity, hostAddress, options = {} } = taskSpec(cell.owner(), task, randomName(cell.rng));

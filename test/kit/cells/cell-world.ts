@@ -43,6 +43,7 @@ export interface CellWorldOptions {
   readonly volumeFolders?: VolumeFolders;
   readonly lacks?: HostTroubles;
   readonly router?: Router;
+  readonly stepHost?: CellOptions['stepHost'];
   readonly metrics?: CellOptions['metrics'];
   readonly metricFiles?: CellOptions['metricFiles'];
 }
@@ -92,6 +93,7 @@ export async function cellWorld(options: CellWorldOptions = {}): Promise<CellWor
       volumeFolders: options.volumeFolders,
       lacks: options.lacks,
       router: options.router,
+      stepHost: options.stepHost,
       ...(options.metrics && { metrics: options.metrics }),
       metricFiles: options.metricFiles,
       clock,
