@@ -65,7 +65,7 @@ export function taskOfService(lrp: DesiredLrp, place: LikePlace): UnnamedTask {
   };
   const limits = { memoryMb, diskMb, cpuWeight, cpuMilli, maxPids, privileged };
   const { tty: _tty, ...options } = optionsOf(lrp);
-  const { mayReach, egress } = lrp.service ?? {};
+  const service = networkRulesOf(lrp);
   return {
     domain,
     ...program,
@@ -78,8 +78,14 @@ export function taskOfService(lrp: DesiredLrp, place: LikePlace): UnnamedTask {
     files: lrp.files?.map(withoutSignal),
     mounts: lrp.mounts?.map((mount) => mountAt(lrp, mount, place)),
     placement: placementAt(lrp, place),
-    ...((mayReach ?? egress) && { service: { mayReach, egress } }),
+    ...(service && { service }),
   };
+}
+
+/** Where a task that runs for a service may connect to. */
+export function networkRulesOf({ service }: DesiredLrp): TaskSpec['service'] {
+  const { mayReach, egress } = service ?? {};
+  return (mayReach ?? egress) && { mayReach, egress };
 }
 
 /** In an instance, the names of its service may mean that instance. In a task they must mean the service. */

@@ -136,7 +136,8 @@ async function planUpdate(
     return { summary, moves: [], stops: [], unplaced: [], tasks: 0, ...known };
   }
   unfinishedTask(state, running, wish.before !== undefined);
-  const before = wish.before && taskBefore(next, taskName(state, guid, next.generation), wish.before, now);
+  const before =
+    wish.before && taskBefore(state, next, taskName(state, guid, next.generation), wish.before, now);
   const { stopFirst, noOverlap, canary } = wish;
   const question = { kind: 'update', next, atOnce, stopFirst, noOverlap, canary, before } as const;
   const [planned, { warnings: ofImages, deletes: declared }] = await Promise.all([

@@ -1,6 +1,7 @@
 /** The command that runs once before an update, such as the migration of a database. */
 
 import { SkepError } from '../../base/core/errors.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import { optionsOf } from '../../model/container-options.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { Millis, TaskGuid } from '../../model/ids.ts';
@@ -8,6 +9,8 @@ import { imageToRun } from '../../model/image-name.ts';
 import type { Mount } from '../../model/mount.ts';
 import type { Rollout } from '../../model/rollout.ts';
 import { desireTask, type Task, taskSpecSchema } from '../../model/task.ts';
+import { networkRulesOf } from '../../model/task-like.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { refuseBypass, sidecarsLeftOut } from '../lrps/without-sidecars.ts';
 
@@ -34,11 +37,19 @@ export const leftOutBefore = (next: DesiredLrp): string[] => [
   ...sidecarsLeftOut('the command before the update', next),
 ];
 
-/** It has the new image, environment, mounts and options, but no ports or checks. The old instances still hold the devices. */
-export function taskBefore(next: DesiredLrp, guid: TaskGuid, args: readonly string[], now: Millis): Task {
+/** It has the new image, environment, mounts, options and network rules, but no ports or checks. The old instances still hold the devices. */
+export function taskBefore(
+  state: ClusterState,
+  next: DesiredLrp,
+  guid: TaskGuid,
+  args: readonly string[],
+  now: Millis,
+): Task {
   refuseBypass('the command before the update', next, {
     hint: `leave --before out. --setup runs a command in each new instance, and skep exec ${next.guid} in one that runs`,
   });
+  const service = networkRulesOf(next);
+  if (service !== undefined) refuseOlderHosts(state, capabilities.likeTasks);
   const { domain, action, env, memoryMb, diskMb, cpuWeight, cpuMilli, maxPids, privileged, placement } = next;
   const [program = '', ...rest] = args;
   const { sticky: _sticky, maxPerCell: _max, sameCellAs: _same, spreadBy: _spread, ...rules } = placement;
@@ -55,6 +66,7 @@ export function taskBefore(next: DesiredLrp, guid: TaskGuid, args: readonly stri
     mounts: mounts.length === 0 ? undefined : mounts,
     pull: next.pull,
     placement: rules,
+    ...(service && { service }),
   };
   return desireTask(taskSpecSchema.parse({ guid, domain, image, ...run, ...limits }), now);
 }

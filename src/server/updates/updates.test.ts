@@ -4,6 +4,7 @@ import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts'
 import { buildActual, buildCell, buildDesired, clusterRecords } from '../../../test/kit/builders.ts';
 import { refusal } from '../../../test/kit/refusal.ts';
 import type { RouteInput } from '../../api/endpoints.ts';
+import { cellWords, wordsOf } from '../../model/capabilities.ts';
 import { newFields } from '../../model/cell.ts';
 import type { ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import { rolloutRecords } from '../../model/rollout.ts';
@@ -351,4 +352,16 @@ test('a definition of an earlier LRP with this name is not in the history', asyn
   expect(await history()).toHaveLength(1);
   expect(await begin(second)).toMatchObject({ definition: 2 });
   expect(await history()).toMatchObject([{ image: 'web:2' }, { image: 'web:1' }]);
+});
+
+test('the command before an update has the network rules of its service, which an older cell would ignore', async () => {
+  const service = { mayReach: ['mail'], egress: [] };
+  const records = clusterRecords({ desired: [buildDesired({ image: 'web:1', service })] });
+  await server.seed({ puts: records.map(([key, value]) => ({ key, value })) });
+  const body = { ...second, before: ['migrate'] };
+  for (const ask of [planned, begin]) await expect(ask(body)).rejects.toThrow('network rules of a service');
+  const cells = clusterRecords({ cells: [buildCell('a', cellWords(wordsOf('cells')))] });
+  await server.seed({ puts: cells.map(([key, value]) => ({ key, value })) });
+  await begin(body);
+  expect(server.replica.state.tasks.get('web-before-2' as TaskGuid)?.value.service).toEqual(service);
 });

@@ -115,7 +115,9 @@ export async function beginUpdate(
         ...(made === undefined ? [] : [made.put]),
         ...(next === desired ? [] : [put(desiredKey(guid), next)]),
         put(rolloutKey(guid), rollout),
-        ...(body.before === undefined ? [] : [put(taskKey(task), taskBefore(next, task, body.before, at))]),
+        ...(body.before === undefined
+          ? []
+          : [put(taskKey(task), taskBefore(state, next, task, body.before, at))]),
         line,
       ],
       deletes: made?.surplus,
