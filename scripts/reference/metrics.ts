@@ -68,7 +68,7 @@ function metricsTable(part: MetricPart): string {
 
 const reasons: readonly (readonly string[])[] = [
   [
-    [...fixedFilters, ...liveFilters].map(({ name }) => code(name)).join(', '),
+    [...new Set([...fixedFilters, ...liveFilters].map(({ name }) => code(name)))].join(', '),
     'this [filter](../placement.md)',
   ],
   [resourceNames.map((name) => code(resourceWords[name])).join(', '), 'too little of it'],
