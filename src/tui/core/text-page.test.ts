@@ -126,3 +126,8 @@ test('a feed that broke says why until it answers again; events come once', () =
   driver.send(happens);
   expect(driver.screen()).not.toContain('no server');
 });
+
+test('the rest of a wrapped line keeps its indent', () => {
+  const { act } = text([{ text: `    ${'word '.repeat(8)}end` }]);
+  expect(act().slice(0, 2)).toEqual([`    ${' word'.repeat(7)}`, '     word end']);
+});

@@ -201,7 +201,9 @@ function laidOut(spec: TextSpec, state: State, context: PageContext): readonly T
     if (line.table === true) return [line];
     const room = Math.max(10, context.size.columns - 1 - (line.key === undefined ? 0 : keyMax + 1));
     if (line.text.length <= room && isPlain(line.text)) return [line];
-    return wrap(line.text, room).map((text, at): TextLine => {
+    const indent = ' '.repeat(Math.min(line.text.search(/[^ ]|$/), Math.floor(room / 2)));
+    return wrap(line.text.slice(indent.length), room - indent.length).map((part, at): TextLine => {
+      const text = indent + part;
       if (at === 0) return { ...line, text };
       return line.key === undefined ? { ...line, text } : { ...line, text, key: '' };
     });
