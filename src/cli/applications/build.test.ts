@@ -1,4 +1,5 @@
 /** When `skep up` builds, what it tells Docker, and which name the image gets. A script stands in for `docker`. */
+import { createHook } from 'node:async_hooks';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -176,12 +177,16 @@ test.each(['./nosuch.sh', './main.js'])(
   '%s cannot start, and leaves no timer that keeps skep running',
   async (program) => {
     write(withBuilder(`[${program}, "{image}"]`));
-    const [set, clear] = [vi.spyOn(globalThis, 'setTimeout'), vi.spyOn(globalThis, 'clearTimeout')];
-    const result = await up('--yes');
-    const long = set.mock.results.filter((_, call) => (set.mock.calls[call]?.[1] ?? 0) > 3_600_000);
-    const cleared = new Set(clear.mock.calls.flat());
-    for (const spy of [set, clear]) spy.mockRestore();
-    expect(long.filter(({ value }) => !cleared.has(value) && value.hasRef())).toHaveLength(0);
+    // Only a hook sees the timers that Node sets itself.
+    const timers: { _idleTimeout?: number; _destroyed?: boolean }[] = [];
+    const hook = createHook({
+      init: (_id, type, _by, made) => void (type === 'Timeout' && timers.push(made)),
+    }).enable();
+    const result = await up('--yes').finally(() => hook.disable());
+    expect(timers).not.toHaveLength(0);
+    expect(
+      timers.filter(({ _idleTimeout: ms = 0, _destroyed: isOver }) => ms > 3_600_000 && !isOver),
+    ).toHaveLength(0);
     expect(result).toMatchObject({ code: 2, err: expect.stringContaining(`the program ${program}`) });
   },
 );
