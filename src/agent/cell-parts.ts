@@ -87,6 +87,8 @@ export interface CellOptions {
   readonly prober: Prober;
   /** Where the cell saves how far each sink has got. Absent: it sends to none. */
   readonly sinkDirectory?: string | undefined;
+  /** Where the data of `skep cp` waits. Absent: this cell copies no files. */
+  readonly spoolDirectory?: string | undefined;
   /** Absent: this cell refuses containers with secrets or files. */
   readonly secretFolder?: SecretFolder | undefined;
   /** Absent: this cell refuses containers with volumes. */

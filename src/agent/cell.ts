@@ -26,7 +26,7 @@ import type { HostFacts } from './host.ts';
 import { type ImageSupply, imageSupply } from './images/exchange.ts';
 import { Links } from './links/links.ts';
 import type { StreamTarget } from './links/stream-target.ts';
-import { type Streams, serveStreams } from './links/streams.ts';
+import { type Streams, type StreamsOptions, serveStreams } from './links/streams.ts';
 import { logStreams } from './logs/start-logs.ts';
 import { keepPresence, type Presence } from './presence.ts';
 import { RequestLog } from './request-log.ts';
@@ -260,6 +260,10 @@ class RunningCell implements Cell {
     const { config, installer, log } = this.#options;
     const stayFor = (ttlMs: number) => this.#presence.stayFor(ttlMs);
     const presence = { stayFor, stayNoLonger: () => this.#presence.stayNoLonger() };
+    const find: StreamsOptions['find'] = (target, previous) => this.#find(target, previous);
+    const load = async () =>
+      (await import('./links/copy-forward.ts')).copyForwardStreams(this.#cell, { ...this.#options, find });
+    let copyForward: ReturnType<typeof load> | undefined;
     return serveStreams({
       ...this.#options,
       stats: this.#usage,
@@ -270,7 +274,8 @@ class RunningCell implements Cell {
       ...logStreams(this.#cell),
       upgrades: new Upgrades({ installer, log, presence }),
       cellId: config.cellId,
-      find: (target, previous) => this.#find(target, previous),
+      find,
+      copyForward: () => (copyForward ??= load()),
       callback: async (...asked) => (await import('./steps/callback.ts')).sendCallback(this.#cell, ...asked),
       clientOf: (attempt) => this.#tasks.clientOf(attempt),
       outputs: this.#tasks.inside,

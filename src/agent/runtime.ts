@@ -8,6 +8,7 @@ import type { Source } from '../model/registry.ts';
 import type { Controller } from '../model/rootless.ts';
 import type { ExposedPort } from '../model/service.ts';
 import type { EnvVar, PullPolicy } from '../model/workload.ts';
+import type { ContainerFiles } from './copy/ports.ts';
 import type { Container, ContainerIdentity, ContainerMount, ContainerSpec } from './core/container.ts';
 import type { ImageHealthcheck } from './core/healthcheck.ts';
 import type { SwarmPort } from './core/swarm.ts';
@@ -227,6 +228,10 @@ export interface Runtime {
     id: string,
     options: { readonly stdin: boolean; readonly beforeStart?: boolean; readonly signal: AbortSignal },
   ): Promise<ProcessStream>;
+  /** For `skep cp`. */
+  files?(id: string): Promise<ContainerFiles>;
+  /** Whether `files` reads or writes an archive. Docker starts no command in the container meanwhile. */
+  isCopying?(id: string): boolean;
   /**
    * Reads one file. Throws `TooLarge` when it has more than `maxBytes`, and `ResourceNotFound` when it does not exist.
    */

@@ -12,6 +12,9 @@ export const streamRights: { readonly [K in StreamQuery['kind']]: Right } = {
   exec: 'console',
   attach: 'console',
   console: 'console',
+  copyIn: 'console',
+  copyOut: 'console',
+  forward: 'console',
   upgrade: 'admin',
 };
 

@@ -25,6 +25,7 @@ import {
   settingsChangeSchema,
 } from './cells/cell-shapes.ts';
 import { consoleSessionSchema } from './cells/console-shapes.ts';
+import { copyForwardQuery } from './cells/copy-forward.ts';
 import { usageQuerySchema, usageSchema } from './cells/usage-shapes.ts';
 import { imageListRoutes } from './images/image-list-routes.ts';
 import { registryRoutes } from './images/registry-routes.ts';
@@ -363,14 +364,27 @@ export type WatchMessage =
  * `cell` and no target. `doctor` needs only `cell`. To join a console again, `session` is enough.
  */
 export const streamQuerySchema = z.object({
-  kind: z.enum(['logs', 'exec', 'attach', 'stats', 'console', 'consoles', 'upgrade', 'doctor']),
+  kind: z.enum([
+    'logs',
+    'exec',
+    'attach',
+    'stats',
+    'console',
+    'consoles',
+    'upgrade',
+    'doctor',
+    'copyIn',
+    'copyOut',
+    'forward',
+  ]),
+  ...copyForwardQuery,
   target: z.string().default(''),
   /**
    * For logs: the guid of the instance that is meant, because an old instance and its replacement have one name. Older
    * servers ignore it.
    */
   instanceGuid: z.string().max(256).optional(),
-  /** For logs and exec: this sidecar of the instance. */
+  /** For logs, exec and copies: this sidecar of the instance. */
   sidecar: z.string().max(63).optional(),
   task: z.stringbool().default(false),
   /** For stats, consoles, upgrade and doctor. For console: a shell on the host of this cell. */

@@ -5,13 +5,19 @@ import type { Socket } from './socket.ts';
 
 /** @param peer the other end, for messages */
 export function incoming(socket: Socket, peer: string, clock: Clock, ms: number) {
-  const messages = socket.messages[Symbol.asyncIterator]();
+  const from = patientIncoming(socket, peer);
   const late = () => new SkepError('Timeout', `${peer} has sent nothing for ${ms / 1_000} s`);
+  return { ...from, next: () => within(clock, ms, late, from.next()) };
+}
+
+/** For a stream that may be silent for hours. The pings of the socket still notice a lost peer. */
+export function patientIncoming(socket: Socket, peer: string) {
+  const messages = socket.messages[Symbol.asyncIterator]();
   return {
     peer,
     /** Undefined at the end. */
     async next(): Promise<string | Uint8Array | undefined> {
-      const next = await within(clock, ms, late, messages.next());
+      const next = await messages.next();
       return next.done === true ? undefined : next.value;
     },
     text: (bytes: Uint8Array): string => new TextDecoder().decode(bytes),

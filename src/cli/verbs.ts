@@ -245,6 +245,18 @@ export const clusterVerbs: readonly Verb[] = [
     load: async () => (await import('./console/attach.ts')).attachCommand,
   },
   {
+    name: 'cp',
+    summary: 'copy files from or to an instance',
+    group: inside,
+    load: async () => (await import('./copy/command.ts')).copyCommand,
+  },
+  {
+    name: 'forward',
+    summary: 'reach a port of an instance from this machine',
+    group: inside,
+    load: async () => (await import('./console/forward.ts')).forwardCommand,
+  },
+  {
     name: 'status',
     summary: 'show how the cluster is, problems first',
     group: cluster,

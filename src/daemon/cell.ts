@@ -89,6 +89,7 @@ export async function runCell(
     dial: cellDial(certificates),
     prober: networkProber(),
     sinkDirectory: join(config.dataDir, 'sinks'),
+    spoolDirectory: join(config.dataDir, 'spool'),
     secretFolder: secretFolder(config, () => cell.status().engine.remappedTo),
     ...mountParts(context, live),
     backupTools: backupTools(context),

@@ -152,6 +152,7 @@ export const capabilities = {
     format: newestFormat,
     fields: { task: ['service', 'interactive'] },
   },
+  copyForward: { cells: 'copy-forward', what: 'skep cp and skep forward', format: 1 },
   logSearch: { cells: 'log-search', what: 'searches in stored logs', format: 1 },
   // As the leader, an older server would delete the task without a word.
   callbacks: {

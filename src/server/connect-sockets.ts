@@ -10,6 +10,7 @@ import type { Socket } from '../base/socket.ts';
 import { defaults } from '../model/defaults.ts';
 import { withoutQuotedOptions } from '../model/quoted-options.ts';
 import type { ApiContext, Call } from './context.ts';
+import { RecentForwards } from './copy-forward.ts';
 import { journal, write } from './write.ts';
 
 /**
@@ -101,16 +102,37 @@ function parseJson(text: string): unknown {
   }
 }
 
+/** Undefined for a stream that enters no container, and for a console, which its cell reports. */
+function enteredText({ kind, arg, path = '', port }: StreamQuery): string | undefined {
+  const quoted = (value: unknown): string => JSON.stringify(value).slice(0, 300);
+  const texts: Partial<Record<StreamQuery['kind'], string>> = {
+    attach: 'asked to attach to it',
+    exec: `asked to run ${quoted(arg)} in it`,
+    copyIn: `asked to copy files to ${quoted(path)} in it`,
+    copyOut: `asked to copy ${quoted(path)} from it`,
+    forward: `asked to forward connections to its port ${port}`,
+  };
+  return texts[kind];
+}
+
+/** One for each server. */
+const recentForwards = new WeakMap<ApiContext, RecentForwards>();
+
 /**
  * Writes who entered a container to the journal. This happens before the cell answers, and the cell may still refuse.
  * If the journal cannot be written, this is only logged, because consoles must work without a majority too.
  */
 export async function tellEntered(context: ApiContext, query: StreamQuery, call: Call): Promise<void> {
-  if (query.kind !== 'exec' && query.kind !== 'attach') return;
-  const message =
-    query.kind === 'attach'
-      ? 'asked to attach to it'
-      : `asked to run ${JSON.stringify(query.arg).slice(0, 300)} in it`;
+  const message = enteredText(query);
+  if (message === undefined) return;
+  const recent = recentForwards.get(context) ?? new RecentForwards();
+  recentForwards.set(context, recent);
+  const key = `${call.actor} ${query.target} ${query.port}`;
+  if (query.kind === 'forward') {
+    // Each `skep forward` begins with a check, and gets an event of its own.
+    if (query.check === true) recent.forget(key);
+    if (!recent.isNew(key, context.clock.monotonic())) return;
+  }
   try {
     const event = journal(context, call, {
       type: 'console.entered',
@@ -119,6 +141,7 @@ export async function tellEntered(context: ApiContext, query: StreamQuery, call:
     });
     await write(context, call, [], () => ({ puts: [event], result: undefined }));
   } catch (error) {
+    recent.forget(key);
     context.log.warn('api.journal_failed', {
       subject: query.target,
       by: call.actor,

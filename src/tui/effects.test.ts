@@ -22,6 +22,7 @@ function world(change: Partial<EffectsOptions> = {}) {
   const options: EffectsOptions = {
     connection: { client, suspect: () => undefined, change: () => Promise.resolve() },
     terminal,
+    forwards: { start: () => Promise.resolve(''), stop: () => undefined, list: () => [] },
     clock,
     signal: new AbortController().signal,
     editText: async (text) => `${text}, edited`,

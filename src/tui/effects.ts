@@ -10,11 +10,13 @@ import { closeConsole } from '../client/console-sessions.ts';
 import type { ClusterConnection } from './connection.ts';
 import type { AppMessage, PageKey, ShellEffect } from './core/app/app-model.ts';
 import type { Effect } from './core/page.ts';
+import type { Forwards } from './forwards.ts';
 import type { Terminal } from './terminal.ts';
 
 export interface EffectsOptions {
   readonly connection: ClusterConnection;
   readonly terminal: Terminal;
+  readonly forwards: Forwards;
   readonly clock: Clock;
   readonly signal: AbortSignal;
   /** The text as it was saved in the operator's editor; undefined when it was not changed. */
@@ -72,6 +74,14 @@ export function runPageEffect(options: EffectsOptions, { page, effect }: PageEff
         closeConsole({ client: options.connection.client, signal: options.signal }, effect.session),
       );
       return;
+    case 'forward':
+      options.forwards.start(effect.request).then(
+        (text) => send({ kind: 'flash', level: 'info', text }),
+        (error: unknown) => failed(send, error),
+      );
+      return;
+    case 'endForward':
+      return options.forwards.stop(effect.local);
     case 'context':
       try {
         options.switchContext(effect.name);

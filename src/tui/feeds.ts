@@ -21,6 +21,7 @@ import type { LogRequest } from './core/log-request.ts';
 import type { LogLine } from './core/logs/log-buffer.ts';
 import type { Data, StatsTarget, Want } from './core/page.ts';
 import type { Subject } from './core/subject.ts';
+import type { Forwards } from './forwards.ts';
 import { mergedLogs, type OpenLogs } from './merged-logs.ts';
 import { storedPage } from './stored-logs.ts';
 
@@ -29,6 +30,7 @@ const retry = { firstMs: 200, maxMs: 3_000 };
 const settledMs = 5_000;
 /** Each cell is asked. */
 const consolesEveryMs = 3_000;
+const forwardsEveryMs = 500;
 /** Journal events that a page begins with. */
 const firstEvents = 50;
 
@@ -44,6 +46,8 @@ export interface FeedsOptions {
   ): AsyncIterable<readonly LogLine[]>;
   /** The sessions that panes hold. */
   ownConsoles(): readonly string[];
+  /** Absent: there are none. */
+  readonly forwards?: Pick<Forwards, 'list'>;
   deliver(page: PageKey, want: string, data: Data): void;
 }
 
@@ -156,6 +160,10 @@ async function runFeed(options: FeedsOptions, feed: Feed, client: Client): Promi
       return deliver({ kind: 'storedLogs', answer: await storedPage(client, want.ask, signal) });
     case 'events':
       return await follow(client, want, signal, deliver);
+    case 'forwards':
+      do deliver({ kind: 'answer', value: options.forwards?.list() ?? [] });
+      while (await pause(options.clock, forwardsEveryMs, signal));
+      return;
     case 'consoles':
       return await askForConsoles(options, want.subject, signal, deliver);
   }

@@ -17,6 +17,7 @@ import type { Charts, Page, Settings } from './core/page.ts';
 import type { Theme } from './core/screen/theme.ts';
 import { type EffectsOptions, runPageEffect } from './effects.ts';
 import { createFeeds, type Feeds, type FeedsOptions } from './feeds.ts';
+import { createForwards } from './forwards.ts';
 import { createFrames, type Frames } from './frames.ts';
 import type { Terminal, TerminalEvent } from './terminal.ts';
 
@@ -135,8 +136,10 @@ class Tui {
     });
     this.#consoles = consoles;
     this.#parts = { ...options.parts, screens: consoles.screens };
+    const forwards = createForwards(connection, clock, signal);
     this.#feeds = createFeeds({
       connection,
+      forwards,
       clock,
       rng,
       openLogs: (...asked) => openLogs(...asked, (at) => timeText(at, this.#model.settings).slice(0, 8)),
@@ -150,6 +153,7 @@ class Tui {
     });
     this.#effects = {
       connection,
+      forwards,
       terminal,
       clock,
       signal,

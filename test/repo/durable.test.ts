@@ -10,6 +10,8 @@ import { isTest, root, sources, withoutComments } from './sources.ts';
 const exceptions: Readonly<Record<string, readonly [calls: string, reason: string]>> = {
   'src/server/routes/acme/lego.ts': ['writeFile', 'the input of one run of lego'],
   'src/base/durable.ts': ['open rename writeFile', 'the one way'],
+  'src/agent/copy/spool.ts': ['open', 'a temporary file without a name'],
+  'src/cli/copy/unpack.ts': ['open rename writeFile', 'a copy, as cp makes one; the original stays'],
   'src/agent/docker/image-archive.ts': ['open', 'a temporary file without a name'],
   'src/agent/host/host-probe.ts': ['open', 'measures the disk'],
   'src/agent/host/host-watch.ts': ['open', 'tries the disk'],

@@ -52,7 +52,12 @@ const owners: Readonly<Record<string, readonly string[]>> = {
   '@grpc/grpc-js': ['src/store/etcd/'],
   protobufjs: ['src/store/etcd/'],
   dockerode: ['src/agent/docker/'],
-  'tar-stream': ['src/base/folder-archive.ts', 'src/agent/docker/', 'src/agent/steps/archive.ts'],
+  'tar-stream': [
+    'src/base/folder-archive.ts',
+    'src/agent/docker/',
+    'src/agent/steps/archive.ts',
+    'src/cli/copy/',
+  ],
   yauzl: ['src/agent/steps/archive.ts'],
   systeminformation: ['src/agent/host/'],
   'acme-client': ['src/server/routes/acme/'],

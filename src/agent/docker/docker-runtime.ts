@@ -57,6 +57,7 @@ export function dockerRuntime({ dockerHost, clock, log }: DockerRuntimeOptions):
   const tags = new RegistryTags(engine);
   return {
     ...swarm,
+    ...copying(engine),
     info: (how) => swarm.info(how).then(noteName),
     list: async (owner) =>
       Promise.all((await listContainers(engine, known, owner)).map((one) => kills.completed(one))),
@@ -112,6 +113,19 @@ export function dockerRuntime({ dockerHost, clock, log }: DockerRuntimeOptions):
     endExecs: (id, endOptions) => endLeftExecs(engine, id, endOptions),
     attach: (id, attachOptions) => attachTo(engine, id, attachOptions),
     readFile: (id, path, readOptions) => readContainerFile(engine, id, path, readOptions),
+  };
+}
+
+function copying(engine: Engine): Pick<Runtime, 'files' | 'isCopying'> {
+  const locks = new Set<{ readonly id: string }>();
+  const lock = (held: { readonly id: string }) => {
+    locks.add(held);
+    return () => void locks.delete(held);
+  };
+  return {
+    files: async (id) =>
+      (await import('./container-archives.ts')).containerFiles(engine, id, () => lock({ id })),
+    isCopying: (id) => [...locks].some((held) => held.id === id),
   };
 }
 

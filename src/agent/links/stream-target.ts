@@ -9,16 +9,22 @@ export interface StreamTarget {
   readonly index?: { readonly guid: string; readonly index: number } | undefined;
   /** Absent: the main container. */
   readonly sidecar?: string | undefined;
+  /** The container that has the network of the instance, which may be a sidecar. */
+  readonly hasNetwork?: boolean | undefined;
 }
 
 export function target(
   options: { find(query: StreamTarget, previous: boolean): Container | undefined },
-  request: Extract<StreamRequest, { kind: 'logs' | 'exec' | 'attach' }>,
+  request: Extract<StreamRequest, { kind: 'logs' | 'exec' | 'attach' | 'copyIn' | 'copyOut' | 'forward' }>,
 ): Container {
   const previous = request.kind === 'logs' && request.previous;
   const index = request.kind === 'logs' ? request.instance : undefined;
-  const sidecar = request.kind === 'attach' ? undefined : request.sidecar;
-  const container = options.find({ instanceGuid: request.instanceGuid, index, sidecar }, previous);
+  const sidecar = 'sidecar' in request ? request.sidecar : undefined;
+  const hasNetwork = request.kind === 'forward';
+  const container = options.find(
+    { instanceGuid: request.instanceGuid, index, sidecar, hasNetwork },
+    previous,
+  );
   if (container === undefined) {
     const what = previous
       ? 'no earlier container of this instance is kept here'

@@ -5,6 +5,7 @@
 
 import type { CallbackAnswer, CallbackRequest } from '../../api/cells/callback-shapes.ts';
 import { cellStreamPath, type StreamRequest } from '../../api/cells/cell-protocol.ts';
+import type { CopyForwardRequest } from '../../api/cells/copy-forward.ts';
 import type { LogEnd } from '../../api/cells/log-end.ts';
 import { controlSchema, packFrame, unpackFrame } from '../../api/cells/stream-frames.ts';
 import type { InstanceDoing } from '../../api/lrps/instance-doing.ts';
@@ -53,6 +54,7 @@ export interface StreamsOptions {
   readonly images?: StreamService<Extract<StreamRequest, { kind: 'imageCopy' }>> | undefined;
   readonly logSearch?: StreamService<Extract<StreamRequest, { kind: 'logSearch' }>> | undefined;
   readonly volumes?: StreamService<VolumeAsk> | undefined;
+  copyForward?(): Promise<StreamService<CopyForwardRequest>>;
   /** Absent when this host cannot be a server. */
   readonly serverRole?: ServerRole | undefined;
   /** Runs the checks of the doctor on this host. */
@@ -149,6 +151,10 @@ async function serveKind(
     case 'exec':
     case 'attach':
       return await serveProcess(options, socket, request, signal);
+    case 'copyIn':
+    case 'copyOut':
+    case 'forward':
+      return await (await options.copyForward?.())?.serve(socket, request, signal);
     case 'stats':
       return await options.stats.serve(socket, request, signal);
     case 'consoles':

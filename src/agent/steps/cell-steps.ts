@@ -103,15 +103,21 @@ export class CellSteps {
    * Sends requests as the container of a task would, also when that has ended. `use` has two minutes.
    */
   async httpAs<T>(task: Task, signal: AbortSignal, use: (send: SendHttp) => Promise<T>): Promise<T> {
+    const tools = await this.standInTools();
+    const { withStandIn } = await import('./stand-in.ts');
+    return await withStandIn({ cell: this.#cell(), tools, task, signal }, use);
+  }
+
+  /** The tools to make a container of `standInOwner`. */
+  async standInTools(): Promise<StepTools> {
     const removed = this.removeLeftStandIns();
     // From now on, a running stand-in may be one of this agent, so no new removal begins.
     this.#hasSent = true;
     await Promise.all([removed, this.#leftRemoved]);
-    const { withStandIn } = await import('./stand-in.ts');
-    return await withStandIn({ cell: this.#cell(), tools: await this.#tools(), task, signal }, use);
+    return await this.#tools();
   }
 
-  /** Removes the containers of `httpAs` that a killed agent has left. It acts once, and again after a failure. */
+  /** Removes the containers of `standInOwner` that a killed agent has left. It acts once, and again after a failure. */
   async removeLeftStandIns(): Promise<void> {
     if (this.#host === undefined || this.#hasSent) return;
     const cell = this.#cell();

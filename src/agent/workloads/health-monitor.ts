@@ -42,7 +42,7 @@ const lookDeadlineMs = 1_000;
 export interface HealthChecks {
   readonly clock: Clock;
   readonly prober: Prober;
-  readonly runtime: Pick<Runtime, 'exec' | 'inspect'>;
+  readonly runtime: Pick<Runtime, 'exec' | 'inspect' | 'isCopying'>;
   readonly engine: Pick<Engine, 'check' | 'status'>;
   /** Absent when the processes of containers cannot be seen. */
   readonly witness?: Witness | undefined;
@@ -194,7 +194,9 @@ async function askOnce(
   container: Container,
   signal: AbortSignal,
 ): Promise<CheckOutcome> {
-  if (check.kind === 'command' && !checks.engine.status.ok) return { kind: 'inconclusive' };
+  const isBlocked = (): boolean =>
+    check.kind === 'command' && checks.runtime.isCopying?.(container.id) === true;
+  if (isBlocked() || (check.kind === 'command' && !checks.engine.status.ok)) return { kind: 'inconclusive' };
   let dueAt = Infinity;
   let wasStalled = false;
   const late = (): SkepError => {
@@ -219,7 +221,7 @@ async function askOnce(
       ? { kind: 'passed' }
       : { kind: 'failed', output: result.output.slice(0, maxOutputChars) };
   } catch (error) {
-    if (signal.aborted || wasStalled || isShortage(error)) return { kind: 'inconclusive' };
+    if (signal.aborted || wasStalled || isShortage(error) || isBlocked()) return { kind: 'inconclusive' };
     if (check.kind === 'command') return await judgeCommandError(checks, check, container, error);
     return { kind: 'failed', output: messageOf(error).slice(0, maxOutputChars) };
   }

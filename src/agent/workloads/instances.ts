@@ -183,8 +183,9 @@ export class Instances {
   }
 
   /** The container of an instance. `previous`: the crashed one before it. */
-  find({ instanceGuid, index, sidecar }: StreamTarget, previous: boolean): Container | undefined {
+  find({ instanceGuid, index, sidecar, hasNetwork }: StreamTarget, previous: boolean): Container | undefined {
     const instance = this.#units.get(instanceGuid);
+    if (hasNetwork === true) return instance && networkOwner(instance);
     if (!previous) return containerOf(instance, sidecar) ?? this.#kept.find({ instanceGuid }, sidecar);
     const wanted = instance ?? index;
     if (wanted === undefined) return this.#kept.find({ instanceGuid }, sidecar);

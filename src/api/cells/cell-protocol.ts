@@ -28,6 +28,7 @@ import { volumeAskSchema } from '../volumes/volume-asks.ts';
 import { toldVolumesSchema, volumeRequests } from '../volumes/volume-protocol.ts';
 import { callbackRequestSchema } from './callback-shapes.ts';
 import { consoleSessionSchema, sizeSchema } from './console-shapes.ts';
+import { copyForwardRequests } from './copy-forward.ts';
 import { usageRowsMax } from './usage-shapes.ts';
 
 export const cellProtocolVersion = 1;
@@ -303,6 +304,7 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
   logSearchRequestSchema,
   ...imageQuestions,
   ...useQuestions,
+  ...copyForwardRequests,
   callbackRequestSchema,
   sinkTestRequest,
   /** `list`: one frame that says which of the images the cell has. The others move one image: see base/image-wire.ts. */

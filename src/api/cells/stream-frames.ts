@@ -3,6 +3,7 @@
  * for the channel, then the data.
  */
 import { z } from 'zod';
+import { foundPathSchema } from './copy-forward.ts';
 import { logEndSchema } from './log-end.ts';
 
 export const channels = { stdin: 0, stdout: 1, stderr: 2, control: 3 } as const;
@@ -28,6 +29,10 @@ export const controlSchema = z.discriminatedUnion('kind', [
     size: sizeSchema.optional(),
     /** For logs: when the container started. Older cells do not say. */
     startedAt: z.number().optional(),
+    /** For a copy. */
+    found: foundPathSchema.optional(),
+    /** For a forward: the instance or the task that it has reached. */
+    instance: z.string().optional(),
   }),
   /**
    * From the client: the size of its terminal. In a console, the client that typed last decides the size. From the

@@ -233,7 +233,7 @@ function parseTarget(url: string): Target {
   return { url, address: new URL(url).host, socketPath: undefined };
 }
 
-/** Masks only protect proxies that read along. Inside TLS none can, and a mask of zeros spares both ends a pass over each byte. */
+/** Masks only protect proxies that read along. Inside TLS and on a local socket none can, and a mask of zeros spares both ends a pass over each byte. */
 const noMask = (mask: Buffer): void => void mask.fill(0);
 
 /** Opens a WebSocket, as `Dial` in base/socket.ts says. Gives up after 15 s. */
@@ -248,7 +248,9 @@ export const wsDial: Dial = (url, { signal, headers = {}, tls }) =>
       handshakeTimeout: handshakeDeadlineMs,
       headers,
       ...(tls === undefined ? {} : { ...tlsConnection(tls), generateMask: noMask }),
-      ...(socketPath === undefined ? {} : { createConnection: () => connect(socketPath) }),
+      ...(socketPath === undefined
+        ? {}
+        : { createConnection: () => connect(socketPath), generateMask: noMask }),
     });
     const settled = (): void => signal.removeEventListener('abort', abort);
     const fail = (error: unknown): void => {

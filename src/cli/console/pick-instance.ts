@@ -54,6 +54,18 @@ export async function pickConsole(cli: Cli, text: string): Promise<ConsoleTarget
   }
 }
 
+/** The same where a sidecar is possible too. */
+export async function pickAnyContainer(
+  cli: Cli,
+  text: string,
+): Promise<ConsoleTarget & { sidecar?: string }> {
+  if (text.startsWith(taskPrefix)) return await pickConsole(cli, text);
+  return await pickContainer(cli, text).catch((error: unknown) => {
+    if (text.includes(':') || !isUnknown(error)) throw error;
+    return pickConsole(cli, text);
+  });
+}
+
 async function taskNamed(cli: Cli, name: string): Promise<ConsoleTarget> {
   return { target: (await findTask(cli, name)).guid, task: true };
 }

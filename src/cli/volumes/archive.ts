@@ -1,7 +1,6 @@
 /** `skep volume export` and `skep volume import`, and how `skep up` fills a new volume from a directory. */
 
 import { open } from 'node:fs/promises';
-import { PassThrough } from 'node:stream';
 import { json } from 'node:stream/consumers';
 import { Command } from 'commander';
 import { packFrame } from '../../api/cells/stream-frames.ts';
@@ -21,6 +20,7 @@ import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
+import { inputOf, written } from '../pipes.ts';
 import { confirm } from '../prompt.ts';
 import { parsePauseLimit } from './backup-flags.ts';
 import { parseVolume, volumeArgument } from './find.ts';
@@ -112,15 +112,6 @@ async function exportTo(cli: Cli, query: ExportQuery, file: string): Promise<und
   cli.note(`Exported ${volumeText(query)}: ${sizeText(bytes)}.`);
 }
 
-function written({ io, signal }: Cli, chunk: Uint8Array): Promise<void> | undefined {
-  if (io.stdout.write(chunk)) return undefined;
-  return new Promise((resolve, reject) => {
-    const stop = (): void => reject(signal.reason as Error);
-    signal.addEventListener('abort', stop, { once: true });
-    io.stdout.once('drain', () => resolve(signal.removeEventListener('abort', stop)));
-  });
-}
-
 /** The file gets its name only when it is complete. */
 async function intoFile(data: AsyncIterable<Uint8Array>, file: string): Promise<void> {
   try {
@@ -187,20 +178,6 @@ async function importFrom(
     await handle?.close();
   }
   return await watchUsers(cli, id);
-}
-
-function inputOf({ io: { stdin } }: Cli, signal: AbortSignal): PassThrough {
-  const input = new PassThrough({ signal });
-  const take = (chunk: Uint8Array | string): void => void (input.write(chunk) || stdin.pause());
-  stdin.on('data', take);
-  stdin.on('end', () => input.end());
-  input.on('drain', () => stdin.resume());
-  input.on('close', () => {
-    stdin.off('data', take);
-    stdin.pause();
-  });
-  stdin.resume();
-  return input;
 }
 
 async function upload(cli: Cli, query: ImportQuery, produce: Producer): Promise<boolean> {

@@ -42,7 +42,7 @@ import { journal, write } from '../write.ts';
 import { refuseBrowsers } from './identify.ts';
 import { type ApiOptions, starting } from './options.ts';
 import { assignRequestId } from './request-id.ts';
-import { streamTarget } from './stream-target.ts';
+import { streamTarget, withChosenInstance } from './stream-target.ts';
 import { eventStreamQuerySchema, serveEvents, serveWatch } from './watch.ts';
 
 /** What to do with the open WebSocket. `abandon` runs when it never opens. */
@@ -206,7 +206,8 @@ async function prepareStream(
   const seen = seeing(options, checked, who);
   void seen();
   const caller = { actor: who.actor, server: options.server, mayEnterHost: mayEnterHost(who) };
-  const { cellId, request } = streamTarget(state, checked, options.clock.now(), caller);
+  const chosen = withChosenInstance(state, checked);
+  const { cellId, request } = streamTarget(state, chosen, options.clock.now(), caller);
   if (request.kind === 'upgrade')
     await noteUpgrade(options, cellId, request.action, {
       actor: who.actor,
@@ -217,7 +218,7 @@ async function prepareStream(
     const cellSocket = await options.dispatcher.openStream(cellId, asked, { signal: inner });
     await tellEntered(
       options,
-      { ...checked, arg },
+      { ...chosen, arg },
       { actor: who.actor, requestId: who.requestId, signal: inner },
     );
     return cellSocket;

@@ -19,6 +19,7 @@ import type { Task } from '../../model/task.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ActualSlots } from '../../store/core/versioned.ts';
+import { copyForwardRequest, indexToForwardTo, isCopyOrForward, refuseOlderCell } from '../copy-forward.ts';
 import { noSuchCell, noSuchInstance, noSuchTask } from '../lookup.ts';
 
 export interface StreamTarget {
@@ -65,7 +66,9 @@ export function streamTarget(
     if (query.kind === 'console') checkHostShell(state, query.cell, caller);
     return cellTarget(state, query.cell, call);
   }
-  return query.task ? taskTarget(state, call) : instanceTarget(state, call);
+  const found = query.task ? taskTarget(state, call) : instanceTarget(state, call);
+  if (isCopyOrForward(query.kind)) refuseOlderCell(state, found.cellId);
+  return found;
 }
 
 function checkQuery(query: StreamQuery): void {
@@ -76,9 +79,9 @@ function checkQuery(query: StreamQuery): void {
   if (argsFollow && (kind !== 'exec' || arg.length > 0)) {
     refuse('only the arguments of exec may follow, and then all of them', 'argsFollow', 'send them as arg');
   }
-  if (query.sidecar !== undefined && (query.task || (kind !== 'logs' && kind !== 'exec'))) {
+  if (query.sidecar !== undefined && (query.task || !['logs', 'exec', 'copyIn', 'copyOut'].includes(kind))) {
     refuse(
-      'only logs and exec reach a sidecar, and a task has none',
+      'only logs, exec and copies reach a sidecar, and a task has none',
       'sidecar',
       'for a shell: skep exec -it web/0:NAME',
     );
@@ -152,6 +155,13 @@ function instanceTarget(state: ClusterState, call: Call): StreamTarget {
   if (last !== undefined && state.cells.has(last))
     return { cellId: last, request: requestOf(call, '', { guid, index }) };
   throw notRunning(state, lrp, now);
+}
+
+/** A forward may name a whole LRP. Returns the query with the instance that gets the connection. */
+export function withChosenInstance(state: ClusterState, query: StreamQuery): StreamQuery {
+  const { kind, task, target } = query;
+  if (kind !== 'forward' || task || !/^[a-zA-Z0-9_-]+$/.test(target)) return query;
+  return { ...query, target: instanceName(target, indexToForwardTo(state, target as ProcessGuid)) };
 }
 
 function parseInstance(target: string): { guid: ProcessGuid; index: number } {
@@ -261,6 +271,10 @@ function requestOf(
       };
     case 'attach':
       return { kind: 'attach', instanceGuid: instanceGuid ?? '', stdin: query.stdin };
+    case 'copyIn':
+    case 'copyOut':
+    case 'forward':
+      return copyForwardRequest(query.kind, query, instanceGuid ?? '');
     case 'stats':
       return { kind: 'stats', ...about };
     case 'consoles':

@@ -6,6 +6,7 @@
 import type { Action } from './action.ts';
 import { alertActions } from './alerts/alert-actions.ts';
 import { applicationActions } from './applications/application-actions.ts';
+import { forwardActions } from './forwards/forward-actions.ts';
 import { logActions } from './log-actions.ts';
 import { metricActions } from './metrics/metric-actions.ts';
 import {
@@ -279,6 +280,7 @@ const table = {
     pages: [...lrps],
     changes: true,
   },
+  ...forwardActions,
   ...updateActions,
   ...secretActions,
   ...scheduleActions,
@@ -297,6 +299,7 @@ const table = {
       ...tasks,
       'images',
       'consoles',
+      'forwards',
       'secrets',
       'schedules',
       'edge',

@@ -10,6 +10,7 @@ export const lists: Group = [
   'images',
   'messages',
   'consoles',
+  'forwards',
   'help',
   'tree',
   'brain',

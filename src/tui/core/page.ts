@@ -10,6 +10,7 @@ import type { RouteInput, RouteName } from '../../api/endpoints.ts';
 import type { Status } from '../../api/status/status-shapes.ts';
 import type { ViewKind, ViewMessage, ViewQuery, ViewRow } from '../../api/views/view-shapes.ts';
 import type { ErrorBody } from '../../base/core/errors.ts';
+import type { PortPair } from '../../client/core/port-pair.ts';
 import type { JournalEvent } from '../../model/event.ts';
 import type { Millis } from '../../model/ids.ts';
 import type { ActionId } from './actions.ts';
@@ -44,6 +45,8 @@ export type Want =
   | { readonly kind: 'storedLogs'; readonly id: string; readonly ask: StoredAsk }
   /** Journal events as they happen, of one subject or of all. The last 50 come first. */
   | { readonly kind: 'events'; readonly id: string; readonly subject?: string | undefined }
+  /** The forwards of this UI, as an answer. */
+  | { readonly kind: 'forwards'; readonly id: string }
   /** The console sessions on the cells that hold the subject, or on all cells. The cells are asked again and again. */
   | { readonly kind: 'consoles'; readonly id: string; readonly subject?: Subject | undefined };
 
@@ -124,6 +127,9 @@ export type Effect =
   | { readonly do: 'focusConsole'; readonly session: string }
   /** Ends a console session on its cell. The answer comes when it has ended. */
   | { readonly do: 'endConsole'; readonly id: string; readonly session: string }
+  /** A message says how it went. */
+  | { readonly do: 'forward'; readonly request: ForwardRequest }
+  | { readonly do: 'endForward'; readonly local: number }
   /** Opens the text in the operator's editor. The answer is the saved text, or `undefined` when nothing was changed. */
   | { readonly do: 'edit'; readonly id: string; readonly text: string; readonly suffix: string }
   /** Writes a file into the directory of dumps. The answer is its path. */
@@ -165,6 +171,12 @@ export function call<N extends RouteName>(
 /** Makes a want that asks a route again and again. The compiler checks the input against the route. */
 export function poll<N extends RouteName>(id: string, route: N, input: RouteInput<N>, everyMs: number): Want {
   return { kind: 'poll', id, route, input, everyMs };
+}
+
+export interface ForwardRequest extends PortPair {
+  /** `db`, `db/1`, or with `task` the guid of a task. */
+  readonly target: string;
+  readonly task: boolean;
 }
 
 export interface ConsoleRequest {

@@ -22,6 +22,7 @@ export const pageKinds = [
   'images',
   'edge',
   'consoles',
+  'forwards',
   'cell',
   'instance',
   'task',

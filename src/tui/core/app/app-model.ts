@@ -127,6 +127,8 @@ export type ShellEffect =
             | 'quit'
             | 'console'
             | 'endConsole'
+            | 'forward'
+            | 'endForward'
             | 'context';
         }
       >;

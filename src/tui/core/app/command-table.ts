@@ -7,6 +7,7 @@ import { type ActionId, actionIds, actions } from '../actions.ts';
 import { alertsCommand } from '../alerts/alerts-page.ts';
 import { applicationsCommand } from '../applications/application-pages.ts';
 import { focusedPane } from '../consoles/workspace-model.ts';
+import { forwardCommands } from '../forwards/forward-pages.ts';
 import type { LogRequest } from '../log-request.ts';
 import type { Effect, Page } from '../page.ts';
 import type { ListRequest, PageFactories } from '../pages.ts';
@@ -378,6 +379,7 @@ export const commands: readonly Command[] = [
   about('task', 'task cancel', deleteCommand),
   changeCommand('edit', ['edit'], 'lrp', (targets, pages) => pages.editDialog(only(targets))),
   ...updateCommands,
+  ...forwardCommands,
   secretsCommand,
   alertsCommand,
   schedulesCommand,

@@ -3,6 +3,7 @@
  * there.
  */
 import { type ActionId, moving } from '../actions.ts';
+import { forwardEffects } from '../forwards/forward-pages.ts';
 import type { Effect, Page, PageContext, PageEvent, Turn } from '../page.ts';
 import { type PageFactories, pageAbout } from '../pages.ts';
 import { type InstanceSubject, subjectName, type Target } from '../subject.ts';
@@ -55,6 +56,8 @@ const instanceActions: readonly ActionId[] = [
   'tree',
   'updateProgress',
   'history',
+  'forward',
+  'forwards',
   'copy',
   'escape',
   ...moving,
@@ -108,7 +111,7 @@ function effectsOf(state: InstanceState, action: ActionId): readonly Effect[] {
       return [{ do: 'copy', text: name, what: name }];
     default: {
       const about = pageAbout(action, subject, pages);
-      return about === undefined ? [] : open(about);
+      return about === undefined ? (forwardEffects(action, target) ?? []) : open(about);
     }
   }
 }

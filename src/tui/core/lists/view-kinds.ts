@@ -102,6 +102,8 @@ export const listKinds: Readonly<Record<ViewKind, ListKind>> = {
       'routes',
       'previousLogs',
       'metrics',
+      'forward',
+      'forwards',
     ],
     subjectOf: ({ key }) => lrpOf(key),
     enter: instancesOf,
@@ -128,6 +130,8 @@ export const listKinds: Readonly<Record<ViewKind, ListKind>> = {
       'updateProgress',
       'history',
       'metrics',
+      'forward',
+      'forwards',
     ],
     subjectOf: ({ key }) => instanceNamed(key),
     enter: (subject, pages) => (subject.kind === 'instance' ? pages.instance(subject) : undefined),
@@ -148,6 +152,8 @@ export const listKinds: Readonly<Record<ViewKind, ListKind>> = {
       'attach',
       'shellFull',
       'metrics',
+      'forward',
+      'forwards',
     ],
     subjectOf: ({ key }) => ({ kind: 'task', guid: key }),
     enter: (subject, pages) => (subject.kind === 'task' ? pages.task(subject.guid) : undefined),
@@ -162,7 +168,7 @@ export const listKinds: Readonly<Record<ViewKind, ListKind>> = {
   },
   services: {
     plural: 'services',
-    actions: ['enter', 'why', 'describe', 'events', 'tree', 'raw'],
+    actions: ['enter', 'why', 'describe', 'events', 'tree', 'raw', 'forward', 'forwards'],
     subjectOf: ({ key }) => lrpOf(key),
     enter: (subject, pages, { values }) => {
       const { connect, application } = values;

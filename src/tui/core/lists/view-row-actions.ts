@@ -6,6 +6,7 @@
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import type { ActionId } from '../actions.ts';
 import { questionOfEvent } from '../details/story-page.ts';
+import { forwardEffects } from '../forwards/forward-pages.ts';
 import type { LogRequest } from '../log-request.ts';
 import type { ConsoleRequest, Effect, Page } from '../page.ts';
 import { type PageFactories, pageAbout } from '../pages.ts';
@@ -52,6 +53,7 @@ export function rowAction(action: ActionId, chosen: Chosen): readonly Effect[] |
   if (here === undefined || first === undefined) return warn('there is no page for this row');
   return (
     singleAction(action, here, targets.length, chosen) ??
+    forwardEffects(action, { subject: here, values: row.values }) ??
     changeAction(action, targets, chosen.pages) ??
     showAction(action, targets, chosen.pages)
   );

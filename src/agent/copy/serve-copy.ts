@@ -1,0 +1,127 @@
+/** The cell's part of `skep cp`. */
+import { posix } from 'node:path';
+import {
+  type CopyRequest,
+  copyNotices,
+  dataFrameBytes,
+  type FoundPath,
+  tmpfsHint,
+} from '../../api/cells/copy-forward.ts';
+import { packFrame } from '../../api/cells/stream-frames.ts';
+import { dataOf } from '../../api/volumes/backup-asks.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { patientIncoming } from '../../base/incoming.ts';
+import type { Socket } from '../../base/socket.ts';
+import { sendControl } from '../links/send.ts';
+import type { ContainerFiles, PathStat } from './ports.ts';
+import { type FreeBytes, Spool } from './spool.ts';
+
+export interface Copy {
+  readonly files: ContainerFiles;
+  readonly socket: Socket;
+  readonly spoolDirectory: string;
+  readonly free?: FreeBytes;
+  /** Aborts when the client or the agent ends. */
+  readonly signal: AbortSignal;
+  /** Aborts only when the agent ends. */
+  readonly agentSignal: AbortSignal;
+}
+
+/** The kernel fills these in every container. */
+const kernelMounts = ['/dev', '/proc', '/sys'];
+const writeChunkBytes = 2 ** 20;
+
+export async function serveCopy(copy: Copy, request: CopyRequest): Promise<void> {
+  const follows = request.kind === 'copyIn' || request.followLink;
+  const { found, stat } = await find(copy, request.path, follows);
+  await (request.kind === 'copyIn' ? copyIn(copy, found) : copyOut(copy, request.path, found, stat));
+}
+
+const isIn = (path: string, directory: string): boolean =>
+  directory === '/' || `${path}/`.startsWith(`${directory}/`);
+
+async function find({ files, signal }: Copy, typed: string, follows: boolean) {
+  const mounts = await files.mounts(signal);
+  const follow = async (path: string) => (await files.stat(path, signal))?.linkTarget ?? path;
+  const parts = posix.resolve('/', typed).split('/');
+  let path = '/';
+  // /var/run is often a link into a tmpfs.
+  for (const part of parts.slice(1, -1))
+    path = mounts.tmpfs.length > 0 ? await follow(posix.join(path, part)) : posix.join(path, part);
+  path = posix.join(path, parts.at(-1) ?? '');
+  let stat = await files.stat(path, signal);
+  if (follows && stat?.linkTarget !== undefined) {
+    path = stat.linkTarget;
+    stat = await files.stat(path, signal);
+  }
+  const tmpfs = mounts.tmpfs.map((one) => posix.resolve('/', one));
+  const unseen = [...tmpfs, ...kernelMounts];
+  const [mount] = [...unseen, ...mounts.others]
+    .filter((one) => isIn(path, one))
+    .sort((a, b) => b.length - a.length);
+  if (mount !== undefined && unseen.includes(mount)) {
+    const message = `${mount} is in the memory of the container, where the container engine cannot copy files`;
+    throw new SkepError('InvalidRequest', message, { hint: tmpfsHint });
+  }
+  const below = tmpfs.filter((one) => isIn(one, path));
+  const found: FoundPath = { path, kind: stat?.kind ?? 'missing', size: stat?.size ?? 0, tmpfs: below };
+  return { found, stat };
+}
+
+async function copyOut(copy: Copy, typed: string, found: FoundPath, before?: PathStat): Promise<void> {
+  const { files, socket, signal } = copy;
+  if (before === undefined) throw new SkepError('ResourceNotFound', `the container has no ${found.path}`);
+  await sendControl(socket, { kind: 'opened', found });
+  let after: PathStat | undefined;
+  async function* archive(): AsyncGenerator<Uint8Array> {
+    // With `/.` the entries lack the name of the directory.
+    yield* files.read(
+      typed.endsWith('/.') && found.kind === 'directory' ? `${found.path}/.` : found.path,
+      signal,
+    );
+    after = await files.stat(found.path, signal);
+  }
+  const spool = new Spool(copy.spoolDirectory, archive(), copy.free);
+  try {
+    for await (const chunk of spool.read(dataFrameBytes)) await socket.send(packFrame('stdout', chunk));
+  } finally {
+    await spool.close();
+  }
+  if (before.kind === 'file' && (after?.size !== before.size || after.modifiedAt !== before.modifiedAt)) {
+    const message = `${found.path} changed while it was copied`;
+    await sendControl(socket, { kind: 'notice', code: copyNotices.changed, message });
+  }
+}
+
+async function* emptyTar(): AsyncGenerator<Uint8Array> {
+  yield new Uint8Array(1_024);
+}
+
+async function copyIn(copy: Copy, found: FoundPath): Promise<void> {
+  const { files, socket, signal } = copy;
+  const directory = found.kind === 'directory' ? found.path : posix.dirname(found.path);
+  if (found.kind === 'missing' && (await files.stat(directory, signal)) === undefined)
+    throw new SkepError('ResourceNotFound', `the container has no directory ${directory}`);
+  // So nobody sends gigabytes to a place that is read-only.
+  await files.write(directory, emptyTar(), signal).catch((error: unknown) => {
+    if (!/read-only/i.test(messageOf(error))) throw error;
+    throw new SkepError('InvalidStateTransition', `${directory} is read-only in the container`, {
+      hint: 'copy into one of its volumes instead',
+    });
+  });
+  await sendControl(socket, { kind: 'opened', found });
+  const spool = new Spool(copy.spoolDirectory, dataOf(patientIncoming(socket, 'the client')), copy.free);
+  try {
+    if (!(await spool.filled)) {
+      const message = `the cell has no room for the whole copy in ${copy.spoolDirectory}, so it writes the files as they come`;
+      await sendControl(socket, { kind: 'notice', code: copyNotices.direct, message });
+    }
+    // What has come whole is written whole, also when the client leaves now.
+    await files.write(directory, spool.read(writeChunkBytes), copy.agentSignal).catch((error: unknown) => {
+      const code = error instanceof SkepError && error.code !== 'Internal' ? error.code : 'ResourceConflict';
+      throw new SkepError(code, messageOf(error), { hint: `${directory} may hold a part of the copy` });
+    });
+  } finally {
+    await spool.close();
+  }
+}

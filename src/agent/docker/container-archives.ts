@@ -1,0 +1,102 @@
+/** Copies files from and to a container. The agent loads this at its first use. */
+import type { IncomingMessage } from 'node:http';
+import { Readable } from 'node:stream';
+import type Docker from 'dockerode';
+import { z } from 'zod';
+import { SkepError } from '../../base/core/errors.ts';
+import type { ContainerFiles } from '../copy/ports.ts';
+import { engineStatus } from './docker-errors.ts';
+import type { Engine } from './engine.ts';
+
+/** The tar may come from a client on a slow line. The connection to that client has a much shorter deadline. */
+const writeDeadlineMs = 24 * 3_600_000;
+/** In the mode of a file in Go. */
+const directoryBit = 2 ** 31;
+
+const statSchema = z.object({
+  size: z.number(),
+  mode: z.number(),
+  mtime: z.string(),
+  linkTarget: z.string().optional(),
+});
+/** Podman names a target for every path. */
+const symlinkBit = 2 ** 27;
+
+/** @param lock is called while the engine has locked the container, and returns the function that ends this */
+export function containerFiles(engine: Engine, id: string, lock: () => () => void): ContainerFiles {
+  return {
+    stat: (path, signal) =>
+      engine.call({ what: `look at ${path}`, signal }, (docker, inner) => stat(docker, id, path, inner)),
+    async mounts(signal) {
+      const call = { what: `inspect container ${id.slice(0, 12)}`, signal };
+      const { HostConfig, Mounts } = await engine.getJson<Docker.ContainerInspectInfo>(
+        call,
+        `/containers/${id}/json`,
+      );
+      const pathsOf = (isTmpfs: boolean) =>
+        Mounts.filter(({ Type }) => (Type === 'tmpfs') === isTmpfs).map(({ Destination }) => Destination);
+      return { tmpfs: [...Object.keys(HostConfig.Tmpfs ?? {}), ...pathsOf(true)], others: pathsOf(false) };
+    },
+    async *read(path, signal) {
+      const what = `read ${path}`;
+      const unlock = lock();
+      try {
+        const archive = await engine.openStream({ what, signal }, `/containers/${id}/archive`, { path });
+        // Also while nobody asks for the next chunk.
+        const stop = (): void => void archive.destroy();
+        archive.once('close', unlock);
+        signal.addEventListener('abort', stop, { once: true });
+        if (signal.aborted) stop();
+        yield* archive as AsyncIterable<Uint8Array>;
+      } catch (error) {
+        throw engine.translate(error, what);
+      } finally {
+        unlock();
+      }
+    },
+    async write(path, tar, signal) {
+      const call = { what: `write to ${path}`, signal, deadlineMs: writeDeadlineMs };
+      await engine
+        .call(call, (docker, inner) => write(docker.getContainer(id), path, tar, inner))
+        .finally(lock());
+    },
+  };
+}
+
+async function stat(docker: Docker, id: string, path: string, abortSignal: AbortSignal) {
+  try {
+    const answer = (await docker.getContainer(id).infoArchive({ path, abortSignal })) as IncomingMessage;
+    answer.resume();
+    const header = Buffer.from(String(answer.headers['x-docker-container-path-stat']), 'base64');
+    const { size, mode, mtime, linkTarget } = statSchema.parse(JSON.parse(header.toString()));
+    const kind = (mode & directoryBit) === 0 ? ('file' as const) : ('directory' as const);
+    return { kind, size, modifiedAt: mtime, linkTarget: (mode & symlinkBit) === 0 ? undefined : linkTarget };
+  } catch (error) {
+    if (engineStatus(error) === 404) return undefined;
+    if (engineStatus(error) === undefined) throw error;
+    // The answer to HEAD has no text.
+    throw new SkepError('InvalidRequest', `the container engine cannot find its way to ${path}`, {
+      hint: 'check that each part before the last one is a directory',
+      cause: error,
+    });
+  }
+}
+
+async function write(
+  container: Docker.Container,
+  path: string,
+  tar: AsyncIterable<Uint8Array>,
+  signal: AbortSignal,
+): Promise<void> {
+  const body = Readable.from(tar, { objectMode: false });
+  const broken = new AbortController();
+  body.on('error', (error) => broken.abort(error));
+  const abortSignal = AbortSignal.any([signal, broken.signal]);
+  try {
+    await container.putArchive(body, { path, noOverwriteDirNonDir: true, copyUIDGID: false, abortSignal });
+  } catch (error) {
+    throw broken.signal.aborted ? (broken.signal.reason as Error) : error;
+  } finally {
+    body.destroy();
+  }
+}

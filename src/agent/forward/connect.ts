@@ -1,0 +1,85 @@
+/** Connects to a port of a container: from the host if that is possible, or else through a relay. */
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { type Clock, withDeadline } from '../../base/clock.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { someOf } from '../../base/core/text.ts';
+import { type Pipe, tcpPipe } from '../../base/tcp-pipe.ts';
+import type { Container } from '../core/container.ts';
+import type { Witness } from '../host.ts';
+import type { Relays } from './relays.ts';
+
+const connectDeadlineMs = 3_000;
+/** A container whose network is removed sends no reset. */
+const keepAliveMs = 15_000;
+
+export interface Ways {
+  readonly clock: Clock;
+  readonly witness: Witness | undefined;
+  /** The addresses of the containers of such an engine mean other machines on the host. */
+  readonly isRootless: boolean;
+  /** Absent: this host has no static busybox. */
+  readonly relays: Pick<Relays, 'connect'> | undefined;
+}
+
+/** Where programs listen, such as `8080` and `127.0.0.1:9000`. Undefined: the host cannot see it. */
+function listenersOf({ witness }: Ways, container: Container): readonly string[] | undefined {
+  const sight = witness?.see(container);
+  return typeof sight === 'object' ? sight.listens : undefined;
+}
+
+/** Undefined when something listens on the port, or when nobody can tell. */
+export function closedPort(ways: Ways, container: Container, port: number): SkepError | undefined {
+  const listeners = listenersOf(ways, container);
+  if (listeners === undefined || listeners.some((one) => one.split(':').at(-1) === `${port}`))
+    return undefined;
+  return new SkepError('ResourceNotFound', `nothing listens on port ${port}`, {
+    hint: listeners.length === 0 ? undefined : `it listens on ${someOf(listeners, 10)}`,
+  });
+}
+
+/** @param container the one that has the network of the instance */
+export async function connectTo(
+  ways: Ways,
+  container: Container,
+  port: number,
+  signal: AbortSignal,
+): Promise<Pipe> {
+  const { network, ipAddress } = container;
+  const own = ways.isRootless || ipAddress === '' ? [] : [ipAddress];
+  for (const host of network === 'host' ? ['127.0.0.1', '::1'] : own) {
+    const pipe = await connectFromHost(ways.clock, host, port, signal);
+    if (pipe !== undefined) return pipe;
+  }
+  const closed = closedPort(ways, container, port);
+  if (closed !== undefined) throw closed;
+  if (ways.relays === undefined) {
+    throw new SkepError('InvalidConfig', `the host cannot reach port ${port} from outside the container`, {
+      hint: 'to reach it from inside, the cell needs a static busybox: apt-get install busybox-static',
+    });
+  }
+  const listeners = listenersOf(ways, container) ?? [];
+  const isOnlyV6 = listeners.includes(`[::1]:${port}`) && !listeners.includes(`127.0.0.1:${port}`);
+  return await ways.relays.connect(container, isOnlyV6 ? '::1' : '127.0.0.1', port, signal);
+}
+
+/** Undefined when it is refused or gets no answer. */
+async function connectFromHost(
+  clock: Clock,
+  host: string,
+  port: number,
+  signal: AbortSignal,
+): Promise<Pipe | undefined> {
+  const keepAlive = { keepAlive: true, keepAliveInitialDelay: keepAliveMs };
+  const socket = connect({ host, port, allowHalfOpen: true, noDelay: true, ...keepAlive });
+  const pipe = tcpPipe(socket);
+  const late = () => new SkepError('Timeout', `port ${port} does not answer`);
+  try {
+    await withDeadline(clock, connectDeadlineMs, signal, late, () => once(socket, 'connect'));
+    return pipe;
+  } catch {
+    socket.destroy();
+    signal.throwIfAborted();
+    return undefined;
+  }
+}

@@ -1,0 +1,45 @@
+/** The cell's part of `skep forward`: one TCP connection. */
+import type { ForwardRequest } from '../../api/cells/copy-forward.ts';
+import { packFrame } from '../../api/cells/stream-frames.ts';
+import { dataOf } from '../../api/volumes/backup-asks.ts';
+import { untilAborted } from '../../base/clock.ts';
+import { patientIncoming } from '../../base/incoming.ts';
+import type { Socket } from '../../base/socket.ts';
+import { instanceName } from '../../model/instance-name.ts';
+import type { Container } from '../core/container.ts';
+import { sendControl } from '../links/send.ts';
+import { closedPort, connectTo, type Ways } from './connect.ts';
+
+/** Resolves when both directions have ended. */
+export async function serveForward(
+  ways: Ways,
+  container: Container,
+  socket: Socket,
+  { port, check }: ForwardRequest,
+  signal: AbortSignal,
+): Promise<void> {
+  const { kind, guid, index } = container.identity;
+  const opened = { kind: 'opened', instance: kind === 'task' ? guid : instanceName(guid, index) } as const;
+  if (check) {
+    await sendControl(socket, opened);
+    const closed = closedPort(ways, container, port);
+    if (closed !== undefined) await sendControl(socket, { kind: 'notice', ...closed.toBody() });
+    return;
+  }
+  const pipe = await connectTo(ways, container, port, signal);
+  const toClient = async (): Promise<void> => {
+    for await (const chunk of pipe.output) await socket.send(packFrame('stdout', chunk));
+    await sendControl(socket, { kind: 'endInput' });
+  };
+  const toContainer = async (): Promise<void> => {
+    for await (const chunk of dataOf(patientIncoming(socket, 'the client'))) await pipe.write(chunk);
+    pipe.end();
+  };
+  try {
+    await sendControl(socket, opened);
+    await Promise.race([Promise.all([toClient(), toContainer()]), untilAborted(signal)]);
+  } catch (error) {
+    pipe.reset();
+    throw error;
+  }
+}

@@ -1,0 +1,59 @@
+/**
+ * The streams of `skep cp` and `skep forward`. The cell begins with `opened`. Each side ends its data with `endInput`.
+ * The cell then sends `exit`, and the client closes the connection. A stream that ends in another way is incomplete.
+ */
+import { z } from 'zod';
+
+const path = z.string().min(1).max(4_096);
+const port = z.coerce.number().int().min(1).max(65_535);
+
+/** Their part of the query of a stream. */
+export const copyForwardQuery = {
+  /** For copyIn and copyOut: a path in the container. */
+  path: path.optional(),
+  /** For copyOut: copies what a symbolic link at `path` leads to. */
+  followLink: z.stringbool().optional(),
+  /** For forward: a TCP port of the container. */
+  port: port.optional(),
+  /** For forward: the cell only says whether it would connect. */
+  check: z.stringbool().optional(),
+};
+
+const container = { instanceGuid: z.string(), sidecar: z.string().optional() };
+
+export const copyForwardRequests = [
+  /** The client sends a tar. The cell unpacks it in `path` if that is a directory, or else in its parent. */
+  z.object({ kind: z.literal('copyIn'), ...container, path }),
+  /** The cell sends a tar whose first entry is `path`. */
+  z.object({ kind: z.literal('copyOut'), ...container, path, followLink: z.boolean() }),
+  /** One TCP connection. */
+  z.object({ kind: z.literal('forward'), instanceGuid: z.string(), port, check: z.boolean() }),
+] as const;
+
+export type CopyForwardRequest = z.infer<(typeof copyForwardRequests)[number]>;
+export type CopyRequest = Exclude<CopyForwardRequest, { kind: 'forward' }>;
+export type ForwardRequest = Extract<CopyForwardRequest, { kind: 'forward' }>;
+
+/** What the cell has found at the path of a copy. */
+export const foundPathSchema = z.object({
+  /** Absolute, and after the link that was followed. */
+  path: z.string(),
+  kind: z.enum(['directory', 'file', 'missing']),
+  size: z.number(),
+  /** The mounts of type tmpfs below it. The engine cannot look into them. */
+  tmpfs: z.array(z.string()),
+});
+export type FoundPath = Readonly<z.infer<typeof foundPathSchema>>;
+
+/** The codes of the notices of a copy. */
+export const copyNotices = {
+  /** The file has changed while the engine read it. */
+  changed: 'changed',
+  /** The cell has no room to receive everything first, so the files in the container are written as they come. */
+  direct: 'direct',
+} as const;
+
+/** A client on a slow line must get a whole frame before it counts its server as lost. */
+export const dataFrameBytes = 128 * 1024;
+
+export const tmpfsHint = 'use a program of the image instead: skep exec -i NAME -- tar …';

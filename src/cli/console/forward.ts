@@ -1,0 +1,98 @@
+/** `skep forward`: makes ports of a service or an instance ports of this machine. */
+import { Command } from 'commander';
+import { untilAborted } from '../../base/clock.ts';
+import { type Client, createClient } from '../../client/client.ts';
+import { type PortPair, parsePortPair, portPairForms } from '../../client/core/port-pair.ts';
+import { forwardHost, startForward } from '../../client/forward.ts';
+import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
+import { wrongValue } from '../core/quantity.ts';
+import { withGlobals } from '../flags.ts';
+import type { Host } from '../io.ts';
+import { serverPass } from '../server-pass.ts';
+import { pickAnyContainer } from './pick-instance.ts';
+
+const manual = `
+It listens on ${forwardHost} until Ctrl-C. PORT is any TCP port in the container, published or
+not. LOCAL:PORT names another port on this machine, and :PORT takes any free one.
+With NAME alone, each connection goes to the ready instance with the lowest index. When an
+instance is replaced or a server is lost, its connections are reset, and new ones wait up
+to a minute for the next. It needs the role console.
+
+Examples:
+  $ skep forward db 5432
+  $ skep forward db 15432:5432
+  $ skep forward web/2 8080:80 :9090
+  $ skep forward task:import 5005`;
+
+export function forwardCommand(host: Host): Command {
+  const command = new Command('forward')
+    .summary('reach a port of an instance from this machine')
+    .description('Forwards ports of this machine to a service, an instance or a task.')
+    .usage('[OPTIONS] NAME[/INDEX] [LOCAL:]PORT…')
+    .argument('<name>', 'NAME of an LRP or a task, or NAME/INDEX')
+    .argument('<ports...>', 'PORT, LOCAL:PORT or :PORT')
+    .addHelpText('after', manual)
+    .action((name: string, ports: string[]) =>
+      runCli(host, command, (cli) => forward(cli, name, ports.map(portPair))),
+    );
+  return withGlobals(command);
+}
+
+function portPair(text: string): PortPair {
+  const pair = parsePortPair(text);
+  if (pair === undefined) throw wrongValue('port', text, portPairForms);
+  return pair;
+}
+
+async function forward(cli: Cli, name: string, pairs: readonly PortPair[]): Promise<undefined> {
+  const picked = await pickAnyContainer(cli, name);
+  const target = name.includes('/') ? picked.target : picked.target.replace(/\/\d+$/, '');
+  const over = new AbortController();
+  const signal = AbortSignal.any([cli.signal, over.signal]);
+  const { clock } = cli.io;
+  let clients = (): readonly Client[] => [cli.client];
+  try {
+    const rows = [];
+    for (const pair of pairs) {
+      const { local, instance } = await startForward({
+        ...pair,
+        target,
+        task: picked.task,
+        clients: () => clients(),
+        clock,
+        signal,
+        onState: (state) => {
+          if (state.trouble !== '') cli.warn(escapeText(`skep: ${target}:${pair.remote}: ${state.trouble}`));
+          else cli.note(escapeText(`Connections to port ${pair.remote} now go to ${state.instance}.`));
+        },
+      });
+      rows.push({ address: forwardHost, localPort: local, target, port: pair.remote, instance });
+    }
+    clients = await allServers(cli);
+    if (isData(cli)) await printData(cli, rows);
+    else
+      for (const { localPort, port } of rows)
+        cli.print(`Forwarding from ${forwardHost}:${localPort} to ${target}:${port}`);
+    cli.note('Ctrl-C ends it.');
+    return await untilAborted(signal);
+  } finally {
+    over.abort();
+  }
+}
+
+/** A context may be older than a server, and `--server` names only one. */
+async function allServers(cli: Cli): Promise<() => readonly Client[]> {
+  const { client, io, signal } = cli;
+  const servers = (await client.call('status', {}, { signal }).catch(() => undefined))?.servers ?? [];
+  const addresses = servers
+    .map(({ apiAddress }) => apiAddress)
+    .filter((one) => one !== '' && one !== client.address);
+  if (servers.length < 2) return () => [client];
+  const pass = serverPass(cli, client);
+  const { dial, clock, prove } = io;
+  return () => [
+    client,
+    ...addresses.map((one) => createClient({ ...pass.addressOf(one), dial, clock, prove })),
+  ];
+}

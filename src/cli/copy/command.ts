@@ -1,0 +1,117 @@
+/** `skep cp`: copies files between this machine and a container. */
+import { Command } from 'commander';
+import { SkepError } from '../../base/core/errors.ts';
+import { formatBytes, plural } from '../../base/core/text.ts';
+import { withSidecarName } from '../../model/sidecar-use.ts';
+import { type Cli, isData, printData, runCli } from '../cli.ts';
+import { pickAnyContainer } from '../console/pick-instance.ts';
+import { escapeText } from '../core/escape.ts';
+import { exitCodes } from '../core/exit-codes.ts';
+import { wrongValue } from '../core/quantity.ts';
+import { withGlobals } from '../flags.ts';
+import type { Host } from '../io.ts';
+import { type Owner, parseOwner, parseRemote, type Remote } from './core/paths.ts';
+import { Tally, withProgress } from './progress.ts';
+import { copyIn, copyOut } from './transfer.ts';
+
+interface Flags {
+  readonly archive?: boolean;
+  readonly followLink?: boolean;
+  readonly chown?: string;
+}
+
+const manual = `
+One side is NAME:PATH, NAME/INDEX:PATH, NAME:SIDECAR:/PATH or task:NAME:PATH. NAME alone
+means the running instance with the lowest index. The paths work as with docker cp: a
+directory that exists gets the source, and of SOURCE/. only the contents. - is a tar on
+standard input or output. Write a local path with a colon as ./a:b.
+
+Modes, times and links stay. Files belong to root in the container, and to you on this
+machine. What you copy outside a volume is gone when the instance is replaced. The exit
+status is 9 when a file changed while it was copied. It needs the role console.
+
+Examples:
+  $ skep cp db:/var/lib/postgresql/data/pg_hba.conf .
+  $ skep cp --chown 33:33 ./uploads/. web/1:/var/www/uploads
+  $ skep cp web:proxy:/etc/nginx - | tar t
+  $ tar c data | skep cp - web:/srv`;
+
+export function copyCommand(host: Host): Command {
+  const command = new Command('cp')
+    .summary('copy files from or to an instance')
+    .description('Copies files and directories between this machine and a running container.')
+    .usage('[OPTIONS] SOURCE TARGET')
+    .argument('<source>', 'a path of this machine, NAME:PATH, or -')
+    .argument('<target>', 'the same')
+    .option('-a, --archive', 'keep the owners; on this machine that needs root')
+    .option('-L, --follow-link', 'if SOURCE is a symbolic link, copy what it leads to')
+    .option('--chown <uid:gid>', 'give the files in the container to this user and group, as numbers')
+    .addHelpText('after', manual)
+    .action((source: string, target: string, flags: Flags) =>
+      runCli(host, command, (cli) => copy(cli, source, target, flags)),
+    );
+  return withGlobals(command);
+}
+
+function refuse(message: string, hint?: string): never {
+  throw new SkepError('InvalidRequest', message, { hint });
+}
+
+function sidesOf(cli: Cli, source: string, target: string): { remote: Remote; local: string; isIn: boolean } {
+  const [from, to] = [parseRemote(source), parseRemote(target)];
+  if (from !== undefined && to !== undefined)
+    refuse(
+      'both paths are in containers',
+      `use a pipe: skep cp ${source} - | skep cp - ${to.name}:DIRECTORY`,
+    );
+  const remote =
+    from ?? to ?? refuse('neither path is in a container', 'write one as NAME:PATH, such as web:/srv');
+  const [isIn, local] = from === undefined ? [true, source] : [false, target];
+  if (remote.path === '' || local === '') refuse('a path is empty', `for example: ${remote.name}:/srv`);
+  if (local === '-' && (isIn ? cli.io.stdin : cli.io.stdout).isTTY === true)
+    refuse('- means a tar, which does not belong on a terminal', 'name a path, or use a pipe');
+  if (local === '-' && !isIn && isData(cli))
+    refuse(`standard output cannot hold both a tar and ${cli.format}`);
+  return { remote, local, isIn };
+}
+
+/** Undefined: each file keeps its own. */
+function ownerOf({ archive, chown }: Flags, isIn: boolean, local: string): Owner | undefined {
+  if (chown !== undefined && (!isIn || local === '-' || archive === true))
+    refuse('--chown is for files that go into a container, and fits neither -a nor a tar');
+  if (chown !== undefined) {
+    const owner = parseOwner(chown);
+    if (owner === undefined) throw wrongValue('--chown', chown, 'UID:GID in numbers, such as 999:999');
+    return owner;
+  }
+  if (archive !== true) return { uid: 0, gid: 0 };
+  if (!isIn && local !== '-' && process.getuid?.() !== 0)
+    refuse(
+      '-a: only root can give files on this machine to other users',
+      'leave -a out, or keep a tar: skep cp NAME:PATH - > FILE',
+    );
+  return undefined;
+}
+
+async function copy(cli: Cli, source: string, target: string, flags: Flags): Promise<number> {
+  const { remote, local, isIn } = sidesOf(cli, source, target);
+  const owner = ownerOf(flags, isIn, local);
+  const container = await pickAnyContainer(cli, remote.name);
+  const tally = new Tally();
+  const transfer = {
+    cli,
+    container,
+    remote: remote.path,
+    local,
+    owner,
+    tally,
+    followLink: flags.followLink === true,
+  };
+  const path = await withProgress(cli, tally, () => (isIn ? copyIn : copyOut)(transfer));
+  const instance = withSidecarName(container.target, container.sidecar);
+  const [from, to] = isIn ? [local, `${instance}:${path}`] : [`${instance}:${remote.path}`, path];
+  const { files, bytes, warnings } = tally;
+  if (isData(cli)) await printData(cli, { from, to, instance, files, bytes, warnings });
+  else cli.note(escapeText(`Copied ${plural(files, 'file')} (${formatBytes(bytes)}) from ${from} to ${to}`));
+  return tally.isPartial ? exitCodes.partial : exitCodes.done;
+}

@@ -1,0 +1,108 @@
+/** Writes files of this machine as a tar. It needs no tar program, and follows no link. */
+import { constants, type Stats } from 'node:fs';
+import { type FileHandle, lstat, open, readdir, readlink } from 'node:fs/promises';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { type Headers, type Pack, pack } from 'tar-stream';
+import { dataFrameBytes } from '../../api/cells/copy-forward.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { Owner } from './core/paths.ts';
+import type { Tally } from './progress.ts';
+
+export interface Packing {
+  /** Undefined: that of each file. */
+  readonly owner: Owner | undefined;
+  readonly tally: Tally;
+  /** Throws when the container cannot take an entry of this name. */
+  admit(name: string): void;
+}
+
+/** The largest id and the latest time that tar-stream writes into a header. */
+const idMax = 0o777777;
+const latestMs = (2 ** 31 - 1) * 1_000;
+
+/** @param name of the first entry. '': the tar has only the contents of the directory */
+export async function* packTar(path: string, name: string, packing: Packing): AsyncGenerator<Uint8Array> {
+  const tar = pack();
+  new Packer(tar, packing).add(path, name).then(
+    () => tar.finalize(),
+    (error: unknown) => tar.destroy(error as Error),
+  );
+  yield* tar as AsyncIterable<Uint8Array>;
+}
+
+class Packer {
+  readonly #tar: Pack;
+  readonly #packing: Packing;
+  /** The first name of each file that has several. */
+  readonly #linked = new Map<string, string>();
+
+  constructor(tar: Pack, packing: Packing) {
+    this.#tar = tar;
+    this.#packing = packing;
+  }
+
+  async add(path: string, name: string): Promise<void> {
+    const { tally, admit } = this.#packing;
+    admit(name);
+    const stats = await lstat(path);
+    if (stats.isDirectory()) {
+      if (name !== '') await this.#entry(stats, { name: `${name}/`, type: 'directory' });
+      for (const one of (await readdir(path)).sort()) await this.add(join(path, one), join(name, one));
+      return;
+    }
+    if (stats.isSymbolicLink())
+      await this.#entry(stats, { name, type: 'symlink', linkname: await readlink(path) });
+    else if (stats.isFile()) await this.#file(path, name);
+    else return tally.leaveOut(path);
+    tally.files += 1;
+  }
+
+  async #file(path: string, name: string): Promise<void> {
+    // Something else may have taken its place.
+    const file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+    try {
+      const stats = await file.stat();
+      const inode = `${stats.dev}:${stats.ino}`;
+      const first = this.#linked.get(inode);
+      if (first !== undefined) return await this.#entry(stats, { name, type: 'link', linkname: first });
+      if (stats.nlink > 1 && Number.isSafeInteger(stats.ino)) this.#linked.set(inode, name);
+      await this.#entry(stats, { name, type: 'file', size: stats.size }, this.#content(file, path, stats));
+    } finally {
+      await file.close();
+    }
+  }
+
+  /** Exactly as many bytes as the header has announced. */
+  async *#content(file: FileHandle, path: string, { size, mtimeMs }: Stats): AsyncGenerator<Uint8Array> {
+    const { tally } = this.#packing;
+    for (let at = 0; at < size; ) {
+      const chunk = Buffer.allocUnsafe(Math.min(4 * dataFrameBytes, size - at));
+      const { bytesRead } = await file.read(chunk, 0, chunk.length, at);
+      if (bytesRead === 0)
+        throw new SkepError('ResourceConflict', `${path} became shorter while it was copied`, {
+          hint: 'copy it again when nothing writes to it',
+        });
+      at += bytesRead;
+      tally.bytes += bytesRead;
+      yield chunk.subarray(0, bytesRead);
+    }
+    const now = await file.stat();
+    if (now.size !== size || now.mtimeMs !== mtimeMs) tally.lacks(`${path} changed while it was copied`);
+  }
+
+  #entry(stats: Stats, own: Headers, content?: AsyncIterable<Uint8Array>): Promise<void> {
+    const { uid, gid } = this.#packing.owner ?? stats;
+    const mtime = new Date(Math.min(Math.max(0, stats.mtimeMs), latestMs));
+    const pax = Math.max(uid, gid) > idMax && { pax: { uid: `${uid}`, gid: `${gid}` } };
+    const header = { ...own, mode: stats.mode, uid, gid, mtime, ...pax };
+    return new Promise((resolve, reject) => {
+      const done = (error?: Error | null): void => (error ? reject(error) : resolve());
+      if (content === undefined)
+        return void this.#tar.entry(header, Buffer.alloc(0), done).on('error', reject);
+      const sink = this.#tar.entry(header, done).on('error', reject);
+      const source = Readable.from(content, { highWaterMark: 2 });
+      source.on('error', reject).pipe(sink.on('close', () => source.destroy()));
+    });
+  }
+}

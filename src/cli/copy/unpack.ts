@@ -1,0 +1,182 @@
+/**
+ * Unpacks a tar from a container. It first goes into a new hidden directory, and moves to its place when it is whole.
+ * There, each entry is made anew in a directory that an earlier entry has made. So nothing is written through a link,
+ * also where the file system takes two names for the same.
+ */
+import type { Stats } from 'node:fs';
+import {
+  chmod,
+  lchown,
+  link,
+  lstat,
+  lutimes,
+  mkdir,
+  mkdtemp,
+  open,
+  readdir,
+  rename,
+  rm,
+  symlink,
+  writeFile,
+} from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { errnoOf } from '../../base/core/errno.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { type Placement, partsOf } from './core/paths.ts';
+import type { Tally } from './progress.ts';
+import { readTar, skip, type TarHeader } from './read-tar.ts';
+
+export interface Unpacking extends Placement {
+  /** The entries do not begin with the name of the source, because it is `/` or ends with `/.`. */
+  readonly isNameless: boolean;
+  /** Also keeps the setuid and setgid bits. */
+  readonly keepsOwners: boolean;
+  readonly tally: Tally;
+}
+
+export const brokenArchive = (why: string): SkepError =>
+  new SkepError('ResourceConflict', `the archive from the container is not whole: ${why}`, {
+    hint: 'a file may have become shorter, or the container has ended; copy it again',
+  });
+
+const refused = (name: string, why: string, hint?: string): SkepError =>
+  new SkepError('InvalidRequest', `${JSON.stringify(name)} in the container ${why}`, { hint });
+
+/** When it throws, the target is as it was, unless the error says otherwise. */
+export async function unpackTar(source: AsyncIterable<Uint8Array>, unpacking: Unpacking): Promise<void> {
+  const hidden = await mkdtemp(join(unpacking.directory, '.skep-incomplete-'));
+  try {
+    const stage = new Stage(join(hidden, 'copy'), unpacking);
+    if (unpacking.isNameless) await stage.makeTop();
+    await readTar(source, { take: (header, content) => stage.take(header, content), broken: brokenArchive });
+    await stage.moveTo(join(unpacking.directory, unpacking.name));
+  } finally {
+    await rm(hidden, { recursive: true, force: true });
+  }
+}
+
+export async function lstatIfAny(path: string): Promise<Stats | undefined> {
+  try {
+    return await lstat(path);
+  } catch (error) {
+    if (errnoOf(error) === 'ENOENT') return undefined;
+    throw error;
+  }
+}
+
+class Stage {
+  readonly #top: string;
+  readonly #unpacking: Unpacking;
+  /** Those that were made, by their path from the top, which is `.`. Parents come first. */
+  readonly #directories = new Map<string, TarHeader | undefined>();
+  #topName: string | undefined;
+
+  constructor(top: string, unpacking: Unpacking) {
+    this.#top = top;
+    this.#unpacking = unpacking;
+  }
+
+  async makeTop(): Promise<void> {
+    await mkdir(this.#top);
+    this.#directories.set('.', undefined);
+  }
+
+  async take(header: TarHeader, content: AsyncIterable<Uint8Array>): Promise<void> {
+    const { name, type, linkname } = header;
+    const { tally } = this.#unpacking;
+    const relative = this.#relative(name);
+    const path = join(this.#top, relative);
+    if (type === 'file' || type === 'contiguous-file') await this.#write(path, content);
+    else await skip(content);
+    if (type === 'directory') {
+      if (relative !== '.' || !this.#directories.has('.')) await mkdir(path, { mode: 0o700 });
+      return void this.#directories.set(relative, header);
+    }
+    if (type === 'symlink') await symlink(linkname ?? '', path);
+    else if (type === 'link') await this.#link(name, linkname ?? '', path);
+    else if (type !== 'file' && type !== 'contiguous-file') return tally.leaveOut(name);
+    await this.#describe(path, header);
+    tally.files += 1;
+  }
+
+  /** Throws unless it is the top, or lies in a directory that was made here. */
+  #relative(name: string): string {
+    if (name.includes('\uFFFD'))
+      throw refused(name, 'has a name that is not UTF-8', 'copy it as a tar: skep cp NAME:PATH - | tar x');
+    const parts = partsOf(name);
+    const top = this.#unpacking.isNameless ? '' : parts.shift();
+    this.#topName ??= top;
+    const relative = parts.join('/') || '.';
+    const isInside = relative === '.' || this.#directories.has(dirname(relative));
+    if (top !== this.#topName || parts.includes('..') || !isInside)
+      throw refused(name, 'leads outside the copy');
+    return relative;
+  }
+
+  async #write(path: string, content: AsyncIterable<Uint8Array>): Promise<void> {
+    const { tally } = this.#unpacking;
+    async function* counted(): AsyncGenerator<Uint8Array> {
+      for await (const chunk of content) {
+        tally.bytes += chunk.length;
+        yield chunk;
+      }
+    }
+    const file = await open(path, 'wx', 0o600);
+    try {
+      await writeFile(file, counted());
+    } finally {
+      await file.close();
+    }
+  }
+
+  async #link(name: string, to: string, path: string): Promise<void> {
+    const first = join(this.#top, this.#relative(to));
+    // On macOS, a hard link to a symbolic link is one to its target.
+    if ((await lstatIfAny(first))?.isFile() !== true)
+      throw refused(name, 'is a hard link to no file of the copy');
+    await link(first, path);
+  }
+
+  async #describe(path: string, { type, mode = 0, uid = 0, gid = 0, mtime, pax }: TarHeader): Promise<void> {
+    const { keepsOwners } = this.#unpacking;
+    if (keepsOwners) await lchown(path, Number(pax?.['uid'] ?? uid), Number(pax?.['gid'] ?? gid));
+    if (type !== 'symlink') await chmod(path, mode & (keepsOwners ? 0o7777 : 0o1777));
+    if (mtime !== undefined) await lutimes(path, mtime, mtime);
+  }
+
+  async moveTo(target: string): Promise<void> {
+    if ((await lstatIfAny(this.#top)) === undefined)
+      throw new SkepError('InvalidRequest', 'the source is no file, directory or link');
+    await merge(this.#top, target, () => Promise.resolve());
+    try {
+      await merge(this.#top, target, rename);
+      // Last, because a directory without the right to write can be neither filled nor moved.
+      for (const [relative, header] of [...this.#directories].reverse()) {
+        const isOwn = relative !== '.' || this.#unpacking.name !== '';
+        if (header !== undefined && isOwn) await this.#describe(join(target, relative), header);
+      }
+    } catch (error) {
+      throw new SkepError('ResourceConflict', messageOf(error), {
+        hint: `${target} may hold a part of the copy`,
+      });
+    }
+  }
+}
+
+/** Calls `move` for everything that is no directory on both sides. Throws where it may replace nothing. */
+async function merge(
+  from: string,
+  to: string,
+  move: (from: string, to: string) => Promise<void>,
+): Promise<void> {
+  const there = await lstatIfAny(to);
+  if (there === undefined) return await move(from, to);
+  const isDirectory = (await lstat(from)).isDirectory();
+  if (isDirectory && there.isDirectory()) {
+    for (const name of await readdir(from)) await merge(join(from, name), join(to, name), move);
+    return;
+  }
+  if (!isDirectory && (there.isFile() || there.isSymbolicLink())) return await move(from, to);
+  const message = `cannot replace ${to} by a ${isDirectory ? 'directory' : 'file'}`;
+  throw new SkepError('ResourceExists', message, { hint: 'remove it first, or copy to another place' });
+}

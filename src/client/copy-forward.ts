@@ -1,0 +1,87 @@
+/** The client's end of a stream of `skep cp` or `skep forward`. api/cells/copy-forward.ts describes it. */
+import type { Control } from '../api/cells/stream-frames.ts';
+import { LostStream } from '../api/volumes/backup-asks.ts';
+import { errorFromBody, SkepError } from '../base/core/errors.ts';
+import type { Client } from './client.ts';
+import { readStream, sendControl, sendInput } from './stream.ts';
+import type { StreamOptions } from './urls.ts';
+
+export type Notice = Extract<Control, { kind: 'notice' }>;
+
+export interface DataStream {
+  readonly opened: Extract<Control, { kind: 'opened' }>;
+  /** The data of the cell until its `endInput` or `exit`. Throws its error, and `LostStream`. */
+  read(): AsyncGenerator<Uint8Array>;
+  /** Resolves when the cell has done everything. Throws as `read` does. */
+  done(): Promise<void>;
+  /** Sends all chunks, and then `endInput`. It only stops when the stream has ended, because `read` says why. */
+  send(chunks: AsyncIterable<Uint8Array>): Promise<void>;
+  close(): void;
+}
+
+/** The signal also closes the open stream. */
+export async function openDataStream(
+  client: Client,
+  query: StreamOptions,
+  { signal, onNotice }: { readonly signal: AbortSignal; onNotice(notice: Notice): void },
+): Promise<DataStream> {
+  const socket = await client.openStream(query, { signal }).catch(explainOlderServer);
+  const close = (): void => {
+    signal.removeEventListener('abort', close);
+    socket.close(1000, 'the stream has ended');
+  };
+  signal.addEventListener('abort', close);
+  if (signal.aborted) close();
+  const messages = readStream(socket);
+  let hasExited = false;
+
+  async function next(): Promise<Uint8Array | Control> {
+    const { done, value } = await messages.next();
+    signal.throwIfAborted();
+    if (done === true)
+      throw new LostStream('Unavailable', `the connection through ${client.address} was lost`);
+    if (value.kind === 'data') return value.payload;
+    const { control } = value;
+    if (control.kind === 'error') throw errorFromBody(control);
+    if (control.kind === 'notice') onNotice(control);
+    hasExited = control.kind === 'exit';
+    return control;
+  }
+
+  async function* read(): AsyncGenerator<Uint8Array> {
+    for (;;) {
+      const message = await next();
+      if (message instanceof Uint8Array) yield message;
+      else if (message.kind === 'endInput' || message.kind === 'exit') return;
+    }
+  }
+
+  async function done(): Promise<void> {
+    for (;;) {
+      if (hasExited) return;
+      await next();
+    }
+  }
+
+  async function send(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    const isSent = (sent: Promise<void>) => sent.then(() => true).catch(() => false);
+    for await (const chunk of chunks) if (!(await isSent(sendInput(socket, chunk)))) return;
+    await isSent(sendControl(socket, { kind: 'endInput' }));
+  }
+
+  try {
+    const opened = await next();
+    if (!(opened instanceof Uint8Array) && opened.kind === 'opened')
+      return { opened, read, done, send, close };
+    throw new SkepError('Internal', 'the cell did not open the stream');
+  } catch (error) {
+    close();
+    throw error;
+  }
+}
+
+function explainOlderServer(error: unknown): never {
+  if (!(error instanceof SkepError) || error.field !== 'kind') throw error;
+  const message = 'the server runs an older release, which does not know skep cp and skep forward';
+  throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade it first: skep upgrade' });
+}

@@ -1,0 +1,77 @@
+/** The server's part of `skep cp` and `skep forward`. It only passes their data on. */
+import type { CopyForwardRequest } from '../api/cells/copy-forward.ts';
+import type { StreamQuery } from '../api/endpoints.ts';
+import { SkepError } from '../base/core/errors.ts';
+import { capabilities, cellKnows } from '../model/capabilities.ts';
+import type { CellId, ProcessGuid } from '../model/ids.ts';
+import type { ClusterState } from '../store/core/state.ts';
+import { noSuchLrp } from './lookup.ts';
+
+export const isCopyOrForward = (kind: string): kind is CopyForwardRequest['kind'] =>
+  kind === 'copyIn' || kind === 'copyOut' || kind === 'forward';
+
+/** Throws `InvalidRequest` when the query lacks its path or its port. */
+export function copyForwardRequest(
+  kind: CopyForwardRequest['kind'],
+  { path, port, check = false, followLink = false, sidecar }: StreamQuery,
+  instanceGuid: string,
+): CopyForwardRequest {
+  const lacks = (field: string) => new SkepError('InvalidRequest', `${kind} needs a ${field}`, { field });
+  if (kind === 'forward') {
+    if (port === undefined) throw lacks('port');
+    return { kind, instanceGuid, port, check };
+  }
+  if (path === undefined) throw lacks('path');
+  return kind === 'copyIn'
+    ? { kind, instanceGuid, sidecar, path }
+    : { kind, instanceGuid, sidecar, path, followLink };
+}
+
+/** The oldest cells would disconnect at a kind of stream that they do not know. */
+export function refuseOlderCell(state: ClusterState, cellId: CellId): void {
+  const presence = state.cells.get(cellId)?.value;
+  if (presence === undefined)
+    throw new SkepError('Unavailable', `cell ${cellId} does not answer`, { hint: 'see: skep cells' });
+  if (cellKnows(presence, capabilities.copyForward)) return;
+  const message = `cell ${cellId} runs an older release, which does not know ${capabilities.copyForward.what}`;
+  throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade it first: skep upgrade' });
+}
+
+/** The instance for a connection to a whole LRP: the lowest index that is ready, or else the lowest that there is. */
+export function indexToForwardTo(state: ClusterState, guid: ProcessGuid): number {
+  if (!state.desired.has(guid)) throw noSuchLrp(state, guid);
+  let best: { readonly rank: number; readonly index: number } | undefined;
+  for (const [index, { ordinary, evacuating }] of state.actual.get(guid) ?? []) {
+    const running = [ordinary?.value, evacuating?.value].find((lrp) => lrp?.state === 'RUNNING');
+    const isPresent = running?.cellId !== undefined && state.cells.has(running.cellId);
+    const rank = !isPresent ? 2 : running.routable && running.retire === undefined ? 0 : 1;
+    if (best === undefined || rank < best.rank || (rank === best.rank && index < best.index))
+      best = { rank, index };
+  }
+  if (best !== undefined) return best.index;
+  throw new SkepError('NotRunning', `${guid} has no instance`, { hint: `see: skep why ${guid}` });
+}
+
+/** A browser opens hundreds of connections, which would push all other events out. */
+const repeatedForwardMs = 10 * 60_000;
+const rememberedMax = 4_096;
+
+/** The forwards that the audit log has got lately. */
+export class RecentForwards {
+  readonly #at = new Map<string, number>();
+
+  /** True once in ten minutes for each key. */
+  isNew(key: string, now: number): boolean {
+    for (const [old, at] of this.#at) {
+      if (now - at < repeatedForwardMs && this.#at.size < rememberedMax) break;
+      this.#at.delete(old);
+    }
+    if (this.#at.has(key)) return false;
+    this.#at.set(key, now);
+    return true;
+  }
+
+  forget(key: string): void {
+    this.#at.delete(key);
+  }
+}

@@ -1,0 +1,140 @@
+/** Starts and lists the forwards of this UI. They end with it. */
+import { parsePortPair, portPairForms } from '../../../client/core/port-pair.ts';
+import type { ActionId } from '../actions.ts';
+import type { Command } from '../app/command-settings.ts';
+import { actionDialog } from '../dialogs/action-dialog.ts';
+import { say } from '../dialogs/plan-lines.ts';
+import type { Effect, ForwardRequest, Page } from '../page.ts';
+import { copies, type Row, rowsPage } from '../rows-page.ts';
+import { subjectName, type Target } from '../subject.ts';
+import { localColumn } from '../table-local.ts';
+
+/** The answer of the want `forwards` is a list of these. */
+export interface ShownForward extends ForwardRequest {
+  readonly instance: string;
+  readonly connections: number;
+  readonly startedAt: number;
+  /** '' while connections work. */
+  readonly trouble: string;
+}
+
+const columns = [
+  localColumn('local', 'LOCAL', 1, [15, 15]),
+  localColumn('target', 'TO', 1, [8, 40]),
+  localColumn('instance', 'INSTANCE', 3, [8, 40]),
+  localColumn('connections', 'CONNECTIONS', 2, [11, 11], 'count'),
+  localColumn('started', 'AGE', 3, [5, 5], 'age'),
+  localColumn('trouble', 'PROBLEM', 2, [7, 80]),
+];
+
+const nameOf = ({ target, task }: Pick<ForwardRequest, 'target' | 'task'>): string =>
+  task ? `task:${target}` : target;
+
+function rowOf(forward: ShownForward): Row {
+  const { local, remote, instance, connections, startedAt: started, trouble } = forward;
+  const address = `127.0.0.1:${local}`;
+  return {
+    key: address,
+    severity: trouble === '' ? undefined : 'warn',
+    values: {
+      local: address,
+      target: `${forward.target}:${remote}`,
+      instance,
+      connections,
+      started,
+      trouble,
+    },
+    details: () => [
+      ...(trouble === '' ? [] : [{ text: trouble, role: 'warn' as const }]),
+      { text: `In a shell: skep forward ${nameOf(forward)} ${local}:${remote}`, role: 'dim' },
+    ],
+    keys: { delete: () => [{ do: 'endForward', local }], copy: copies(address) },
+  };
+}
+
+const forwardsPage = (filter = ''): Page =>
+  rowsPage<readonly ShownForward[]>(
+    {
+      kind: 'forwards',
+      crumb: 'forwards',
+      title: 'forwards',
+      want: { kind: 'forwards', id: 'forwards' },
+      actions: ['delete'],
+      hintWords: { delete: 'stop', copy: 'copy address' },
+      detailRows: 3,
+      command: 'skep forward --help',
+      content: (forwards) => ({
+        columns,
+        rows: forwards.map(rowOf),
+        none: 'No port is forwarded. Press F on an LRP, an instance or a task. A forward ends when you leave the UI.',
+      }),
+    },
+    filter,
+  );
+
+/** The first port of the container that the row shows, or ''. */
+function portIn({ values }: Target): string {
+  const match =
+    /:(\d+)$/.exec(String(values['connect'] ?? '')) ?? /→(\d+)/.exec(String(values['ports'] ?? ''));
+  const port = Number(match?.[1]);
+  // Only root may listen on a low port.
+  return match === null ? '' : port < 1_024 ? `${port + 8_000}:${port}` : `${port}`;
+}
+
+function start(to: Pick<ForwardRequest, 'target' | 'task'>, ports: string): Effect {
+  const pair = parsePortPair(ports);
+  if (pair === undefined) return { do: 'flash', level: 'warn', text: `"${ports}" is not ${portPairForms}` };
+  return { do: 'forward', request: { ...to, ...pair } };
+}
+
+function forwardDialog(chosen: Target): Page {
+  const to = { target: subjectName(chosen.subject), task: chosen.subject.kind === 'task' };
+  return actionDialog({
+    title: `Forward a port to ${to.target}`,
+    verb: 'Forward',
+    danger: false,
+    fields: [
+      {
+        id: 'ports',
+        label: '[LOCAL:]PORT',
+        initial: portIn(chosen),
+        problem: (text) => (parsePortPair(text.trim()) === undefined ? portPairForms : undefined),
+      },
+    ],
+    parts: () => ({
+      changes: say('Programs on this machine reach the port at 127.0.0.1, until you leave the UI.'),
+      undo: say('f lists the forwards, and Ctrl-D stops one'),
+    }),
+    act: () => [],
+    command: ({ ports }) => `skep forward ${nameOf(to)} ${ports || 'PORT'}`,
+    done: () => '',
+    after: ({ ports = '' }) => [start(to, ports)],
+  });
+}
+
+/** Undefined for other actions. */
+export function forwardEffects(action: ActionId, chosen: Target): readonly Effect[] | undefined {
+  if (action === 'forward') return [{ do: 'dialog', dialog: forwardDialog(chosen) }];
+  return action === 'forwards' ? [{ do: 'open', page: forwardsPage() }] : undefined;
+}
+
+export const forwardCommands: readonly Command[] = [
+  {
+    names: ['forwards', 'pf', 'portforwards'],
+    takes: '[/filter]',
+    help: 'The forwards of this UI',
+    run: ({ filter }) => [{ do: 'open', page: forwardsPage(filter) }],
+  },
+  {
+    names: ['forward'],
+    takes: '[NAME | NAME/INDEX | task:GUID] [[LOCAL:]PORT…]',
+    help: 'Forward ports of this machine to it, until you leave the UI',
+    run: ({ words: [name, ...ports] }) => {
+      if (name === undefined) return [{ do: 'action', action: 'forward' }];
+      const to = { target: name.replace(/^task:/, ''), task: name.startsWith('task:') };
+      if (ports.length > 0) return ports.map((one) => start(to, one));
+      const subject = { kind: to.task ? 'task' : 'lrp', guid: to.target } as const;
+      return [{ do: 'dialog', dialog: forwardDialog({ subject, values: {} }) }];
+    },
+  },
+];
