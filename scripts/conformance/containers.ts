@@ -3,6 +3,7 @@ import type { Section } from './behaviour.ts';
 
 const noProxy = 'there is no TLS proxy beside a container';
 const claims = 'the brain commits claims that fit; a cell reserves and refuses nothing';
+const copy = '`skep cp` copies both ways through the container engine; no SSH server inside';
 const exec = '`skep exec` enters any container through the cell; no daemon, key or password inside';
 
 export const actions: Section = {
@@ -175,16 +176,13 @@ export const consoles: Section = {
   behaviours: {
     228: { does: 'A command over ssh exits with its status and sees user and environment', differs: exec },
     229: { does: 'An interactive session has a terminal, echoes, and exits with status 0', differs: exec },
-    230: {
-      does: 'A port of the container that is not published is forwarded',
-      notYet: 'later: port forwarding',
+    230: { does: 'A port of the container that is not published is forwarded' },
+    231: { does: 'scp copies files in and out', differs: copy },
+    232: {
+      does: 'sftp starts in the home directory and copies both ways',
+      differs: `${copy}; paths begin at /`,
     },
-    231: { does: 'scp copies files in and out', notYet: 'later: copying files' },
-    232: { does: 'sftp starts in the home directory and copies both ways', notYet: 'later: copying files' },
-    233: {
-      does: 'In a bare busybox image commands and port forwarding work',
-      partly: 'port forwarding; commands need nothing inside but themselves',
-    },
+    233: { does: 'In a bare busybox image commands and port forwarding work' },
     234: { does: 'The index in the name chooses the instance' },
     235: {
       does: 'A wrong password, an index out of range, an unknown guid or a malformed name is refused',

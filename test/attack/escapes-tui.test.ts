@@ -9,6 +9,7 @@ import { type ViewRow, viewKinds } from '../../src/api/views/view-shapes.ts';
 import { alertsPage } from '../../src/tui/core/alerts/alerts-page.ts';
 import { wantsOf } from '../../src/tui/core/app/app.ts';
 import { applicationsPage } from '../../src/tui/core/applications/application-pages.ts';
+import { forwardsPage } from '../../src/tui/core/forwards/forward-pages.ts';
 import type { Data, Page, Want } from '../../src/tui/core/page.ts';
 import type { PageFactories } from '../../src/tui/core/pages.ts';
 import { runsPage, schedulesPage } from '../../src/tui/core/schedules/schedule-pages.ts';
@@ -87,6 +88,7 @@ const pagesOf = (pages: PageFactories): Page[] => [
   volumesPage('', pages),
   volumePage({ domain: 'shop', name: 'db' }, pages),
   alertsPage(''),
+  forwardsPage(),
   schedulesPage('', pages),
   runsPage('dump', pages),
   pages.metrics({ kind: 'instance', name: 'web' }),
@@ -123,6 +125,9 @@ const answers: Readonly<Record<string, unknown>> = {
   images: { rows: [image], silent: [{ cellId: 'host-06', reason: 'it is away' }] },
   secrets: { rows: [secret] },
   alerts: alertsAnswer,
+  forwards: [
+    { target: 'db', local: 1, remote: 2, instance: 'db/0', connections: 1, startedAt: now, trouble: 'lost' },
+  ],
   schedules: { rows: scheduleRows },
   schedule: scheduleRows[1],
   story: {
@@ -197,6 +202,7 @@ test('the tricks are drawn, made visible', () => {
   expect([...drawn.values()].filter(Boolean).length).toBeGreaterThan(10);
   for (const title of ['images', 'secrets and files', 'volumes', 'applications', 'alerts', 'schedules'])
     expect(drawn.get(title), title).toBe(true);
+  expect(drawn.get('forwards')).toBe(true);
   expect(drawn.get('what happened to web')).toBe(true);
 });
 

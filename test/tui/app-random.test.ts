@@ -201,6 +201,7 @@ class World {
       [':pulses'],
       [':secrets'],
       [':alerts'],
+      [':forwards'],
       [':schedules'],
       [':routes', 'ctrl-s'],
       [':images', 'ctrl-s'],

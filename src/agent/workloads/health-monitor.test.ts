@@ -271,6 +271,24 @@ test.each(['down', 'hung'] as const)(
   },
 );
 
+test('a command check does not fail while the engine has locked the container for a copy', async () => {
+  let isCopying = false;
+  const world = await cellWorld({ images: { app: { execs: () => ({ code: isCopying ? 1 : 0 }) } } });
+  Object.assign(world.runtime, { isCopying: () => isCopying });
+  world.servers.desire({
+    guid: 'web',
+    image: 'app',
+    checks: [{ kind: 'command', args: ['true'], intervalMs: 1_000 }],
+  });
+  world.servers.claim('web');
+  await world.until(() => state(world) === 'RUNNING');
+  isCopying = true;
+  await world.clock.advance(120_000);
+  isCopying = false;
+  expect(world.servers.actual('web')).toMatchObject({ state: 'RUNNING', crashCount: 0 });
+  await world.stopAgent();
+});
+
 test('an adopted instance that was RUNNING is not asked to start again', async () => {
   const app = { answers: (_: number, ms: number) => (ms < 10_000 || ms > 100_000 ? 200 : undefined) };
   const world = await cellWorld({ images: { app } });

@@ -299,7 +299,6 @@ const table = {
       ...tasks,
       'images',
       'consoles',
-      'forwards',
       'secrets',
       'schedules',
       'edge',

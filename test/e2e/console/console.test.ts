@@ -15,6 +15,7 @@ import {
 } from '../../kit/e2e-cluster.ts';
 import { skepProgram } from '../../kit/program.ts';
 import { openTerminal, type TestTerminal } from '../../kit/tui/pty.ts';
+import { copyAndForward } from './copy-forward.contract.ts';
 
 let cluster: E2eCluster;
 let relay: LocalAgent;
@@ -77,6 +78,8 @@ const untilGone = (words: string) =>
     expect(left.join()).toContain('sh -c');
     expect(left).not.toContain(words);
   });
+
+describe('files and ports', () => copyAndForward(() => ({ cluster, far })));
 
 describe('exec without a terminal', () => {
   it('[diego 228, 233-234] keeps standard output and error apart, and gives the status and the instance’s own variables', async () => {

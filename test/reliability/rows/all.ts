@@ -7,6 +7,7 @@ import { busyHosts } from './busy.ts';
 import { asymmetric, blips, cellLost, lostTwice, massLoss, zombie } from './cells.ts';
 import { mariadbCopies, sqliteCopies } from './copies.ts';
 import { diskFull, diskSlow } from './disks.ts';
+import { forward } from './forward.ts';
 import { imageData } from './image-data.ts';
 import { metrics } from './metrics.ts';
 import { plainNames } from './names.ts';
@@ -73,4 +74,5 @@ export const rows: readonly RowDefinition[] = [
   metrics,
   story,
   sidecars,
+  forward,
 ];

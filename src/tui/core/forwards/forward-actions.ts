@@ -8,4 +8,10 @@ const pages: readonly PageKind[] = [...lrps, ...instances, ...tasks, 'services']
 export const forwardActions = {
   forward: { hint: 'forward', help: 'Forward a port of this machine to it', keys: ['F'], pages },
   forwards: { hint: 'forwards', help: 'List the forwards of this UI', keys: ['f'], pages },
+  endForward: {
+    hint: 'stop',
+    help: 'Stop the forward, and reset its connections',
+    keys: ['ctrl-d'],
+    pages: ['forwards'],
+  },
 } as const satisfies Readonly<Record<string, Action>>;

@@ -48,19 +48,19 @@ function rowOf(forward: ShownForward): Row {
       ...(trouble === '' ? [] : [{ text: trouble, role: 'warn' as const }]),
       { text: `In a shell: skep forward ${nameOf(forward)} ${local}:${remote}`, role: 'dim' },
     ],
-    keys: { delete: () => [{ do: 'endForward', local }], copy: copies(address) },
+    keys: { endForward: () => [{ do: 'endForward', local }], copy: copies(address) },
   };
 }
 
-const forwardsPage = (filter = ''): Page =>
+export const forwardsPage = (filter = ''): Page =>
   rowsPage<readonly ShownForward[]>(
     {
       kind: 'forwards',
       crumb: 'forwards',
       title: 'forwards',
       want: { kind: 'forwards', id: 'forwards' },
-      actions: ['delete'],
-      hintWords: { delete: 'stop', copy: 'copy address' },
+      actions: ['endForward'],
+      hintWords: { copy: 'copy address' },
       detailRows: 3,
       command: 'skep forward --help',
       content: (forwards) => ({

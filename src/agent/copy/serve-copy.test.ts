@@ -1,0 +1,117 @@
+/** The cell's part of a copy, between a socket in memory and an engine of the test. */
+import { randomBytes } from 'node:crypto';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import { afterAll, expect, test } from 'vitest';
+import { socketPair } from '../../../test/kit/socket-pair.ts';
+import type { CopyRequest } from '../../api/cells/copy-forward.ts';
+import { readStream, sendControl, sendInput } from '../../client/stream.ts';
+import type { ContainerFiles, PathStat } from './ports.ts';
+import { serveCopy } from './serve-copy.ts';
+
+const spoolDirectory = mkdtempSync(join(tmpdir(), 'skep-spool-'));
+afterAll(() => rmSync(spoolDirectory, { recursive: true }));
+
+const pieces = Array.from({ length: 12 }, () => randomBytes(300_000));
+const whole = Buffer.concat(pieces);
+const directory: PathStat = { kind: 'directory', size: 0, modifiedAt: '' };
+
+function copy(request: Partial<CopyRequest>, { freeBytes = 2 ** 40, growsBy = 0 } = {}) {
+  const engine = { written: [] as Buffer[], hasRead: false };
+  const stats: Record<string, PathStat> = {
+    '/var': directory,
+    '/var/run': { ...directory, kind: 'file', linkTarget: '/run' },
+    '/run': directory,
+    '/run/data': directory,
+    '/var/log': { kind: 'file', size: whole.length, modifiedAt: '' },
+  };
+  const files: ContainerFiles = {
+    stat: async (path) => stats[path],
+    mounts: async () => ({ tmpfs: ['/run', '/var/cache/'], others: ['/run/data'] }),
+    async *read() {
+      yield* pieces;
+      stats['/var/log'] = { kind: 'file', size: whole.length + growsBy, modifiedAt: '' };
+      engine.hasRead = true;
+    },
+    write: async (_directory, tar) => void engine.written.push(await buffer(tar)),
+  };
+  const pair = socketPair({ maxQueued: 2 });
+  const { signal } = new AbortController();
+  const free = async () => freeBytes;
+  const served = serveCopy(
+    { files, socket: pair.right, spoolDirectory, free, signal, agentSignal: signal },
+    { kind: 'copyIn', instanceGuid: 'i', path: '/var', followLink: false, ...request },
+  ).finally(() => pair.right.close());
+  served.catch(() => undefined);
+  async function received() {
+    const [data, controls] = [[] as Uint8Array[], [] as object[]];
+    for await (const one of readStream(pair.left))
+      if (one.kind === 'data') data.push(one.payload);
+      else controls.push(one.control);
+    return { isWhole: Buffer.concat(data).equals(whole), controls };
+  }
+  return { engine, pair, served, received };
+}
+
+test('the engine is done with a container before a slow client reads', async () => {
+  const { engine, received } = copy({ kind: 'copyOut' });
+  await expect.poll(() => engine.hasRead, { timeout: 20_000 }).toBe(true);
+  expect(readdirSync(spoolDirectory)).toEqual([]);
+  expect(await received()).toEqual({
+    isWhole: true,
+    controls: [
+      { kind: 'opened', found: { path: '/var', kind: 'directory', size: 0, tmpfs: ['/var/cache'] } },
+    ],
+  });
+});
+
+test('files come out of a cell whose disk is full', async () => {
+  expect(await copy({ kind: 'copyOut' }, { freeBytes: 0 }).received()).toMatchObject({ isWhole: true });
+});
+
+test('the client learns that a file grew while the engine read it', async () => {
+  const { controls } = await copy({ kind: 'copyOut', path: 'var/log' }, { growsBy: 1 }).received();
+  expect(controls[1]).toEqual({
+    kind: 'notice',
+    code: 'changed',
+    message: '/var/log changed while it was copied',
+  });
+});
+
+test('a container gets nothing of a copy whose connection breaks', async () => {
+  const { engine, pair, served } = copy({});
+  for (const piece of pieces) await sendInput(pair.left, piece);
+  pair.cut();
+  await expect(served).rejects.toThrow('the connection to the client was lost');
+  // The empty archive tries whether the directory can be written.
+  expect(engine.written).toEqual([Buffer.alloc(1_024)]);
+});
+
+test.each([
+  [2 ** 40, ['opened']],
+  [0, ['opened', 'notice']],
+])('with %i free bytes a container gets the whole copy', async (freeBytes, kinds) => {
+  const { engine, pair, received } = copy({}, { freeBytes });
+  for (const piece of pieces) await sendInput(pair.left, piece);
+  await sendControl(pair.left, { kind: 'endInput' });
+  expect((await received()).controls).toMatchObject(kinds.map((kind) => ({ kind })));
+  expect(engine.written[1]?.equals(whole)).toBe(true);
+});
+
+test.each(['/run/a', '/var/run', '/var/run/a', '/var/cache/a', '/dev/shm/a'])(
+  'a copy to %s is refused, because nobody in the container would see it',
+  async (path) => {
+    await expect(copy({ path }).served).rejects.toThrow('is in the memory of the container');
+  },
+);
+
+test('a volume inside a tmpfs is no tmpfs', async () => {
+  expect(await copy({ kind: 'copyOut', path: '/var/run/data' }).received()).toMatchObject({ isWhole: true });
+});
+
+test('a missing path is named', async () => {
+  await expect(copy({ kind: 'copyOut', path: '/a' }).served).rejects.toThrow('the container has no /a');
+  await expect(copy({ path: '/a/b' }).served).rejects.toThrow('the container has no directory /a');
+});

@@ -1,0 +1,41 @@
+import { expect, test } from 'vitest';
+import { drivePage } from '../../../../test/kit/tui/page-driver.ts';
+import type { Page } from '../page.ts';
+import type { Target } from '../subject.ts';
+import { forwardEffects, forwardsPage, type ShownForward } from './forward-pages.ts';
+
+function dialogOf(target: Target) {
+  const [effect] = forwardEffects('forward', target) ?? [];
+  return drivePage((effect as { dialog: Page }).dialog);
+}
+
+const web = { kind: 'instance', guid: 'web', index: 1 } as const;
+
+test.each([
+  [{ ports: '10.0.0.1:20001→80,20002→443' }, 'skep forward web/1 8080:80'],
+  [{ connect: 'db:5432' }, 'skep forward web/1 5432'],
+  [{}, 'skep forward web/1 PORT'],
+])('the dialog offers the first port of %o', (values, command) => {
+  expect(dialogOf({ subject: web, values }).screen()).toContain(command);
+});
+
+test('the dialog starts a forward with the typed ports, and none with others', () => {
+  const dialog = dialogOf({ subject: { kind: 'task', guid: 'night' }, values: {} });
+  dialog.type('9000:');
+  expect(dialog.press('enter')).toEqual([]);
+  dialog.type('80');
+  dialog.press('enter', 'enter');
+  expect(dialog.effects).toContainEqual({
+    do: 'forward',
+    request: { target: 'night', task: true, local: 9_000, remote: 80 },
+  });
+});
+
+test('the list shows each forward with its problem, and stops the chosen one', () => {
+  const page = drivePage(forwardsPage(), { size: { columns: 120, rows: 20 } });
+  const db = { target: 'db', task: false, local: 15_432, remote: 5_432, instance: 'db/0', connections: 2 };
+  const value: ShownForward[] = [{ ...db, startedAt: 0, trouble: 'nothing listens on port 5432' }];
+  page.send({ kind: 'data', want: 'forwards', data: { kind: 'answer', value } });
+  expect(page.screen()).toMatch(/127\.0\.0\.1:15432 +db:5432 +db\/0 +2 .*nothing listens/);
+  expect(page.send({ kind: 'action', action: 'endForward' })).toEqual([{ do: 'endForward', local: 15_432 }]);
+});
