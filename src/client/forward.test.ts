@@ -25,7 +25,7 @@ async function listening(serve: (socket: Socket) => void): Promise<number> {
 }
 
 function server(change: Partial<Ways> = {}) {
-  const state = { index: 0, refusals: [] as SkepError[], pairs: [] as SocketPair[] };
+  const state = { index: 0, isAway: false, refusals: [] as SkepError[], pairs: [] as SocketPair[] };
   const openStream: Client['openStream'] = async ({ port = 0, check = false }) => {
     const refusal = state.refusals.shift();
     if (refusal !== undefined) throw refusal;
@@ -46,7 +46,8 @@ function server(change: Partial<Ways> = {}) {
       .catch(() => undefined);
     return pair.left;
   };
-  return Object.assign(state, { client: { address: 'host-a', openStream } as Client });
+  const call = async () => (state.isAway ? Promise.reject(new Error('away')) : {});
+  return Object.assign(state, { client: { address: 'host-a', openStream, call } as Client });
 }
 
 async function forwarded(remote: number, servers = [server()], more: Partial<ForwardOptions> = {}) {
@@ -57,7 +58,7 @@ async function forwarded(remote: number, servers = [server()], more: Partial<For
     target: 'db',
     local: 0,
     remote,
-    clients: () => servers.map(({ client }) => client),
+    clients: () => servers.map(({ client }) => client) as [Client],
     clock,
     signal: stop.signal,
     onState: ({ trouble, instance }) => states.push(trouble || instance),
@@ -135,6 +136,7 @@ test('a connection that breaks in the middle is reset at both ends, and the next
 test('a new connection waits for another server, and for the next instance', async () => {
   const [first, second] = [server(), server()];
   const { open, states } = await forwarded(await listening((socket) => socket.end('here')), [first, second]);
+  first.isAway = true;
   first.refusals.push(new SkepError('Unavailable', 'host-a is away'));
   second.refusals.push(new SkepError('NotRunning', 'db/0 does not run now'));
   second.index = 1;

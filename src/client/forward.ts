@@ -17,6 +17,7 @@ export const forwardHost = '127.0.0.1';
 const patienceMs = 60_000;
 const firstRetryMs = 200;
 const maxRetryMs = 2_000;
+const answerDeadlineMs = 5_000;
 const connectionsMax = 512;
 
 export interface ForwardOptions extends PortPair {
@@ -24,7 +25,7 @@ export interface ForwardOptions extends PortPair {
   readonly target: string;
   readonly task?: boolean | undefined;
   /** One for each server that may be asked. */
-  clients(): readonly Client[];
+  clients(): readonly [Client, ...Client[]];
   readonly clock: Clock;
   /** Ends the forward and resets its connections. */
   readonly signal: AbortSignal;
@@ -61,8 +62,8 @@ class RunningForward implements Forward {
   readonly #options: ForwardOptions;
   readonly #open = new Set<AbortController>();
   #trouble = '';
-  /** Which of the clients is asked. */
-  #turn = 0;
+  /** Undefined: the first of the clients. */
+  #server: Client | undefined;
 
   constructor(options: ForwardOptions) {
     this.#options = options;
@@ -96,8 +97,7 @@ class RunningForward implements Forward {
 
   #openStream(signal: AbortSignal, check?: true): Promise<DataStream> {
     const { target, task = false, remote: port } = this.#options;
-    const clients = this.#options.clients();
-    const client = clients[this.#turn % clients.length] as Client;
+    const client = this.#server ?? this.#options.clients()[0];
     const query = { kind: 'forward' as const, target, task, port, check };
     return openDataStream(client, query, { signal, onNotice: (notice) => this.#report(textOf(notice)) });
   }
@@ -106,18 +106,27 @@ class RunningForward implements Forward {
     const { clock } = this.#options;
     const giveUpAt = clock.monotonic() + patienceMs;
     for (let waitMs = firstRetryMs; ; waitMs = Math.min(2 * waitMs, maxRetryMs)) {
-      const turn = this.#turn;
       try {
         return await this.#openStream(signal);
       } catch (error) {
-        if (!(error instanceof SkepError && error.retryable) || clock.monotonic() > giveUpAt) throw error;
-        // Another connection may have chosen the next server already.
-        if (error.code === 'Unavailable' && turn === this.#turn) this.#turn += 1;
+        if (!(error instanceof SkepError && error.retryable) || clock.monotonic() > giveUpAt) {
+          this.#server = undefined;
+          throw error;
+        }
         // The reason may have a time in it, and so change with each try.
         if (waitMs === firstRetryMs) this.#report(`${error.message}; new connections wait`);
+        if (error.code === 'Unavailable') this.#server = await this.#answeringServer(signal);
       }
       await clock.sleep(waitMs, signal);
     }
+  }
+
+  async #answeringServer(signal: AbortSignal): Promise<Client | undefined> {
+    const clients = this.#options.clients();
+    if (clients.length === 1) return undefined;
+    const limits = { signal, deadlineMs: answerDeadlineMs };
+    const asked = clients.map((client) => client.call('version', {}, limits).then(() => client));
+    return await Promise.any(asked).catch(() => undefined);
   }
 
   async #serve(socket: Socket): Promise<void> {

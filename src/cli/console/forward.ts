@@ -1,9 +1,9 @@
 /** `skep forward`: makes ports of a service or an instance ports of this machine. */
 import { Command } from 'commander';
 import { untilAborted } from '../../base/clock.ts';
-import { type Client, createClient } from '../../client/client.ts';
+import { createClient } from '../../client/client.ts';
 import { type PortPair, parsePortPair, portPairForms } from '../../client/core/port-pair.ts';
-import { forwardHost, startForward } from '../../client/forward.ts';
+import { type ForwardOptions, forwardHost, startForward } from '../../client/forward.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { wrongValue } from '../core/quantity.ts';
@@ -51,7 +51,7 @@ async function forward(cli: Cli, name: string, pairs: readonly PortPair[]): Prom
   const over = new AbortController();
   const signal = AbortSignal.any([cli.signal, over.signal]);
   const { clock } = cli.io;
-  let clients = (): readonly Client[] => [cli.client];
+  let clients: ForwardOptions['clients'] = () => [cli.client];
   try {
     const rows = [];
     for (const pair of pairs) {
@@ -82,7 +82,7 @@ async function forward(cli: Cli, name: string, pairs: readonly PortPair[]): Prom
 }
 
 /** A context may be older than a server, and `--server` names only one. */
-async function allServers(cli: Cli): Promise<() => readonly Client[]> {
+async function allServers(cli: Cli): Promise<ForwardOptions['clients']> {
   const { client, io, signal } = cli;
   const servers = (await client.call('status', {}, { signal }).catch(() => undefined))?.servers ?? [];
   const addresses = servers

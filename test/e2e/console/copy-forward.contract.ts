@@ -113,10 +113,11 @@ async function others(scene: Scene): Promise<void> {
   const said = await script(
     scene,
     `echo hello >hostname
-    skep run pair ${testImage} -q --stop-grace 0s --read-only --tmpfs /tmp --sidecar side=${testImage} --sidecar-command 'side=httpd -f -p 7000 -h /srv' -- sleep 1000
+    skep run pair ${testImage} -q --stop-grace 0s --read-only --tmpfs /tmp -- sleep 1000
+    skep update pair:side --image ${testImage} -q --yes --stop-grace 0s --healthy-for 0s --watch-for 0s -- httpd -f -p 7000 -h /www
     skep task run job ${testImage} -q --detach -- httpd -f -p 127.0.0.1:7000 -h /tmp
     until skep cp -q hostname task:job:/tmp 2>/dev/null; do sleep 1; done
-    skep cp -q hostname pair:side:/srv
+    skep cp -q hostname pair:side:/www
     skep cp hostname pair:/etc || :
     skep cp hostname pair:/tmp || :`,
   );
