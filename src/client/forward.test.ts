@@ -47,7 +47,7 @@ function server(change: Partial<Ways> = {}) {
     return pair.left;
   };
   const call = async () => (state.isAway ? Promise.reject(new Error('away')) : {});
-  return Object.assign(state, { client: { address: 'host-a', openStream, call } as Client });
+  return Object.assign(state, { client: { address: 'host-a', openStream, call } as unknown as Client });
 }
 
 async function forwarded(remote: number, servers = [server()], more: Partial<ForwardOptions> = {}) {

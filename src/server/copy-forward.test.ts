@@ -1,6 +1,13 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { startApiServer } from '../../test/kit/api-server.ts';
-import { buildActual, buildCell, buildDesired, buildState, clusterRecords } from '../../test/kit/builders.ts';
+import {
+  type ActualChange,
+  buildActual,
+  buildCell,
+  buildDesired,
+  buildState,
+  clusterRecords,
+} from '../../test/kit/builders.ts';
 import { streamRights } from '../api/access.ts';
 import { withoutExecArguments } from '../api/lrps/hidden-values.ts';
 import type { StreamOptions } from '../client/urls.ts';
@@ -10,7 +17,7 @@ import type { ProcessGuid } from '../model/ids.ts';
 import { indexToForwardTo, RecentForwards } from './copy-forward.ts';
 
 const limits = { signal: new AbortController().signal };
-const running = (index: number, cellId: string, more: Partial<ActualLrp> = {}) =>
+const running = (index: number, cellId: string, more: ActualChange = {}) =>
   buildActual({
     guid: 'web',
     index,

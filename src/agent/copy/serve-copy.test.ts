@@ -40,10 +40,13 @@ function copy(request: Partial<CopyRequest>, { freeBytes = 2 ** 40, growsBy = 0 
   const pair = socketPair({ maxQueued: 2 });
   const { signal } = new AbortController();
   const free = async () => freeBytes;
-  const served = serveCopy(
-    { files, socket: pair.right, spoolDirectory, free, signal, agentSignal: signal },
-    { kind: 'copyIn', instanceGuid: 'i', path: '/var', followLink: false, ...request },
-  ).finally(() => pair.right.close());
+  const served = serveCopy({ files, socket: pair.right, spoolDirectory, free, signal, agentSignal: signal }, {
+    kind: 'copyIn',
+    instanceGuid: 'i',
+    path: '/var',
+    followLink: false,
+    ...request,
+  } as CopyRequest).finally(() => pair.right.close());
   served.catch(() => undefined);
   async function received() {
     const [data, controls] = [[] as Uint8Array[], [] as object[]];

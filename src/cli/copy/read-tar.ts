@@ -22,6 +22,10 @@ export async function skip(content: AsyncIterable<Uint8Array>): Promise<void> {
   for await (const _chunk of content) continue;
 }
 
+/** tar-stream says the second when the cut came before the content was asked for. */
+const isEarlyEnd = (error: unknown): boolean =>
+  /^(Unexpected end|Stream was destroyed)/.test(messageOf(error));
+
 export async function readTar(source: AsyncIterable<Uint8Array>, reader: TarReader): Promise<void> {
   let [bytes, entryEnd] = [0, 0];
   let tail: Uint8Array = new Uint8Array();
@@ -55,14 +59,14 @@ export async function readTar(source: AsyncIterable<Uint8Array>, reader: TarRead
     }
   } catch (error) {
     // Other errors are those of `take`.
-    if (failure === undefined && error !== damage && !/^Unexpected end/.test(messageOf(error))) throw error;
-    damage = error;
+    if (failure === undefined && error !== damage && !isEarlyEnd(error)) throw error;
+    damage ??= error;
   } finally {
     input.destroy();
   }
   const hasEnd = bytes >= entryEnd + endBytes && tail.subarray(-endBytes).every((byte) => byte === 0);
   if (failure === undefined && damage === undefined && hasEnd) return;
   if (bytes >= entryEnd) reader.onCutBetweenFiles?.();
-  const isCut = damage === undefined || /^Unexpected end/.test(messageOf(damage));
+  const isCut = damage === undefined || isEarlyEnd(damage);
   throw (failure as Error | undefined) ?? reader.broken(isCut ? 'it ends early' : 'it has a wrong header');
 }

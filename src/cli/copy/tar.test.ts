@@ -203,6 +203,6 @@ test('a file that shrinks fails the copy', async () => {
 
 test('the progress has a share only for a single file', () => {
   const tally = Object.assign(new Tally(), { bytes: 3 << 20, files: 2 });
-  expect(progressLine(tally, 1_500)).toMatch(/^3(\.0)? MiB in 2 files, 2(\.0)? MiB\/s$/);
+  expect(progressLine(tally, 1_500)).toBe('3M in 2 files, 2M/s');
   expect(progressLine(Object.assign(tally, { total: 4 << 20 }), 1_500)).toContain('(75%)');
 });

@@ -20,12 +20,13 @@ test.each([
 });
 
 test('the dialog starts a forward with the typed ports, and none with others', () => {
-  const dialog = dialogOf({ subject: { kind: 'task', guid: 'night' }, values: {} });
-  dialog.type('9000:');
-  expect(dialog.press('enter')).toEqual([]);
-  dialog.type('80');
-  dialog.press('enter', 'enter');
-  expect(dialog.effects).toContainEqual({
+  const effectsOf = (ports: string) => {
+    const dialog = dialogOf({ subject: { kind: 'task', guid: 'night' }, values: {} });
+    dialog.type(ports);
+    return dialog.press('enter', 'enter');
+  };
+  expect(effectsOf('9000:')).toMatchObject([{ do: 'flash', level: 'warn' }]);
+  expect(effectsOf('9000:80')).toContainEqual({
     do: 'forward',
     request: { target: 'night', task: true, local: 9_000, remote: 80 },
   });
