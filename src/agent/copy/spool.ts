@@ -39,11 +39,7 @@ export class Spool {
     this.#directory = directory;
     this.#free = free;
     this.#source = source[Symbol.asyncIterator]();
-    this.filled = this.#fill().finally(async () => {
-      this.#isFilling = false;
-      this.#wake();
-      if (this.#isClosed) await this.close();
-    });
+    this.filled = this.#fillAndWake();
     this.filled.catch(() => undefined);
   }
 
@@ -69,6 +65,16 @@ export class Spool {
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#file?.close();
+  }
+
+  async #fillAndWake(): Promise<boolean> {
+    try {
+      return await this.#fill();
+    } finally {
+      this.#isFilling = false;
+      this.#wake();
+      if (this.#isClosed) await this.close();
+    }
   }
 
   async #fill(): Promise<boolean> {

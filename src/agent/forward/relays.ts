@@ -83,7 +83,11 @@ export class Relays {
         user: '65534:65534',
         privileged: false,
         // A cell without root may be unable to set limits. The number of connections is limited anyway.
-        ...{ memoryMb: 0, diskMb: 0, cpuWeight: 100, cpuMilli: 0, maxPids: 0 },
+        memoryMb: 0,
+        diskMb: 0,
+        cpuWeight: 100,
+        cpuMilli: 0,
+        maxPids: 0,
         ports: [],
         hostAddress: cell.config.address,
         networkOf: { id: networkId, isBound: false },

@@ -102,8 +102,8 @@ export function withoutExecArguments(type: unknown, message: string): string {
       loginShells.includes(line) ? line : shownLine(line.split(' ')),
     );
   const start = type === 'console.entered' ? message.indexOf('[') : -1;
-  // The path of a copy may have a bracket too.
-  if (start < 0 || /^(in sidecar \S+ )?asked to copy /.test(message)) return message;
+  // The path of a copy may have a bracket too, but only after its quotation mark.
+  if (start < 0 || message.slice(0, start).includes('"')) return message;
   const words = (message.match(/"(?:[^"\\]|\\.)*"?/g) ?? []).map((word) => word.replace(/^"|"$/g, ''));
   return `${message.slice(0, start)}${JSON.stringify(shownCommand(words))} in it`;
 }

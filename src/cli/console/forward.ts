@@ -4,6 +4,7 @@ import { untilAborted } from '../../base/clock.ts';
 import { createClient } from '../../client/client.ts';
 import { type PortPair, parsePortPair, portPairForms } from '../../client/core/port-pair.ts';
 import { type ForwardOptions, forwardHost, startForward } from '../../client/forward.ts';
+import { withPort } from '../../model/address.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { wrongValue } from '../core/quantity.ts';
@@ -73,7 +74,7 @@ async function forward(cli: Cli, name: string, pairs: readonly PortPair[]): Prom
     if (isData(cli)) await printData(cli, rows);
     else
       for (const { localPort, port } of rows)
-        cli.print(`Forwarding from ${forwardHost}:${localPort} to ${target}:${port}`);
+        cli.print(`Forwarding from ${withPort(forwardHost, localPort)} to ${target}:${port}`);
     cli.note('Ctrl-C ends it.');
     return await untilAborted(signal);
   } finally {

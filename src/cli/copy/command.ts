@@ -44,7 +44,7 @@ export function copyCommand(host: Host): Command {
     .argument('<source>', 'a path of this machine, NAME:PATH, or -')
     .argument('<target>', 'the same')
     .option('-a, --archive', 'keep the owners; on this machine that needs root')
-    .option('-L, --follow-link', 'if SOURCE is a symbolic link, copy what it leads to')
+    .option('-L, --follow-link', 'if SOURCE is a symbolic link, copy what it points to')
     .option('--chown <uid:gid>', 'give the files in the container to this user and group, as numbers')
     .addHelpText('after', manual)
     .action((source: string, target: string, flags: Flags) =>
