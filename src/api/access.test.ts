@@ -74,6 +74,9 @@ test('streams that enter a container need console, those that look do not, an up
     exec: 'console',
     attach: 'console',
     console: 'console',
+    copyIn: 'console',
+    copyOut: 'console',
+    forward: 'console',
     upgrade: 'admin',
   });
 });

@@ -12,7 +12,8 @@ import { rowAction } from './view-row-actions.ts';
 
 const cases = viewKinds.flatMap((kind) =>
   listKinds[kind].actions
-    .filter((action) => !moving.includes(action) && !tabling.includes(action))
+    // The list of forwards is about no row.
+    .filter((action) => !moving.includes(action) && !tabling.includes(action) && action !== 'forwards')
     .map((action) => [kind, action] as const),
 );
 

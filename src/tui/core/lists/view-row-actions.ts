@@ -51,9 +51,11 @@ export function rowAction(action: ActionId, chosen: Chosen): readonly Effect[] |
   });
   const [first] = targets;
   if (here === undefined || first === undefined) return warn('there is no page for this row');
+  const forward = forwardEffects(action, { subject: here, values: row.values });
+  if (forward !== undefined)
+    return action === 'forward' ? [...forward, ...takesOne(subjectName(here), targets.length)] : forward;
   return (
     singleAction(action, here, targets.length, chosen) ??
-    forwardEffects(action, { subject: here, values: row.values }) ??
     changeAction(action, targets, chosen.pages) ??
     showAction(action, targets, chosen.pages)
   );
@@ -70,9 +72,11 @@ function singleAction(
   return to && openOne(to, subjectName(subject), count);
 }
 
+const takesOne = (name: string, count: number): readonly Effect[] =>
+  count === 1 ? [] : [{ do: 'flash', level: 'info', text: `this key takes one row: ${name}` }];
+
 function openOne(to: Page, name: string, count: number): readonly Effect[] {
-  const text = `this key takes one row: ${name}`;
-  return count === 1 ? open(to) : [...open(to), { do: 'flash', level: 'info', text }];
+  return [...open(to), ...takesOne(name, count)];
 }
 
 function singlePage(
