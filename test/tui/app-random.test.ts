@@ -202,6 +202,7 @@ class World {
       [':secrets'],
       [':alerts'],
       [':forwards'],
+      [':tasks', 'down', 'enter'],
       [':schedules'],
       [':routes', 'ctrl-s'],
       [':images', 'ctrl-s'],

@@ -74,7 +74,7 @@ async function forward(cli: Cli, name: string, pairs: readonly PortPair[]): Prom
     if (isData(cli)) await printData(cli, rows);
     else
       for (const { localPort, port } of rows)
-        cli.print(`Forwarding from ${withPort(forwardHost, localPort)} to ${target}:${port}`);
+        cli.print(`Forwarding from ${withPort(forwardHost, localPort)} to ${withPort(target, port)}`);
     cli.note('Ctrl-C ends it.');
     return await untilAborted(signal);
   } finally {
