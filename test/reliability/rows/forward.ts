@@ -100,7 +100,7 @@ export const forward: RowDefinition = {
         'h1',
         `rm -f ${name}.json; skep user add ${row.prefix}-${name} --role operator ${roles} --file ${name}.json`,
       );
-      await here.types(`SKEP_CONTEXT= skep ctx add ${name} ${rootOf('h1')}/root/${name}.json`);
+      await here.types(`SKEP_CONTEXT= skep ctx add --name ${name} ${rootOf('h1')}/root/${name}.json`);
     }
     for (const words of [`forward ${db} 15432:5432`, `cp ${db}:/etc/hosts .`])
       await here.types(`skep --context bob ${words}`, 8);
