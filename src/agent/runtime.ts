@@ -98,6 +98,7 @@ export interface ExecOptions {
   readonly stdin: boolean;
   readonly env?: readonly EnvVar[] | undefined;
   readonly user?: string | undefined;
+  readonly dir?: string | undefined;
   readonly size?: TerminalSize | undefined;
   readonly signal: AbortSignal;
 }

@@ -21,7 +21,7 @@ import type { Host, Io } from './io.ts';
 export const defaultSocket = '/run/skep/skep.sock';
 const defaultAddress = '127.0.0.1:7400';
 
-export interface Cli {
+export interface Cli extends Pick<Host, 'project'> {
   readonly io: Io;
   readonly client: Client;
   /** The address that the client talks to. */
@@ -89,6 +89,7 @@ export async function runCli(
   const renewal = context === undefined ? undefined : await renewalOf(context, io);
   const cli: Cli = {
     io,
+    project: host.project,
     flags,
     format,
     colour,

@@ -7,6 +7,7 @@ import type { Clock } from '../base/clock.ts';
 import type { Dial } from '../base/socket.ts';
 import type { Prove } from '../client/client.ts';
 import type { ImageArchive } from '../model/image-content.ts';
+import type { ProjectFlags } from './core/compose-words.ts';
 import type { LocalEngine } from './local-engine.ts';
 
 /** An output stream. The optional parts exist only on a terminal. */
@@ -86,5 +87,7 @@ export interface Io {
 /** What a command is built with: the outside world, and a place for its exit status. */
 export interface Host {
   readonly io: Io;
+  /** Compose's flags, if they stand before the command. */
+  readonly project?: ProjectFlags | undefined;
   setExit(code: number): void;
 }

@@ -14,18 +14,23 @@ import { version } from '../base/node/version.ts';
 import { readText } from '../base/read-text.ts';
 import type { Dial } from '../base/socket.ts';
 import { requestToLookUp } from '../client/request.ts';
+import { mayHaveApplication } from './applications/here.ts';
+import { isProjectFlag, type ProjectFlags, wayForCommand, withProjectFlag } from './core/compose-words.ts';
 import { escapeLines } from './core/escape.ts';
 import { exitCodeOf, exitCodes, exitMeanings } from './core/exit-codes.ts';
+import { namePlaces } from './core/short-names.ts';
 import { plainGlobals, valuedGlobals } from './flags.ts';
 import type { Host, Io } from './io.ts';
 import { verbs } from './run/all-verbs.ts';
 import { contextFiles } from './run/context-files.ts';
-import { usageOf, wrongUse } from './usage.ts';
+import { pathOf, usageOf, wrongUse } from './usage.ts';
 import { otherNames } from './verbs.ts';
 
 const manual = `
 NAME is an LRP or a task, NAME/INDEX one instance of an LRP. To look at something, the
 beginning of its name is enough. To change something, type the whole name.
+In the directory of a Compose file, the name of a service is enough, and logs, stop,
+start, restart and down without a name mean its application.
 For more about a command, with examples: skep COMMAND --help
 
 Exit status:
@@ -47,14 +52,16 @@ Example:
 /** Runs one command line, without the program's name. Returns the exit status. */
 export async function main(argv: readonly string[], io: Io): Promise<number> {
   let exit = 0;
-  const host: Host = {
-    io,
-    setExit(code) {
-      exit = code;
-    },
-  };
   try {
-    const args = withUi(hoistGlobals(argv), io);
+    const { words, project } = hoistGlobals(argv);
+    const host: Host = {
+      io,
+      project,
+      setExit(code) {
+        exit = code;
+      },
+    };
+    const args = withUi(words, io);
     checkVerb(args[0]);
     const program = await buildProgram(host, args[0] === 'help' ? args[1] : args[0]);
     await program.parseAsync(args, { from: 'user' });
@@ -77,7 +84,8 @@ const ownFlags: readonly string[] = ['-h', '--help', '-V', '--version'];
 function checkVerb(verb: string | undefined): void {
   const names = [...verbs.map(({ name }) => name), 'help'];
   if (verb === undefined || verb.startsWith('-') || names.includes(verb)) return;
-  const hint = `${didYouMean(verb, names) ?? ''} 'skep --help' lists the commands`.trim();
+  const hint =
+    wayForCommand(verb) ?? `${didYouMean(verb, names) ?? ''} 'skep --help' lists the commands`.trim();
   throw new SkepError('InvalidRequest', `there is no command "${verb}"`, { hint });
 }
 
@@ -96,8 +104,18 @@ async function buildProgram(host: Host, wanted: string | undefined): Promise<Com
     program.addCommand(command.helpGroup(verb.group));
   }
   configure(program, io);
+  program.hook('preAction', (_program, command) => completeShortNames(host, command));
   program.helpCommand('help [command]', 'show the help of a command').action(() => program.outputHelp());
   return program;
+}
+
+async function completeShortNames(host: Host, command: Command): Promise<void> {
+  const places = namePlaces[pathOf(command).slice('skep '.length)];
+  const flags = command.opts();
+  const hasName = command.args.length > 0 || places?.flags?.some((flag) => flags[flag] !== undefined);
+  if (places === undefined || !hasName || flags['app'] !== undefined || !mayHaveApplication(host)) return;
+  const { completeNames } = await import('./short-names.ts');
+  await completeNames(host, command, places);
 }
 
 /** No command may end the process, or print without `io`. */
@@ -118,12 +136,14 @@ function configure(command: Command, io: Io): void {
   for (const sub of command.commands) configure(sub, io);
 }
 
-/** Flags of every command may stand before the verb, too. This moves them behind it. */
-function hoistGlobals(argv: readonly string[]): string[] {
+/** Flags of every command may stand before the verb, too. This moves them behind it, and takes Compose's out. */
+function hoistGlobals(argv: readonly string[]): { words: string[]; project: ProjectFlags | undefined } {
   const leading: string[] = [];
+  let project: ProjectFlags | undefined;
   let at = 0;
   for (; at < argv.length; at++) {
     const arg = argv[at] ?? '';
+    const [flag = '', value] = arg.split(/=(.*)/s);
     if ((plainGlobals as readonly string[]).includes(arg)) {
       leading.push(arg);
     } else if ((valuedGlobals as readonly string[]).includes(arg)) {
@@ -131,13 +151,15 @@ function hoistGlobals(argv: readonly string[]): string[] {
       at += 1;
     } else if (valuedGlobals.some((name) => name.startsWith('--') && arg.startsWith(`${name}=`))) {
       leading.push(arg);
+    } else if (isProjectFlag(flag) && (value ?? argv[at + 1]) !== undefined) {
+      project = withProjectFlag(project, flag, value ?? argv[++at] ?? '');
     } else {
       break;
     }
   }
   const rest = argv.slice(at).map((arg, place) => (place === 0 ? (otherNames[arg] ?? arg) : arg));
   const verbLength = isNested(rest[0], rest[1]) ? 2 : 1;
-  return [...rest.slice(0, verbLength), ...leading, ...rest.slice(verbLength)];
+  return { words: [...rest.slice(0, verbLength), ...leading, ...rest.slice(verbLength)], project };
 }
 
 function isNested(verb = '', next = '-'): boolean {

@@ -69,8 +69,8 @@ test('a refusal names what was typed, once', async () => {
   expect((await skep(['run', 'web', 'busybox', '-m', '99999T'])).err).toMatch(
     /^skep: --memory in MiB: must be/,
   );
-  expect((await skep(['stop'])).err).toMatch(
-    /^skep: NAME is missing: .*\n {2}hint: usage: skep stop \[OPTIONS\] NAME.* \(for more: skep stop --help\)\n$/,
+  expect((await skep(['rm'])).err).toMatch(
+    /^skep: NAME is missing: .*\n {2}hint: usage: skep rm \[OPTIONS\] NAME.* \(for more: skep rm --help\)\n$/,
   );
 });
 

@@ -5,6 +5,7 @@
 import type { Command, CommanderError } from 'commander';
 import { SkepError } from '../base/core/errors.ts';
 import { plural } from '../base/core/text.ts';
+import { wayForFlag } from './core/compose-words.ts';
 
 /** The command with its parents: `skep task run`. */
 export function pathOf(command: Command): string {
@@ -26,6 +27,9 @@ export function wrongUse(command: Command, error: CommanderError): Error {
   if (error.exitCode === 0 || error.code === 'commander.help') return error;
   const [said = '', suggestion = ''] = error.message.replace(/^error: /, '').split('\n');
   const meant = /^\(Did you mean (.*)\?\)$/.exec(suggestion)?.[1];
+  const unknown = /^unknown option '(.*)'$/.exec(said)?.[1];
+  const way = unknown && wayForFlag(pathOf(command).slice('skep '.length), unknown);
+  if (way) return new SkepError('InvalidRequest', said, { hint: way });
   const hints = [
     ...(meant === undefined ? [] : [`did you mean ${meant}?`]),
     `usage: ${usageOf(command)}`,

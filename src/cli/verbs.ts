@@ -109,6 +109,12 @@ export const clusterVerbs: readonly Verb[] = [
     load: async () => (await import('./lrps/stop.ts')).stopCommand,
   },
   {
+    name: 'start',
+    summary: 'start what skep stop has stopped',
+    group: lrps,
+    load: async () => (await import('./lrps/start.ts')).startCommand,
+  },
+  {
     name: 'restart',
     summary: 'replace instances one after another',
     group: lrps,

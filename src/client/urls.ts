@@ -1,11 +1,13 @@
 /** Turns the input of a route into a request: path, query string and body. */
 
+import type { ExecProcess } from '../api/cells/exec-process.ts';
 import type { StreamQuery } from '../api/endpoints.ts';
 import { SkepError } from '../base/core/errors.ts';
 import type { Socket } from '../base/socket.ts';
 
 /** What the caller of a stream must give. The rest has defaults. */
-export type StreamOptions = Pick<StreamQuery, 'kind'> & Partial<StreamQuery>;
+export type StreamOptions = Pick<StreamQuery, 'kind'> &
+  Partial<StreamQuery> & { readonly process?: Omit<ExecProcess, 'args'> | undefined };
 
 export interface RequestLine {
   readonly method: string;
@@ -55,10 +57,11 @@ const urlMaxChars = 15_000;
 
 /** Short arguments go into the URL, which every server accepts. Long arguments of exec follow as the first message. */
 export async function openWithArguments(
-  query: StreamOptions,
+  { process, ...query }: StreamOptions,
   open: (query: object) => Promise<Socket>,
 ): Promise<Socket> {
   const { arg = [], ...rest } = query;
+  if (process !== undefined) return await openWithProcess(rest, { ...process, args: arg }, open);
   const length = queryString({ arg }).length;
   if (query.kind !== 'exec' || length <= urlMaxChars) return await open(query);
   const socket = await open({ ...rest, argsFollow: true }).catch((error: unknown) => {
@@ -70,5 +73,26 @@ export async function openWithArguments(
     });
   });
   await socket.send(JSON.stringify(arg));
+  return socket;
+}
+
+/** The values of variables stay out of the URL. An older server sees no command, and refuses. */
+async function openWithProcess(
+  query: object,
+  process: ExecProcess,
+  open: (query: object) => Promise<Socket>,
+) {
+  const socket = await open({ ...query, processFollows: true }).catch((error: unknown) => {
+    if (!(error instanceof SkepError) || error.field !== 'arg') throw error;
+    throw new SkepError(
+      'InvalidStateTransition',
+      'the server has an older release, which does not know -e and -w',
+      {
+        hint: 'upgrade it: skep upgrade. Until then: skep exec NAME -- env NAME=VALUE COMMAND',
+        cause: error,
+      },
+    );
+  });
+  await socket.send(JSON.stringify(process));
   return socket;
 }

@@ -231,6 +231,8 @@ export const capabilities = {
     format: 1,
     fields: { presence: ['rootless', 'remappedTo'] },
   },
+  // An older cell would run the command without them.
+  execOptions: { cells: 'exec-options', what: '-e and -w of skep exec', format: 1 },
   // An older cell would start a container for it.
   tasksInside: {
     cells: 'tasks-inside',

@@ -24,6 +24,8 @@ const ownerSchema = z
   .min(0)
   .max(2 ** 31 - 1);
 
+export const reloadSignalSchema = z.enum(['SIGHUP', 'SIGUSR1', 'SIGUSR2', 'SIGWINCH']);
+
 const useSchema = z
   .object({
     /** Name of the secret or file. */
@@ -64,7 +66,7 @@ const useSchema = z
     /** `true`: the content is a tar archive with gzip, and the container gets it as a read-only directory. */
     folder: z.boolean().optional(),
     /** A new version replaces no instance. The cell rewrites the file and sends this signal to the main process. */
-    signal: z.enum(['SIGHUP', 'SIGUSR1', 'SIGUSR2', 'SIGWINCH']).optional(),
+    signal: reloadSignalSchema.optional(),
   })
   .refine(
     ({ env, path, uid, gid, mode, signal }) => !env || (path ?? uid ?? gid ?? mode ?? signal) === undefined,

@@ -1,5 +1,5 @@
 /** Connects two sockets, so that a stream can pass through the server. */
-import { z } from 'zod';
+import { type ExecProcess, execProcessSchema } from '../api/cells/exec-process.ts';
 import { channels, controlSchema, packFrame } from '../api/cells/stream-frames.ts';
 import type { StreamQuery } from '../api/endpoints.ts';
 import { validate } from '../api/validation.ts';
@@ -63,7 +63,7 @@ function endOf(socket: Socket, error: unknown): Promise<{ code: number; reason: 
 export async function serveWithArguments(
   { clock, log }: Pick<ApiContext, 'clock' | 'log'>,
   socket: Socket,
-  open: (args: string[], signal: AbortSignal) => Promise<Socket>,
+  open: (process: ExecProcess, signal: AbortSignal) => Promise<Socket>,
 ): Promise<void> {
   const gone = new AbortController();
   void socket.closed.then(() => gone.abort(new SkepError('Cancelled', 'the client went away')));
@@ -71,10 +71,10 @@ export async function serveWithArguments(
     new SkepError('Timeout', `the arguments did not come within ${defaults.apiDeadlineMs / 1_000} s`);
   let cell: Socket;
   try {
-    const args = await withDeadline(clock, defaults.apiDeadlineMs, gone.signal, late, () =>
-      argumentsOf(socket),
+    const process = await withDeadline(clock, defaults.apiDeadlineMs, gone.signal, late, () =>
+      processOf(socket),
     );
-    cell = await open(args, gone.signal);
+    cell = await open(process, gone.signal);
   } catch (error) {
     const { code, message, hint } = errorBodyOf(error);
     const frame = JSON.stringify({ kind: 'error', code, message, hint });
@@ -84,13 +84,11 @@ export async function serveWithArguments(
   await connectSockets(socket, cell, log);
 }
 
-async function argumentsOf(socket: Socket): Promise<string[]> {
+async function processOf(socket: Socket): Promise<ExecProcess> {
   const { value } = await socket.messages[Symbol.asyncIterator]().next();
-  return validate(
-    z.array(z.string()).min(1),
-    typeof value === 'string' ? parseJson(value) : undefined,
-    'arguments',
-  );
+  const sent = typeof value === 'string' ? parseJson(value) : undefined;
+  if (typeof sent === 'object' && !Array.isArray(sent)) return validate(execProcessSchema, sent, 'arguments');
+  return { args: validate(execProcessSchema.shape.args, sent, 'arguments') };
 }
 
 /** Undefined when the text is not JSON. The schema then refuses it. */

@@ -129,6 +129,7 @@ function processOptions(options: ExecOptions): Docker.ExecCreateOptions {
     DetachKeys: detachKeys,
     Env: (options.env ?? []).map(({ name, value }) => `${name}=${value}`),
     ...(options.user === undefined ? {} : { User: options.user }),
+    ...(options.dir === undefined ? {} : { WorkingDir: options.dir }),
     ...consoleSize(options),
   };
 }

@@ -312,8 +312,8 @@ async function serveProcess(
 }
 
 function execOptions(request: Extract<StreamRequest, { kind: 'exec' }>) {
-  const { args, tty, stdin, user, size } = request;
-  return { args, tty, stdin, user, size };
+  const { args, tty, stdin, user, size, env, dir } = request;
+  return { args, tty, stdin, user, size, env, dir };
 }
 
 /** True when all output of the process has been sent. */

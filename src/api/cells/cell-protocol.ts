@@ -29,6 +29,7 @@ import { toldVolumesSchema, volumeRequests } from '../volumes/volume-protocol.ts
 import { callbackRequestSchema } from './callback-shapes.ts';
 import { consoleSessionSchema, sizeSchema } from './console-shapes.ts';
 import { copyForwardRequests } from './copy-forward.ts';
+import { execProcessSchema } from './exec-process.ts';
 import { usageRowsMax } from './usage-shapes.ts';
 
 export const cellProtocolVersion = 1;
@@ -238,7 +239,7 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
     kind: z.literal('exec'),
     instanceGuid: z.string(),
     sidecar: z.string().optional(),
-    args: z.array(z.string()).min(1),
+    ...execProcessSchema.shape,
     tty: z.boolean(),
     stdin: z.boolean(),
     user: z.string().optional(),

@@ -45,6 +45,8 @@ export const streamQuerySchema = z.object({
   arg: z.array(z.string()).default([]),
   /** For exec: the arguments come as the first message, a JSON array, because they are too long for a URL. */
   argsFollow: z.stringbool().default(false),
+  /** For exec: the first message is a JSON object with `args`, and perhaps `env` and `dir`. */
+  processFollows: z.stringbool().default(false),
   tty: z.stringbool().default(false),
   stdin: z.stringbool().default(false),
   user: z.string().optional(),

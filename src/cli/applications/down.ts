@@ -1,7 +1,8 @@
 /** `skep down`: removes the services and routes of an application. */
 
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { leavesText } from '../../api/volumes/kept-data.ts';
+import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { type Cli, runCli } from '../cli.ts';
@@ -14,9 +15,10 @@ import { tellLostLogins } from '../routes/of-login.ts';
 import { tellLostSchedules } from '../schedules/of-application.ts';
 import { tellImageData } from '../volumes/image-data.ts';
 import type { ApplyFlags } from './apply.ts';
-import { findApplication } from './find.ts';
+import { applicationIfAny, findApplication } from './find.ts';
 import { followApply } from './follow.ts';
 import { applyTimeoutMs, withFollowFlags } from './follow-flags.ts';
+import { applicationHere, requireApplicationHere } from './here.ts';
 
 interface Flags extends Pick<ApplyFlags, 'detach' | 'timeout'> {
   readonly forget?: boolean;
@@ -27,6 +29,7 @@ Routes go first. Each service stops before those that it depends on. Volumes, se
 history stay, and 'skep up' finds them again. Only 'skep volume rm' deletes data.
 
 Examples:
+  $ skep down
   $ skep down shop
   $ skep down shop --forget --yes`;
 
@@ -34,12 +37,26 @@ export function downCommand(host: Host): Command {
   const command = new Command('down')
     .summary('remove the services of an application; its volumes stay')
     .description('Removes the services and routes of an application.')
-    .argument('<name>', 'name of an application')
+    .argument('[name]', 'name of an application (default: that of this directory)')
+    .addOption(new Option('--remove-orphans').hideHelp())
     .option('--forget', 'also delete its history, secrets and files');
   withFollowFlags(command)
     .addHelpText('after', manual)
-    .action((name: string, flags: Flags) => runCli(host, command, (cli) => down(cli, name, flags)));
+    .action((name: string | undefined, flags: Flags) =>
+      runCli(host, command, async (cli) => await down(cli, await nameOf(cli, name), flags)),
+    );
   return withGlobals(command);
+}
+
+async function nameOf(cli: Cli, name = '.'): Promise<string> {
+  if (name === '.') return await requireApplicationHere(cli, 'name an application');
+  const here = await applicationHere(cli);
+  if (here === undefined || here === name || (await applicationIfAny(cli, name)) !== undefined) return name;
+  const service = (await applicationIfAny(cli, here))?.services.find((one) => one.name === name);
+  if (service === undefined) return name;
+  throw new SkepError('ResourceNotFound', `${name} is a service, and skep down takes a whole application`, {
+    hint: `skep stop ${name} stops it, and skep rm ${name} removes it until the next skep up`,
+  });
 }
 
 async function down(

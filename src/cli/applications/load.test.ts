@@ -13,24 +13,9 @@ import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { lineOf, specOf } from '../../../test/kit/applications/compose-apps.ts';
 import { TestInput } from '../../../test/kit/cli/cli-run.ts';
+import { inFolder } from '../../../test/kit/cli/in-folder.ts';
 import { unpackFolder } from '../../base/folder-archive.ts';
 import { type FileOptions, loadApplication } from './load.ts';
-
-/** Makes the folder `shop` with these files, and works in it. */
-function inFolder(files: Readonly<Record<string, string>>, below = '.'): string {
-  const [before, top] = [process.cwd(), mkdtempSync(join(tmpdir(), 'skep-compose-'))];
-  const folder = join(top, 'shop');
-  for (const [path, text] of Object.entries(files)) {
-    mkdirSync(dirname(join(folder, path)), { recursive: true });
-    writeFileSync(join(folder, path), text);
-  }
-  process.chdir(join(folder, below));
-  onTestFinished(() => {
-    process.chdir(before);
-    rmSync(top, { recursive: true });
-  });
-  return folder;
-}
 
 function load(options: FileOptions = {}, typed = '') {
   const stdin = new TestInput(false);

@@ -1,11 +1,9 @@
 /** Finds and loads Compose files, and turns them into an application. */
-import { existsSync, statSync } from 'node:fs';
-import { basename, dirname, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import type { Command } from 'commander';
-import { errnoOf } from '../../base/core/errno.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { decodeText, readText } from '../../base/read-text.ts';
-import { type Choice, type Choosing, choiceText, chooseFiles } from '../../compose/read/choose-files.ts';
+import { decodeText } from '../../base/read-text.ts';
+import { type Choice, type Choosing, choiceText } from '../../compose/read/choose-files.ts';
 import { type Finding, isRefused } from '../../compose/read/finding.ts';
 import { readProject } from '../../compose/read/read-project.ts';
 import { maxFileBytes, type Reading } from '../../compose/read/reading.ts';
@@ -22,6 +20,7 @@ import { collect } from '../lrps/spec-flags.ts';
 import { loadDisk } from './disk.ts';
 import { ifAny } from './find.ts';
 import { chosenServices, type Meant, meantBy, refuseOddName } from './names.ts';
+import { directoryNameOf, filesHere, textAt, tooLarge } from './project-files.ts';
 
 export interface FileOptions {
   readonly file?: readonly string[] | undefined;
@@ -29,6 +28,8 @@ export interface FileOptions {
   readonly profile?: readonly string[] | undefined;
   /** An application, or a service of the one that runs. */
   readonly name?: string | undefined;
+  /** The application, so that `name` is a service. Empty: the one of the files. */
+  readonly projectName?: string | undefined;
   /** Only these change, with what they depend on. */
   readonly services?: readonly string[];
   /** The text of the file `-`. Absent: it comes from standard input. */
@@ -81,12 +82,14 @@ export async function loadApplication(cli: Surroundings, options: FileOptions): 
       files: sorted.compose,
       isChosen: choice !== undefined,
       profiles: options.profile,
-      folderName: basename(resolve(dirname(sorted.compose[0] ?? ''))),
+      folderName: directoryNameOf(sorted.compose),
     });
-  const { name, services = [] } = options;
+  const { name, services = [], projectName } = options;
   const client = options.check ? undefined : cli.client;
   let meant: Meant = { name, services };
-  if (client && choice && name !== undefined) {
+  if (projectName !== undefined) {
+    meant = { name: projectName || undefined, services: name === undefined ? [] : [name, ...services] };
+  } else if (client && choice && name !== undefined) {
     // The second try finds a service whose profile has a mistake. If both fail, the files may need the name.
     const reading = readAs({ services: [name, ...services] }).reading ?? readAs({ services: [] }).reading;
     if (reading !== undefined) meant = await meantBy({ client, signal }, reading, name, services);
@@ -162,31 +165,11 @@ function inOrder(findings: readonly Finding[]): Finding[] {
 }
 
 function chosen(given: Pick<Choosing, 'read' | 'shell' | 'envFiles'>, name: string | undefined): Choice {
-  const depth = resolve('.').split('/').filter(Boolean).length;
-  const directories = Array.from({ length: depth + 1 }, (_, up) => `./${'../'.repeat(up)}`);
-  const choice = chooseFiles({ ...given, directories, exists: existsSync });
+  const choice = filesHere(given);
   if (choice.files.length + choice.refusals.length > 0) return choice;
   refuseOddName(name);
   const message = 'there is no compose.yaml or docker-compose.yml in this directory or above it';
   throw new SkepError('InvalidRequest', message, { hint: 'name the file: -f docker-stack.yml' });
-}
-
-const tooLarge = `it is larger than ${maxFileBytes / 2 ** 20} MiB`;
-
-function textAt(path: string): string | undefined {
-  try {
-    const found = statSync(path);
-    // People keep Python's packages in a directory of this name.
-    if (found.isDirectory() && basename(path) === '.env') return undefined;
-    if (found.isDirectory()) throw new Error('it is a directory');
-    if (found.size > maxFileBytes) throw new Error(tooLarge);
-    // A device may have no end. A pipe is how a shell passes `<(sops -d .env)`.
-    if (!found.isFile() && !found.isFIFO() && path !== '/dev/null') throw new Error('it is no ordinary file');
-    return readText(path);
-  } catch (error) {
-    if (errnoOf(error) === 'ENOENT') return undefined;
-    throw error;
-  }
 }
 
 async function readInput({ io: { stdin }, signal }: Surroundings): Promise<string> {

@@ -1,5 +1,5 @@
 /** `skep up`: runs what Compose files describe. */
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { type Cli, runCli } from '../cli.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -11,7 +11,12 @@ import { type FileOptions, loadApplication, withFileOptions } from './load.ts';
 
 interface Flags extends UpFlags, Omit<FileOptions, 'input'> {
   readonly check?: boolean;
+  readonly wait?: boolean;
+  readonly removeOrphans?: boolean;
 }
+
+/** Compose needs these for what Skep does anyway. */
+const composeFlags = ['--build', '--wait', '--remove-orphans', '--quiet-pull'];
 
 const manual = `
 It prints what would change, asks, and waits until every service is healthy. Services change
@@ -19,7 +24,7 @@ in the order of their dependencies. One that fails returns to its old version, a
 depend on it are not touched. After Ctrl-C the cluster continues. A second 'skep up' replaces it.
 Service db of the application shop is the LRP shop_db in every command.
 NAME means a service if there is no -f, the directory's application runs, and no application
-has that name.
+has that name. It accepts Compose's --build, --wait and --remove-orphans, which it does anyway.
 
 Examples:
   $ skep up
@@ -39,6 +44,7 @@ export function upCommand(host: Host): Command {
     )
     .argument('[services...]', 'change only these and what they depend on, and remove nothing');
   withFileOptions(command)
+    .option('-p, --project-name <name>', 'name of the application; then all arguments are services')
     .option('--check', 'print what was read, without a cluster; status 0 when all of it can be honoured')
     .option('--plan', 'show what would change, and change nothing; status 0 for nothing, 11 for changes')
     .option('--pull', 'ask the registries for newer images with the same names, and build again')
@@ -56,21 +62,37 @@ export function upCommand(host: Host): Command {
       collect,
     )
     .option('--delete-data', 'agree that data goes which an image keeps outside of volumes; else Skep asks');
+  for (const flag of composeFlags) command.addOption(new Option(flag).hideHelp());
   withFollowFlags(command)
     .addHelpText('after', manual)
     .action((name: string | undefined, services: string[], flags: Flags) =>
-      runCli(host, command, (cli) => up(cli, { ...flags, name, services }), {
+      runCli(host, command, (cli) => up(cli, { ...flags, ...projectOf(cli, flags), name, services }), {
         offline: flags.check === true,
       }),
     );
   return withGlobals(command);
 }
 
+/** Flags before the command are Compose's, and there the arguments are services. */
+function projectOf({ project }: Cli, flags: Flags): Partial<Flags> {
+  if (project === undefined) return {};
+  const all = (first: readonly string[], later: readonly string[] = []) =>
+    first.length + later.length === 0 ? undefined : [...first, ...later];
+  return {
+    file: all(project.files, flags.file),
+    envFile: all(project.envFiles, flags.envFile),
+    profile: all(project.profiles, flags.profile),
+    projectName: flags.projectName ?? project.name ?? '',
+  };
+}
+
 async function up(cli: Cli, flags: Flags): Promise<number> {
   // The global flag --no-input has this name too.
   const loaded = await loadApplication(cli, { ...flags, input: undefined });
   if (flags.check === true) return await printCheck(cli, loaded);
+  if (flags.removeOrphans && loaded.only)
+    cli.warn('--remove-orphans: with the name of a service, Skep removes nothing. Type skep up without one.');
   // --check needs none of this, and starts faster without it.
   const { bringUp } = await import('./bring-up.ts');
-  return await bringUp(cli, loaded, flags);
+  return await bringUp(cli, loaded, flags.wait ? { ...flags, detach: false } : flags);
 }

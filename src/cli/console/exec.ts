@@ -1,13 +1,18 @@
 /** `skep exec`: runs a command in a running instance. */
-import { Command } from 'commander';
+import { Command, Option, type ParseOptionsResult } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
+import type { StreamOptions } from '../../client/urls.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
 import { utf8Length } from '../../model/workload.ts';
 import { type Cli, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
+import { sortExecWords } from '../core/exec-words.ts';
 import { exitCodes } from '../core/exit-codes.ts';
+import { wrongValue } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
+import { parseEnvVar } from '../lrps/env-file.ts';
+import { collect } from '../lrps/spec-flags.ts';
 import { openOrFail, pickContainer } from './pick-instance.ts';
 import { joinConsole, terminalSize } from './terminal.ts';
 
@@ -15,6 +20,12 @@ interface Flags {
   readonly interactive?: boolean;
   readonly tty?: boolean;
   readonly user?: string;
+  readonly env?: readonly string[];
+  readonly workdir?: string;
+  /** Compose's way to say "input, but no terminal". */
+  readonly T?: boolean;
+  /** NAME was a service of this directory. */
+  readonly isShortName?: boolean;
 }
 
 const argMaxBytes = 128 * 1024;
@@ -26,22 +37,56 @@ that the connection failed. Without -t, the command gets Ctrl-C and other signal
 ignores them, press Ctrl-C three times: skep gives up with status 130. For a shell that
 survives this terminal: skep console.
 
+With the short name of a service it behaves like Compose: it passes the input, and gives a
+terminal if you have one. Flags behind the command are its own, except -i, -t, --user and the
+options of every command. Put -- before the command to pass those on too.
+
 Examples:
   $ skep exec -it hello
-  $ skep exec hello/2 -- cat /etc/hosts
+  $ skep exec hello/2 ls -l /etc
+  $ skep exec -u postgres -e PGTZ=UTC db psql
   $ skep exec hello:proxy -- nginx -s reload
   $ tar c data | skep exec -i hello -- tar x -C /srv`;
 
+class ExecCommand extends Command {
+  readonly #host: Host;
+
+  constructor(host: Host) {
+    super('exec');
+    this.#host = host;
+  }
+
+  override parseOptions(typed: string[]): ParseOptionsResult {
+    const valued = this.options.flatMap(({ required, short, long }) =>
+      required ? [short ?? '', long ?? ''] : [],
+    );
+    const { words, taken } = sortExecWords(typed, valued);
+    // Also with -q, which may be meant for grep.
+    if (taken.length > 0) {
+      const flags = escapeText(taken.join(' '));
+      this.#host.io.stderr.write(`skep: ${flags} is for Skep. To pass it on, put -- before the command.\n`);
+    }
+    return super.parseOptions([...words]);
+  }
+}
+
 export function execCommand(host: Host): Command {
-  const command = new Command('exec')
+  const command = new ExecCommand(host)
     .summary('run a command in an instance')
     .description('Runs a command in a running instance.')
-    .usage('[OPTIONS] NAME[/INDEX][:SIDECAR] [-- COMMAND ARGUMENTS…]')
+    .usage('[OPTIONS] NAME[/INDEX][:SIDECAR] [--] [COMMAND ARGUMENTS…]')
     .argument('<name>', 'NAME of an LRP, or NAME/INDEX; with :SIDECAR, that sidecar of it')
     .argument('[command...]', 'what to run (default: sh)')
     .option('-i, --interactive', 'pass standard input to the command')
     .option('-t, --tty', 'give the command a terminal')
-    .option('--user <user>', "run it as this user (default: the instance's user)")
+    .addOption(new Option('-T', 'pass standard input, and give no terminal').conflicts('tty'))
+    .option('-u, --user <user>', "run it as this user (default: the instance's user)")
+    .option(
+      '-e, --env <name=value>',
+      'set an environment variable; NAME alone takes the value from your shell',
+      collect,
+    )
+    .option('-w, --workdir <path>', "run it in this directory (default: the instance's)")
     .addHelpText('after', manual)
     .action((name: string, args: string[], flags: Flags) =>
       runCli(host, command, (cli) => exec(cli, name, args, flags), { forwardsInterrupt: true }),
@@ -62,18 +107,25 @@ function checkLengths(args: readonly string[]): void {
   );
 }
 
+function processOf({ io }: Cli, { env, workdir }: Flags): StreamOptions['process'] {
+  if (workdir?.startsWith('/') === false) throw wrongValue('-w', workdir, 'a path that begins with /');
+  if ((env ?? workdir) === undefined) return undefined;
+  return { env: env?.map((text) => parseEnvVar(text, io.env)), dir: workdir };
+}
+
 async function exec(cli: Cli, name: string, args: readonly string[], flags: Flags): Promise<number> {
   const { io } = cli;
   const isTerminal = io.stdin.isTTY === true;
-  const isShell = args.length === 0 && isTerminal && io.stdout.isTTY === true;
-  if (args.length === 0 && !isShell && flags.interactive !== true) {
+  const isLikeCompose = flags.isShortName === true && (flags.interactive ?? flags.tty) === undefined;
+  const isShell = (args.length === 0 || isLikeCompose) && isTerminal && io.stdout.isTTY === true && !flags.T;
+  if (args.length === 0 && !isShell && flags.interactive !== true && !flags.T) {
     throw new SkepError('InvalidRequest', 'name a command to run: there is no terminal for a shell', {
       field: 'command',
       hint: `skep exec ${escapeText(name)} -- COMMAND, or -i for a script on standard input`,
     });
   }
   const tty = flags.tty === true || isShell;
-  const stdin = flags.interactive === true || isShell;
+  const stdin = flags.interactive === true || flags.T === true || isShell || isLikeCompose;
   if (tty && stdin && !isTerminal) {
     throw new SkepError('InvalidRequest', '-t: standard input is not a terminal', {
       field: '-t',
@@ -81,6 +133,7 @@ async function exec(cli: Cli, name: string, args: readonly string[], flags: Flag
     });
   }
   checkLengths(args);
+  const process = processOf(cli, flags);
   const picked = await pickContainer(cli, name);
   const arg = args.length === 0 ? ['sh'] : [...args];
   const query = {
@@ -90,6 +143,7 @@ async function exec(cli: Cli, name: string, args: readonly string[], flags: Flag
     tty,
     stdin,
     ...(flags.user === undefined ? {} : { user: flags.user }),
+    process,
     ...(tty ? terminalSize(io.stdout) : undefined),
   };
   const socket = await openOrFail(cli, () => cli.client.openStream(query, { signal: cli.signal }));

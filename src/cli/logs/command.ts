@@ -44,6 +44,7 @@ interface Flags extends LogFlags, TargetFlags {
 
 const manual = `
 It prints the last lines of the present containers, and --grep and --stream filter those.
+Without NAME it prints those of the application of this directory.
 
 With --history, --since, --until, --cell or --definition, or for an LRP that was removed, it
 searches all that the cells have stored, across crashes, updates and moves. -n then counts the
@@ -70,8 +71,11 @@ export function logsCommand(host: Host): Command {
   const command = new Command('logs')
     .summary('print what instances write')
     .description('Prints what instances write to standard output and standard error.')
-    .argument('[name...]', 'NAME of an LRP or a task, or NAME/INDEX; with :SIDECAR, only that sidecar')
-    .usage('[OPTIONS] NAME...');
+    .argument(
+      '[name...]',
+      'NAME of an LRP, a task or an application, or NAME/INDEX; with :SIDECAR, only that sidecar',
+    )
+    .usage('[OPTIONS] [NAME...]');
   withLogFlags(command)
     .option('--app <name>', 'all LRPs of this application; with NAME, only these of its services')
     .option('--cell <name>', 'only what ran on this cell; without NAME, everything that did')

@@ -75,7 +75,7 @@ export function withLogFlags(command: Command): Command {
       "only those of the lines that match, in JavaScript's syntax: 'timeout|status=5\\d\\d'",
     )
     .option('-i, --ignore-case', 'capitals do not count in --grep')
-    .option('--timestamps', 'print when each line was written, in local time')
+    .option('-t, --timestamps', 'print when each line was written, in local time')
     .option('--utc', 'print when each line was written, in UTC')
     .option('--raw', 'print control characters as they are');
 }

@@ -7,6 +7,7 @@ import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
 import type { CellId } from '../../model/ids.ts';
 import { instanceName } from '../../model/instance-name.ts';
+import { orApplication, requireApplicationHere } from '../applications/here.ts';
 import type { Cli } from '../cli.ts';
 import { parseTarget, resolveName, splitSidecar, type Target } from '../core/target.ts';
 import {
@@ -56,7 +57,15 @@ export async function findTargets(
 ): Promise<LogTargets> {
   const { app, definition } = flags;
   const cell = flags.cell === undefined ? undefined : await findCell(cli, flags.cell);
-  const { about, lrps, isGone: isNameGone } = await namesOf(cli, names, app, cell);
+  const [only, ...more] = names;
+  const {
+    about,
+    lrps,
+    isGone: isNameGone,
+  } = await namesOf(cli, names, app, cell).catch(async (error: unknown) => {
+    if (only === undefined || more.length > 0 || app !== undefined) throw error;
+    return await namesOf(cli, [], await orApplication(cli, only, error), cell);
+  });
   const sidecar = flags.main === true ? '' : (flags.sidecar ?? about.sidecar);
   let isGone = isNameGone;
   if (sidecar && lrps?.length && (await isSidecarGone(cli, lrps, { ...about, sidecar }))) isGone = true;
@@ -103,9 +112,8 @@ async function namesOf(
   }
   if (application === undefined) {
     if (cell !== undefined) return { about: {}, lrps: undefined, isGone: false };
-    throw new SkepError('InvalidRequest', 'NAME is missing', {
-      hint: 'name an LRP, an application with --app NAME, or a cell with --cell NAME',
-    });
+    const here = await requireApplicationHere(cli, 'name an LRP, an application, or a cell with --cell NAME');
+    return await namesOf(cli, [], here, cell);
   }
   const about = { application, kind: 'lrp' } as const;
   const lrps = (await listLrps(cli, application)).map(({ desired }) => ({ name: desired.guid }));

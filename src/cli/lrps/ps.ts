@@ -6,13 +6,19 @@ import { sidecarsText } from '../../api/lrps/sidecar-text.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
 import { instanceName } from '../../model/instance-name.ts';
+import { orApplication } from '../applications/here.ts';
 import { type Cli, printListing, runCli } from '../cli.ts';
 import { instanceColumns, lrpColumns } from '../core/rows.ts';
-import { parseTarget } from '../core/target.ts';
+import { parseTarget, type Target } from '../core/target.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { liveTable } from '../live-table.ts';
 import { findContainer, listInstances, listLrps, noSuchInstance } from '../lookup.ts';
+
+interface Flags {
+  readonly watch?: boolean;
+  readonly app?: string;
+}
 
 const manual = `
 Without NAME, each line is an LRP, with how many of its instances are ready. With NAME,
@@ -30,24 +36,36 @@ Examples:
   $ skep ps hello
   $ skep ps -w hello
   $ skep ps --app shop
+  $ skep ps .
   $ skep ps -o name`;
 
 export function psCommand(host: Host): Command {
   const command = new Command('ps')
     .summary('list LRPs, or the instances of one')
     .description('Lists LRPs, or the instances of one of them.')
-    .argument('[name]', 'NAME of an LRP, or NAME/INDEX')
+    .argument(
+      '[name]',
+      'NAME of an LRP or an application, or NAME/INDEX; . is the application of this directory',
+    )
     .option('-w, --watch', 'keep running and show changes as they happen')
     .option('--app <name>', 'only the LRPs of this application')
     .addHelpText('after', manual)
-    .action((name: string | undefined, flags: { watch?: boolean; app?: string }) =>
-      runCli(host, command, (cli) =>
-        name === undefined
-          ? listAll(cli, flags.watch === true, flags.app)
-          : listOne(cli, flags.app === undefined ? name : lrpNameOf(flags.app, name), flags.watch === true),
-      ),
+    .action((name: string | undefined, flags: Flags) =>
+      runCli(host, command, (cli) => list(cli, name ?? (cli.project && !flags.app ? '.' : undefined), flags)),
     );
   return withGlobals(command);
+}
+
+async function list(cli: Cli, name: string | undefined, { watch = false, app }: Flags): Promise<undefined> {
+  if (name === undefined) return await listAll(cli, watch, app);
+  const target = parseTarget(app === undefined ? name : lrpNameOf(app, name));
+  const found = await findContainer(cli, target.name).catch((error: unknown) => {
+    if (app !== undefined) throw error;
+    return orApplication(cli, name, error);
+  });
+  return await (typeof found === 'string'
+    ? listAll(cli, watch, found)
+    : listOne(cli, found.view, target, watch));
 }
 
 async function listAll(cli: Cli, watch: boolean, app: string | undefined): Promise<undefined> {
@@ -64,9 +82,7 @@ async function listAll(cli: Cli, watch: boolean, app: string | undefined): Promi
   return undefined;
 }
 
-async function listOne(cli: Cli, name: string, watch: boolean): Promise<undefined> {
-  const target = parseTarget(name);
-  const { desired } = (await findContainer(cli, target.name)).view;
+async function listOne(cli: Cli, { desired }: LrpView, target: Target, watch: boolean): Promise<undefined> {
   const { guid } = desired;
   const nameOf = (lrp: ActualLrp): string => instanceName(lrp.guid, lrp.index);
   const isMeant = (lrp: ActualLrp): boolean => target.index === undefined || lrp.index === target.index;

@@ -38,7 +38,7 @@ export function scaleCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-async function scale(cli: Cli, name: string, instances: number, flags: WaitFlags): Promise<number> {
+export async function scale(cli: Cli, name: string, instances: number, flags: WaitFlags): Promise<number> {
   const { client, signal } = cli;
   const { guid, instances: before } = (await findLrp(cli, name)).desired;
   requireWholeName(name, guid);

@@ -1,57 +1,106 @@
-/** `skep stop`: stops all instances of an LRP and keeps its definition, or replaces one instance. */
+/** `skep stop`: stops all instances of LRPs and keeps their definitions, or replaces one instance. */
 
 import { Command } from 'commander';
+import { isAsleep } from '../../api/lrps/autoscale-text.ts';
 import { leavesText } from '../../api/volumes/kept-data.ts';
+import { someOf } from '../../base/core/text.ts';
+import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { instanceName } from '../../model/instance-name.ts';
+import { wholeApplication } from '../applications/here.ts';
+import { servicesOf } from '../applications/services-of.ts';
 import { type Cli, runCli } from '../cli.ts';
+import { exitCodes } from '../core/exit-codes.ts';
 import { parseTarget } from '../core/target.ts';
 import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { findLrp, requireWholeName } from '../lookup.ts';
+import { confirm } from '../prompt.ts';
 import { tellLostLogins } from '../routes/of-login.ts';
 import { tellImageData } from '../volumes/image-data.ts';
 import { awaitLrp } from './await-lrp.ts';
 
 const manual = `
-NAME stops every instance and keeps the definition: 'skep scale NAME N' starts N again.
+NAME stops every instance and keeps the definition: 'skep start NAME' starts it again.
 NAME/INDEX stops that one instance, and Skep starts a new one in its place. To remove an
 LRP: skep rm NAME.
 
+Without NAME it asks, and stops the application of this directory: each service before those
+that it depends on.
+
 Examples:
   $ skep stop hello
-  $ skep stop hello/2`;
+  $ skep stop hello/2
+  $ skep stop --yes`;
 
 export function stopCommand(host: Host): Command {
   const command = new Command('stop')
     .summary('stop all instances and keep the definition, or stop one')
-    .description('Stops all instances of an LRP and keeps its definition, or stops one instance.')
-    .argument('<name>', 'NAME of an LRP, or NAME/INDEX');
+    .description('Stops all instances of LRPs and keeps their definitions, or stops one instance.')
+    .argument('[name...]', 'NAME of an LRP or an application, or NAME/INDEX');
   withWaitFlags(command);
   command
     .addHelpText('after', manual)
-    .action((name: string, flags: WaitFlags) => runCli(host, command, (cli) => stop(cli, name, flags)));
+    .action((names: string[], flags: WaitFlags) => runCli(host, command, (cli) => stop(cli, names, flags)));
   return withGlobals(command);
 }
 
-async function stop(cli: Cli, name: string, flags: WaitFlags): Promise<number> {
+interface Stop {
+  readonly lrp: DesiredLrp;
+  readonly index?: number | undefined;
+  /** Its file says that it runs on every cell, so `skep start` can undo this. */
+  readonly leavesEveryCell?: boolean;
+}
+
+async function stop(cli: Cli, names: readonly string[], flags: WaitFlags): Promise<number> {
+  const stops = await stopsOf(cli, names);
+  for (const [at, one] of stops.entries()) {
+    const code = await stopOne(cli, one, flags);
+    if (code === exitCodes.done) continue;
+    const rest = stops.slice(at + 1).map(({ lrp }) => lrp.guid);
+    if (rest.length > 0) cli.warn(`Not stopped: ${rest.join(', ')}.`);
+    return code;
+  }
+  return exitCodes.done;
+}
+
+/** Every name is looked up before the first LRP stops. */
+async function stopsOf(cli: Cli, names: readonly string[]): Promise<Stop[]> {
+  const application = await wholeApplication(cli, names);
+  if (application !== undefined) {
+    const lrps = (await servicesOf(cli, application)).filter((lrp) => lrp.instances > 0 || isAsleep(lrp));
+    const guids = lrps.map(({ guid }) => guid);
+    if (lrps.length === 0) cli.note(`Nothing of ${application.name} runs. To start it: skep start`);
+    else await confirm(cli, `Stop ${someOf(guids, 10)}?`);
+    return lrps.toReversed().map((lrp) => ({ lrp, leavesEveryCell: lrp.everyCell === true }));
+  }
+  const stops: Stop[] = [];
+  for (const text of new Set(names)) {
+    const { name, index } = parseTarget(text);
+    const { desired } = await findLrp(cli, name);
+    requireWholeName(name, desired.guid);
+    stops.push({ lrp: desired, index });
+  }
+  return stops;
+}
+
+async function stopOne(cli: Cli, { lrp, index, leavesEveryCell }: Stop, flags: WaitFlags): Promise<number> {
   const { client, signal } = cli;
-  const target = parseTarget(name);
-  const { guid, instances } = (await findLrp(cli, target.name)).desired;
-  requireWholeName(target.name, guid);
-  if (target.index !== undefined) {
-    await client.call('retireInstance', { params: { guid, index: target.index } }, { signal });
-    cli.note(`${instanceName(guid, target.index)} is stopping; a new instance will replace it.`);
-    return 0;
+  const { guid, instances } = lrp;
+  const params = { guid };
+  if (index !== undefined) {
+    await client.call('retireInstance', { params: { guid, index } }, { signal });
+    cli.note(`${instanceName(guid, index)} is stopping; a new instance will replace it.`);
+    return exitCodes.done;
   }
   await tellImageData(cli, { guid }, { container: leavesText });
   await tellLostLogins(cli, [guid]);
-  const { desired } = await client.call(
-    'updateLrp',
-    { params: { guid }, body: { instances: 0 } },
-    { signal },
-  );
-  const back = `skep scale ${guid} ${Math.max(1, instances, desired.autoscale?.min ?? 0)}`;
+  if (leavesEveryCell)
+    await client.call('startUpdate', { params, body: { everyCell: false, instances: 0 } }, cli);
+  const { desired } = await client.call('updateLrp', { params, body: { instances: 0 } }, { signal });
+  const back = leavesEveryCell
+    ? `skep start ${guid}`
+    : `skep scale ${guid} ${Math.max(1, instances, desired.autoscale?.min ?? 0)}`;
   cli.note(`${guid} keeps its definition. To start it again: ${back}`);
-  if (flags.detach === true) return 0;
+  if (flags.detach === true) return exitCodes.done;
   return await awaitLrp(cli, { guid, wanted: 0, desired, timeoutMs: flags.timeout, takeBack: back });
 }

@@ -7,6 +7,8 @@ import { plural } from '../../base/core/text.ts';
 import { type DesiredLrp, indexesText, isWanted } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { instanceName } from '../../model/instance-name.ts';
+import { wholeApplication } from '../applications/here.ts';
+import { servicesOf } from '../applications/services-of.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodeOf, exitCodes } from '../core/exit-codes.ts';
@@ -14,7 +16,7 @@ import { parseWhole } from '../core/quantity.ts';
 import { parseTarget } from '../core/target.ts';
 import { withGlobals, withTimeoutFlag } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { findLrp, requireWholeName } from '../lookup.ts';
+import { findLrp, listLrps, requireWholeName } from '../lookup.ts';
 import { warnOfJobsInside } from '../schedules/jobs-inside.ts';
 import { tellImageData } from '../volumes/image-data.ts';
 import { followRollout } from './follow-rollout.ts';
@@ -28,6 +30,9 @@ data of the old one, the old one stops first.
 If a new instance crashes, or is not ready within --timeout, the restart stops and the
 other instances stay as they are. Ctrl-C ends only this command: the restart continues, and
 --stop ends it.
+
+Without NAME it restarts the application of this directory. A one-shot service that has
+completed runs again only if you name it.
 
 Examples:
   $ skep restart hello
@@ -46,7 +51,7 @@ export function restartCommand(host: Host): Command {
   const command = new Command('restart')
     .summary('replace instances one after another')
     .description('Replaces instances of LRPs one after another. It waits until each one runs again.')
-    .argument('<name...>', 'NAME of an LRP, or NAME/INDEX')
+    .argument('[name...]', 'NAME of an LRP or an application, or NAME/INDEX')
     .option(
       '--max-parallel <n>',
       'how many instances to replace at the same time',
@@ -57,11 +62,29 @@ export function restartCommand(host: Host): Command {
   withTimeoutFlag(command)
     .addHelpText('after', manual)
     .action((names: string[], flags: Flags) =>
-      runCli(host, command, (cli) =>
-        flags.stop === true ? stopRestarts(cli, names) : restart(cli, names, flags),
-      ),
+      runCli(host, command, async (cli) => {
+        const meant = await namesOf(cli, names, flags);
+        return await (flags.stop === true ? stopRestarts(cli, meant) : restart(cli, meant, flags));
+      }),
     );
   return withGlobals(command);
+}
+
+/** An application stands for its services. */
+async function namesOf(cli: Cli, names: readonly string[], { stop }: Flags): Promise<readonly string[]> {
+  // With --stop the beginning of an LRP's name is enough, so a name never means an application there.
+  const application = stop && names.length > 0 ? undefined : await wholeApplication(cli, names);
+  if (application === undefined) return names;
+  const guids = stop
+    ? (await listLrps(cli, application.name)).flatMap(({ desired, rollout }) =>
+        rollout !== undefined && rollout.to === undefined && rollout.endedAt === undefined
+          ? desired.guid
+          : [],
+      )
+    : (await servicesOf(cli, application)).flatMap(({ guid, instances }) => (instances > 0 ? guid : []));
+  if (guids.length > 0) return guids;
+  const [what, hint] = stop ? ['is restarting', `skep apps ${application.name}`] : ['runs', 'skep start'];
+  throw new SkepError('NotRunning', `no service of ${application.name} ${what}`, { hint });
 }
 
 const stopsFirstText = (guid: string, folders: readonly string[]): string =>

@@ -16,7 +16,7 @@ import { type DesiredLrp, desiredLrpSpecSchema } from '../../model/desired-lrp.t
 import { holdsPassword } from '../../model/passwords.ts';
 import { imagePort, routeName } from '../../model/route.ts';
 import { scheduleDefaults } from '../../model/schedule.ts';
-import { usesOf, withoutVersions } from '../../model/secret-use.ts';
+import { pathOf, type SecretUser, usesOf, withoutVersions } from '../../model/secret-use.ts';
 import { serviceNames } from '../../model/service.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 import { readProject } from '../read/read-project.ts';
@@ -101,6 +101,13 @@ function yamlOf(data: unknown): string {
   return document.toString({ lineWidth: 0, nullStr: '' });
 }
 
+const reloadOf = (container: SecretUser): Data =>
+  Object.fromEntries(
+    usesOf({ ...container, sidecars: undefined }).flatMap((use) =>
+      use.signal ? [[pathOf(use), use.signal]] : [],
+    ),
+  );
+
 function bareService(service: ApplicationService): Data {
   const { image, depends_on, secrets, configs } = composeService(service);
   // A canary is refused without more instances than it takes.
@@ -129,6 +136,7 @@ function fileOf(
       routes: routesOf(spec, guid),
       canary: service.update.canary,
       priority: priority || undefined,
+      reload: reloadOf(service.lrp),
       autoscale,
       logLinesPerSecond: service.lrp.logLinesPerSecond,
       logBytesPerSecond: service.lrp.logBytesPerSecond,
@@ -149,7 +157,11 @@ function fileOf(
           sidecar.name,
           {
             ...composeSidecar(service, sidecar),
-            'x-skep': { schedules: schedulesOf(jobs), lrp: got && keptIfAny(differences(sidecar, got)) },
+            'x-skep': {
+              reload: reloadOf(sidecar),
+              schedules: schedulesOf(jobs),
+              lrp: got && keptIfAny(differences(sidecar, got)),
+            },
           },
         ];
       }),

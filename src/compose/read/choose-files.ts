@@ -4,9 +4,9 @@ import type { Finding } from './finding.ts';
 import { joinPath } from './paths.ts';
 import type { ReadRequest } from './reading.ts';
 import { GivenUp, Report } from './report.ts';
+import { usualNames } from './usual-names.ts';
 import { givenVariables } from './variables.ts';
 
-const usualNames = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml'];
 const overrideNames = ['compose', 'docker-compose'].flatMap((stem) => [
   `${stem}.override.yml`,
   `${stem}.override.yaml`,

@@ -27,11 +27,27 @@ export function readProject(request: ReadRequest): ReadResult {
   return reading && !isRefused(findings) ? { reading, findings } : { findings };
 }
 
-function read(request: ReadRequest, report: Report): Reading | undefined {
+/** It needs no variable but those of the name. Undefined: a file cannot be read, so the name is not certain. */
+export function readProjectName(request: ReadRequest): string | undefined {
+  const report = new Report();
+  try {
+    const { name } = begin(request, report);
+    return report.refusals > 0 ? undefined : name;
+  } catch (error) {
+    if (error instanceof GivenUp) return undefined;
+    throw error;
+  }
+}
+
+function begin(request: ReadRequest, report: Report) {
   const files = new Files(request.read, report);
   const folder = folderOf(request.files[0] ?? '');
   const given = givenVariables(request, request.isChosen ? ['.', folder] : [folder], files);
-  const name = projectName(request, files, given, report);
+  return { files, folder, given, name: projectName(request, files, given, report) };
+}
+
+function read(request: ReadRequest, report: Report): Reading | undefined {
+  const { files, folder, given, name } = begin(request, report);
   const lookup: Lookup = (variable) =>
     variable === 'COMPOSE_PROJECT_NAME' ? { text: name, from: 'default' } : given(variable);
   const loading = { files, folder, lookup, report, base: '.', includers: [] };

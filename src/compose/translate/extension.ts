@@ -10,6 +10,7 @@ import { watchImageSchema } from '../../model/image-watch.ts';
 import { logBytesIn, logRateSchema } from '../../model/log-limit.ts';
 import { prioritySchema } from '../../model/placement.ts';
 import { forwardAuthSchema, routeShape, routeTargetSchema } from '../../model/route.ts';
+import { reloadSignalSchema } from '../../model/secret.ts';
 import { stepSchema } from '../../model/step.ts';
 import { backupSettingsSchema } from '../../model/volume-backup.ts';
 import type { Path } from '../read/finding.ts';
@@ -122,6 +123,16 @@ export const serviceExtensionSchema = z.strictObject({
         ),
     })
     .optional(),
+  /** By the path in the container: the signal that its file gets in place of an update. */
+  reload: z
+    .record(
+      z.string(),
+      z.preprocess(
+        (name) => (typeof name === 'string' ? name.toUpperCase().replace(/^(SIG)?/, 'SIG') : name),
+        reloadSignalSchema,
+      ),
+    )
+    .default({}),
   /** Jobs by their names. */
   schedules: z.record(z.string(), scheduleSchema).default({}),
   /** Fields of the LRP. They win over all other keys, and are checked with the whole LRP. */

@@ -1,4 +1,5 @@
 /** Secrets, configs, and the files and directories that travel with an application. */
+import { someOf } from '../../base/core/text.ts';
 import type { SecretKind, SecretUse } from '../../model/secret.ts';
 import { secretMaxBytes } from '../../model/secret-use.ts';
 import { cleanPath } from '../read/paths.ts';
@@ -89,6 +90,27 @@ export function namedFilesOf(job: Job, passwords: Passwords, { service, spot }: 
       return { ...content, use: { ...own, path, ...ownerOf(use, place, own) } };
     }),
   );
+}
+
+/** Gives the files of `x-skep.reload` their signals. */
+export function withSignals(carried: readonly Carried[], { extension, spot }: Member): Carried[] {
+  const signals = new Map<string, SecretUse['signal']>();
+  const files = carried.flatMap(({ use }) => (use.folder ? [] : (use.path ?? [])));
+  for (const [written, signal] of Object.entries(extension.reload)) {
+    const path = cleanPath(written);
+    const place = spot.at('x-skep', 'reload', written);
+    if (files.includes(path)) signals.set(path, signal);
+    else if (carried.some(({ use }) => use.folder && `${path}/`.startsWith(`${use.path}/`)))
+      place.refuse('Skep cannot reload a directory. Mount each of its files by itself.');
+    else
+      place.refuse(
+        `No secret, config or file of the project is mounted at this path.${files.length === 0 ? '' : ` There are: ${someOf(files, 5)}.`}`,
+      );
+  }
+  return carried.map((one) => {
+    const signal = signals.get(one.use.path ?? '');
+    return signal === undefined ? one : { ...one, use: { ...one.use, signal } };
+  });
 }
 
 function ownerOf({ uid, gid, mode }: FileUse, spot: Spot, content: SecretUse): Partial<SecretUse> {

@@ -13,7 +13,7 @@ import { dialsInPairs, scan, textsOf } from './dialled.ts';
 import type { Earlier } from './directory-names.ts';
 import type { Disk } from './disk.ts';
 import { extensionOf, projectExtensionSchema, serviceExtensionSchema } from './extension.ts';
-import { type Carried, namedFilesOf } from './files.ts';
+import { type Carried, namedFilesOf, withSignals } from './files.ts';
 import { type Fields, type Job, type Member, replicasOf } from './job.ts';
 import { reportKeys } from './keys.ts';
 import { mountLines } from './mount-lines.ts';
@@ -92,7 +92,7 @@ export function translate(
   const drafts = members.map((member): Draft => {
     const text = textFields(job, passwords, member);
     const mounted = mountsOf(job, volumes, member, linesOf(member));
-    const carried = [...namedFilesOf(job, passwords, member), ...mounted.carried];
+    const carried = withSignals([...namedFilesOf(job, passwords, member), ...mounted.carried], member);
     const jobs = Object.values(member.extension.schedules).map(({ command = [] }) => command.join(' '));
     const texts = [...textsOf(member.service), ...jobs, ...carried.map((one) => one.text), ...mounted.texts];
     const ports = portsOf(member, isInternal(job, member.main ?? member), taken);

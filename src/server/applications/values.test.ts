@@ -131,3 +131,20 @@ test('a cell gets the names of the application and its services with a secret th
   expect(await namesWith(name)).toEqual(['shop', 'db', 'web']);
   expect(await namesWith('other')).toBeUndefined();
 });
+
+test('a file with a signal changes, and returns, without a new instance', async () => {
+  const world = await ApplicationWorld.begin();
+  const reloading = (value: string) =>
+    buildShop([buildService('db', { secrets: [{ name, signal: 'SIGHUP' }] })], {
+      secrets: [buildSecret(name, value)],
+    });
+  await world.up(reloading('first'));
+  expect(await world.plan(reloading('second'))).toMatchObject({
+    hasChanges: true,
+    services: [{ action: 'keep' }],
+    secrets: [{ action: 'update' }],
+  });
+  expect(await world.up(reloading('second'))).toMatchObject({ state: 'up', revision: 2 });
+  await world.up({ to: 1 });
+  expect([(await world.plan(reloading('first'))).hasChanges, world.started]).toEqual([false, ['db/0 1']]);
+});

@@ -22,6 +22,7 @@ import {
   cellStreamPath,
   type StreamRequest,
 } from '../../api/cells/cell-protocol.ts';
+import type { ExecProcess } from '../../api/cells/exec-process.ts';
 import { type StreamQuery, streamQuerySchema, watchQuerySchema } from '../../api/endpoints.ts';
 import { cellImagePath, copyQuerySchema, pushQuerySchema } from '../../api/images/image-copies.ts';
 import { socketPaths } from '../../api/paths.ts';
@@ -42,7 +43,7 @@ import { journal, write } from '../write.ts';
 import { refuseBrowsers } from './identify.ts';
 import { type ApiOptions, starting } from './options.ts';
 import { assignRequestId } from './request-id.ts';
-import { streamTarget, withChosenInstance } from './stream-target.ts';
+import { requireExecOptions, streamTarget, withChosenInstance } from './stream-target.ts';
 import { eventStreamQuerySchema, serveEvents, serveWatch } from './watch.ts';
 
 /** What to do with the open WebSocket. `abandon` runs when it never opens. */
@@ -223,8 +224,11 @@ async function prepareStream(
     );
     return cellSocket;
   };
-  if (checked.argsFollow && request.kind === 'exec') {
-    const openWith = (args: string[], inner: AbortSignal) => open({ ...request, args }, args, inner);
+  if ((checked.argsFollow || checked.processFollows) && request.kind === 'exec') {
+    const openWith = (process: ExecProcess, inner: AbortSignal) => {
+      if ((process.env ?? process.dir) !== undefined) requireExecOptions(state, cellId);
+      return open({ ...request, ...process }, process.args, inner);
+    };
     return {
       serve: (socket) => serveWithArguments(options, socket, openWith),
       maxMessageBytes: inputMaxBytes,

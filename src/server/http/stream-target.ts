@@ -14,6 +14,7 @@ import { explainInstance } from '../../api/status/why-instance.ts';
 import { explainTask } from '../../api/status/why-task.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
+import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import { type CellId, instanceName, type Millis, type ProcessGuid, type TaskGuid } from '../../model/ids.ts';
 import type { Task } from '../../model/task.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
@@ -72,7 +73,8 @@ export function streamTarget(
 }
 
 function checkQuery(query: StreamQuery): void {
-  const { kind, arg, argsFollow, watch, session, cell, target, user } = query;
+  const { kind, arg, watch, session, cell, target, user } = query;
+  const argsFollow = query.argsFollow || query.processFollows;
   const refuse = (message: string, field: string, hint: string): never => {
     throw new SkepError('InvalidRequest', message, { field, hint });
   };
@@ -119,6 +121,14 @@ function checkHostShell(state: ClusterState, cell: string, { mayEnterHost }: Str
   if (presence === undefined) return;
   if (!mayEnterHost) throw mayNotEnterHost(cell);
   if (presence.hostShell !== true) throw hostShellIsOff(cell);
+}
+
+/** An older cell would run the command without its variables, or in another directory. */
+export function requireExecOptions(state: ClusterState, cellId: CellId): void {
+  const { execOptions } = capabilities;
+  if (cellKnows(state.cells.get(cellId)?.value, execOptions)) return;
+  const message = `cell ${cellId} runs an older release, which does not know ${execOptions.what}`;
+  throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade it first: `skep upgrade`' });
 }
 
 /** For a stream about a whole cell. */

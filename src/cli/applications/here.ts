@@ -1,0 +1,64 @@
+/** The application of the working directory, for commands that read no more of its Compose files than the name. */
+import { existsSync } from 'node:fs';
+import type { ApplicationView } from '../../api/applications/application-shapes.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { usualNames } from '../../compose/read/usual-names.ts';
+import type { ProcessGuid } from '../../model/ids.ts';
+import type { Cli } from '../cli.ts';
+import type { Host } from '../io.ts';
+import { directoriesUp } from './directories.ts';
+import { applicationIfAny, findApplication, ifAny } from './find.ts';
+
+type Place = Pick<Host, 'io' | 'project'>;
+
+/** A quick look, so that commands in other directories load no reader of YAML. */
+export const mayHaveApplication = ({ io, project }: Place): boolean =>
+  project !== undefined ||
+  Boolean(io.env['COMPOSE_FILE'] || io.env['COMPOSE_PROJECT_NAME']) ||
+  existsSync('.env') ||
+  directoriesUp().some((directory) => usualNames.some((name) => existsSync(`${directory}${name}`)));
+
+/** The name that `skep up` would give it. Undefined: there is no Compose file, or it cannot be read. */
+export async function applicationHere(place: Place): Promise<string | undefined> {
+  if (!mayHaveApplication(place)) return undefined;
+  const { projectNameHere } = await import('./project-files.ts');
+  return projectNameHere(place.io.env, place.project);
+}
+
+/** The word for the application of the directory. */
+const here = '.';
+
+/** Throws `InvalidRequest` in a directory without an application. */
+export async function requireApplicationHere(cli: Cli, otherwise: string): Promise<string> {
+  const name = await applicationHere(cli);
+  if (name !== undefined) return name;
+  throw new SkepError('InvalidRequest', 'NAME is missing', {
+    hint: `${otherwise}; in the directory of a Compose file that Skep can read, no name means its application`,
+  });
+}
+
+/** The application, if the names mean a whole one: no name, `.`, or a name that no LRP has. */
+export async function wholeApplication(
+  cli: Cli,
+  names: readonly string[],
+): Promise<ApplicationView | undefined> {
+  const [name = here, ...more] = names;
+  if (more.length > 0) return undefined;
+  if (name === here)
+    return await findApplication(cli, await requireApplicationHere(cli, 'name an LRP or an application'));
+  if (!/^[a-z0-9][a-z0-9_-]{0,62}$/.test(name)) return undefined;
+  const lrp = await ifAny(cli.client.call('getLrp', { params: { guid: name as ProcessGuid } }, cli));
+  return lrp === undefined ? await applicationIfAny(cli, name) : undefined;
+}
+
+/**
+ * For a command that only looks. The beginning of a name is enough there, so the application counts only when the name
+ * means no single LRP.
+ */
+export async function orApplication(cli: Cli, name: string, error: unknown): Promise<string> {
+  const isUnclear = error instanceof SkepError && ['InvalidRequest', 'ResourceNotFound'].includes(error.code);
+  if (isUnclear && name === here) return await requireApplicationHere(cli, 'name an LRP or an application');
+  const application = isUnclear ? await wholeApplication(cli, [name]) : undefined;
+  if (application === undefined) throw error;
+  return application.name;
+}

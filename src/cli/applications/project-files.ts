@@ -1,0 +1,49 @@
+/** Finds and reads the Compose files of the working directory. */
+import { existsSync, statSync } from 'node:fs';
+import { basename, dirname, resolve } from 'node:path';
+import { errnoOf } from '../../base/core/errno.ts';
+import { readText } from '../../base/read-text.ts';
+import { type Choice, type Choosing, chooseFiles } from '../../compose/read/choose-files.ts';
+import { readProjectName } from '../../compose/read/read-project.ts';
+import { maxFileBytes } from '../../compose/read/reading.ts';
+import type { ProjectFlags } from '../core/compose-words.ts';
+import type { Io } from '../io.ts';
+import { directoriesUp } from './directories.ts';
+
+export const filesHere = (given: Pick<Choosing, 'read' | 'shell' | 'envFiles'>): Choice =>
+  chooseFiles({ ...given, directories: directoriesUp(), exists: existsSync });
+
+export const directoryNameOf = (files: readonly string[]): string =>
+  basename(resolve(dirname(files[0] ?? '')));
+
+/** Undefined: there is no file, or one of them cannot be read. */
+export function projectNameHere(shell: Io['env'], flags: ProjectFlags | undefined): string | undefined {
+  const named = flags?.name || shell['COMPOSE_PROJECT_NAME'];
+  if (named) return named.toLowerCase();
+  // A pipe would wait for its writer, and its text would be gone for `skep up`.
+  const read = (path: string) =>
+    statSync(path, { throwIfNoEntry: false })?.isFile() ? textAt(path) : undefined;
+  const given = { read, shell, envFiles: flags?.envFiles.length ? flags.envFiles : undefined };
+  const isChosen = !flags?.files.length;
+  const files = flags?.files.length ? flags.files : filesHere(given).files;
+  if (files.length === 0) return undefined;
+  return readProjectName({ ...given, files, isChosen, folderName: directoryNameOf(files) });
+}
+
+export const tooLarge = `it is larger than ${maxFileBytes / 2 ** 20} MiB`;
+
+export function textAt(path: string): string | undefined {
+  try {
+    const found = statSync(path);
+    // People keep Python's packages in a directory of this name.
+    if (found.isDirectory() && basename(path) === '.env') return undefined;
+    if (found.isDirectory()) throw new Error('it is a directory');
+    if (found.size > maxFileBytes) throw new Error(tooLarge);
+    // A device may have no end. A pipe is how a shell passes `<(sops -d .env)`.
+    if (!found.isFile() && !found.isFIFO() && path !== '/dev/null') throw new Error('it is no ordinary file');
+    return readText(path);
+  } catch (error) {
+    if (errnoOf(error) === 'ENOENT') return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,26 @@
+/** The services that `stop`, `start` and `restart` of a whole application concern. */
+import type { ApplicationView } from '../../api/applications/application-shapes.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import type { Cli } from '../cli.ts';
+import { listLrps } from '../lookup.ts';
+
+/**
+ * In the order of their dependencies. A one-shot service that has completed is left out, so that it does not run again.
+ * Throws while the application is down or changes.
+ */
+export async function servicesOf(
+  cli: Cli,
+  { name, state, services }: ApplicationView,
+): Promise<DesiredLrp[]> {
+  if (state === 'down')
+    throw new SkepError('InvalidStateTransition', `${name} is down`, { hint: 'to run it again: skep up' });
+  if (state === 'changing' || state === 'stopping')
+    throw new SkepError('InvalidStateTransition', `${name} is changing`, {
+      hint: `wait until that has ended: skep apps ${name}. Or name its services`,
+    });
+  const lrps = new Map((await listLrps(cli, name)).map(({ desired }) => [desired.guid, desired]));
+  return services.flatMap(({ guid, wanted, completed }) =>
+    completed > 0 && completed >= wanted ? [] : (lrps.get(guid) ?? []),
+  );
+}

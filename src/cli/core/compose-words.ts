@@ -1,0 +1,81 @@
+/** What people type because they know `docker compose`: its flags before the command, and Skep's way for what it lacks. */
+
+/** What `-f`, `-p`, `--env-file` and `--profile` before a command say. */
+export interface ProjectFlags {
+  readonly files: readonly string[];
+  readonly envFiles: readonly string[];
+  readonly profiles: readonly string[];
+  readonly name?: string | undefined;
+}
+
+const lists = {
+  '-f': 'files',
+  '--file': 'files',
+  '--env-file': 'envFiles',
+  '--profile': 'profiles',
+} as const;
+const isList = (flag: string): flag is keyof typeof lists => Object.hasOwn(lists, flag);
+
+export const isProjectFlag = (flag: string): boolean =>
+  isList(flag) || flag === '-p' || flag === '--project-name';
+
+export function withProjectFlag(before: ProjectFlags | undefined, flag: string, value: string): ProjectFlags {
+  const flags = before ?? { files: [], envFiles: [], profiles: [] };
+  return isList(flag)
+    ? { ...flags, [lists[flag]]: [...flags[lists[flag]], value] }
+    : { ...flags, name: value };
+}
+
+const commands: Readonly<Record<string, string>> = {
+  build: 'skep up builds what has changed, and skep up --pull builds everything again',
+  compose: "leave that word out: 'skep up' and 'skep logs' work in the directory of a Compose file",
+  config: 'skep up --check prints what Skep reads, and skep export NAME what runs',
+  create: 'skep up creates and starts; skep up --plan only shows what it would do',
+  images: 'skep apps NAME shows the images of an application, and skep image ls those that were pushed',
+  kill: 'skep stop NAME stops it. To send a signal: skep exec NAME kill -HUP 1',
+  ls: 'skep apps lists the applications, and skep ps what runs',
+  pause: 'Skep freezes no container. skep stop NAME stops it, and skep start NAME starts it again',
+  port: 'skep services lists the ports, and skep forward NAME PORT brings one to this machine',
+  pull: 'skep up --pull asks the registries for newer images, and updates to them',
+  push: 'skep up sends what it builds to the cells; for another image: skep image push IMAGE',
+  stats: 'skep top NAME shows CPU and memory',
+  unpause: 'Skep freezes no container. skep start NAME starts what skep stop has stopped',
+  watch: 'Skep watches no directory. Type skep up after a change: it builds and replaces only what differs',
+};
+
+const deleteVolumes = 'skep down deletes no data. Afterwards, delete each volume: skep volume rm APP/VOLUME';
+const likeService = 'to run a command like a service, once: skep task run --like SERVICE -- COMMAND';
+const recreate = 'skep restart replaces the containers: all of the application, or those of one SERVICE';
+
+/** By the command and the flag. */
+const flags: Readonly<Record<string, string>> = {
+  'down -v': deleteVolumes,
+  'down --volumes': deleteVolumes,
+  'down --rmi': 'cells remove unused images by themselves; for a pushed one: skep image rm IMAGE',
+  'down -f': 'put it before the command: skep -f FILE down',
+  'down -p': 'name the application: skep down NAME',
+  'logs --no-log-prefix': 'use --no-prefix',
+  'logs --no-color': 'use --color never',
+  'ps -a': 'skep ps lists stopped services too',
+  'ps --all': 'skep ps lists stopped services too',
+  'ps --services': 'use skep ps . -o name',
+  'run --rm': likeService,
+  'run --no-deps': likeService,
+  'up --force-recreate': recreate,
+  'up --always-recreate-deps': recreate,
+  'up --dry-run': 'use --plan',
+  'up --no-build': 'Skep builds only what has changed. To build nothing, name an image in place of build',
+  'up --no-deps': 'Skep leaves a dependency alone unless its lines have changed; --plan shows that',
+  'up --no-recreate': 'Skep replaces only services whose lines have changed; --plan shows them',
+  'up --scale': 'set scale in the file, or type skep scale SERVICE N afterwards',
+  'up --wait-timeout': 'use --timeout, such as --timeout 90s',
+};
+
+const own = (table: Readonly<Record<string, string>>, key: string): string | undefined =>
+  Object.hasOwn(table, key) ? table[key] : undefined;
+
+export const wayForCommand = (verb: string): string | undefined => own(commands, verb);
+
+/** @param flag as typed, also with `=VALUE` */
+export const wayForFlag = (command: string, flag: string): string | undefined =>
+  own(flags, `${command} ${flag.split('=')[0]}`);

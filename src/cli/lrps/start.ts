@@ -1,0 +1,83 @@
+/** `skep start`: starts LRPs again that `skep stop` has stopped. */
+
+import { Command } from 'commander';
+import { isAsleep } from '../../api/lrps/autoscale-text.ts';
+import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import { ifAny } from '../applications/find.ts';
+import { wholeApplication } from '../applications/here.ts';
+import { servicesOf } from '../applications/services-of.ts';
+import { type Cli, runCli } from '../cli.ts';
+import { exitCodes } from '../core/exit-codes.ts';
+import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
+import type { Host } from '../io.ts';
+import { findLrp, requireWholeName } from '../lookup.ts';
+import { awaitEveryCell } from './await-every-cell.ts';
+import { scale } from './scale.ts';
+
+const manual = `
+A service gets as many instances as the last 'skep up' gave it, and another LRP gets one. For
+another number: skep scale NAME N. What runs already stays as it is.
+
+Without NAME it starts the application of this directory, each service after those that it
+depends on.
+
+Examples:
+  $ skep start hello
+  $ skep start`;
+
+export function startCommand(host: Host): Command {
+  const command = new Command('start')
+    .summary('start what skep stop has stopped')
+    .description('Starts stopped LRPs, or all stopped services of an application.')
+    .argument('[name...]', 'NAME of an LRP or an application');
+  withWaitFlags(command)
+    .addHelpText('after', manual)
+    .action((names: string[], flags: WaitFlags) => runCli(host, command, (cli) => start(cli, names, flags)));
+  return withGlobals(command);
+}
+
+async function start(cli: Cli, names: readonly string[], flags: WaitFlags): Promise<number> {
+  const application = await wholeApplication(cli, names);
+  const lrps = application === undefined ? [] : await servicesOf(cli, application);
+  for (const name of new Set(application === undefined ? names : [])) {
+    const { desired } = await findLrp(cli, name);
+    requireWholeName(name, desired.guid);
+    lrps.push(desired);
+  }
+  for (const [at, desired] of lrps.entries()) {
+    const code = await startOne(cli, desired, flags);
+    if (code === exitCodes.done) continue;
+    const rest = lrps.slice(at + 1).flatMap(({ guid, instances }) => (instances === 0 ? guid : []));
+    if (rest.length > 0)
+      cli.warn(`Still stopped: ${rest.join(', ')}. To start them: skep start ${rest.join(' ')}`);
+    return code;
+  }
+  return exitCodes.done;
+}
+
+async function startOne(cli: Cli, desired: DesiredLrp, flags: WaitFlags): Promise<number> {
+  const { guid, domain, instances, everyCell, autoscale } = desired;
+  if (instances > 0 || everyCell === true || isAsleep(desired)) {
+    cli.note(`${guid} is not stopped.`);
+    return exitCodes.done;
+  }
+  const stored = await ifAny(
+    cli.client.call('getApplicationSpec', { params: { name: domain }, query: {} }, cli),
+  );
+  const written = stored?.spec.services.find(({ lrp }) => lrp.guid === guid)?.lrp;
+  if (written?.everyCell === true) return await startOnEveryCell(cli, desired, flags);
+  if (written?.instances === 0 && autoscale === undefined) {
+    cli.note(`${guid} has no instance in its file. To start some: skep scale ${guid} N`);
+    return exitCodes.done;
+  }
+  const wanted = Math.max(1, written?.instances ?? 1, autoscale?.min ?? 0);
+  return await scale(cli, guid, Math.min(wanted, autoscale?.max ?? wanted), flags);
+}
+
+async function startOnEveryCell(cli: Cli, { guid }: DesiredLrp, flags: WaitFlags): Promise<number> {
+  await cli.client.call('startUpdate', { params: { guid }, body: { everyCell: true } }, cli);
+  if (flags.detach === true) return exitCodes.done;
+  const { desired } = await findLrp(cli, guid);
+  const takeBack = `skep update ${guid} --no-every-cell -n 0`;
+  return await awaitEveryCell(cli, { desired, timeoutMs: flags.timeout, takeBack });
+}

@@ -1,0 +1,200 @@
+/** What a user of Compose types every day, in the directory of an application. No leader runs, so nothing waits. */
+import { beforeEach, expect, test, vi } from 'vitest';
+import { knowingCell } from '../../test/kit/applications/application-world.ts';
+import { buildCell, buildDesired, buildTask } from '../../test/kit/builders.ts';
+import { cliScene, runningPut } from '../../test/kit/cli/cli-scene.ts';
+import { inFolder } from '../../test/kit/cli/in-folder.ts';
+import type { ProcessGuid } from '../model/ids.ts';
+import { encode } from '../store/core/codec.ts';
+import { applicationKey } from '../store/core/keys.ts';
+import { namePlaces } from './core/short-names.ts';
+import { verbs } from './run/all-verbs.ts';
+
+const scene = cliScene();
+const skep = (line: string) => scene.skep(line.split(' '));
+const lrp = (guid: string) => scene.api.replica.state.desired.get(guid as ProcessGuid)?.value;
+const file = `services:
+  web: {image: "web:1", scale: 2, depends_on: [db]}
+  db: {image: "db:1", environment: {ZONE: "\${ZONE:?is missing}"}}`;
+
+async function seedService(name: string, instances: number): Promise<void> {
+  const guid = `shop_${name}`;
+  await scene.seed({ desired: [buildDesired({ guid, domain: 'shop', instances })] });
+  await scene.api.seed({ puts: Array.from({ length: instances }, (_, index) => runningPut(guid, index)) });
+}
+
+// Only `up` has the variable that the file demands: the other commands must not need it.
+beforeEach(async () => {
+  inFolder({ 'compose.yml': file, 'src/main.js': '', '../other/x.yml': 'name: blog\nservices: {}' }, 'src');
+  await scene.seed({ cells: [knowingCell('c-1')] });
+  expect(await scene.skep(['up', '-d', '--yes'], { env: { ZONE: 'UTC' } })).toMatchObject({ code: 0 });
+  const record = scene.api.replica.state.applications.get('shop')!.value;
+  const steps = record.apply.steps.map((step) => ({ ...step, state: 'done' as const }));
+  const value = encode('application', { ...record, apply: { ...record.apply, steps, endedAt: 1 } });
+  await scene.api.seed({ puts: [{ key: applicationKey('shop'), value }] });
+  await seedService('db', 1);
+  await seedService('web', 2);
+  await scene.seedLrp('alone', 1);
+});
+
+async function execRequest(line: string, terminal = false) {
+  const run = scene.start(line.split(' '), { terminal, env: { FROM_SHELL: 'x=y' } });
+  await vi.waitFor(() => expect(scene.api.opened, run.err.text).toHaveLength(1), { timeout: 20_000 });
+  const { request, cell } = scene.api.opened.pop()!;
+  cell.close(1011, 'over');
+  await run.code;
+  return { ...request, err: run.err.text };
+}
+
+test.each([
+  ['ps db -o name', 'shop_db/0\n'],
+  ['ps web/1 -o name', 'shop_web/1\n'],
+  ['ps -o name', 'alone\nshop_db\nshop_web\n'],
+  ['ps . -o name', 'shop_db\nshop_web\n'],
+  ['ps shop -o name', 'shop_db\nshop_web\n'],
+  ['-p shop ps -o name', 'shop_db\nshop_web\n'],
+  ['-f ../../other/x.yml ps -o name', ''],
+  ['scale web 3 -d -o name', 'shop_web\n'],
+  ['history db -o name', '1\n'],
+])('skep %s', async (line, out) => {
+  expect(await skep(line)).toMatchObject({ code: 0, out });
+});
+
+test('every command of the table exists, with its flags', async () => {
+  for (const [path, places] of Object.entries(namePlaces)) {
+    const [verb, sub] = path.split(' ');
+    const top = (await verbs.find(({ name }) => name === verb)?.load())?.({ io: {} as never, setExit() {} });
+    const command = sub === undefined ? top : top?.commands.find((one) => one.name() === sub);
+    expect(command?.registeredArguments.length, path).toBeGreaterThan(places?.argument ?? -1);
+    expect(command?.options.map((one) => one.attributeName())).toEqual(
+      expect.arrayContaining([...(places?.flags ?? [])]),
+    );
+  }
+});
+
+test('a name keeps the meaning that it has in other directories', async () => {
+  await scene.seedLrp('dbadmin', 1);
+  expect(await skep('ps db -o name')).toEqual({
+    code: 0,
+    out: 'dbadmin/0\n',
+    err: 'db means dbadmin. For the service of this directory, type shop_db.\n',
+  });
+  expect((await skep('stop db -d')).code).toBe(2);
+  await scene.seedLrp('db', 1);
+  expect((await skep('stop db -d')).code).toBe(0);
+  expect([lrp('db')?.instances, lrp('shop_db')?.instances]).toEqual([0, 1]);
+  await scene.seed({ tasks: [buildTask({ guid: 'web' })] });
+  expect((await skep('why web')).err).toContain('web means the task web');
+  expect((await skep('ps web -o name')).out).toContain('shop_web/0');
+});
+
+test('stop asks, and goes against the dependencies; start brings the numbers of the file back', async () => {
+  expect(await skep('stop')).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('Stop shop_db, shop_web?'),
+  });
+  expect((await skep('stop --yes -d')).err).toMatch(/shop_web keeps.*shop_db keeps/s);
+  expect(['shop_db', 'shop_web', 'alone'].map((guid) => lrp(guid)?.instances)).toEqual([0, 0, 1]);
+  expect((await skep('restart')).err).toContain('no service of shop runs');
+  expect((await skep('start -d')).err).toMatch(/shop_db will have 1 instance.*shop_web will have 2/s);
+  expect((await skep('start web -d')).err).toBe('shop_web is not stopped.\n');
+  await skep('stop alone db -d');
+  await skep('start alone -d');
+  expect(['shop_db', 'alone'].map((guid) => lrp(guid)?.instances)).toEqual([0, 1]);
+});
+
+test('restart without a name begins one for each service, and --stop ends them', async () => {
+  const run = scene.start(['restart']);
+  const open = () => [...scene.api.replica.state.rollouts.values()].filter(({ value }) => !value.endedAt);
+  await vi.waitFor(() => expect(open(), run.err.text).toHaveLength(2), { timeout: 20_000 });
+  run.signal('SIGINT');
+  await run.code;
+  expect((await skep('restart --stop')).err).toMatch(/shop_db has stopped.*shop_web has stopped/s);
+});
+
+test.each(['logs', 'logs shop', 'logs .'])('skep %s reads the whole application', async (line) => {
+  const run = scene.start(line.split(' '));
+  await vi.waitFor(() => expect(scene.api.opened, run.err.text).toHaveLength(3), { timeout: 20_000 });
+  for (const { cell } of scene.api.opened) cell.close(1011, 'over');
+  await run.code;
+  expect(run.err.text).not.toContain('alone');
+});
+
+test('down means the application, and refuses a service', async () => {
+  expect((await skep('down db --yes')).err).toContain('skep stop db');
+  expect((await skep('down --remove-orphans --yes -d')).code).toBe(0);
+  expect((await skep('stop --yes')).err).toContain('shop is changing');
+});
+
+test('elsewhere, no name is an error, also beside a file that cannot be read', async () => {
+  for (const files of [{ note: '' }, { 'compose.yml': 'name: [' }]) {
+    inFolder(files);
+    for (const verb of ['logs', 'stop', 'start', 'restart', 'down'])
+      expect(await skep(`${verb} --yes`)).toMatchObject({
+        code: 2,
+        err: expect.stringMatching(/NAME is missing/),
+      });
+    expect((await skep('ps db')).code).toBe(3);
+    expect((await skep('ps alone')).code).toBe(0);
+  }
+});
+
+test('exec behaves like Compose with a short name, and as before with a whole one', async () => {
+  expect(await execRequest('exec db sh', true)).toMatchObject({ args: ['sh'], tty: true, stdin: true });
+  expect(await execRequest('exec db ls -l')).toMatchObject({ args: ['ls', '-l'], tty: false, stdin: true });
+  expect(await execRequest('exec -T shop_db cat', true)).toMatchObject({ tty: false, stdin: true });
+  expect(await execRequest('exec shop_db sh', true)).toMatchObject({ tty: false, stdin: false });
+  expect(await execRequest('exec shop_db grep -i x')).toMatchObject({
+    args: ['grep', 'x'],
+    stdin: true,
+    err: expect.stringContaining('-i is for Skep. To pass it on, put -- before the command.'),
+  });
+});
+
+test('exec takes -u, -e and -w; the audit gets no value, and an older cell refuses', async () => {
+  expect(await execRequest('exec -u 70 -e KEY=s3cret -e FROM_SHELL -w /srv db env')).toMatchObject({
+    args: ['env'],
+    user: '70',
+    dir: '/srv',
+    env: [
+      { name: 'KEY', value: 's3cret' },
+      { name: 'FROM_SHELL', value: 'x=y' },
+    ],
+  });
+  const events = JSON.stringify([...scene.api.replica.state.events.values()]);
+  expect([events.includes('asked to run'), events.includes('s3cret')]).toEqual([true, false]);
+  expect((await skep('exec -w srv db ls')).err).toContain('begins with /');
+  await scene.seed({ cells: [buildCell('c-1')] });
+  expect((await skep('exec -w /srv db ls')).err).toContain('does not know -e and -w');
+  expect(scene.api.opened).toEqual([]);
+});
+
+test.each([
+  ['up --build --wait --remove-orphans --plan', 'shop', ['db', 'web']],
+  ['up -p second --plan', 'second', ['db', 'web']],
+  ['-p second up db --plan', 'second', ['db']],
+  ['--file=../compose.yml up db --plan', 'shop', ['db']],
+])('skep %s', async (line, name, changed) => {
+  const { out } = await scene.skep([...line.split(' '), '-o', 'json'], { env: { ZONE: 'CET' } });
+  const plan = JSON.parse(out) as { name: string; services: { name: string; action: string }[] };
+  expect([plan.name, plan.services.flatMap((one) => (one.action === 'keep' ? [] : one.name))]).toEqual([
+    name,
+    changed,
+  ]);
+});
+
+test.each([
+  ['up --force-recreate', 'skep restart'],
+  ['up --scale=web=2', 'skep scale'],
+  ['down -v', 'skep volume rm'],
+  ['run --rm web migrate', 'skep task run --like'],
+  ['pull', 'skep up --pull'],
+  ['build', 'skep up builds'],
+  ['config', 'skep up --check'],
+  ['kill', 'skep stop'],
+  ['pause', 'skep stop'],
+  ['watch', 'skep up'],
+  ['constructor', 'lists the commands'],
+])('skep %s names %s', async (line, way) => {
+  expect(await skep(line)).toMatchObject({ code: 2, err: expect.stringContaining(way) });
+});

@@ -1,0 +1,88 @@
+/** In the directory of an application, this gives the services of a command line their whole names before it runs. */
+import type { Command } from 'commander';
+import { SkepError } from '../base/core/errors.ts';
+import { lrpNameOf } from '../model/application-names.ts';
+import type { DesiredLrp } from '../model/desired-lrp.ts';
+import { applicationIfAny } from './applications/find.ts';
+import { applicationHere } from './applications/here.ts';
+import { type Cli, runCli } from './cli.ts';
+import { meaningAmong, type NamePlaces, type OtherMeaning, splitName } from './core/short-names.ts';
+import type { Host } from './io.ts';
+import { listLrps, listTasks } from './lookup.ts';
+
+export async function completeNames(host: Host, command: Command, places: NamePlaces): Promise<void> {
+  let exit = 0;
+  const setExit = (code: number): void => {
+    exit = code;
+  };
+  await runCli({ ...host, setExit }, command, (cli) => rewrite(cli, command, places), {
+    moreFormats: ['jsonl'],
+  });
+  if (exit !== 0) throw new SkepError('Cancelled', 'interrupted');
+}
+
+async function rewrite(cli: Cli, command: Command, places: NamePlaces): Promise<undefined> {
+  const application = await applicationHere(cli);
+  if (application === undefined) return;
+  const services = namesOf((await listLrps(cli, application)).map(({ desired }) => desired));
+  const complete = async (word: unknown): Promise<unknown> => {
+    if (Array.isArray(word)) return await Promise.all(word.map(complete));
+    const [name, rest] = (typeof word === 'string' && splitName(word, places)) || [];
+    const whole = lrpNameOf(application, name ?? '');
+    if (name === undefined || !services.includes(whole)) return word;
+    if (command.name() === 'top' && name === 'cells') return word;
+    const other = await otherMeaning(cli, name, places.also ?? []);
+    if (other !== undefined && other !== whole) {
+      cli.note(`${name} means ${other}. For the service of this directory, type ${whole}.`);
+      return word;
+    }
+    // A program dials the short name, so only its application is missing.
+    if (command.name() === 'why' && rest?.startsWith(':')) {
+      command.setOptionValue('from', command.getOptionValue('from') ?? application);
+      return word;
+    }
+    if (other === undefined) command.setOptionValue('isShortName', true);
+    return `${whole}${rest}`;
+  };
+  const args: unknown[] = command.processedArgs;
+  for (const at of args.keys())
+    if (places.needsColon || at === places.argument) args[at] = await complete(args[at]);
+  for (const flag of places.flags ?? [])
+    command.setOptionValue(flag, await complete(command.getOptionValue(flag)));
+}
+
+const namesOf = (lrps: readonly DesiredLrp[]): string[] =>
+  lrps.flatMap(({ guid, domain, sidecars = [] }) => [
+    guid,
+    ...sidecars.map(({ name }) => lrpNameOf(domain, name)),
+  ]);
+
+/** What the name means in every other directory. */
+async function otherMeaning(
+  cli: Cli,
+  name: string,
+  also: readonly OtherMeaning[],
+): Promise<string | undefined> {
+  const { client, signal } = cli;
+  if (
+    also.includes('application') &&
+    /^[a-z0-9][a-z0-9_-]*$/.test(name) &&
+    (await applicationIfAny(cli, name))
+  )
+    return `the application ${name}`;
+  if (also.includes('event')) {
+    const { rows } = await client.call('listEvents', { query: { subject: name, limit: 1 } }, { signal });
+    return rows.length === 0 ? undefined : 'something else that has events';
+  }
+  const lrp = meaningAmong(
+    name,
+    (await listLrps(cli)).map(({ desired }) => desired.guid),
+  );
+  if (lrp !== undefined) return lrp === name ? `the LRP ${name}` : lrp;
+  const tasks = also.includes('task') ? await listTasks(cli) : [];
+  const task = meaningAmong(
+    name,
+    tasks.map(({ guid }) => guid),
+  );
+  return task && `the task ${task}`;
+}

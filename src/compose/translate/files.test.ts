@@ -1,0 +1,46 @@
+import { expect, test } from 'vitest';
+import {
+  fileItem,
+  folderItem,
+  lineOf,
+  specOf,
+  translated,
+} from '../../../test/kit/applications/compose-apps.ts';
+import { exportApplication } from '../export/export.ts';
+
+const disk = { 'site.conf': fileItem('listen 80'), 'other.conf': fileItem('x'), conf: folderItem() };
+const reloading = (reload: string) =>
+  translated(
+    `services:
+  web:
+    image: nginx
+    volumes: [./site.conf:/etc/site.conf:ro, ./other.conf:/etc/other.conf:ro, ./conf:/conf:ro]
+    secrets: [cert]
+    x-skep: {reload: {${reload}}}
+secrets: {cert: {external: true}}`,
+    { disk },
+  );
+
+test('only the files of reload get a signal, and an export keeps it', () => {
+  const spec = specOf(reloading('/etc//site.conf: hup, /run/secrets/cert: SIGUSR1'));
+  const { files, secrets } = spec.services[0]?.lrp ?? {};
+  expect([...(files ?? []), ...(secrets ?? [])].map(({ path, signal }) => [path, signal])).toEqual([
+    ['/etc/site.conf', 'SIGHUP'],
+    ['/etc/other.conf', undefined],
+    ['/conf', undefined],
+    ['/run/secrets/cert', 'SIGUSR1'],
+  ]);
+  const exported = exportApplication(spec);
+  expect(exported).toMatch(/reload:\n +\/run\/secrets\/cert: SIGUSR1\n +\/etc\/site.conf: SIGHUP/);
+  expect(specOf(translated(exported)).services[0]?.lrp).toMatchObject({ files, secrets });
+});
+
+test.each([
+  ['/etc/site.conf: KILL', /must be .*SIGHUP/],
+  ['/conf: HUP', /cannot reload a directory/],
+  ['/conf/a.conf: HUP', /cannot reload a directory/],
+  ['/etc/sit.conf: HUP', /There are: \/run\/secrets\/cert, \/etc\/site.conf/],
+])('reload: {%s} is refused', (reload, why) => {
+  const { spec, findings } = reloading(reload);
+  expect([spec, findings.map(lineOf).join('\n')]).toEqual([undefined, expect.stringMatching(why)]);
+});
