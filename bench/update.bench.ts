@@ -56,6 +56,7 @@ async function updateOne(contender: Contender, service: string, say: BenchOption
   const seconds = (endedAt - startedAt) / 1_000;
   const { asked, failed } = load;
   say(`${contender.name}: ${seconds.toFixed(1)} s; ${failed.length} of ${asked} requests failed`);
+  for (const failure of failed.slice(0, 5)) say(`  ${failure}`);
   await insist(`${service} is removed`, () => contender.remove(service, at));
   return { seconds, failed: failed.length };
 }
