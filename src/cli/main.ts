@@ -157,7 +157,7 @@ function hoistGlobals(argv: readonly string[]): { words: string[]; project: Proj
       break;
     }
   }
-  const rest = argv.slice(at).map((arg, place) => (place === 0 ? (otherNames[arg] ?? arg) : arg));
+  const rest = argv.slice(at).map((arg, place) => (place === 0 ? (otherNames.get(arg) ?? arg) : arg));
   const verbLength = isNested(rest[0], rest[1]) ? 2 : 1;
   return { words: [...rest.slice(0, verbLength), ...leading, ...rest.slice(verbLength)], project };
 }

@@ -105,7 +105,8 @@ test('stop asks, and goes against the dependencies; start brings the numbers of 
 
 test('restart without a name begins one for each service, and --stop ends them', async () => {
   const run = scene.start(['restart']);
-  const open = () => [...scene.api.replica.state.rollouts.values()].filter(({ value }) => !value.endedAt);
+  const open = () =>
+    [...scene.api.replica.state.rollouts.values()].filter(({ value }) => value.ended === undefined);
   await vi.waitFor(() => expect(open(), run.err.text).toHaveLength(2), { timeout: 20_000 });
   run.signal('SIGINT');
   await run.code;
@@ -114,7 +115,15 @@ test('restart without a name begins one for each service, and --stop ends them',
 
 test.each(['logs', 'logs shop', 'logs .'])('skep %s reads the whole application', async (line) => {
   const run = scene.start(line.split(' '));
-  await vi.waitFor(() => expect(scene.api.opened, run.err.text).toHaveLength(3), { timeout: 20_000 });
+  await vi.waitFor(
+    () => {
+      // A name may also be that of a removed LRP, so the command first searches the stored logs.
+      for (const { request, cell } of scene.api.opened) if (request.kind !== 'logs') cell.close(1011, 'none');
+      const logs = scene.api.opened.filter(({ request }) => request.kind === 'logs');
+      expect(logs, run.err.text).toHaveLength(3);
+    },
+    { timeout: 20_000 },
+  );
   for (const { cell } of scene.api.opened) cell.close(1011, 'over');
   await run.code;
   expect(run.err.text).not.toContain('alone');

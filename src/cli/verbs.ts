@@ -20,7 +20,7 @@ export interface Verb {
 }
 
 /** Names from other tools, and our command for each. */
-export const otherNames: Readonly<Record<string, string>> = { delete: 'rm' };
+export const otherNames: ReadonlyMap<string, string> = new Map([['delete', 'rm']]);
 
 const applications = 'Applications:';
 const lrps = 'LRPs:';

@@ -228,10 +228,7 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
     since: z.number().optional(),
     /** The container that crashed before this one, if the cell still has it. */
     previous: z.boolean().default(false),
-    /**
-     * The index whose log is wanted. If `instanceGuid` is '', no container has this index now, and the log of the
-     * crashed one is wanted.
-     */
+    /** The index whose log is wanted. With an `instanceGuid` of '', it has only a crashed container now. */
     instance: z.object({ guid: z.string(), index: z.number().int().min(0) }).optional(),
     sidecar: z.string().optional(),
   }),

@@ -1,16 +1,6 @@
-import {
-  chmodSync,
-  chownSync,
-  mkdirSync,
-  mkdtempSync,
-  rmSync,
-  statSync,
-  utimesSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { chmodSync, chownSync, mkdirSync, statSync, utimesSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
 import { lineOf, specOf } from '../../../test/kit/applications/compose-apps.ts';
 import { TestInput } from '../../../test/kit/cli/cli-run.ts';
 import { inFolder } from '../../../test/kit/cli/in-folder.ts';

@@ -7,7 +7,7 @@ import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
 import type { CellId } from '../../model/ids.ts';
 import { instanceName } from '../../model/instance-name.ts';
-import { orApplication, requireApplicationHere } from '../applications/here.ts';
+import { orApplication, requireApplicationHere, wholeApplication } from '../applications/here.ts';
 import type { Cli } from '../cli.ts';
 import { parseTarget, resolveName, splitSidecar, type Target } from '../core/target.ts';
 import {
@@ -57,15 +57,7 @@ export async function findTargets(
 ): Promise<LogTargets> {
   const { app, definition } = flags;
   const cell = flags.cell === undefined ? undefined : await findCell(cli, flags.cell);
-  const [only, ...more] = names;
-  const {
-    about,
-    lrps,
-    isGone: isNameGone,
-  } = await namesOf(cli, names, app, cell).catch(async (error: unknown) => {
-    if (only === undefined || more.length > 0 || app !== undefined) throw error;
-    return await namesOf(cli, [], await orApplication(cli, only, error), cell);
-  });
+  const { about, lrps, isGone: isNameGone } = await namesOrApplication(cli, names, app, cell);
   const sidecar = flags.main === true ? '' : (flags.sidecar ?? about.sidecar);
   let isGone = isNameGone;
   if (sidecar && lrps?.length && (await isSidecarGone(cli, lrps, { ...about, sidecar }))) isGone = true;
@@ -87,6 +79,17 @@ export async function findTargets(
     isGone,
   };
 }
+
+/** An application counts before a removed LRP of its name, because a lost cell makes every name a possible one. */
+const namesOrApplication: typeof namesOf = async (cli, names, app, cell) => {
+  const [only, ...more] = names;
+  if (only === undefined || more.length > 0 || app !== undefined) return await namesOf(cli, names, app, cell);
+  const found = await namesOf(cli, names, app, cell).catch(async (error: unknown) =>
+    namesOf(cli, [], await orApplication(cli, only, error), cell),
+  );
+  const whole = found.isGone ? await wholeApplication(cli, names) : undefined;
+  return whole === undefined ? found : await namesOf(cli, [], whole.name, cell);
+};
 
 async function namesOf(
   cli: Cli,

@@ -3,7 +3,7 @@
 import { Command } from 'commander';
 import { isAsleep } from '../../api/lrps/autoscale-text.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
-import { ifAny } from '../applications/find.ts';
+import { applicationIfAny } from '../applications/find.ts';
 import { wholeApplication } from '../applications/here.ts';
 import { servicesOf } from '../applications/services-of.ts';
 import { type Cli, runCli } from '../cli.ts';
@@ -61,10 +61,7 @@ async function startOne(cli: Cli, desired: DesiredLrp, flags: WaitFlags): Promis
     cli.note(`${guid} is not stopped.`);
     return exitCodes.done;
   }
-  const stored = await ifAny(
-    cli.client.call('getApplicationSpec', { params: { name: domain }, query: {} }, cli),
-  );
-  const written = stored?.spec.services.find(({ lrp }) => lrp.guid === guid)?.lrp;
+  const written = await lastApplied(cli, domain, guid);
   if (written?.everyCell === true) return await startOnEveryCell(cli, desired, flags);
   if (written?.instances === 0 && autoscale === undefined) {
     cli.note(`${guid} has no instance in its file. To start some: skep scale ${guid} N`);
@@ -72,6 +69,18 @@ async function startOne(cli: Cli, desired: DesiredLrp, flags: WaitFlags): Promis
   }
   const wanted = Math.max(1, written?.instances ?? 1, autoscale?.min ?? 0);
   return await scale(cli, guid, Math.min(wanted, autoscale?.max ?? wanted), flags);
+}
+
+/** Without a revision, the server would answer with what runs now, and that is no instance. */
+async function lastApplied(cli: Cli, name: string, guid: string) {
+  const revision = (await applicationIfAny(cli, name))?.revision;
+  if (revision === undefined) return undefined;
+  const { spec } = await cli.client.call(
+    'getApplicationSpec',
+    { params: { name }, query: { revision } },
+    cli,
+  );
+  return spec.services.find(({ lrp }) => lrp.guid === guid)?.lrp;
 }
 
 async function startOnEveryCell(cli: Cli, { guid }: DesiredLrp, flags: WaitFlags): Promise<number> {
