@@ -97,8 +97,8 @@ async function proxy(row: Row): Promise<void> {
         await stopAgent(cellId);
         await startAgent(cellId);
         // Its old presence lasts some seconds, so only an answer shows that the new agent is there.
-    await eventually(`${vpnHost} answers`, 60_000, () => must('h1', 'skep top'));
-    await row.lab.cluster.whole();
+        await eventually(`${vpnHost} answers`, 60_000, () => must('h1', 'skep top'));
+        await row.lab.cluster.whole();
       }
     },
     restart: async () => void (await types(row, `skep restart ${application}_app`)),
