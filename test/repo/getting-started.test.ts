@@ -37,7 +37,7 @@ test('the shell can read every command', () => {
 
 test.each(startingWith('skep'))('%s parses', (line) => expect(parse(line)).resolves.toBeUndefined());
 
-test.each(['skep start', 'skep up --now', 'skep volume backup', 'skep https list-all'])(
+test.each(['skep launch', 'skep up --now', 'skep volume backup', 'skep https list-all'])(
   'bites on %s',
   (line) => expect(parse(line)).rejects.toThrow(),
 );

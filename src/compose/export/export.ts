@@ -153,17 +153,9 @@ function fileOf(
       ...joined.map((sidecar) => {
         const got = read?.find(({ name }) => name === sidecar.name);
         const jobs = schedules.flatMap(({ sidecar: name, ...job }) => (name === sidecar.name ? job : []));
-        return [
-          sidecar.name,
-          {
-            ...composeSidecar(service, sidecar),
-            'x-skep': {
-              reload: reloadOf(sidecar),
-              schedules: schedulesOf(jobs),
-              lrp: got && keptIfAny(differences(sidecar, got)),
-            },
-          },
-        ];
+        const lrp = got && keptIfAny(differences(sidecar, got));
+        const extension = { reload: reloadOf(sidecar), schedules: schedulesOf(jobs), lrp };
+        return [sidecar.name, { ...composeSidecar(service, sidecar), 'x-skep': extension }];
       }),
     ];
   });
