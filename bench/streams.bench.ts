@@ -114,8 +114,8 @@ async function startSkep(
   const skep = (words: string): string => `${plain} ${words} --context bench`;
   const user = `${folder}/user.json`;
   await must(`${plain} user add bench --role operator --console --file ${user} --server ${folder}/a/s.sock`);
-  await must(`${plain} ctx add bench ${user}`);
-  const serve = `nc -ll -p ${sinkPort} -e sh -c "dd of=/dev/null bs=1M 2>&1" & nc -ll -p ${sourcePort} -e sh -c "read mb; dd if=/dev/zero bs=1M count=\\$mb 2>/dev/null"`;
+  await must(`${plain} ctx add --name bench ${user}`);
+  const serve = `nc -ll -p ${sinkPort} -e sh -c "dd of=/dev/null bs=1M iflag=fullblock 2>&1" & nc -ll -p ${sourcePort} -e sh -c "read mb; dd if=/dev/zero bs=1M count=\\$mb 2>/dev/null"`;
   await eventually('the cell has joined', 60_000, () => must(skep('cell show b')));
   await must(
     `${plain} --context bench run box ${testImage} -m 256 --constraint node.hostname==b -- sh -c '${serve}'`,
@@ -247,7 +247,7 @@ async function through(port: number, mb: number, isIn: boolean): Promise<number>
     bytes += chunk.length;
     if (isIn) said += chunk.toString();
   }
-  const arrived = isIn ? Number(/(\d+) bytes/.exec(said)?.[1]) : bytes;
+  const arrived = isIn ? Number(/(\d+)\+0 records in/.exec(said)?.[1]) * 2 ** 20 : bytes;
   if (arrived !== mb * 2 ** 20) throw new Error(`${arrived} bytes have arrived: ${said}`);
   return performance.now() - since;
 }
