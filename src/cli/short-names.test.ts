@@ -160,6 +160,21 @@ test('exec behaves like Compose with a short name, and as before with a whole on
   });
 });
 
+test.each(['sed -i s/a/b/ f', 'nginx -t', 'pg_dump -h localhost', 'grep -q x f'])(
+  'with a short name, exec runs no changed command: %s',
+  async (line) => {
+    const err = expect.stringMatching(/put -- before the command.*nothing ran/s);
+    expect(await skep(`exec db ${line}`)).toEqual({ code: 2, out: '', err });
+    expect(scene.api.opened).toEqual([]);
+    expect(await execRequest(`exec db -- ${line}`)).toMatchObject({ args: line.split(' ') });
+  },
+);
+
+test('with a whole name, -h behind the command still prints the help', async () => {
+  expect(await skep('exec shop_db df -h')).toMatchObject({ code: 0, out: expect.stringContaining('Usage:') });
+  expect(scene.api.opened).toEqual([]);
+});
+
 test('exec takes -u, -e and -w; the audit gets no value, and an older cell refuses', async () => {
   expect(await execRequest('exec -u 70 -e KEY=s3cret -e FROM_SHELL -w /srv db env')).toMatchObject({
     args: ['env'],

@@ -4,6 +4,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { StreamOptions } from '../../client/urls.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
 import { utf8Length } from '../../model/workload.ts';
+import { mayHaveApplication } from '../applications/here.ts';
 import { type Cli, runCli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { sortExecWords } from '../core/exec-words.ts';
@@ -26,6 +27,8 @@ interface Flags {
   readonly T?: boolean;
   /** NAME was a service of this directory. */
   readonly isShortName?: boolean;
+  /** Skep's flags that follow the command. */
+  readonly taken: readonly string[];
 }
 
 const argMaxBytes = 128 * 1024;
@@ -39,7 +42,8 @@ survives this terminal: skep console.
 
 With the short name of a service it behaves like Compose: it passes the input, and gives a
 terminal if you have one. Flags behind the command are its own, except -i, -t, --user and the
-options of every command. Put -- before the command to pass those on too.
+options of every command. Put -- before the command to pass those on too. With a short name,
+skep refuses one of those behind the command, and runs nothing.
 
 Examples:
   $ skep exec -it hello
@@ -66,9 +70,14 @@ class ExecCommand extends Command {
       const flags = escapeText(taken.join(' '));
       this.#host.io.stderr.write(`skep: ${flags} is for Skep. To pass it on, put -- before the command.\n`);
     }
-    return super.parseOptions([...words]);
+    this.setOptionValue('taken', taken);
+    if (!taken.some(isHelp) || !mayHaveApplication(this.#host)) return super.parseOptions([...words]);
+    // The help waits until NAME is known: `exec db pg_dump -h localhost` must not succeed with the help as its dump.
+    return super.parseOptions(words.filter((word, at) => at > words.indexOf('--') || !isHelp(word)));
   }
 }
+
+const isHelp = (word: string): boolean => /^(--help|-[itqy]*h[itqyh]*)$/.test(word);
 
 export function execCommand(host: Host): Command {
   const command = new ExecCommand(host)
@@ -88,9 +97,12 @@ export function execCommand(host: Host): Command {
     )
     .option('-w, --workdir <path>', "run it in this directory (default: the instance's)")
     .addHelpText('after', manual)
-    .action((name: string, args: string[], flags: Flags) =>
-      runCli(host, command, (cli) => exec(cli, name, args, flags), { forwardsInterrupt: true }),
-    );
+    .action(async (name: string, args: string[], flags: Flags): Promise<void> => {
+      if (flags.isShortName === true && flags.taken.length > 0)
+        throw new SkepError('InvalidRequest', 'nothing ran, because the command would lose a flag');
+      if (flags.taken.some(isHelp)) return command.outputHelp();
+      await runCli(host, command, (cli) => exec(cli, name, args, flags), { forwardsInterrupt: true });
+    });
   return withGlobals(command);
 }
 
