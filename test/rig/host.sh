@@ -24,6 +24,8 @@ export RIG RIG_NET RIG_DIR RIG_DISK RIG_LIVE_RESTORE RIG_SHARE
 switch=$RIG-sw
 # shellcheck source=/dev/null
 . "$(dirname "${BASH_SOURCE[0]}")/cgroups.sh"
+# shellcheck source=/dev/null
+. "$(dirname "${BASH_SOURCE[0]}")/line.sh"
 
 die() {
   echo "rig: $*" >&2
@@ -103,20 +105,28 @@ switch_up() {
 
 # A fresh namespace at every boot, the same MAC and address.
 net_up() {
-  local netns=$RIG-$1 address mac octets
+  local netns=$RIG-$1 address gateway=$RIG_NET.1 mac octets
   address=$(address_of "$1")
   net_down "$1"
   ip netns add "$netns"
   IFS=. read -ra octets <<<"$address"
   mac=$(printf '02:52:%02x:%02x:%02x:%02x' "${octets[@]}")
-  on_switch link add "$(port_of "$1")" type veth peer name eth0 address "$mac" netns "$netns"
+  case $(line_of "$1") in
+    '') on_switch link add "$(port_of "$1")" type veth peer name eth0 address "$mac" netns "$netns" ;;
+    public) line_up "$1" "$mac" ;;
+    *)
+      line_up "$1" "$mac"
+      address=$(office_of "$1").2 gateway=$(office_of "$1").1
+      ;;
+  esac
   ip -n "$netns" link set lo up
   ip -n "$netns" addr add "$address/24" dev eth0
   ip -n "$netns" link set eth0 up
-  ip -n "$netns" route add default via "$RIG_NET.1"
+  ip -n "$netns" route add default via "$gateway"
   apply_partition "$1"
 }
 net_down() {
+  line_down "$1"
   on_switch link del "$(port_of "$1")" 2>/dev/null
   [ ! -e "/run/netns/$RIG-$1" ] || ip netns del "$RIG-$1"
 }
@@ -280,6 +290,7 @@ mount_root() { # FOLDER ROOT
 mount_devices() { # ROOT
   local name major minor
   mount -t tmpfs -o mode=755,size=4m tmpfs "$1/dev"
+  mkdir "$1/dev/net"
   while read -r name major minor; do mknod -m 666 "$1/dev/$name" c "$major" "$minor"; done <<END
 null 1 3
 zero 1 5
@@ -288,6 +299,7 @@ random 1 8
 urandom 1 9
 tty 5 0
 fuse 10 229
+net/tun 10 200
 END
   mkdir -p "$1/dev/pts" "$1/dev/shm" "$1/dev/mqueue"
   mount -t devpts -o newinstance,ptmxmode=666,mode=620,gid=5 devpts "$1/dev/pts"
