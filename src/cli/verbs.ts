@@ -308,6 +308,13 @@ export const clusterVerbs: readonly Verb[] = [
     load: async () => (await import('./cells/plan.ts')).planCommand,
   },
   {
+    name: 'host',
+    summary: 'set up hosts over SSH, and look after them',
+    group: cluster,
+    commands: [],
+    load: async () => (await import('./hosts/command.ts')).hostCommand,
+  },
+  {
     name: 'cell',
     summary: 'take hosts out of service and back',
     group: cluster,

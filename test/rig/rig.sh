@@ -35,20 +35,22 @@
 #   rig.sh stop-docker|kill-docker|start-docker|restart-docker HOST
 #
 # What is executable in a host's /etc/rig-boot.d is started at every boot: the place for an agent. Environment: RIG
-# (name), RIG_NET (10.77.0), RIG_DIR, RIG_DISK, RIG_LIVE_RESTORE, RIG_SHARE; see host.sh. Two rigs at once need
+# (name), RIG_NET (10.77.0), RIG_DIR, RIG_DISK, RIG_LIVE_RESTORE, RIG_SHARE, RIG_INIT; see host.sh. Two rigs at once need
 # different names; their addresses may be the same.
 set -uo pipefail
 here=$(dirname "$(readlink -f "$0")")
 # shellcheck source=/dev/null
 . "$here/host.sh"
-: "${switch:?}"
+# shellcheck source=/dev/null
+. "$here/base.sh"
+: "${switch:?}" "${RIG_NET:?}"
 
 image=skep-test/busybox:1
 
 docker_hosts() {
   local name
   for name in $(list_hosts); do
-    if [ "$(kind_of "$name")" = host ]; then echo "$name"; fi
+    if [ "$(kind_of "$name")" != plain ]; then echo "$name"; fi
   done
 }
 
@@ -64,6 +66,7 @@ check() {
   obstacle=$(cgroups_obstacle)
   [ -z "$obstacle" ] || die "$obstacle"
   losetup -f >/dev/null 2>&1 || die 'there is no free loop device'
+  case $RIG_INIT in '' | systemd) ;; *) die "RIG_INIT is systemd or empty, not $RIG_INIT" ;; esac
   [ ${#RIG} -le 6 ] || die "the name $RIG is too long: 6 letters at most"
 }
 
@@ -97,7 +100,8 @@ up() {
   done
   switch_up
   define_host client "$RIG_NET.3" plain
-  for index in $(seq 1 "$count"); do define_host "h$index" "$RIG_NET.$((10 + index))" host; done
+  for index in $(seq 1 "$count"); do define_host "h$index" "$RIG_NET.$((10 + index))" "${RIG_INIT:-host}"; done
+  if [ -n "$RIG_INIT" ]; then make_base && make_ssh_keys; fi
   if [ "${2:-}" = --internet ]; then
     for index in $(seq 3 "$count"); do
       set_line "h$index" random-nat
@@ -106,7 +110,7 @@ up() {
   fi
   for name in $(list_hosts); do boot "$name"; done
   for name in $(list_hosts); do wait_for_boot "$name"; done
-  share_image
+  [ -n "$RIG_INIT" ] || share_image
   note "up: $(docker_hosts | wc -l) hosts on $RIG_NET.0/24"
 }
 
@@ -152,7 +156,7 @@ status() {
     if is_up "$name"; then
       state=up
       if is_frozen "$name"; then state=frozen; fi
-      if [ "$state" = up ] && [ "$(kind_of "$name")" = host ]; then
+      if [ "$state" = up ] && [ "$(kind_of "$name")" != plain ]; then
         docker=down
         if DOCKER_HOST=$(socket_of "$name") timeout 3 docker version >/dev/null 2>&1; then docker=up; fi
       fi
