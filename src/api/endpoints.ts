@@ -25,6 +25,7 @@ import {
   settingsChangeSchema,
 } from './cells/cell-shapes.ts';
 import { usageQuerySchema, usageSchema } from './cells/usage-shapes.ts';
+import { upkeepRoutes } from './hosts/upkeep-routes.ts';
 import { imageListRoutes } from './images/image-list-routes.ts';
 import { registryRoutes } from './images/registry-routes.ts';
 import { cellViewSchema, instanceViewSchema, lrpViewSchema, taskViewSchema } from './lrps/row-shapes.ts';
@@ -301,6 +302,7 @@ export const routes = {
   ...httpsRoutes,
   ...alertRoutes,
   ...sinkRoutes,
+  ...upkeepRoutes,
   ...registryRoutes,
   ...addressRoutes,
   ...rolloutRoutes,

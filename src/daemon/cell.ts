@@ -12,6 +12,7 @@ import type { CreateEmulator } from '../agent/emulator.ts';
 import { hostDevices } from '../agent/host/host-devices.ts';
 import { hostFacts } from '../agent/host/host-facts.ts';
 import { hostPaths } from '../agent/host/host-paths.ts';
+import { hostRebooter } from '../agent/host/host-rebooter.ts';
 import { imageFiles } from '../agent/host/image-files.ts';
 import { imageMemory } from '../agent/host/image-memory.ts';
 import { layerSpool } from '../agent/host/layer-spool.ts';
@@ -98,6 +99,7 @@ export async function runCell(
     metricFiles: metricFiles(config.dataDir),
     witness: procWitness(),
     installer: installerOf(config.dataDir, clock),
+    rebooter: hostRebooter(),
     createEmulator,
     hostShell: config.cell.hostShell ? ptyShell({ clock, log }) : undefined,
     doctor: cellDoctor(context, network?.router),

@@ -152,6 +152,20 @@ export const capabilities = {
     format: newestFormat,
     fields: { task: ['service', 'interactive'] },
   },
+  // As the leader, an older server would leave a rebooted host drained.
+  upkeep: {
+    servers: 'upkeep',
+    what: 'skep host reboot and skep host rm',
+    format: newestFormat,
+    fields: { event: ['type=cell.rebooting'] },
+  },
+  // Without the fields a drain is an ordinary one.
+  reboots: {
+    cells: 'reboots',
+    what: 'reboots',
+    format: 1,
+    fields: { presence: ['hostBoot'], cellSpec: ['drain.upkeep'] },
+  },
   copyForward: { cells: 'copy-forward', what: 'skep cp and skep forward', format: 1 },
   logSearch: { cells: 'log-search', what: 'searches in stored logs', format: 1 },
   // As the leader, an older server would delete the task without a word.

@@ -79,6 +79,7 @@ export const eventTypes = [
   'cell.forgotten',
   'cell.drained',
   'cell.upgrading',
+  'cell.rebooting',
   'brain.storm',
   'brain.settings',
   'brain.rebalance',

@@ -37,6 +37,7 @@ import { rows, setUp } from './rows/all.ts';
 import { type Played, play } from './session.ts';
 import { playSinks, sinksRow } from './sinks/rows.ts';
 import { isGood, markdown } from './table.ts';
+import { playUpkeep, upkeepRows } from './upkeep/rows.ts';
 import { vmRows } from './vm/rows.ts';
 import { playOnVm } from './vm/session.ts';
 import { playWatchedImages, watchedImagesRow } from './watched-images.ts';
@@ -204,6 +205,16 @@ async function onThreeHosts(): Promise<number> {
   }
 }
 
+async function onSystemdHosts(): Promise<number> {
+  const factory = releaseFactory();
+  try {
+    const played = await playUpkeep(upkeepRows.filter(isWanted), factory.whole(manifest.version));
+    return reportMore(played, 'hosts with systemd in namespaces of this machine');
+  } finally {
+    factory.remove();
+  }
+}
+
 /** Each kind of row gets its hosts in turn. Row 0 is the installation of the five. */
 async function everything(): Promise<number> {
   if (flags.out !== undefined) writeFileSync(flags.out, '');
@@ -217,6 +228,7 @@ async function everything(): Promise<number> {
       : []),
     ...(isWanted(longRunRow) ? [async () => reportMore([playLongRun()], 'this machine')] : []),
     ...(isWanted(gettingStartedRow) ? [onThreeHosts] : []),
+    ...(upkeepRows.some(isWanted) ? [onSystemdHosts] : []),
     ...(isWanted(watchedImagesRow)
       ? [async () => reportMore([await playWatchedImages()], 'this machine')]
       : []),
@@ -237,6 +249,7 @@ if (flags.list) {
     longRunRow,
     gettingStartedRow,
     watchedImagesRow,
+    ...upkeepRows,
   ])
     process.stdout.write(`${String(id).padStart(2)}  ${fault}\n`);
 } else {

@@ -133,8 +133,16 @@ const kinds = {
   'cell.draining': {
     subject: 'host',
     list: 'cells',
+    coveredBy: ['host.upkeep'],
     warning: 'cells are being drained',
     means: 'the cell is being drained, and still has work',
+  },
+  'host.upkeep': {
+    subject: 'host',
+    list: 'cells',
+    age: 'oldest',
+    warning: 'hosts are out of service',
+    means: 'its reboot or its removal has begun and has not ended, so it is drained',
   },
   'task.failed': {
     subject: 'task',

@@ -15,6 +15,8 @@ import { cellHandlers } from '../cells/cells.ts';
 import { drainHandlers } from '../cells/drain.ts';
 import { usageHandlers } from '../cells/usage.ts';
 import type { Handler } from '../context.ts';
+import { rebootHandlers } from '../hosts/reboot.ts';
+import { removalHandlers } from '../hosts/removal.ts';
 import { imageHandlers } from '../images/handlers.ts';
 import { registryHandlers } from '../images/registries.ts';
 import { domainHandlers } from '../lrps/domains.ts';
@@ -65,6 +67,8 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...brainHandlers,
   ...cellHandlers,
   ...drainHandlers,
+  ...rebootHandlers,
+  ...removalHandlers,
   ...usageHandlers,
   ...metricHandlers,
   ...storyHandlers,
