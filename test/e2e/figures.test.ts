@@ -29,7 +29,10 @@ it('a busy container shows its CPU and memory in every list', async () => {
   expect(usage?.memoryMb).toBeLessThan(80);
   expect(usage?.memoryLimitPercent).toBeGreaterThanOrEqual(23);
   expect((await cluster.skep(['ps'])).stdout).toMatch(/^busy +1\/1 +running +\S+ +\d+ +\d+M +\d+ /m);
-  expect((await cluster.skep(['cells'])).stdout).toMatch(/ +\d+ +\d+ +\d+ +127\./);
+  // The CPU of a host needs two readings, so it comes later than that of a container.
+  await eventually('skep cells shows those of the host', 60_000, async () =>
+    expect((await cluster.skep(['cells'])).stdout).toMatch(/ +\d+ +\d+ +\d+ +127\./),
+  );
 
   // The history gets a value every 15 s, so its newest one may be older than what the lists show.
   const row = await eventually('the history has them', 40_000, async () => {

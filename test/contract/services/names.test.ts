@@ -40,6 +40,7 @@ function startProgram(): Program {
   const words = [process.execPath, file('names-program.ts'), join(folder, 'network')];
   const all = [...args, ...words, file('../../../packaging/dns-steer.sh'), join(folder, 'host.conf')];
   const child = spawn(command, all, { stdio: ['pipe', 'pipe', 'inherit'] });
+  child.stdin.on('error', () => undefined);
   const answers = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   return {
     async ask(...deed) {

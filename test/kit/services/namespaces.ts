@@ -64,6 +64,8 @@ export class Namespace {
       stdio: ['pipe', 'pipe', 'inherit'],
       detached: true,
     });
+    // The code under test may still write when the namespace has ended.
+    child.stdin?.on('error', () => undefined);
     this.#children.push(child);
     return child;
   }

@@ -97,6 +97,7 @@ function running([program = '', ...args]: readonly string[]): Running<string> {
   // Node looks up only two names at a time by default. Then one slow answer would hold up many requests.
   const env = { ...process.env, UV_THREADPOOL_SIZE: '128' };
   const child = spawn(program, args, { env, stdio: ['pipe', 'pipe', 'pipe'] });
+  child.stdin.on('error', () => undefined);
   const ended = outputOf(child);
   // Who stops it hears of a failure.
   ended.catch(() => undefined);
