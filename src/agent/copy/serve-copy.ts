@@ -30,10 +30,15 @@ export interface Copy {
 /** The kernel fills these in every container. */
 const kernelMounts = ['/dev', '/proc', '/sys'];
 const writeChunkBytes = 2 ** 20;
+const mountedHint = 'change the source of a mounted file, and run skep up or skep file set';
 
 export async function serveCopy(copy: Copy, request: CopyRequest): Promise<void> {
   const follows = request.kind === 'copyIn' || request.followLink;
-  const { found, stat } = await find(copy, request.path, follows);
+  const { found, stat, isMount } = await find(copy, request.path, follows);
+  if (request.kind === 'copyIn' && isMount && found.kind === 'file')
+    throw new SkepError('InvalidRequest', `${found.path} is a mounted file, which a copy cannot replace`, {
+      hint: mountedHint,
+    });
   await (request.kind === 'copyIn' ? copyIn(copy, found) : copyOut(copy, request.path, found, stat));
 }
 
@@ -65,7 +70,7 @@ async function find({ files, signal }: Copy, typed: string, follows: boolean) {
   }
   const below = tmpfs.filter((one) => isIn(one, path));
   const found: FoundPath = { path, kind: stat?.kind ?? 'missing', size: stat?.size ?? 0, tmpfs: below };
-  return { found, stat };
+  return { found, stat, isMount: path === mount };
 }
 
 async function copyOut(copy: Copy, typed: string, found: FoundPath, before?: PathStat): Promise<void> {
@@ -119,7 +124,10 @@ async function copyIn(copy: Copy, found: FoundPath): Promise<void> {
     // What has come whole is written whole, also when the client leaves now.
     await files.write(directory, spool.read(writeChunkBytes), copy.agentSignal).catch((error: unknown) => {
       const code = error instanceof SkepError && error.code !== 'Internal' ? error.code : 'ResourceConflict';
-      throw new SkepError(code, messageOf(error), { hint: `${directory} may hold a part of the copy` });
+      const mounted = /resource busy/.test(messageOf(error)) ? `; ${mountedHint}` : '';
+      throw new SkepError(code, messageOf(error), {
+        hint: `${directory} may hold a part of the copy${mounted}`,
+      });
     });
   } finally {
     await spool.close();
