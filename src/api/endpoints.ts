@@ -3,6 +3,7 @@
  * it.
  */
 
+import { rehearsalRoutes } from './rehearsals/rehearsal-routes.ts';
 import { z } from 'zod';
 import { domainSchema } from '../model/cell.ts';
 import { brainSettingsSchema } from '../model/cell-spec.ts';
@@ -312,6 +313,7 @@ export const routes = {
   ...scheduleRoutes,
   ...secretRoutes,
   ...applicationRoutes,
+  ...rehearsalRoutes,
   ...volumeRoutes,
   ...volumeCopyRoutes,
   ...serverRoutes,

@@ -42,6 +42,14 @@ export const clusterVerbs: readonly Verb[] = [
     load: async () => (await import('./applications/apps.ts')).appsCommand,
   },
   {
+    name: 'rehearsal',
+    summary: 'list, show and end rehearsals and drills',
+    group: applications,
+    commands: ['ls', 'show', 'rm'],
+    reads: ['ls', 'show'],
+    load: async () => (await import('./rehearsals/command.ts')).rehearsalCommand,
+  },
+  {
     name: 'export',
     summary: 'write the Compose file of an application',
     group: applications,

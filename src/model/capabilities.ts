@@ -166,6 +166,19 @@ export const capabilities = {
     format: 1,
     fields: { presence: ['hostBoot'], cellSpec: ['drain.upkeep'] },
   },
+  // An older cell would let a copy reach the real services.
+  rehearsals: {
+    servers: 'rehearsals',
+    cells: 'rehearsals',
+    what: 'rehearsals',
+    format: newestFormat,
+    fields: {
+      desired: ['rehearsal', 'watchImage.rehearse'],
+      revision: ['services.lrp.watchImage.rehearse'],
+      volume: ['drill', 'lastDrill'],
+      event: ['type=rehearsal.started', 'type=rehearsal.ended'],
+    },
+  },
   copyForward: { cells: 'copy-forward', what: 'skep cp and skep forward', format: 1 },
   logSearch: { cells: 'log-search', what: 'searches in stored logs', format: 1 },
   // As the leader, an older server would delete the task without a word.

@@ -21,6 +21,8 @@ export const eventTypes = [
   'application.applied',
   'application.ended',
   'application.removed',
+  'rehearsal.started',
+  'rehearsal.ended',
   'task.desired',
   'task.started',
   'task.completed',

@@ -1,5 +1,6 @@
 /** What the leader does beside the brain. The daemon and the simulation run every loop of this list. */
 
+import { rehearser } from './rehearsals/loop.ts';
 import { alerter } from './alerts/loop.ts';
 import { applier } from './applications/applier.ts';
 import { autoscaler } from './autoscale/loop.ts';
@@ -16,6 +17,7 @@ import { volumeJobs } from './volumes/jobs.ts';
 export const leaderLoops: readonly LeaderLoop<Issuing>[] = [
   volumeJobs(jobKinds),
   applier,
+  rehearser,
   certificateKeeper,
   autoscaler,
   secretUpdater,

@@ -5,6 +5,8 @@
  * The rows of vm/ follow, on one host with a kernel of its own, and then those of engines/.
  */
 
+import { drillRow, playDrill } from './rehearsals/drill.ts';
+import { playRehearsal, rehearsalRow } from './rehearsals/migration.ts';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
@@ -215,6 +217,8 @@ async function onSystemdHosts(): Promise<number> {
   }
 }
 
+const onTwoHosts = 'two hosts in namespaces of this machine';
+
 /** Each kind of row gets its hosts in turn. Row 0 is the installation of the five. */
 async function everything(): Promise<number> {
   if (flags.out !== undefined) writeFileSync(flags.out, '');
@@ -226,6 +230,8 @@ async function everything(): Promise<number> {
     ...(isWanted(isolationRow)
       ? [async () => reportMore([await playIsolation()], 'three hosts in namespaces of this machine')]
       : []),
+    ...(isWanted(rehearsalRow) ? [async () => reportMore([await playRehearsal()], onTwoHosts)] : []),
+    ...(isWanted(drillRow) ? [async () => reportMore([await playDrill()], onTwoHosts)] : []),
     ...(isWanted(longRunRow) ? [async () => reportMore([playLongRun()], 'this machine')] : []),
     ...(isWanted(gettingStartedRow) ? [onThreeHosts] : []),
     ...(upkeepRows.some(isWanted) ? [onSystemdHosts] : []),
@@ -246,6 +252,8 @@ if (flags.list) {
     ...vmRows,
     ...engineRows,
     isolationRow,
+    rehearsalRow,
+    drillRow,
     longRunRow,
     gettingStartedRow,
     watchedImagesRow,

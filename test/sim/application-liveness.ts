@@ -1,5 +1,6 @@
 /** What the leader's loops must have finished some time after the last fault. It reads the store, and no server's copy. */
 
+import { rehearsalProblems } from './rehearsal-work.ts';
 import type { Application, Revision } from '../../src/model/application-record.ts';
 import type { Definition } from '../../src/model/definition.ts';
 import type { ImageWatch } from '../../src/model/image-watch.ts';
@@ -53,6 +54,7 @@ export function applicationProblems(cluster: Cluster): string[] {
     certificateProblems,
     scheduleProblems,
     callbackProblems,
+    rehearsalProblems,
   ].flatMap((of) => of(cluster));
 }
 

@@ -1,5 +1,6 @@
 /** The handlers of all topics. A route without a handler does not compile. */
 
+import { rehearsalHandlers } from '../rehearsals/handlers.ts';
 import type { RouteName } from '../../api/endpoints.ts';
 import { alertHandlers } from '../alerts/handlers.ts';
 import { foreignHandlers } from '../applications/foreign.ts';
@@ -58,6 +59,7 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...sinkHandlers,
   ...foreignHandlers,
   ...applicationHandlers,
+  ...rehearsalHandlers,
   ...enterHandlers,
   ...joiningHandlers,
   ...revokeHandlers,

@@ -1,5 +1,6 @@
 /** The one list of what is wrong with the cluster. Each topic decides its own problems. */
 
+import { withoutCopies } from '../rehearsals/problems.ts';
 import { engineProblems, recordProblems, serverProblems } from '../../api/status/cluster-problems.ts';
 import type { FoundProblem } from '../../api/status/problem.ts';
 import type { Millis } from '../../model/ids.ts';
@@ -29,7 +30,10 @@ import { updateProblems } from '../updates/problems.ts';
 import { allVolumeProblems } from '../volumes/problems.ts';
 
 /** Causes come before their effects. It asks nobody, so it also works without a majority. */
-export function findProblems(
+export const findProblems = (context: ApiContext, state: ClusterState, health: ServerHealth, now: Millis) =>
+  withoutCopies(state, (real) => allProblems(context, real, health, now));
+
+function allProblems(
   { server, replica, figures, dispatcher, troubledHosts, monitor }: ApiContext,
   state: ClusterState,
   { servers, statuses, reason }: ServerHealth,

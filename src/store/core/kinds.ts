@@ -1,5 +1,6 @@
 /** One row for each kind of record. Its key, its codec and its place in the state follow from the row. */
 
+import { rehearsalSchema } from '../../model/rehearsal.ts';
 import type { z } from 'zod';
 import { type ActualLrp, actualLrpSchema } from '../../model/actual-lrp.ts';
 import { alertChannelSchema, alertMutesSchema, alertStateSchema } from '../../model/alert.ts';
@@ -125,6 +126,7 @@ export const recordKinds = {
     state: 'applications',
     touches: 'applications',
   },
+  rehearsal: { path: 'rehearsal/:name', schema: rehearsalSchema, state: 'rehearsals', touches: 'rehearsals' },
   alertChannel: {
     path: 'alert/channel/:name',
     schema: alertChannelSchema,

@@ -105,8 +105,8 @@ const groups: readonly (readonly [RegExp, string])[] = [
   [/^(plan|startUpdate):/, 'update:'],
   [/^createVolume:|^\w+:spec\.volumes\./, 'volume:'],
   [/^(add|change)Route:|^\w+:spec\.routes\./, 'route:'],
-  [/^setVolumeBackup:|^(listVolumeBackups|restoreVolume):(from\.(keys\.)?)?/, 'backup:'],
-  [/^(plan|apply)Application:/, 'application:'],
+  [/^(setVolumeBackup|setDrill):|^(listVolumeBackups|restoreVolume):(from\.(keys\.)?)?/, 'backup:'],
+  [/^((plan|apply)Application|(plan|start)Rehearsal):/, 'application:'],
 ];
 
 function fieldOf(route: string, path: readonly string[]): string {

@@ -1,5 +1,6 @@
 /** Serves the asks about backups, exports and imports. Work on one repository runs one job at a time. */
 
+import { copyVolumes, measure } from './copies.ts';
 import { packFrame } from '../../../api/cells/stream-frames.ts';
 import { type AskOf, type BackupAsk, heartbeatMs, type Listing } from '../../../api/volumes/backup-asks.ts';
 import { pause } from '../../../base/clock.ts';
@@ -92,6 +93,10 @@ export class BackupService implements StreamService<BackupAsk> {
             await cell.volumes.folders.complete(ask.set.id, { signal });
           return { lacks, owners: await this.#doubtOwners?.(cell.volumes.folders.pathOf(ask.set.id)) };
         });
+      case 'measure':
+        return measure(work, ask);
+      case 'copyVolumes':
+        return copyVolumes(work, ask);
       case 'export':
         return exportVolume(work, socket, ask);
     }

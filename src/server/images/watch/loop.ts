@@ -28,7 +28,7 @@ export const imageWatcher = leaderLoop({
   debounceMs: 200,
   maxDelayMs: 2_000,
   isNeeded: ({ watchedLrps, imageWatches }) => watchedLrps.size + imageWatches.size > 0,
-  wakesOn: ({ definitions }) => definitions,
+  wakesOn: ({ definitions, rehearsals }) => definitions || rehearsals,
   begin:
     (context, { call }) =>
     async () => {

@@ -1,4 +1,7 @@
 /** Begins the update to a newer image, through the same function as `skep update`. */
+import { definitionOf } from '../../../model/desired-lrp.ts';
+import { demandRehearsal } from '../../rehearsals/demand.ts';
+import { newImageSubject } from '../../rehearsals/subjects.ts';
 import { isAsleep } from '../../../api/lrps/autoscale-text.ts';
 import { type UpdateWish, updateWishSchema } from '../../../api/updates/update-shapes.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
@@ -83,6 +86,16 @@ async function begin(context: ApiContext, { lrp, watch }: Watched, call: Call): 
     return await refuse(
       `the new container would start without the data in ${folders.join(', ')}, a VOLUME of the image`,
     );
+  if (lrp.watchImage?.rehearse === true) {
+    const { state, name, text } = await demandRehearsal(context, call, {
+      application: lrp.domain,
+      purpose: 'watch',
+      key: `${lrp.guid} ${definitionOf(lrp)} ${newer.digest}`,
+      subject: () => newImageSubject(context, lrp, newer, call.signal),
+    });
+    if (state === 'going') return false;
+    if (state === 'failed') return await refuse(`it has not passed its rehearsal (skep rehearsal show ${name}): ${text}`);
+  }
   const wish = { ...(await policyOf(context, lrp, call.signal)), change: { image: newer.image } };
   // A job may have begun while the cells were asked.
   if (whyNotNow(context.replica.state, lrp) !== undefined) return false;

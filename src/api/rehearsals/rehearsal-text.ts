@@ -1,0 +1,6 @@
+/** Rehearsals in words, for servers and clients. */
+
+import type { Rehearsal } from '../../model/rehearsal.ts';
+
+export const rehearsalNoun = ({ purpose }: Pick<Rehearsal, 'purpose'>): string =>
+  purpose === 'drill' ? 'drill' : 'rehearsal';
