@@ -4,7 +4,6 @@
  * them.
  */
 
-import { compartmentOf, isLrp, rightsLeft, rightsOf } from './network-rights.ts';
 import type { CellRequestResult } from '../api/cells/cell-protocol.ts';
 import type { Clock } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
@@ -24,6 +23,7 @@ import type { Container, ContainerSpec } from './core/container.ts';
 import { withInternalIp } from './core/container-spec.ts';
 import { exposedRange, noPorts, portsInTurn, portsToExpose } from './core/exposed-ports.ts';
 import type { Links } from './links/links.ts';
+import { compartmentOf, isLrp, rightsLeft, rightsOf } from './network-rights.ts';
 import type { Runtime } from './runtime.ts';
 
 /** A container, and what the servers say about it. */

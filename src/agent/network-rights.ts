@@ -39,4 +39,3 @@ export function rightsLeft({ identity }: Container, last: Rights | undefined): R
   if (last !== undefined) return { egress: last.egress, mayReach: last.mayReach, resolver: last.resolver };
   return identity.isLimited === true ? { egress: [] } : {};
 }
-

@@ -3,7 +3,6 @@
  * it.
  */
 
-import { rehearsalRoutes } from './rehearsals/rehearsal-routes.ts';
 import { z } from 'zod';
 import { domainSchema } from '../model/cell.ts';
 import { brainSettingsSchema } from '../model/cell-spec.ts';
@@ -33,6 +32,7 @@ import { cellViewSchema, instanceViewSchema, lrpViewSchema, taskViewSchema } fro
 import { taskRoutes } from './lrps/task-routes.ts';
 import { historyQuerySchema, historySchema } from './metrics/history-shapes.ts';
 import { paths } from './paths.ts';
+import { rehearsalRoutes } from './rehearsals/rehearsal-routes.ts';
 import { addressRoutes } from './routes/address-routes.ts';
 import { edgeRoutes } from './routes/edge-routes.ts';
 import { httpsRoutes } from './routes/https-routes.ts';

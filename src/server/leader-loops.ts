@@ -1,12 +1,12 @@
 /** What the leader does beside the brain. The daemon and the simulation run every loop of this list. */
 
-import { rehearser } from './rehearsals/loop.ts';
 import { alerter } from './alerts/loop.ts';
 import { applier } from './applications/applier.ts';
 import { autoscaler } from './autoscale/loop.ts';
 import { callbackSender } from './callbacks/loop.ts';
 import { imageWatcher } from './images/watch/loop.ts';
 import type { LeaderLoop } from './leader-loop.ts';
+import { rehearser } from './rehearsals/loop.ts';
 import { certificateKeeper } from './routes/https/keeper.ts';
 import type { Issuing } from './routes/https/obtain.ts';
 import { scheduleRunner } from './schedules/loop.ts';

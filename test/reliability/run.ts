@@ -5,8 +5,6 @@
  * The rows of vm/ follow, on one host with a kernel of its own, and then those of engines/.
  */
 
-import { drillRow, playDrill } from './rehearsals/drill.ts';
-import { playRehearsal, rehearsalRow } from './rehearsals/migration.ts';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
@@ -33,6 +31,8 @@ import { clientNetwork, rig, rigFolder, rootOf, tryRig } from './hosts/rig.ts';
 import { currentRevision, watchStore } from './hosts/store-watch.ts';
 import { isolationRow, playIsolation } from './isolation/rows.ts';
 import { longRunRow, playLongRun } from './long-run.ts';
+import { drillRow, playDrill } from './rehearsals/drill.ts';
+import { playRehearsal, rehearsalRow } from './rehearsals/migration.ts';
 import { playRestic, resticRow } from './restic/rows.ts';
 import type { Lab } from './row.ts';
 import { rows, setUp } from './rows/all.ts';

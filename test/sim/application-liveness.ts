@@ -1,6 +1,5 @@
 /** What the leader's loops must have finished some time after the last fault. It reads the store, and no server's copy. */
 
-import { rehearsalProblems } from './rehearsal-work.ts';
 import type { Application, Revision } from '../../src/model/application-record.ts';
 import type { Definition } from '../../src/model/definition.ts';
 import type { ImageWatch } from '../../src/model/image-watch.ts';
@@ -18,6 +17,7 @@ import {
 } from '../../src/store/core/keys.ts';
 import type { Cluster } from './cluster.ts';
 import { laterFeed } from './images.ts';
+import { rehearsalProblems } from './rehearsal-work.ts';
 import { scheduleProblems } from './schedule-workload.ts';
 
 function read<T>({ store }: Cluster, key: string): T | undefined {

@@ -2,7 +2,7 @@
  * Operators who give work to the leader's loops. They apply and change the application `shop` with its routes, set the
  * secret of the LRP `reader`, move the CPU target of the LRP `busy`, and let Skep update the image of `feed`.
  */
-import { bringUpLab, rehearseLab } from './rehearsal-work.ts';
+
 import { routes } from '../../src/api/endpoints.ts';
 import { pause } from '../../src/base/clock.ts';
 import { intBetween } from '../../src/base/core/rng.ts';
@@ -14,6 +14,7 @@ import { desiredKey } from '../../src/store/core/keys.ts';
 import { hasFailedApply, hasFailedSecret } from './application-liveness.ts';
 import type { Client } from './client.ts';
 import { checkedPort, tcpCheck } from './images.ts';
+import { bringUpLab, rehearseLab } from './rehearsal-work.ts';
 
 const hosts = ['a', 'b', 'c', 'd'].map((name) => `${name}.shop.internal`);
 const size = { memoryMb: 64, diskMb: 100, stopGraceMs: 1_000 };

@@ -1,8 +1,9 @@
 /** The disk with a host's volumes. It outlives agents. Each call takes time, so an agent can die between any two. */
-import type { VolumeFiles } from '../../src/agent/volumes/backups/ports.ts';
-import { SkepError } from '../../src/base/core/errors.ts';
+
 import type { CellOptions } from '../../src/agent/cell.ts';
+import type { VolumeFiles } from '../../src/agent/volumes/backups/ports.ts';
 import type { VolumeFolders } from '../../src/agent/volumes/folders.ts';
+import { SkepError } from '../../src/base/core/errors.ts';
 import { intBetween, type Rng, seededRng } from '../../src/base/core/rng.ts';
 import { fakeCopier } from '../kit/volumes/fake-copier.ts';
 import {

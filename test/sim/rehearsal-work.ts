@@ -66,7 +66,9 @@ export function rehearsalProblems(cluster: Cluster): string[] {
   const keys = store.list(root).map(({ key }) => key.slice(root.length));
   const lost = ['data', 'log'].filter((name) => {
     const { volume, set } = labVolume(cluster, name);
-    return volume !== undefined && volume.isNew !== true && (volume.epoch !== 1 || set?.label.isComplete !== true);
+    return (
+      volume !== undefined && volume.isNew !== true && (volume.epoch !== 1 || set?.label.isComplete !== true)
+    );
   });
   const db = [...checker.desired.values()].find(({ guid }) => guid === 'lab_db');
   return [

@@ -1,13 +1,14 @@
 /** A rehearsal ends and leaves nothing, wherever its leader dies. The real application keeps all that it has. */
-import { desiredLrpSpecSchema } from '../../src/model/desired-lrp.ts';
-import type { ProcessGuid } from '../../src/model/ids.ts';
-import { operations } from '../../src/server/http/operations.ts';
-import { findProblems } from '../../src/server/status/problems.ts';
-import { desiredKey } from '../../src/store/core/keys.ts';
+
 import { expect, test } from 'vitest';
 import { messageOf } from '../../src/base/core/errors.ts';
 import { seededRng } from '../../src/base/core/rng.ts';
+import { desiredLrpSpecSchema } from '../../src/model/desired-lrp.ts';
+import type { ProcessGuid } from '../../src/model/ids.ts';
 import type { ApiContext, Call } from '../../src/server/context.ts';
+import { operations } from '../../src/server/http/operations.ts';
+import { findProblems } from '../../src/server/status/problems.ts';
+import { desiredKey } from '../../src/store/core/keys.ts';
 import { isLongRun } from '../kit/long-run.ts';
 import { bringUpLab, labVolume, rehearsalProblems, rehearsalsIn, rehearseLab } from './rehearsal-work.ts';
 import type { SimServer } from './server.ts';
@@ -25,10 +26,9 @@ async function labScene(canSnapshot: boolean) {
   cluster.calm();
   cluster.start();
   await stage.advance(5_000);
-  const [leader, follower] = cluster.servers.toSorted((a, b) => Number(b.isLeading) - Number(a.isLeading)) as [
-    SimServer,
-    SimServer,
-  ];
+  const [leader, follower] = cluster.servers.toSorted(
+    (a, b) => Number(b.isLeading) - Number(a.isLeading),
+  ) as [SimServer, SimServer];
   const ask = async (work: (context: ApiContext, call: Call) => Promise<unknown>): Promise<string> => {
     let answer = '';
     const call = { actor: 'operator', signal: new AbortController().signal };
@@ -58,23 +58,27 @@ async function labScene(canSnapshot: boolean) {
   return { stage, cluster, host, folders, leader, follower, ask, ended };
 }
 
-test.each([true, false])('the leader dies after each of its writes in turn (snapshots: %s)', async (canSnapshot) => {
-  const calm = await labScene(canSnapshot);
-  const before = calm.leader.writes;
-  expect(await calm.ask(rehearseLab('job'))).toBe('done');
-  expect((await calm.ended())?.result?.outcome).toBe('passed');
-  const writes = calm.leader.writes - before;
-  expect(writes).toBeGreaterThan(12);
-  // The two kinds of disk share the writes, and the long run gives each all of them.
-  for (let count = canSnapshot || isLongRun ? 1 : 2; count <= writes; count += isLongRun ? 1 : 2) {
-    const { leader, ask, ended } = await labScene(canSnapshot);
-    const { running } = leader;
-    leader.dieAfterWrites(count);
-    expect(await ask(rehearseLab('job'))).toBe('done');
-    expect((await ended())?.result?.outcome, `write ${count} of ${writes}`).toBe('passed');
-    if (count < writes - 2) expect(leader.running === running, `write ${count} did not kill it`).toBe(false);
-  }
-});
+test.each([true, false])(
+  'the leader dies after each of its writes in turn (snapshots: %s)',
+  async (canSnapshot) => {
+    const calm = await labScene(canSnapshot);
+    const before = calm.leader.writes;
+    expect(await calm.ask(rehearseLab('job'))).toBe('done');
+    expect((await calm.ended())?.result?.outcome).toBe('passed');
+    const writes = calm.leader.writes - before;
+    expect(writes).toBeGreaterThan(12);
+    // The two kinds of disk share the writes, and the long run gives each all of them.
+    for (let count = canSnapshot || isLongRun ? 1 : 2; count <= writes; count += isLongRun ? 1 : 2) {
+      const { leader, ask, ended } = await labScene(canSnapshot);
+      const { running } = leader;
+      leader.dieAfterWrites(count);
+      expect(await ask(rehearseLab('job'))).toBe('done');
+      expect((await ended())?.result?.outcome, `write ${count} of ${writes}`).toBe('passed');
+      if (count < writes - 2)
+        expect(leader.running === running, `write ${count} did not kill it`).toBe(false);
+    }
+  },
+);
 
 test('the server that stores the new secret dies after each of its writes in turn', async () => {
   for (const count of [1, 2]) {
@@ -84,7 +88,10 @@ test('the server that stores the new secret dies after each of its writes in tur
     const call = { actor: 'operator', signal: new AbortController().signal };
     void rehearseLab('job')(running?.api as ApiContext, call).catch(() => undefined);
     await stage.until(() => follower.running !== running, 10_000);
-    expect((await ended())?.result).toMatchObject({ outcome: 'failed', text: 'it was still preparing after 3 min' });
+    expect((await ended())?.result).toMatchObject({
+      outcome: 'failed',
+      text: 'it was still preparing after 3 min',
+    });
   }
 });
 
@@ -95,11 +102,15 @@ test('a copy that is kept has the data, sends no alert although it has failed, a
   const [kept] = rehearsalsIn(cluster);
   expect(kept).toMatchObject({ phase: 'kept', result: { outcome: 'failed' } });
   expect(kept?.services.map(({ state }) => state)).toEqual(['done', 'failed']);
-  const copy = [...folders.sets.values()].find(({ label }) => label.domain === kept?.name && label.name === 'data');
+  const copy = [...folders.sets.values()].find(
+    ({ label }) => label.domain === kept?.name && label.name === 'data',
+  );
   expect(copy?.files.get('rows')).toBe('real');
   copy?.files.set('rows', 'migrated');
   const context = follower.running?.api as ApiContext;
-  expect(findProblems(context, context.replica.state, { servers: [], statuses: undefined, reason: '' }, stage.now)).toEqual([]);
+  expect(
+    findProblems(context, context.replica.state, { servers: [], statuses: undefined, reason: '' }, stage.now),
+  ).toEqual([]);
   await ended();
 });
 
@@ -110,7 +121,7 @@ test('a rehearsal that does not fit on the disk is refused, and one that fills i
   expect(await ask(rehearseLab('job'))).toMatch(/^the copy does not fit: it needs .* on c1/);
   expect(rehearsalsIn(cluster)).toEqual([]);
   folders.state.freeBytes = freeBytes;
-  await ask(rehearseLab('endless-job', 3_600_000));
+  await ask(rehearseLab('long-job', 3_600_000));
   await stage.advance(20_000);
   folders.state.freeBytes = 2 ** 27;
   expect((await ended())?.result?.text).toMatch(/^the disk of c1 is almost full/);
@@ -141,7 +152,9 @@ test('what somebody has put in the place of a part of the copy stays', async () 
   await must((context, call) => operations.createVolume(context, { params, body: {} }, call));
   const body = desiredLrpSpecSchema.parse({ guid, domain, image: 'web' });
   await must((context, call) => operations.desireLrp(context, { body }, call));
-  await must((context, call) => operations.endRehearsal(context, { params: { name: 'lab', id: domain } }, call));
+  await must((context, call) =>
+    operations.endRehearsal(context, { params: { name: 'lab', id: domain } }, call),
+  );
   await stage.advance(20_000);
   expect(rehearsalsIn(cluster)[0]).toMatchObject({ phase: 'over', result: { outcome: 'passed' } });
   const left = rehearsalProblems(cluster).map((text) => text.replace(domain, 'COPY'));

@@ -127,7 +127,8 @@ export class ImageVolumes {
     const { runtime, volumes, logs, signal, clock } = this.#options.cell();
     if (logs !== undefined) await logs.beforeRemove(id);
     const container = this.#options.imageFiles && (await runtime.inspect(id, { signal }));
-    if (container?.imageVolumes === undefined || container.identity.isCopy) return await runtime.remove(id, { signal });
+    if (container?.imageVolumes === undefined || container.identity.isCopy)
+      return await runtime.remove(id, { signal });
     this.saw(container);
     await this.#save();
     await runtime.remove(id, { signal, keepsVolumes: true });

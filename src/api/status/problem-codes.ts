@@ -186,7 +186,10 @@ const kinds = {
     means: 'a later image has written to it than the restored store knows, so the earlier one does not start',
   },
   'volume.backup': { ...volumeError, means: 'its last backup failed' },
-  'volume.drill': { ...volumeError, means: 'the last drill of its backups failed. It ends with the next that passes' },
+  'volume.drill': {
+    ...volumeError,
+    means: 'the last drill of its backups failed. It ends with the next that passes',
+  },
   'volume.backup-late': {
     ...volumeWarning,
     means: 'its backup is an hour late, or six hours if it has begun',

@@ -41,7 +41,9 @@ export function backupLine({ backup, drill, lastDrill }: Volume, now: number): s
     ...(before ? [`before: ${before}`] : []),
     ...(after ? [`after: ${after}`] : []),
     ...(drill ? [`drills ${drill.schedule} (${drill.timeZone})`] : []),
-    ...(lastDrill ? [`a drill ${lastDrill.hasPassed ? 'passed' : 'failed'} ${roughSpan(now - lastDrill.at)} ago`] : []),
+    ...(lastDrill
+      ? [`a drill ${lastDrill.hasPassed ? 'passed' : 'failed'} ${roughSpan(now - lastDrill.at)} ago`]
+      : []),
   ].join('; ');
 }
 

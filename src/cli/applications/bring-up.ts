@@ -1,7 +1,5 @@
 /** Builds, plans and applies what `skep up` has read. */
 
-import { escapeText } from '../core/escape.ts';
-import { type RehearseFlags, rehearseWish } from '../rehearsals/rehearse.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Reading } from '../../compose/read/reading.ts';
 import { some } from '../../compose/translate/spot.ts';
@@ -11,7 +9,9 @@ import type { CellId } from '../../model/ids.ts';
 import { fullImageName } from '../../model/image-name.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 import type { Cli } from '../cli.ts';
+import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
+import { type RehearseFlags, rehearseWish } from '../rehearsals/rehearse.ts';
 import { type ApplyFlags, type Besides, planAndApply } from './apply.ts';
 import { dueBackups, setBackups, withBackups } from './backups.ts';
 import { buildImages } from './build.ts';

@@ -1,8 +1,9 @@
 /** `skep up`: runs what Compose files describe. */
-import { SkepError } from '../../base/core/errors.ts';
-import { parseDurationMs } from '../core/quantity.ts';
+
 import { Command, Option } from 'commander';
+import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, runCli } from '../cli.ts';
+import { parseDurationMs } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { collect } from '../lrps/spec-flags.ts';
@@ -57,8 +58,10 @@ export function upCommand(host: Host): Command {
         .preset('1h')
         .argParser((text) => parseWithin('--keep', text, '7d')),
     )
-    .option('--pause-limit <time>', 'with --rehearse: fail rather than pause for longer (default: 15s)', (text) =>
-      parseWithin('--pause-limit', text, '1h'),
+    .option(
+      '--pause-limit <time>',
+      'with --rehearse: fail rather than pause for longer (default: 15s)',
+      (text) => parseWithin('--pause-limit', text, '1h'),
     )
     .option('--message <text>', 'a note for the history')
     .option('--refill <volume>', 'replace the data of this volume by its directory; may be repeated', collect)
@@ -108,7 +111,10 @@ function refuseMix({ rehearse, keep, pauseLimit, takeOver, adopt, refill, check 
   if (rehearse !== true && (keep ?? pauseLimit) !== undefined)
     throw new SkepError('InvalidRequest', '--keep and --pause-limit need --rehearse');
   if (rehearse === true && (takeOver ?? adopt ?? refill ?? check) !== undefined)
-    throw new SkepError('InvalidRequest', '--rehearse does not go with --take-over, --adopt, --refill or --check');
+    throw new SkepError(
+      'InvalidRequest',
+      '--rehearse does not go with --take-over, --adopt, --refill or --check',
+    );
 }
 
 async function up(cli: Cli, flags: Flags): Promise<number> {

@@ -34,11 +34,16 @@ export function withWatchResets(command: Command): Command {
 /** The setting with what the flags change. Undefined: they name nothing. Null: none from now on. */
 export function watchImageOf(flags: WatchFlags, before?: WatchImage): WatchImage | null | undefined {
   const { watchImage, watchImageEvery, autoUpdate = before?.autoUpdate, timeZone } = flags;
-  const hasOptions = Boolean(watchImageEvery ?? timeZone ?? flags.rehearseImage) || typeof flags.autoUpdate === 'string';
+  const hasOptions =
+    Boolean(watchImageEvery ?? timeZone ?? flags.rehearseImage) || typeof flags.autoUpdate === 'string';
   if (watchImage === false && hasOptions)
     throw new SkepError('InvalidRequest', '--no-watch-image takes no options', { field: '--no-watch-image' });
   if (watchImage === false) return null;
-  if (watchImage === undefined && !hasOptions && ((flags.autoUpdate ?? flags.rehearseImage) === undefined || before === undefined))
+  if (
+    watchImage === undefined &&
+    !hasOptions &&
+    ((flags.autoUpdate ?? flags.rehearseImage) === undefined || before === undefined)
+  )
     return undefined;
   const everyMs = watchImageEvery ?? before?.everyMs;
   if (autoUpdate === undefined || autoUpdate === false) {

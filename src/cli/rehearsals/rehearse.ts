@@ -41,7 +41,9 @@ export function rehearseWish(cli: Cli, name: string, wish: Wish, flags: Rehearse
 
 /** Returns the exit status. */
 export async function rehearse(cli: Cli, flags: RehearseFlags, calls: Calls): Promise<number> {
-  const plan = await whileAnswering(cli, 'Measuring the volumes', ({ signal }) => calls.plan({ signal, deadlineMs }));
+  const plan = await whileAnswering(cli, 'Measuring the volumes', ({ signal }) =>
+    calls.plan({ signal, deadlineMs }),
+  );
   const lines = planLines(plan).map(escapeText);
   if (flags.plan === true) {
     if (isData(cli)) await printData(cli, plan);
@@ -95,6 +97,11 @@ export async function printReport(cli: Cli, rehearsal: Rehearsal): Promise<void>
   if (phase !== 'kept') return;
   const { guid = 'LRP' } = services.find(({ state, goal }) => state === 'done' && goal !== 'completed') ?? {};
   cli.note(`The copy stays until ${timeText(cli, since + keepMs)}:`);
-  for (const command of [`exec -it ${guid} sh`, `forward ${guid} PORT`, `logs --app ${name}`, `rehearsal rm ${name}`])
+  for (const command of [
+    `exec -it ${guid} sh`,
+    `forward ${guid} PORT`,
+    `logs --app ${name}`,
+    `rehearsal rm ${name}`,
+  ])
     cli.note(`  skep ${command}`);
 }

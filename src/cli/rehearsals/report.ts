@@ -20,7 +20,8 @@ export function planLines(plan: RehearsalPlan): string[] {
   return [
     `A copy of ${application} runs, and reaches only its own services:`,
     ...services.map(
-      ({ name, image, instances }) => `  service ${name}: ${image}${instances > 1 ? `, ${instances} instances` : ''}`,
+      ({ name, image, instances }) =>
+        `  service ${name}: ${image}${instances > 1 ? `, ${instances} instances` : ''}`,
     ),
     ...volumes.map((one) => `  volume ${one.name}: ${sourceText(one)}`),
     ...room.map(({ cellId, neededBytes, freeBytes }) => {
@@ -80,6 +81,8 @@ export function reportLines(rehearsal: Rehearsal): string[] {
       log.length === 0 ? [] : ['', `The last lines of ${own}:`, ...log.map((line) => `  ${line}`), ''],
     ),
     ...notes.map((note) => `Note: ${note}.`),
-    result === undefined ? `${what} is in progress.` : `${what} ${outcomeWords[result.outcome]}: ${result.text}`,
+    result === undefined
+      ? `${what} is in progress.`
+      : `${what} ${outcomeWords[result.outcome]}: ${result.text}`,
   ];
 }

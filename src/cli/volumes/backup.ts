@@ -1,6 +1,5 @@
 /** `skep volume backup` and `skep volume backups`. */
 
-import { drill } from './drill.ts';
 import { Command } from 'commander';
 import type { RouteOutput } from '../../api/endpoints.ts';
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
@@ -30,6 +29,7 @@ import {
   withKeyFlags,
   withSourceFlags,
 } from './backup-flags.ts';
+import { drill } from './drill.ts';
 import { findVolume, parseVolume, volumeArgument } from './find.ts';
 import { isDone, timeText } from './new-data.ts';
 

@@ -1,6 +1,5 @@
 /** The handlers of all topics. A route without a handler does not compile. */
 
-import { rehearsalHandlers } from '../rehearsals/handlers.ts';
 import type { RouteName } from '../../api/endpoints.ts';
 import { alertHandlers } from '../alerts/handlers.ts';
 import { foreignHandlers } from '../applications/foreign.ts';
@@ -28,6 +27,7 @@ import { metricHandlers } from '../metrics/history.ts';
 import { newerRecordHandlers } from '../quorum/newer-records.ts';
 import { serverHandlers } from '../quorum/servers.ts';
 import { storeHandlers } from '../quorum/store.ts';
+import { rehearsalHandlers } from '../rehearsals/handlers.ts';
 import { addressHandlers } from '../routes/address-handlers.ts';
 import { routeHandlers } from '../routes/handlers.ts';
 import { httpsHandlers } from '../routes/https/handlers.ts';

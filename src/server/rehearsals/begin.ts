@@ -44,14 +44,17 @@ export async function beginRehearsal(
   const keys = [...fresh, ...draft.secrets.map(secretKey), { unique: 'rehearsals' }];
   const hold = { text: 'its data is being copied', since: now };
   const { revision } = await write(context, call, keys, (records) => {
-    if (records.some(Boolean)) throw new SkepError('Busy', `the name ${name} is taken`, { hint: 'try again' });
+    if (records.some(Boolean))
+      throw new SkepError('Busy', `the name ${name} is taken`, { hint: 'try again' });
     refuseMore(replica.state, plan.application);
     refusePastLimit('volume', replica.state.volumes.all.size, volumes.length);
     const message = `the ${rehearsalNoun(rehearsal)} ${name} has begun`;
     const puts = [
       put(key, rehearsal),
       { key: copyRevisionKey(rehearsal), value: encode('revision', draft.revision) },
-      ...volumes.map(({ record, copied }) => put(volumeKey(record), copied.from ? { ...record, hold } : record)),
+      ...volumes.map(({ record, copied }) =>
+        put(volumeKey(record), copied.from ? { ...record, hold } : record),
+      ),
       journal(context, call, { type: 'rehearsal.started', subject: plan.application, message }),
     ];
     return { puts, result: undefined };

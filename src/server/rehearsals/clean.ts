@@ -3,8 +3,8 @@
 import { SkepError } from '../../base/core/errors.ts';
 import { removeLrp } from '../../model/desired-lrp.ts';
 import { type Rehearsal, rehearsalLimits } from '../../model/rehearsal.ts';
-import type { Put } from '../../store/core/records.ts';
 import { backupKeysKey, desiredKey, discardKey, volumeKey } from '../../store/core/keys.ts';
+import type { Put } from '../../store/core/records.ts';
 import { secretOf } from '../../store/core/secrets.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf } from '../../store/core/volumes.ts';
@@ -23,9 +23,17 @@ const reportMs = 30 * 86_400_000;
 export async function removeCopy(context: ApiContext, call: Call, rehearsal: Rehearsal): Promise<void> {
   const now = context.clock.now();
   const state = await latestState(context, call.signal);
-  const lrps = rehearsal.services.flatMap(({ guid }) => ownCopy(state.desired.get(guid)?.value, rehearsal) ?? []);
+  const lrps = rehearsal.services.flatMap(
+    ({ guid }) => ownCopy(state.desired.get(guid)?.value, rehearsal) ?? [],
+  );
   const living = lrps.filter(({ removedAt }) => removedAt === undefined);
-  if (living.length > 0) return await stop(context, call, rehearsal, living.map(({ guid }) => desiredKey(guid)));
+  if (living.length > 0)
+    return await stop(
+      context,
+      call,
+      rehearsal,
+      living.map(({ guid }) => desiredKey(guid)),
+    );
   const mayRun = lrps.some(({ guid }) =>
     [...(state.actual.get(guid)?.values() ?? [])].some(({ ordinary }) => ordinary !== undefined),
   );
@@ -70,7 +78,12 @@ async function removeSecrets(context: ApiContext, call: Call, rehearsal: Rehears
   return notes;
 }
 
-async function removeVolumes(context: ApiContext, call: Call, rehearsal: Rehearsal, notes: readonly string[]) {
+async function removeVolumes(
+  context: ApiContext,
+  call: Call,
+  rehearsal: Rehearsal,
+  notes: readonly string[],
+) {
   const at = context.clock.now();
   await changeRehearsal(
     context,
@@ -93,7 +106,11 @@ async function removeVolumes(context: ApiContext, call: Call, rehearsal: Rehears
         deletes.push(volumeKey(volume), backupKeysKey('backup', volume));
       }
       const volumes = stored.volumes.map(({ set: _set, ...one }) => one);
-      return { next: { ...stored, phase: 'over', since: at, volumes, notes: [...stored.notes, ...left] }, puts, deletes };
+      return {
+        next: { ...stored, phase: 'over', since: at, volumes, notes: [...stored.notes, ...left] },
+        puts,
+        deletes,
+      };
     },
     rehearsal.volumes.map(({ name }) => volumeKey({ domain: rehearsal.name, name })),
   );
@@ -102,8 +119,8 @@ async function removeVolumes(context: ApiContext, call: Call, rehearsal: Rehears
 /** Each purpose has a count of its own, so many drills push out no result that an update waits for. */
 function oldReports(state: ClusterState, now: number): Rehearsal[] {
   const over = rehearsalsOf(state).filter(({ phase }) => phase === 'over');
-  return [...Map.groupBy(over, ({ application, purpose }) => `${application} ${purpose}`).values()].flatMap((own) =>
-    own.filter(({ since }, place) => place >= rehearsalLimits.reports || now - since > reportMs),
+  return [...Map.groupBy(over, ({ application, purpose }) => `${application} ${purpose}`).values()].flatMap(
+    (own) => own.filter(({ since }, place) => place >= rehearsalLimits.reports || now - since > reportMs),
   );
 }
 

@@ -33,8 +33,7 @@ export const mayPass = (error: unknown): boolean => !(error instanceof SkepError
 export const isTermOver = (call: Call, error: unknown): boolean =>
   call.signal.aborted || (error instanceof SkepError && error.code === 'Fenced');
 
-export const refusalText = (error: unknown): string =>
-  clipReason(`it cannot begin: ${messageOf(error)}`);
+export const refusalText = (error: unknown): string => clipReason(`it cannot begin: ${messageOf(error)}`);
 
 /** Call it in each pass. It begins the rehearsal of a new key. A refusal counts as a failure, and is stored too. */
 export async function demandRehearsal(context: ApiContext, call: Call, demand: Demand): Promise<Verdict> {
@@ -47,7 +46,9 @@ export async function demandRehearsal(context: ApiContext, call: Call, demand: D
     const subject = await ('wish' in demand
       ? wishedSubject(context, application, demand.wish, call)
       : demand.subject());
-    return verdictOf(await beginRehearsal(context, call, await planFor(context, subject, call), { purpose, key }));
+    return verdictOf(
+      await beginRehearsal(context, call, await planFor(context, subject, call), { purpose, key }),
+    );
   } catch (error) {
     if (isTermOver(call, error)) throw error;
     if (mayPass(error)) return { state: 'going', text: `the rehearsal waits: ${messageOf(error)}` };
@@ -56,19 +57,43 @@ export async function demandRehearsal(context: ApiContext, call: Call, demand: D
 }
 
 function verdictOf({ name, phase, result }: Rehearsal): Verdict {
-  if (phase !== 'over' || result === undefined) return { state: 'going', name, text: `${name} is in progress` };
+  if (phase !== 'over' || result === undefined)
+    return { state: 'going', name, text: `${name} is in progress` };
   return { state: result.outcome === 'passed' ? 'passed' : 'failed', name, text: result.text };
 }
 
-async function storeRefusal(context: ApiContext, call: Call, { application, purpose, key }: Demand, text: string) {
+async function storeRefusal(
+  context: ApiContext,
+  call: Call,
+  { application, purpose, key }: Demand,
+  text: string,
+) {
   const at = context.clock.now();
-  const names = { name: drawnName(context, application), id: randomName(context.rng), application, purpose, key };
+  const names = {
+    name: drawnName(context, application),
+    id: randomName(context.rng),
+    application,
+    purpose,
+    key,
+  };
   const none = { pauseLimitMs: 0, volumes: [], secrets: [], services: [], notes: [] };
   const result = { outcome: 'failed', at, text } as const;
-  const refused: Rehearsal = { v: 1, ...names, by: call.actor, at, phase: 'over', since: at, ...none, result };
+  const refused: Rehearsal = {
+    v: 1,
+    ...names,
+    by: call.actor,
+    at,
+    phase: 'over',
+    since: at,
+    ...none,
+    result,
+  };
   await write(context, call, [rehearsalKey(refused)], ([record]) => {
     if (record !== undefined) throw new SkepError('Busy', `the name ${refused.name} is taken`);
-    return { puts: [put(rehearsalKey(refused), refused), resultLine(context, call, refused)], result: undefined };
+    return {
+      puts: [put(rehearsalKey(refused), refused), resultLine(context, call, refused)],
+      result: undefined,
+    };
   });
   return refused;
 }

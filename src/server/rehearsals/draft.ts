@@ -42,7 +42,8 @@ export function draftOf(subject: Subject, name: string): Draft {
         volumeOf(subject.state, { domain: subject.application, name: volume })?.driver !== undefined,
       lacks: (what) => void lacks.add(what),
     });
-    for (const path of foldersOutside(subject, real.lrp)) lacks.add(`its data in ${path}, which is in no volume`);
+    for (const path of foldersOutside(subject, real.lrp))
+      lacks.add(`its data in ${path}, which is in no volume`);
     if (real.schedules !== undefined) lacks.add('its schedules');
     if (lacks.size > 0) notes.push(`${real.name} runs without ${[...lacks].join(', and without ')}`);
     const lrp = asOneShot(subject, real, withOwnSecrets(subject, copy, secrets));
@@ -77,7 +78,12 @@ export function draftOf(subject: Subject, name: string): Draft {
   };
 }
 
-const goalOf = ({ completes, healthcheck, checks, readinessChecks }: DesiredLrpSpec): RehearsedService['goal'] =>
+const goalOf = ({
+  completes,
+  healthcheck,
+  checks,
+  readinessChecks,
+}: DesiredLrpSpec): RehearsedService['goal'] =>
   completes === 'must'
     ? 'completed'
     : healthcheck !== undefined || checks.length + readinessChecks.length > 0
@@ -144,7 +150,11 @@ function foldersOutside({ state }: Subject, { guid }: DesiredLrpSpec): string[] 
 }
 
 /** An LRP with an instance on every cell gets the volumes of one cell. */
-function volumesFor({ state, application: domain, drilled }: Subject, real: DesiredLrpSpec, copy: DesiredLrpSpec) {
+function volumesFor(
+  { state, application: domain, drilled }: Subject,
+  real: DesiredLrpSpec,
+  copy: DesiredLrpSpec,
+) {
   const cellId = drilled?.home ?? state.desired.get(real.guid)?.value.cells?.find((one) => one !== null);
   return Array.from({ length: copy.instances }, (_, index) => index).flatMap((index) =>
     volumesOf(copy, { index }).map(({ name, mount }) => {

@@ -48,7 +48,12 @@ export async function beginDrill(context: ApiContext, call: Call, volume: Volume
 }
 
 /** A drill that cannot begin has failed: nobody knows that the backup works. */
-export async function beginDueDrill(context: ApiContext, call: Call, volume: Volume, at: number): Promise<void> {
+export async function beginDueDrill(
+  context: ApiContext,
+  call: Call,
+  volume: Volume,
+  at: number,
+): Promise<void> {
   try {
     await beginDrill(context, call, volume);
   } catch (error) {

@@ -8,8 +8,8 @@ import type { CellId } from '../../model/ids.ts';
 import type { CopiedVolume, DataSource, Rehearsal } from '../../model/rehearsal.ts';
 import { switchData, type Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
-import type { Put } from '../../store/core/records.ts';
 import { discardKey, volumeKey } from '../../store/core/keys.ts';
+import type { Put } from '../../store/core/records.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { askAboutBackups, storedRepository } from '../volumes/backups/repository.ts';
@@ -45,7 +45,8 @@ export const unfinishedSet = ({ id: volumeId, from, set: id }: CopiedVolume, at:
 export async function fillVolumes(context: ApiContext, call: Call, seen: Rehearsal): Promise<void> {
   const rehearsal = await changeRehearsal(context, call, seen, (stored) => {
     const tries = (stored.tries ?? 0) + 1;
-    if (tries > triesMax) throw new SkepError('Unavailable', `the leader changed ${triesMax} times meanwhile`);
+    if (tries > triesMax)
+      throw new SkepError('Unavailable', `the leader changed ${triesMax} times meanwhile`);
     return { next: { ...stored, tries } };
   });
   const work = { context, call, rehearsal };
@@ -53,7 +54,8 @@ export async function fillVolumes(context: ApiContext, call: Call, seen: Rehears
   for (const one of open.filter(({ from }) => from.how === 'backup'))
     await fill(work, one.from.cellId, [one], fetchBackups);
   const live = open.filter(({ from }) => from.how !== 'backup');
-  for (const [cellId, some] of Map.groupBy(live, ({ from }) => from.cellId)) await fill(work, cellId, some, copy);
+  for (const [cellId, some] of Map.groupBy(live, ({ from }) => from.cellId))
+    await fill(work, cellId, some, copy);
   await changeRehearsal(context, call, rehearsal, (stored) => ({
     next: { ...stored, phase: 'starting', since: context.clock.now() },
   }));
@@ -129,7 +131,12 @@ async function copy(work: Work, cellId: CellId, some: readonly Filling[]): Promi
     throw new SkepError('ResourceConflict', `volume ${volumeText(real)} has moved meanwhile`);
   });
   const ask = { action: 'copyVolumes', copies, pauseLimitMs: rehearsal.pauseLimitMs } as const;
-  const { pauseMs, snapshots } = await askAboutBackups({ context, signal: call.signal }, cellId, ask, copiedSchema);
+  const { pauseMs, snapshots } = await askAboutBackups(
+    { context, signal: call.signal },
+    cellId,
+    ask,
+    copiedSchema,
+  );
   return some.map((one) => ({
     ...one,
     pauseMs,
@@ -144,10 +151,17 @@ async function fetchBackups(work: Work, cellId: CellId, some: readonly Filling[]
   for (const one of some) {
     const real = realVolume(work, one.from);
     const { last } = real.backup ?? {};
-    if (last === undefined) throw new SkepError('ResourceNotFound', `volume ${volumeText(real)} has no backup`);
+    if (last === undefined)
+      throw new SkepError('ResourceNotFound', `volume ${volumeText(real)} has no backup`);
     const repository = await storedRepository(context, 'backup', real, call.signal);
     const joined = joinedFolders(context.replica.state, real);
-    const ask = { action: 'fetchBackup', set: setOf(rehearsal, one), repository, backupId: last.id, joined } as const;
+    const ask = {
+      action: 'fetchBackup',
+      set: setOf(rehearsal, one),
+      repository,
+      backupId: last.id,
+      joined,
+    } as const;
     const { lacks } = await askAboutBackups({ context, signal: call.signal }, cellId, ask, lacksSchema).catch(
       (cause: unknown) => {
         if (!(cause instanceof SkepError) || call.signal.aborted) throw cause;

@@ -56,7 +56,10 @@ const endRehearsal: Handler<'endRehearsal'> = async (context, { params }, call) 
     const rehearsal = existing(await latestState(context, call.signal), params);
     if (rehearsal.phase === 'removing' || rehearsal.phase === 'over') return rehearsal;
     try {
-      return await conclude(context, call, rehearsal, { outcome: 'cancelled', text: `${call.actor} ended it` });
+      return await conclude(context, call, rehearsal, {
+        outcome: 'cancelled',
+        text: `${call.actor} ended it`,
+      });
     } catch (error) {
       if (call.signal.aborted || !(error instanceof SkepError) || error.code !== 'Cancelled') throw error;
     }
@@ -84,7 +87,10 @@ const setDrill: Handler<'setDrill'> = async (context, { params, body: { schedule
     nextAt = nextRun(drill, since);
     return nextAt === undefined ? volume : { ...volume, drill };
   };
-  const line = { type: 'volume.changed', message: clipReason(`its drills have the schedule ${schedule}`) } as const;
+  const line = {
+    type: 'volume.changed',
+    message: clipReason(`its drills have the schedule ${schedule}`),
+  } as const;
   await changeVolumes(context, call, [params], { change, line });
   return { nextAt };
 };

@@ -3,15 +3,15 @@
  * alone, so the next leader continues where this one died.
  */
 
-import { spanOf } from '../../base/core/words.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { spanOf } from '../../base/core/words.ts';
 import type { Revision } from '../../model/application-record.ts';
 import type { Rehearsal } from '../../model/rehearsal.ts';
+import { decode } from '../../store/core/codec.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { Versioned } from '../../store/core/versioned.ts';
 import type { ApiContext } from '../context.ts';
 import { leaderLoop, type Term } from '../leader-loop.ts';
-import { decode } from '../../store/core/codec.ts';
 import { forgetOldReports, removeCopy } from './clean.ts';
 import { isTermOver, mayPass } from './demand.ts';
 import { beginDueDrill, nextDrill } from './drills.ts';
@@ -99,15 +99,18 @@ class Driver {
     const now = context.clock.now();
     if (phase === 'removing' || phase === 'over') return await removeCopy(context, call, rehearsal);
     const full = fullCell(context.replica.state, rehearsal);
-    const giveUp = (text: string) => conclude(context, call, rehearsal, { outcome: 'failed', text }, { mayKeep: false });
-    if (full !== undefined) return await giveUp(`the disk of ${full} is almost full, and the real services need it`);
+    const giveUp = (text: string) =>
+      conclude(context, call, rehearsal, { outcome: 'failed', text }, { mayKeep: false });
+    if (full !== undefined)
+      return await giveUp(`the disk of ${full} is almost full, and the real services need it`);
     if (phase === 'kept') {
       if (now < since + keepMs) return undefined;
       return await changeRehearsal(context, call, rehearsal, (stored) => ({
         next: { ...stored, phase: 'removing', since: now },
       }));
     }
-    if (now - since > deadlineMs[phase]) return await giveUp(`it was still ${phase} after ${spanOf(deadlineMs[phase])}`);
+    if (now - since > deadlineMs[phase])
+      return await giveUp(`it was still ${phase} after ${spanOf(deadlineMs[phase])}`);
     switch (phase) {
       case 'preparing':
         return undefined;
@@ -123,9 +126,12 @@ class Driver {
   async #revisionOf(rehearsal: Rehearsal): Promise<Revision> {
     const known = this.#revisions.get(rehearsal.id);
     if (known !== undefined) return known;
-    const { records } = await this.#context.bbs.read([copyRevisionKey(rehearsal)], { signal: this.#term.call.signal });
+    const { records } = await this.#context.bbs.read([copyRevisionKey(rehearsal)], {
+      signal: this.#term.call.signal,
+    });
     const decoded = records[0] && decode('revision', records[0].value);
-    if (decoded?.ok !== true) throw new SkepError('ResourceNotFound', 'the record of its services cannot be read');
+    if (decoded?.ok !== true)
+      throw new SkepError('ResourceNotFound', 'the record of its services cannot be read');
     this.#revisions.set(rehearsal.id, decoded.value);
     return decoded.value;
   }

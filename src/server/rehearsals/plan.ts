@@ -2,10 +2,10 @@
 
 import type { RehearsalPlan } from '../../api/rehearsals/rehearsal-routes.ts';
 import { measuredSchema } from '../../api/volumes/backup-asks.ts';
+import { sizeText } from '../../api/volumes/volume-text.ts';
 import { withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
-import { sizeText } from '../../api/volumes/volume-text.ts';
 import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import { desireLrp } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -58,7 +58,9 @@ function refuseCluster(state: ClusterState, { revision }: Draft): void {
   throw new SkepError(
     'InvalidStateTransition',
     'no host has service addresses, so Skep cannot keep a copy away from the real services',
-    { hint: 'a host needs Docker and an IPv4 address other than 127.0.0.1. To see what it lacks: skep doctor' },
+    {
+      hint: 'a host needs Docker and an IPv4 address other than 127.0.0.1. To see what it lacks: skep doctor',
+    },
   );
 }
 
@@ -74,7 +76,10 @@ export async function planFor(
   refuseMore(replica.state, application);
   const draft = draftOf(subject, drawnName(context, application));
   if (draft.services.length === 0 && subject.drilled === undefined)
-    throw new SkepError('InvalidRequest', `no service of ${application} would run, so there is nothing to try`);
+    throw new SkepError(
+      'InvalidRequest',
+      `no service of ${application} would run, so there is nothing to try`,
+    );
   refuseCluster(replica.state, draft);
   const real = [...new Set([...draft.volumes.values()].flatMap((one) => one ?? []))];
   const byCell = Map.groupBy(real, (one) => homeWithData(replica.state, one));
@@ -97,10 +102,16 @@ export async function planFor(
     .find((all) => all.length > 0);
   const plan = {
     application,
-    services: draft.revision.services.map(({ name, lrp: { image, instances } }) => ({ name, image, instances })),
+    services: draft.revision.services.map(({ name, lrp: { image, instances } }) => ({
+      name,
+      image,
+      instances,
+    })),
     volumes: volumes.map(({ copied: { name, from } }) => ({ name, from })),
     room: measured.map(({ room }) => room),
-    pauses: [...new Set(copied.flatMap((one) => mountersOf(replica.state, one).map(({ guid }) => guid)))].sort(),
+    pauses: [
+      ...new Set(copied.flatMap((one) => mountersOf(replica.state, one).map(({ guid }) => guid))),
+    ].sort(),
     pauseLimitMs,
     lastPauseMs: pauses && Math.max(...pauses),
     notes: [...draft.notes],
@@ -119,15 +130,23 @@ async function measure(
   const backupOf = (volume: Volume) => drilled && volume.backup?.last;
   const live = volumes.filter((one) => backupOf(one) === undefined);
   const late = () =>
-    new SkepError('Timeout', `cell ${cellId} did not measure the volumes within ${measureDeadlineMs / 1_000} s`);
+    new SkepError(
+      'Timeout',
+      `cell ${cellId} did not measure the volumes within ${measureDeadlineMs / 1_000} s`,
+    );
   const ask = { action: 'measure', volumes: live.map(namesOf) } as const;
-  const { sets, freeBytes, totalBytes } = await withDeadline(context.clock, measureDeadlineMs, signal, late, (within) =>
-    askAboutBackups({ context, signal: within }, cellId, ask, measuredSchema),
+  const { sets, freeBytes, totalBytes } = await withDeadline(
+    context.clock,
+    measureDeadlineMs,
+    signal,
+    late,
+    (within) => askAboutBackups({ context, signal: within }, cellId, ask, measuredSchema),
   );
   const sources = volumes.map((volume): DataSource => {
     const [backup, set] = [backupOf(volume), sets[live.indexOf(volume)]];
     const known = { name: volume.name, id: volume.id, cellId };
-    if (backup) return { ...known, how: 'backup', bytes: backup.bytes, backup: { id: backup.id, at: backup.at } };
+    if (backup)
+      return { ...known, how: 'backup', bytes: backup.bytes, backup: { id: backup.id, at: backup.at } };
     return { ...known, how: set?.canSnapshot ? 'snapshot' : 'copy', bytes: set?.bytes ?? 0 };
   });
   const neededBytes = sources.reduce((sum, { how, bytes }) => sum + (how === 'snapshot' ? 0 : bytes), 0);
@@ -149,9 +168,12 @@ async function refuseUnplaced(context: ApiContext, draft: Draft, volumes: Planne
   const { state } = context.replica;
   if (draft.services.length === 0) return;
   const all = new Map(state.volumes.all);
-  for (const { record } of volumes) all.set(volumeKey(record), { key: volumeKey(record), revision: 0, value: record });
+  for (const { record } of volumes)
+    all.set(volumeKey(record), { key: volumeKey(record), revision: 0, value: record });
   const withCopies = withParts(state, { volumes: withParts(state.volumes, { all }) });
-  const lrps = draft.revision.services.map(({ lrp }) => ({ next: desireLrp(lrp, context.clock.now(), 'planned') }));
+  const lrps = draft.revision.services.map(({ lrp }) => ({
+    next: desireLrp(lrp, context.clock.now(), 'planned'),
+  }));
   const [first] = (await planOf(context, withCopies, { kind: 'application', lrps, gone: [] }, call)).unplaced;
   if (first === undefined) return;
   const name = draft.services.find(({ guid }) => guid === first.guid)?.name;

@@ -9,14 +9,21 @@ import { applicationsOf } from '../alerts/incidents/subjects.ts';
 import { withParts } from '../applications/refusals.ts';
 
 /** @param find gets a state whose counts leave the copies out */
-export function withoutCopies(state: ClusterState, find: (state: ClusterState) => FoundProblem[]): FoundProblem[] {
+export function withoutCopies(
+  state: ClusterState,
+  find: (state: ClusterState) => FoundProblem[],
+): FoundProblem[] {
   const all = [...state.rehearsals.values()].map(({ value }) => value);
   const copies = new Set(
-    all.flatMap(({ services }) => services.flatMap(({ guid }) => (state.desired.get(guid)?.value.rehearsal ? guid : []))),
+    all.flatMap(({ services }) =>
+      services.flatMap(({ guid }) => (state.desired.get(guid)?.value.rehearsal ? guid : [])),
+    ),
   );
   const domains = new Set(all.flatMap(({ name, phase }) => (phase === 'over' ? [] : name)));
   if (copies.size + domains.size === 0) return find(state);
-  return find(uncounted(state, copies)).filter((one) => !applicationsOf(state, one).some((name) => domains.has(name)));
+  return find(uncounted(state, copies)).filter(
+    (one) => !applicationsOf(state, one).some((name) => domains.has(name)),
+  );
 }
 
 function uncounted(state: ClusterState, copies: ReadonlySet<ProcessGuid>): ClusterState {

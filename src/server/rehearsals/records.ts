@@ -4,9 +4,8 @@ import { rehearsalNoun } from '../../api/rehearsals/rehearsal-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Rehearsal, type RehearsalResult, withResult } from '../../model/rehearsal.ts';
 import { clipReason } from '../../model/workload.ts';
-import type { Put } from '../../store/core/records.ts';
 import { keyOf, revisionKey, volumeKey } from '../../store/core/keys.ts';
-import type { StoredRecord } from '../../store/core/records.ts';
+import type { Put, StoredRecord } from '../../store/core/records.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { journal, nounOf, put, write } from '../write.ts';
@@ -57,7 +56,9 @@ export async function changeRehearsal(
 /** The journal line of a result. */
 export function resultLine(context: ApiContext, call: Call, rehearsal: Rehearsal): Put {
   const { application: subject, name, result } = rehearsal;
-  const message = clipReason(`the ${rehearsalNoun(rehearsal)} ${name} has ${result?.outcome}: ${result?.text}`);
+  const message = clipReason(
+    `the ${rehearsalNoun(rehearsal)} ${name} has ${result?.outcome}: ${result?.text}`,
+  );
   return journal(context, call, {
     type: 'rehearsal.ended',
     subject,
@@ -82,7 +83,8 @@ export function conclude(
     if (stored.result !== undefined) return { next };
     const volume = nounOf('volume', record);
     const last = { at: result.at, hasPassed: outcome === 'passed', text: result.text, rehearsal: seen.name };
-    const noted = volume && volume.id === seen.key ? [put(volumeKey(volume), { ...volume, lastDrill: last })] : [];
+    const noted =
+      volume && volume.id === seen.key ? [put(volumeKey(volume), { ...volume, lastDrill: last })] : [];
     return { next, puts: [resultLine(context, call, next), ...noted] };
   };
   return changeRehearsal(context, call, seen, change, drilled);

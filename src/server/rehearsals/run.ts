@@ -1,7 +1,7 @@
 /** Starts the services of a copy in their order, and judges them as `skep up` would. */
 
-import { spanOf } from '../../base/core/words.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { spanOf } from '../../base/core/words.ts';
 import type { Application, Revision, Step } from '../../model/application-record.ts';
 import { type DesiredLrp, updateLrp } from '../../model/desired-lrp.ts';
 import { type Rehearsal, type RehearsedService, rehearsalLimits } from '../../model/rehearsal.ts';
@@ -24,7 +24,8 @@ const logsMax = 3;
 export const ownCopy = (lrp: DesiredLrp | undefined, { id }: Rehearsal): DesiredLrp | undefined =>
   lrp?.rehearsal?.id === id ? lrp : undefined;
 
-const removed = (name: string) => new SkepError('ResourceNotFound', `somebody has removed the copy of ${name}`);
+const removed = (name: string) =>
+  new SkepError('ResourceNotFound', `somebody has removed the copy of ${name}`);
 
 /** All LRPs come first, without instances. So the brain knows which volumes need one home. */
 async function createAll(context: ApiContext, call: Call, record: Versioned<Rehearsal>, revision: Revision) {
@@ -42,7 +43,14 @@ async function createAll(context: ApiContext, call: Call, record: Versioned<Rehe
 /** The steps of an apply need an application. This one is never stored. */
 function asApplication({ id, name, at, by, services }: Rehearsal): Application {
   const steps = services.map(
-    ({ name: own, state, since }): Step => ({ kind: 'service', name: own, action: 'create', state, since, definition: 1 }),
+    ({ name: own, state, since }): Step => ({
+      kind: 'service',
+      name: own,
+      action: 'create',
+      state,
+      since,
+      definition: 1,
+    }),
   );
   return {
     v: 1,
@@ -124,15 +132,25 @@ export async function watchServices(context: ApiContext, call: Call, rehearsal: 
     const upAt = (one.since ?? 0) + (one.tookMs ?? 0);
     const crashed = instancesOf(state, one).find(
       ({ crashes, state: own }) =>
-        own === 'CRASHED' || (own !== 'COMPLETED' && (crashes?.at(-1)?.at ?? 0) > Math.max(upAt, rehearsal.since)),
+        own === 'CRASHED' ||
+        (own !== 'COMPLETED' && (crashes?.at(-1)?.at ?? 0) > Math.max(upAt, rehearsal.since)),
     );
     if (crashed === undefined && (!isEnd || ready + completed >= wanted))
       return wanted > 0 && completed === wanted ? { ...one, goal: 'completed' } : one;
-    const text = crashed ? `it started, and then crashed: ${crashed.crashReason}` : `it did not stay healthy: ${why}`;
+    const text = crashed
+      ? `it started, and then crashed: ${crashed.crashReason}`
+      : `it did not stay healthy: ${why}`;
     return { ...one, state: 'failed', text: clipReason(text) };
   });
   if (services.some((one) => one.state === 'failed')) return await fail(context, call, rehearsal, services);
-  if (isEnd) await conclude(context, call, rehearsal, { outcome: 'passed', text: passedText(rehearsal, services) }, { services });
+  if (isEnd)
+    await conclude(
+      context,
+      call,
+      rehearsal,
+      { outcome: 'passed', text: passedText(rehearsal, services) },
+      { services },
+    );
 }
 
 function passedText({ volumes, purpose, key }: Rehearsal, services: readonly RehearsedService[]): string {
@@ -150,7 +168,12 @@ function passedText({ volumes, purpose, key }: Rehearsal, services: readonly Reh
 }
 
 /** The report keeps the logs, because the containers are about to go. */
-async function fail(context: ApiContext, call: Call, rehearsal: Rehearsal, judged: readonly RehearsedService[]) {
+async function fail(
+  context: ApiContext,
+  call: Call,
+  rehearsal: Rehearsal,
+  judged: readonly RehearsedService[],
+) {
   const failed = judged.filter(({ state }) => state === 'failed');
   const services = await Promise.all(
     judged.map(async (one) =>

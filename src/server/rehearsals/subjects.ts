@@ -2,8 +2,8 @@
 
 import { SkepError } from '../../base/core/errors.ts';
 import { type ApplicationService, withNeeded } from '../../model/application.ts';
-import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { defaultDomain } from '../../model/defaults.ts';
+import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
@@ -124,7 +124,11 @@ export async function newImageSubject(
 }
 
 /** The services that mount a volume. One that is stopped runs too, because it would meet the restored data. */
-export async function drillSubject(context: ApiContext, volume: Volume, signal: AbortSignal): Promise<Subject> {
+export async function drillSubject(
+  context: ApiContext,
+  volume: Volume,
+  signal: AbortSignal,
+): Promise<Subject> {
   const text = volumeText(volume);
   if (volume.backup?.last === undefined)
     throw new SkepError('ResourceNotFound', `volume ${text} has no backup`, {

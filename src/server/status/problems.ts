@@ -1,6 +1,5 @@
 /** The one list of what is wrong with the cluster. Each topic decides its own problems. */
 
-import { withoutCopies } from '../rehearsals/problems.ts';
 import { engineProblems, recordProblems, serverProblems } from '../../api/status/cluster-problems.ts';
 import type { FoundProblem } from '../../api/status/problem.ts';
 import type { Millis } from '../../model/ids.ts';
@@ -21,6 +20,7 @@ import {
 } from '../lrps/problems.ts';
 import { storeBackupProblems, storeFullProblems } from '../quorum/problems.ts';
 import { followedLeader, isLeaderless, type ServerHealth } from '../quorum/server-health.ts';
+import { withoutCopies } from '../rehearsals/problems.ts';
 import { addressProblems, certificateProblems, loginProblems } from '../routes/problems.ts';
 import { scheduleProblems } from '../schedules/problems.ts';
 import { loopbackProblems } from '../services/service-lacks.ts';

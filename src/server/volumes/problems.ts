@@ -99,7 +99,10 @@ function lateBackupProblems(volume: Volume, now: Millis): VolumeProblem[] {
 function drillProblems(volume: Volume): VolumeProblem[] {
   const { backup, lastDrill } = volume;
   if (backup === undefined || lastDrill?.hasPassed !== false) return [];
-  const report = lastDrill.rehearsal === undefined ? '' : `read the report: skep rehearsal show ${lastDrill.rehearsal}. Then `;
+  const report =
+    lastDrill.rehearsal === undefined
+      ? ''
+      : `read the report: skep rehearsal show ${lastDrill.rehearsal}. Then `;
   const hint = `${report}try again: skep volume backup ${volumeText(volume)} --drill`;
   return [{ severity: 'error', text: `the last drill of its backups failed: ${lastDrill.text}`, hint }];
 }

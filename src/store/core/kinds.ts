@@ -1,6 +1,5 @@
 /** One row for each kind of record. Its key, its codec and its place in the state follow from the row. */
 
-import { rehearsalSchema } from '../../model/rehearsal.ts';
 import type { z } from 'zod';
 import { type ActualLrp, actualLrpSchema } from '../../model/actual-lrp.ts';
 import { alertChannelSchema, alertMutesSchema, alertStateSchema } from '../../model/alert.ts';
@@ -16,6 +15,7 @@ import { laterOptionOf } from '../../model/later-options.ts';
 import { publicAddressesSchema } from '../../model/public-address.ts';
 import { quorumSchema } from '../../model/quorum.ts';
 import { rebalanceSchema } from '../../model/rebalance.ts';
+import { rehearsalSchema } from '../../model/rehearsal.ts';
 import { restoredSchema, strayEndSchema, straysSchema } from '../../model/restored.ts';
 import { rolloutSchema } from '../../model/rollout.ts';
 import { rosterSchema } from '../../model/roster.ts';

@@ -17,9 +17,10 @@ services:
     ports: ['${PORT}:5432']
     healthcheck:
       test: [CMD, pg_isready, -h, 127.0.0.1]
-      interval: 2s
+      # So often that a check starts just when the pause does.
+      interval: 500ms
       timeout: 20s
-      retries: 30
+      retries: 200
     deploy:
       placement:
         constraints: ['node.hostname == ${HOME_CELL}']

@@ -43,6 +43,7 @@ async function prepare(rig: Rig, built: string): Promise<void> {
   const image = execFileSync('sh', [script, 'postgres'], { encoding: 'utf8' }).trim();
   await buildProgram(built);
   await rig.run(['up', '2'], 300_000);
+  await rig.run(['weigh', '4']);
   const hosts = Object.values(homes);
   const program = [process.execPath, '/opt/skep/skep.mjs'];
   await rig.must('client', outside(rig.addressOf('client')));
@@ -53,7 +54,10 @@ async function prepare(rig: Rig, built: string): Promise<void> {
     await rig.run(['load', image, host], 300_000);
   }
   cpSync(join(import.meta.dirname, 'compose.yaml'), join(rig.rootOf('h1') ?? '', 'root/compose.yaml'));
-  await rig.must('h1', `printf '#!/bin/sh\\nexec ${program.join(' ')} "$@"\\n' >/usr/local/bin/skep; chmod 755 /usr/local/bin/skep`);
+  await rig.must(
+    'h1',
+    `printf '#!/bin/sh\\nexec ${program.join(' ')} "$@"\\n' >/usr/local/bin/skep; chmod 755 /usr/local/bin/skep`,
+  );
   await foundCluster({ rig, hosts, servers: 1, program });
   await rig.must('h1', `skep alert add http://${rig.addressOf('client')}:8000/cgi-bin/hook`);
 }
@@ -104,8 +108,15 @@ export async function isClean({ rig, notes }: Scene, what: string): Promise<void
   const left = async (): Promise<string> => {
     const onHost = `docker ps -a --format '{{.Names}}'; cat /var/lib/skep/volumes/*/set.json; true`;
     const all = await Promise.all(Object.values(homes).map((host) => rig.must(host, onHost)));
-    const records = await rig.must('h1', 'skep ps -o name; skep volumes -o name; skep file ls -o name; skep secret ls -o name');
-    return [...all, records].join('\n').split('\n').filter((line) => line.includes('-rehearsal-')).join(' ');
+    const records = await rig.must(
+      'h1',
+      'skep ps -o name; skep volumes -o name; skep file ls -o name; skep secret ls -o name',
+    );
+    return [...all, records]
+      .join('\n')
+      .split('\n')
+      .filter((line) => line.includes('-rehearsal-'))
+      .join(' ');
   };
   const rest = await eventually('nothing is left', 90_000, async () => {
     const found = await left();

@@ -6,7 +6,8 @@ import { homes, isClean, onHosts, query, type Scene, up } from './hosts.ts';
 
 export const rehearsalRow = {
   id: 108,
-  fault: 'a migration fails only on the real rows, and is rehearsed while a client writes to the real database',
+  fault:
+    'a migration fails only on the real rows, and is rehearsed while a client writes to the real database',
 } as const;
 
 const seeded = 200_000;
@@ -27,7 +28,10 @@ async function fails(scene: Scene, type: string, home: string): Promise<void> {
     `${type}: the rehearsal fails, and shows the error of PostgreSQL`,
     code === 1 && /migrate +FAILED/.test(said) && said.includes('(mail)=(twice) is duplicated'),
   );
-  notes.holds(`${type}: it says room and pause first`, /Room on h\d: .*\nPause: shop-h\d_db, for at most 15s/.test(said));
+  notes.holds(
+    `${type}: it says room and pause first`,
+    /Room on h\d: .*\nPause: shop-h\d_db, for at most 15s/.test(said),
+  );
   const [volume] = (await newest(scene, `shop-${home}`)).volumes;
   const how = type === 'XFS' ? 'snapshot' : 'copy';
   notes.holds(`${type}: the data is a ${how}`, volume?.from?.how === how);
@@ -55,21 +59,39 @@ async function isSealed({ rig, notes }: Scene, real: string, copy: string): Prom
   for (const [what, command] of Object.entries(ways('real', address))) {
     const fromCopy = ways('copy', address)[what as keyof ReturnType<typeof ways>];
     const [isOpen, leaks] = [await works(real, command), await works(copy, fromCopy)];
-    notes.holds(`the real application reaches ${what}, and the copy does not`, isOpen && !leaks, `${isOpen} ${leaks}`);
+    notes.holds(
+      `the real application reaches ${what}, and the copy does not`,
+      isOpen && !leaks,
+      `${isOpen} ${leaks}`,
+    );
   }
   const questions = await rig.must('client', 'cat questions');
-  notes.holds('no question of the copy reaches the name server outside', /real\.outside/.test(questions) && !/copy\.outside/.test(questions));
+  notes.holds(
+    'no question of the copy reaches the name server outside',
+    /real\.outside/.test(questions) && !/copy\.outside/.test(questions),
+  );
 }
 
 async function passes(scene: Scene, home: string): Promise<void> {
   const { rig, notes, types, must } = scene;
   const real = `shop-${home}`;
-  const { code, said } = await types(up(home, '--rehearse --keep 20m', { sql: destructive, greeting: 'new' }));
-  notes.holds('a migration that works passes, with its time', code === 0 && /migrate +completed in \d/.test(said));
+  const { code, said } = await types(
+    up(home, '--rehearse --keep 20m', { sql: destructive, greeting: 'new' }),
+  );
+  notes.holds(
+    'a migration that works passes, with its time',
+    code === 0 && /migrate +completed in \d/.test(said),
+  );
   const { name } = await newest(scene, real);
   const greeting = (application: string) => rig.must('h1', `skep exec ${application}_web -- cat /greeting`);
-  notes.holds('only the copy has the changed file', `${await greeting(real)} ${await greeting(name)}` === 'old new');
-  notes.holds('the kept copy has the migrated data', (await query(scene, name, 'SELECT count(age) + count(*) FROM people')) === '0');
+  notes.holds(
+    'only the copy has the changed file',
+    `${await greeting(real)} ${await greeting(name)}` === 'old new',
+  );
+  notes.holds(
+    'the kept copy has the migrated data',
+    (await query(scene, name, 'SELECT count(age) + count(*) FROM people')) === '0',
+  );
   await isSealed(scene, real, name);
   await must(`skep rehearsal rm ${name} --yes`);
 }
@@ -80,13 +102,18 @@ async function play(scene: Scene): Promise<void> {
     const real = `shop-${home}`;
     await must(up(home));
     await query(scene, real, `BEGIN; ${unique}; ROLLBACK`);
-    await query(scene, real, `INSERT INTO people (mail) SELECT 'p' || n FROM generate_series(3, ${seeded}) n`);
+    await query(
+      scene,
+      real,
+      `INSERT INTO people (mail) SELECT 'p' || n FROM generate_series(3, ${seeded}) n`,
+    );
     await query(scene, real, "INSERT INTO people (mail) VALUES ('twice'), ('twice')");
     const instances = () => rig.must(home, `docker ps -q --filter label=skep.guid=${real}_db`);
     const before = await instances();
     const writing = rig.shell('h1', `skep exec ${real}_web -- sh -c '${writer}'`, 900_000);
     await eventually('the client writes', 60_000, async () => {
-      if (Number(await query(scene, real, 'SELECT count(*) FROM people')) <= seeded) throw new Error('not yet');
+      if (Number(await query(scene, real, 'SELECT count(*) FROM people')) <= seeded)
+        throw new Error('not yet');
     });
     await fails(scene, type, home);
     if (type === 'XFS') await passes(scene, home);

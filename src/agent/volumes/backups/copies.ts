@@ -54,7 +54,9 @@ async function copyInPasses(work: Work, ask: Ask, snapshots: readonly Copy[]): P
   let bytes = 0;
   for (const { volume } of slow) bytes += await folders.size(volume.data, { signal });
   await requireRoom(work, bytes);
-  const mirrors = slow.map(({ volume, set }) => files.mirror(folders.pathOf(volume.data), folders.pathOf(set.id)));
+  const mirrors = slow.map(({ volume, set }) =>
+    files.mirror(folders.pathOf(volume.data), folders.pathOf(set.id)),
+  );
   work.tell('copies the volumes on its disk');
   await whileThereIsRoom(work, 'the copy', async (within) => {
     // The second pass brings what was written during the first.

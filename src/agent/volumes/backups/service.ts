@@ -1,6 +1,5 @@
 /** Serves the asks about backups, exports and imports. Work on one repository runs one job at a time. */
 
-import { copyVolumes, measure } from './copies.ts';
 import { packFrame } from '../../../api/cells/stream-frames.ts';
 import { type AskOf, type BackupAsk, heartbeatMs, type Listing } from '../../../api/volumes/backup-asks.ts';
 import { pause } from '../../../base/clock.ts';
@@ -16,6 +15,7 @@ import { backupsAmong } from '../core/restic-text.ts';
 import type { ImageFiles } from '../image-files.ts';
 import { exportVolume, importVolume, requireRoom } from './archives.ts';
 import { backUp, snapshotsIfAny } from './back-up.ts';
+import { copyVolumes, measure } from './copies.ts';
 import type { BackupTools, OpenRepository } from './ports.ts';
 import { type BackupCell, fillSet, type Work } from './work.ts';
 

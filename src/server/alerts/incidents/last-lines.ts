@@ -26,7 +26,12 @@ export async function lastLinesOf(
   const container = logOf && failedContainerOf(context.replica.state, logOf, context.clock.now());
   if (container === undefined) return [];
   const lines = await readLog(context, container, signal, limits).catch(() => []);
-  return lines.length > 0 ? lines : (container.recorded?.split('\n') ?? []).reduce<string[]>((all, line) => withLine(all, line, limits), []);
+  return lines.length > 0
+    ? lines
+    : (container.recorded?.split('\n') ?? []).reduce<string[]>(
+        (all, line) => withLine(all, line, limits),
+        [],
+      );
 }
 
 async function readLog(

@@ -61,8 +61,14 @@ test('a field of a later release is left out, also in a sidecar and a mount', ()
 });
 
 test('ports answer only inside the copy, under the names of the real service', () => {
-  const service = { name: 'db', aliases: ['pg'], publish: [{ hostPort: 53, containerPort: 53, protocol: 'udp' }] };
-  expect(copied({ ports: [80], fixedPorts: [{ containerPort: 80, hostPort: 8080 }], service }).copy).toMatchObject({
+  const service = {
+    name: 'db',
+    aliases: ['pg'],
+    publish: [{ hostPort: 53, containerPort: 53, protocol: 'udp' }],
+  };
+  expect(
+    copied({ ports: [80], fixedPorts: [{ containerPort: 80, hostPort: 8080 }], service }).copy,
+  ).toMatchObject({
     ports: [],
     fixedPorts: [],
     expose: [
@@ -70,7 +76,11 @@ test('ports answer only inside the copy, under the names of the real service', (
       { port: 53, protocol: 'udp' },
     ],
   });
-  expect(copied({ service }).copy.service).toEqual({ name: 'db', aliases: ['pg', 'db.shop.skep.internal'], egress: [] });
+  expect(copied({ service }).copy.service).toEqual({
+    name: 'db',
+    aliases: ['pg', 'db.shop.skep.internal'],
+    egress: [],
+  });
 });
 
 test.each([
@@ -101,5 +111,8 @@ test('a container keeps what it takes back of the default rights, and a sidecar 
 
 test('the steps around an upload stay', () => {
   const run = { kind: 'run', path: 'make' };
-  expect(copied({ main: { kind: 'serial', actions: [run, upload] } }).copy.main).toEqual({ kind: 'serial', actions: [run] });
+  expect(copied({ main: { kind: 'serial', actions: [run, upload] } }).copy.main).toEqual({
+    kind: 'serial',
+    actions: [run],
+  });
 });

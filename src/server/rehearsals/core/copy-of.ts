@@ -50,10 +50,9 @@ const sidecarFields = ['name', 'imageDigest', 'after', 'waitsFor'] as const;
 const placementFields = ['os', 'arch', 'tags', 'runtime', 'constraints'] as const;
 
 const picked = <T extends object, K extends keyof T>(from: T, fields: readonly K[]): Pick<T, K> =>
-  Object.fromEntries(fields.flatMap((name) => (from[name] === undefined ? [] : [[name, from[name]]]))) as Pick<
-    T,
-    K
-  >;
+  Object.fromEntries(
+    fields.flatMap((name) => (from[name] === undefined ? [] : [[name, from[name]]])),
+  ) as Pick<T, K>;
 
 const some = <T>(list: T[]): T[] | undefined => (list.length > 0 ? list : undefined);
 
@@ -132,7 +131,11 @@ function exposedBy({ ports, fixedPorts, expose = [], service }: DesiredLrpSpec):
 function namesOf(real: DesiredLrpSpec, { aliases }: Copying): NonNullable<DesiredLrpSpec['service']> {
   const all = new Set([...serviceNames(real), ...aliases]);
   const [name, ...more] = [...all].filter((one) => serviceNameSchema.safeParse(one).success);
-  return { name, aliases: some(more.slice(0, 64)), ...picked(real.service ?? {}, ['nameInstances', 'dnsrr']) };
+  return {
+    name,
+    aliases: some(more.slice(0, 64)),
+    ...picked(real.service ?? {}, ['nameInstances', 'dnsrr']),
+  };
 }
 
 export function copyOf(real: DesiredLrpSpec, copying: Copying): DesiredLrpSpec {

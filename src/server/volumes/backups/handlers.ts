@@ -196,7 +196,10 @@ const removeVolumeBackup: Handler<'removeVolumeBackup'> = async (context, { para
     );
     const line = journal(context, call, { type: 'volume.changed', subject: volumeText(volume), message });
     const { backup: _end, ...ended } = volume.ended ?? {};
-    const puts = [put(key, { ...volume, backup: undefined, drill: undefined, lastDrill: undefined, ended }), line];
+    const puts = [
+      put(key, { ...volume, backup: undefined, drill: undefined, lastDrill: undefined, ended }),
+      line,
+    ];
     return { puts, deletes: [backupKeysKey('backup', volume)], result: undefined };
   });
   return {};
