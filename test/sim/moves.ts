@@ -64,10 +64,15 @@ function replacedFault(
   return isLost ? undefined : 'replaced although its cell is present';
 }
 
-function movedFault({ isLost, isOneShot, now }: ActualChange, before: ActualLrp, after: ActualLrp): string | undefined {
+function movedFault(
+  { isLost, isOneShot, now }: ActualChange,
+  before: ActualLrp,
+  after: ActualLrp,
+): string | undefined {
   const move = `${before.state} → ${after.state}`;
   const same = before.instanceGuid === after.instanceGuid && before.cellId === after.cellId;
-  if (isOneShot && holds(before) && (after.state === 'COMPLETED' || after.state === 'CRASHED')) return undefined;
+  if (isOneShot && holds(before) && (after.state === 'COMPLETED' || after.state === 'CRASHED'))
+    return undefined;
   switch (move) {
     case 'UNCLAIMED → UNCLAIMED':
     case 'UNCLAIMED → CLAIMED':

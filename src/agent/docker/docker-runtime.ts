@@ -3,7 +3,6 @@
  * because labels tell their containers apart.
  */
 
-import { PauseGate } from './pause-gate.ts';
 import type Docker from 'dockerode';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -30,6 +29,7 @@ import { findLogPlace } from './log-place.ts';
 import { MemoryKills } from './memory-kills.ts';
 import { prepareMounts } from './mounts.ts';
 import { withFreeOpenPorts } from './open-ports.ts';
+import { PauseGate } from './pause-gate.ts';
 import type { CreateHelper } from './podman-mounts.ts';
 import { testSource } from './registry-sources.ts';
 import { RegistryTags } from './registry-tags.ts';
@@ -101,8 +101,7 @@ export function dockerRuntime({ dockerHost, clock, log }: DockerRuntimeOptions):
         // Podman 4 has no status for a container that has ended.
         if (!(error instanceof SkepError && error.code === 'NotRunning')) throw error;
       }),
-    pause: (id, { signal }) =>
-      gate.pause(id, signal, () => pauseContainer(engine, id, signal)),
+    pause: (id, { signal }) => gate.pause(id, signal, () => pauseContainer(engine, id, signal)),
     unpause: (id, { signal }) => unpauseContainer(engine, id, signal),
     remove: (id, { signal, keepsVolumes = false }) => removeContainer(engine, id, !keepsVolumes, signal),
     volumes: engineVolumes(engine, info),
@@ -246,7 +245,9 @@ function unpauseContainer(engine: Engine, id: string, signal: AbortSignal): Prom
 }
 
 const pauseContainer = (engine: Engine, id: string, signal: AbortSignal): Promise<void> =>
-  onContainer(engine, { what: 'pause', id, signal, harmless: [] }, (c, abortSignal) => c.pause({ abortSignal }));
+  onContainer(engine, { what: 'pause', id, signal, harmless: [] }, (c, abortSignal) =>
+    c.pause({ abortSignal }),
+  );
 
 /** If another call is removing the container, this waits for it, so that the name and the ports are free afterwards. */
 function removeContainer(engine: Engine, id: string, v: boolean, signal: AbortSignal): Promise<void> {

@@ -27,7 +27,11 @@ test.each<[string, (ms: number) => object | undefined, string]>([
   ['has its process', () => ({ Running: true, Pid: 7, ExitCode: null }), 'pause 0'],
   ['is gone', () => undefined, 'pause 0'],
   ['could not start', () => ({ Running: false, Pid: 0, ExitCode: 126 }), 'pause 0'],
-  ['gets its process late', (ms) => ({ Running: true, Pid: ms < 2_000 ? 0 : 7, ExitCode: null }), 'pause 2000'],
+  [
+    'gets its process late',
+    (ms) => ({ Running: true, Pid: ms < 2_000 ? 0 : 7, ExitCode: null }),
+    'pause 2000',
+  ],
   ['is never started', () => ({ Running: false, Pid: 0, ExitCode: null }), 'pause 500'],
   ['hangs in its start', () => ({ Running: true, Pid: 0, ExitCode: null }), 'Busy'],
 ])('a pause while a command %s', async (_what, command, expected) => {

@@ -20,7 +20,11 @@ interface Command {
 export class PauseGate {
   readonly #engine: Pick<Engine, 'clock' | 'getJson'>;
   /** The calls that have not ended. None of these promises rejects. */
-  readonly #calls = new Set<{ readonly id: string; readonly isPause: boolean; readonly ended: Promise<unknown> }>();
+  readonly #calls = new Set<{
+    readonly id: string;
+    readonly isPause: boolean;
+    readonly ended: Promise<unknown>;
+  }>();
 
   constructor(engine: Pick<Engine, 'clock' | 'getJson'>) {
     this.#engine = engine;

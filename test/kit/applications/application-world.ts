@@ -3,6 +3,7 @@
  * plays the cells. The command of a service says what its containers do: `exit N`, `hang`, or anything else to serve.
  */
 
+import { rehearser } from '../../../src/server/rehearsals/loop.ts';
 import { onTestFinished } from 'vitest';
 import type { Caller } from '../../../src/api/access.ts';
 import type { ApplicationPlan, ApplicationView } from '../../../src/api/applications/application-shapes.ts';
@@ -226,6 +227,7 @@ export class ApplicationWorld {
     void secretUpdater.run(this.#context, signal);
     void scheduleRunner.run(this.#context, signal);
     void imageWatcher.run(this.#context, signal);
+    void rehearser.run(this.#context, signal);
   }
 
   /** Calls a handler as the HTTP server would. */
