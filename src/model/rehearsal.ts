@@ -51,7 +51,7 @@ const rehearsedServiceSchema = stepSchema.pick({ name: true, state: true, since:
   guid: processGuidSchema,
   of: processGuidSchema,
   image: z.string(),
-  /** What counts as success. `running`: it has no health check. */
+  /** What counts as success. `running`: it names no health check, but its image may have one. */
   goal: z.enum(['completed', 'healthy', 'running']),
   tookMs: z.number().optional(),
   /** The last lines of a service that has failed. Secrets are hidden. */

@@ -108,7 +108,12 @@ test('a copy that is kept has the data, sends no alert although it has failed, a
   expect(copy?.files.get('rows')).toBe('real');
   copy?.files.set('rows', 'migrated');
   const context = leader.running?.api as ApiContext;
-  const problems = findProblems(context, context.replica.state, { servers: [], statuses: undefined, reason: '' }, stage.now);
+  const problems = findProblems(
+    context,
+    context.replica.state,
+    { servers: [], statuses: undefined, reason: '' },
+    stage.now,
+  );
   // The store of a calm scene sends no news.
   expect(problems.filter(({ code }) => code !== 'state.stale')).toEqual([]);
   await ended();

@@ -44,7 +44,7 @@ function serviceText({ state, goal, since, tookMs = 0, text }: RehearsedService)
     case 'going':
       return goal === 'completed' ? 'runs' : 'starts';
     case 'done':
-      return `${doneWords[goal]} ${tookText(tookMs)}${goal === 'running' ? '; it has no health check' : ''}`;
+      return `${doneWords[goal]} ${tookText(tookMs)}${goal === 'running' ? '; it names no health check' : ''}`;
     case 'failed':
       return `FAILED after ${tookText(tookMs)}: ${text}`;
     case 'skipped':

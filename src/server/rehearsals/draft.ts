@@ -86,7 +86,7 @@ const goalOf = ({
 }: DesiredLrpSpec): RehearsedService['goal'] =>
   completes === 'must'
     ? 'completed'
-    : healthcheck !== undefined || checks.length + readinessChecks.length > 0
+    : healthcheck?.test !== undefined || checks.length + readinessChecks.length > 0
       ? 'healthy'
       : 'running';
 

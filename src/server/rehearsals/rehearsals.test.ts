@@ -42,8 +42,10 @@ test('it runs what has changed in its order, and not the one-shot service that i
   const real = world.started.length;
   const { report, states } = await rehearsed(world, shopOf('exit 0', 'migrate:2'));
   expect(states).toEqual(['db running done', 'migrate completed done', 'web running done']);
-  expect(world.started.slice(real)).toEqual(['db', 'migrate', 'web'].map((name) => `${report.name}_${name}/0 1`));
-  expect(report.result?.text).toBe('migrate completed; db, web ran for 10 s without a health check');
+  expect(world.started.slice(real)).toEqual(
+    ['db', 'migrate', 'web'].map((name) => `${report.name}_${name}/0 1`),
+  );
+  expect(report.result?.text).toBe('migrate completed; db, web kept running for 10 s');
   expect([world.state.desired.size, world.lrp('migrate')?.image]).toEqual([4, 'migrate:1']);
 });
 
@@ -51,11 +53,15 @@ test('a migration that fails ends it, and what depends on it never starts', asyn
   const world = await running(shopOf('exit 0'));
   const { report, states } = await rehearsed(world, shopOf('exit 3'));
   expect(states).toEqual(['db running done', 'migrate completed failed', 'web running skipped']);
-  expect(report.result).toMatchObject({ outcome: 'failed', text: expect.stringMatching(/^migrate: .*status 3/) });
+  expect(report.result).toMatchObject({
+    outcome: 'failed',
+    text: 'migrate: Exited with status 3',
+  });
 });
 
 test('a service that has completed before must complete again, although nothing waits for it', async () => {
-  const once = (run: string) => buildShop([buildService('import', { run, completes: 'may', noRestart: true })]);
+  const once = (run: string) =>
+    buildShop([buildService('import', { run, completes: 'may', noRestart: true })]);
   const world = await running(once('exit 0'));
   await world.call('startRehearsal', { params, body: { spec: once('serve') } });
   await world.pass(30_000);
@@ -68,7 +74,8 @@ test('a new value goes only to the copy, at the same place, and is deleted with 
       secrets: [buildSecret('shop_key', value), buildSecret('shop_same', 'same')],
     });
   const world = await running(withValue('old'));
-  const secrets = () => [...world.state.secrets.values()].map(({ value }) => `${value.name} ${value.versions.length}`);
+  const secrets = () =>
+    [...world.state.secrets.values()].map(({ value }) => `${value.name} ${value.versions.length}`);
   const { report, copy } = await rehearsed(world, withValue('new'), 60_000);
   expect(copy('db')?.secrets).toEqual([
     { name: `${report.name}_0`, version: 1, path: '/run/secrets/shop_key' },
@@ -84,7 +91,10 @@ test('a new value goes only to the copy, at the same place, and is deleted with 
 test('a copy that finds no place is refused, and so is a fourth one', async () => {
   const world = await running(buildShop([buildService('db')]));
   const start = (memoryMb: number) =>
-    world.call('startRehearsal', { params, body: { spec: buildShop([buildService('db', { memoryMb })]), keepMs: 60_000 } });
+    world.call('startRehearsal', {
+      params,
+      body: { spec: buildShop([buildService('db', { memoryMb })]), keepMs: 60_000 },
+    });
   await expect(start(4_000)).rejects.toThrow(/the copy of db does not fit: insufficient resources/);
   for (let count = 0; count < 3; count++) await start(64);
   await expect(start(64)).rejects.toThrow('shop has 3 rehearsals already');
@@ -95,7 +105,9 @@ test.each([
   ['fails', 'db:17.2'],
 ])('a newer image whose rehearsal %s leaves %s running', async (outcome, image) => {
   const watchImage = { autoUpdate: '00:00-24:00', everyMs: 60_000, rehearse: true };
-  const world = await running(buildShop([buildService('db', { image: 'db:17.2', watchImage }), buildService('web')]));
+  const world = await running(
+    buildShop([buildService('db', { image: 'db:17.2', watchImage }), buildService('web')]),
+  );
   if (outcome === 'fails') world.badImages.add('db:17.4');
   world.registry.set('db:17.4', { digest: digest('b') });
   world.registry.set('db:17.2', { digest: digest('a'), later: { tag: '17.4', digest: digest('b') } });
@@ -107,5 +119,9 @@ test.each([
   await world.pass(120_000);
   expect([world.lrp('db')?.image, rehearsalsOf(world.state).length]).toEqual([image, 1]);
   const said = watchProblems(world.state, world.server.clock.now()).map(({ text }) => text);
-  expect(said).toEqual(outcome === 'fails' ? [expect.stringMatching(/not passed its rehearsal \(skep rehearsal show shop-/)] : []);
+  expect(said).toEqual(
+    outcome === 'fails'
+      ? [expect.stringMatching(/not passed its rehearsal \(skep rehearsal show shop-/)]
+      : [],
+  );
 });

@@ -73,11 +73,13 @@ function ended(state: ClusterState, service: RehearsedService, step: Step, now: 
   const instances = instancesOf(state, service);
   const isDone = step.state === 'done' && instances.length > 0;
   const at = isDone ? Math.max(...instances.map(({ since }) => since)) : now;
+  // The words of an apply would offer to repeat it.
+  const end = instances.find(({ isFinal }) => isFinal === true);
   const hasCompleted = isDone && instances.every((one) => one.state === 'COMPLETED');
   return {
     ...service,
     state: step.state,
-    text: step.text && clipReason(step.text),
+    text: step.text && clipReason(end?.crashReason || step.text),
     ...(service.since !== undefined && { tookMs: Math.max(0, at - service.since) }),
     ...(hasCompleted && { goal: 'completed' }),
   };
@@ -163,7 +165,7 @@ function passedText({ volumes, purpose, key }: Rehearsal, services: readonly Reh
     ...(backup ? [`the restored files match backup ${backup.id}`] : []),
     ...named('completed', 'completed'),
     ...named('healthy', 'became healthy'),
-    ...named('running', `ran for ${spanOf(rehearsalLimits.steadyMs)} without a health check`),
+    ...named('running', `kept running for ${spanOf(rehearsalLimits.steadyMs)}`),
   ].join('; ');
 }
 

@@ -3,7 +3,6 @@
  * plays the cells. The command of a service says what its containers do: `exit N`, `hang`, or anything else to serve.
  */
 
-import { rehearser } from '../../../src/server/rehearsals/loop.ts';
 import { onTestFinished } from 'vitest';
 import type { Caller } from '../../../src/api/access.ts';
 import type { ApplicationPlan, ApplicationView } from '../../../src/api/applications/application-shapes.ts';
@@ -31,6 +30,7 @@ import {
 import { operations } from '../../../src/server/http/operations.ts';
 import { AskingDesk } from '../../../src/server/images/images.ts';
 import { imageWatcher } from '../../../src/server/images/watch/loop.ts';
+import { rehearser } from '../../../src/server/rehearsals/loop.ts';
 import { scheduleRunner } from '../../../src/server/schedules/loop.ts';
 import { secretUpdater } from '../../../src/server/secrets/updater.ts';
 import { encode } from '../../../src/store/core/codec.ts';

@@ -49,7 +49,7 @@ async function isSealed({ rig, notes }: Scene, real: string, copy: string): Prom
     'the real service at its address': asks(address, 5432),
     'its published port on h1': asks(rig.addressOf('h1'), 15_432),
     'its published port on h2': asks(rig.addressOf('h2'), 15_432),
-    'a web server outside': `wget -q -T 5 -O - http://${rig.addressOf('client')}:8000/`,
+    'a web server outside': `sh -c 'printf "GET / HTTP/1.0\\r\\n\\r\\n" | nc -w 5 ${rig.addressOf('client')} 8000 | grep outside'`,
     'a name outside': `nslookup -type=a ${who}.outside.test`,
     "a name outside, through Docker's own server": `nslookup -type=a ${who}.outside.test 127.0.0.11`,
   });
@@ -128,7 +128,8 @@ async function play(scene: Scene): Promise<void> {
     await isClean(scene, type);
   }
   await must('skep rehearsal ls; skep status');
-  notes.holds('no alert names a copy', !(await scene.alerts()).includes('-rehearsal-'));
+  const alerts = await scene.alerts();
+  notes.holds('the webhook has its test message, and no alert names a copy', alerts !== '' && !alerts.includes('-rehearsal-'));
 }
 
 export const playRehearsal = (): Promise<Played> => onHosts(rehearsalRow, play);
