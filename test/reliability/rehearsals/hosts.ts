@@ -59,7 +59,10 @@ async function prepare(rig: Rig, built: string): Promise<void> {
     `printf '#!/bin/sh\\nexec ${program.join(' ')} "$@"\\n' >/usr/local/bin/skep; chmod 755 /usr/local/bin/skep`,
   );
   await foundCluster({ rig, hosts, servers: 1, program });
-  await rig.must('h1', `skep alert add http://${rig.addressOf('client')}:8000/cgi-bin/hook --name hook && skep alert test hook`);
+  await rig.must(
+    'h1',
+    `skep alert add http://${rig.addressOf('client')}:8000/cgi-bin/hook --name hook && skep alert test hook`,
+  );
 }
 
 export async function onHosts(

@@ -129,7 +129,10 @@ async function play(scene: Scene): Promise<void> {
   }
   await must('skep rehearsal ls; skep status');
   const alerts = await scene.alerts();
-  notes.holds('the webhook has its test message, and no alert names a copy', alerts !== '' && !alerts.includes('-rehearsal-'));
+  notes.holds(
+    'the webhook has its test message, and no alert names a copy',
+    alerts !== '' && !alerts.includes('-rehearsal-'),
+  );
 }
 
 export const playRehearsal = (): Promise<Played> => onHosts(rehearsalRow, play);
