@@ -32,9 +32,7 @@ export function rehearsalCommand(host: Host): Command {
     .summary('print the report of one')
     .description('Prints the report of a rehearsal or a drill, or how far it is.')
     .argument(...nameArgument)
-    .action((name: string) =>
-      runCli(host, show, async (cli) => void (await printReport(cli, await find(cli, name)))),
-    );
+    .action((name: string) => runCli(host, show, (cli) => showOne(cli, name)));
   const rm: Command = new Command('rm')
     .summary('end one, and remove its copy')
     .description('Cancels a rehearsal or a drill, or removes a copy that was kept. The report stays.')
@@ -54,6 +52,11 @@ async function find({ client, signal }: Cli, name: string): Promise<Rehearsal> {
   const found = rows.find((one) => one.name === name) ?? rows.find(({ application }) => application === name);
   if (found !== undefined) return found;
   throw new SkepError('ResourceNotFound', `there is no rehearsal "${name}"`, { hint: 'skep rehearsal ls' });
+}
+
+async function showOne(cli: Cli, name: string): Promise<undefined> {
+  await printReport(cli, await find(cli, name));
+  return undefined;
 }
 
 async function list(cli: Cli, domain: string | undefined): Promise<undefined> {
