@@ -1,7 +1,7 @@
 /** The plan and the report of a rehearsal, as lines. They are not escaped yet. */
 
 import type { RehearsalPlan } from '../../api/rehearsals/rehearsal-routes.ts';
-import { rehearsalNoun } from '../../api/rehearsals/rehearsal-text.ts';
+import { outcomeWords, rehearsalNoun } from '../../api/rehearsals/rehearsal-text.ts';
 import { sizeText } from '../../api/volumes/volume-text.ts';
 import type { CopiedVolume, Rehearsal, RehearsedService } from '../../model/rehearsal.ts';
 import { formatDuration } from '../core/format.ts';
@@ -69,8 +69,6 @@ export function progressLines(rehearsal: Rehearsal): string[] {
   const width = Math.max(0, ...rows.map(([name]) => name.length));
   return rows.map(([name, text]) => `${name.padEnd(width)}  ${text}`);
 }
-
-const outcomeWords = { passed: 'has passed', failed: 'has FAILED', cancelled: 'was cancelled' } as const;
 
 export function reportLines(rehearsal: Rehearsal): string[] {
   const { name, services, notes, result } = rehearsal;

@@ -1,6 +1,6 @@
 /** Finds and changes the records of rehearsals. */
 
-import { rehearsalNoun } from '../../api/rehearsals/rehearsal-text.ts';
+import { outcomeWords, rehearsalNoun } from '../../api/rehearsals/rehearsal-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Rehearsal, type RehearsalResult, withResult } from '../../model/rehearsal.ts';
 import { clipReason } from '../../model/workload.ts';
@@ -56,14 +56,9 @@ export async function changeRehearsal(
 /** The journal line of a result. */
 export function resultLine(context: ApiContext, call: Call, rehearsal: Rehearsal): Put {
   const { application: subject, name, result } = rehearsal;
-  const message = clipReason(
-    `the ${rehearsalNoun(rehearsal)} ${name} has ${result?.outcome}: ${result?.text}`,
-  );
-  return journal(context, call, {
-    type: 'rehearsal.ended',
-    subject,
-    message: message.replace(' has cancelled', ' was cancelled'),
-  });
+  const how = result && `${outcomeWords[result.outcome]}: ${result.text}`;
+  const message = clipReason(`the ${rehearsalNoun(rehearsal)} ${name} ${how}`);
+  return journal(context, call, { type: 'rehearsal.ended', subject, message });
 }
 
 /** Stores the result, for a drill also in the record of its volume. */
