@@ -6,6 +6,7 @@ import { release } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { statField } from '../../base/core/proc-stat.ts';
 import { someOf } from '../../base/core/text.ts';
 import type { Rebooter } from '../reboots.ts';
 import { isUnderSystemd } from './release-installer.ts';
@@ -18,11 +19,21 @@ const systemdDeadlineMs = 10_000;
 export function hostRebooter(): Rebooter | undefined {
   if (!existsSync(bootIdFile)) return undefined;
   return {
-    hostBoot: readFileSync(bootIdFile, 'utf8').trim(),
+    hostBoot: `${readFileSync(bootIdFile, 'utf8').trim()}-${startOfInit()}`,
     hasSystemd: isUnderSystemd(),
     neededFor: () => rebootNeededFor('/', release()),
     reboot,
   };
+}
+
+/** A host that is a container keeps its kernel when it reboots, but gets a new PID 1. */
+function startOfInit(): string {
+  try {
+    return statField(readFileSync('/proc/1/stat', 'utf8'), 'startTime');
+  } catch {
+    // With hidepid, an agent without root does not see it.
+    return '0';
+  }
 }
 
 const run = (program: string, ...args: string[]) =>

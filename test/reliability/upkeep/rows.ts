@@ -85,7 +85,7 @@ async function rebootAll(notes: Notes): Promise<void> {
 /** The command dies with the host, so only the cluster can end the drain. */
 async function rebootOwnHost(notes: Notes): Promise<void> {
   const [before] = await boots();
-  await attempt(notes, 'skep host reboot h1 --yes', 'h1');
+  await attempt(notes, 'timeout 150 ssh -o ServerAliveInterval=5 h1 skep host reboot h1 --yes');
   await eventually('h1 is back and in service', 180_000, async () => {
     if ((await boots())[0] === before) throw new Error('it has not booted');
     const { problems } = await json<Status>('skep status');
