@@ -279,7 +279,7 @@ export const clusterVerbs: readonly Verb[] = [
     name: 'host',
     summary: 'set up hosts over SSH, and look after them',
     group: cluster,
-    commands: ['reboot', 'rm'],
+    commands: ['add', 'reboot', 'rm'],
     load: async () => (await import('./hosts/command.ts')).hostCommand,
   },
   {

@@ -1,5 +1,6 @@
 /** Builds the cell of an agent on Docker, this host and WebSockets. */
 
+import { existsSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { type Cell, type CellConfig, startCell } from '../agent/cell.ts';
@@ -195,6 +196,8 @@ function ownerOf(cell: Cell, cellId: string): { readonly clusterId: string; read
 /** The install.sh of the installed release, which lies beside the program. */
 function installerOf(dataDir: string, clock: AgentContext['clock']): Installer | undefined {
   const script = join(dirname(process.argv[1] ?? '/'), 'install.sh');
+  // The npm package has an install.sh too, but no Node beside it.
+  if (!existsSync(join(dirname(script), 'node'))) return undefined;
   return releaseInstaller({ script, folder: join(dataDir, 'upgrade'), clock });
 }
 

@@ -1,6 +1,6 @@
 /**
  * `npm run reliability -- [ROW…] [--seed N] [--keep] [--out FILE]`: makes five hosts, sets up three servers and two
- * cells on them by the commands of the README, plays the rows of the fault list, and prints what was measured as
+ * cells on them by the commands of the manual, plays the rows of the fault list, and prints what was measured as
  * Markdown. Removes everything it made, unless told to keep it for the next run. Status 1 when a row fell short.
  * The rows of vm/ follow, on one host with a kernel of its own, and then those of engines/.
  */
@@ -23,6 +23,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { releaseFactory } from '../kit/install/release.ts';
 import { engineRows, playEngine } from './engines/rows.ts';
+import { hostAddRow, playHostAdd } from './getting-started/host-add.ts';
 import { gettingStartedRow, playGettingStarted } from './getting-started/rows.ts';
 import { hosts, openCluster, prepareHost, servers } from './hosts/cluster.ts';
 import { followEngines } from './hosts/engines.ts';
@@ -197,21 +198,13 @@ async function onEngines(): Promise<number> {
   return reportMore(played, 'each engine in namespaces of this machine');
 }
 
-async function onThreeHosts(): Promise<number> {
-  const factory = releaseFactory();
-  try {
-    const played = await playGettingStarted(factory.whole(manifest.version));
-    return reportMore([played], 'three hosts in namespaces of this machine');
-  } finally {
-    factory.remove();
-  }
-}
+const withSystemd = 'hosts with systemd in namespaces of this machine';
 
 async function onSystemdHosts(): Promise<number> {
   const factory = releaseFactory();
   try {
     const played = await playUpkeep(upkeepRows.filter(isWanted), factory.whole(manifest.version));
-    return reportMore(played, 'hosts with systemd in namespaces of this machine');
+    return reportMore(played, withSystemd);
   } finally {
     factory.remove();
   }
@@ -233,7 +226,10 @@ async function everything(): Promise<number> {
     ...(isWanted(rehearsalRow) ? [async () => reportMore([await playRehearsal()], onTwoHosts)] : []),
     ...(isWanted(drillRow) ? [async () => reportMore([await playDrill()], onTwoHosts)] : []),
     ...(isWanted(longRunRow) ? [async () => reportMore([playLongRun()], 'this machine')] : []),
-    ...(isWanted(gettingStartedRow) ? [onThreeHosts] : []),
+    ...(isWanted(gettingStartedRow)
+      ? [async () => reportMore([await playGettingStarted()], withSystemd)]
+      : []),
+    ...(isWanted(hostAddRow) ? [async () => reportMore([await playHostAdd()], withSystemd)] : []),
     ...(upkeepRows.some(isWanted) ? [onSystemdHosts] : []),
     ...(isWanted(watchedImagesRow)
       ? [async () => reportMore([await playWatchedImages()], 'this machine')]
@@ -256,6 +252,7 @@ if (flags.list) {
     drillRow,
     longRunRow,
     gettingStartedRow,
+    hostAddRow,
     watchedImagesRow,
     ...upkeepRows,
   ])

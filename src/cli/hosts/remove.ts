@@ -13,6 +13,7 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { allPages } from '../lookup.ts';
 import { confirm } from '../prompt.ts';
+import { handOverKey } from './hand-over.ts';
 import { addressesOf, dropFromContext, viaOthers } from './other-servers.ts';
 import {
   emptyHost,
@@ -84,6 +85,7 @@ async function remove(cli: Cli, given: string, flags: Flags): Promise<undefined>
     const others = await viaOthers(cli, status, host);
     if (flags.plan === true) return;
     await confirm(cli, `Remove ${escapeText(host)}?`);
+    if (reached !== undefined) await handOverKey(cli, reached.remote);
     await carryOut(others, plan, reached, flags.force === true, addressesOf(cli, status, host));
     await report(cli, host, reached);
   } finally {
