@@ -8,42 +8,68 @@ interface Path {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
   readonly path: string;
   readonly right: Right;
+  /** Absent: the route is closed to users for one application. */
+  readonly limit?: Limit;
 }
 
+/**
+ * How a route keeps a user for one application to that application. Below `/v1/applications/` and `/v1/volumes/`, the
+ * path must name it.
+ *
+ * `caller`: the route is only about who asks. `narrowed`: the handler gets a state that has nothing of others.
+ * `checked`: the handler gets the whole state, and itself keeps to `call.caller.application`.
+ */
+export type Limit = 'caller' | 'narrowed' | 'checked';
+
 export const paths = {
-  version: { method: 'GET', path: '/v1/version', right: 'none' },
+  version: { method: 'GET', path: '/v1/version', right: 'none', limit: 'caller' },
   status: { method: 'GET', path: '/v1/status', right: 'read' },
-  listLrps: { method: 'GET', path: '/v1/lrps', right: 'read' },
+  listLrps: { method: 'GET', path: '/v1/lrps', right: 'read', limit: 'narrowed' },
   desireLrp: { method: 'POST', path: '/v1/lrps', right: 'change' },
-  getLrp: { method: 'GET', path: '/v1/lrps/:guid', right: 'read' },
+  getLrp: { method: 'GET', path: '/v1/lrps/:guid', right: 'read', limit: 'narrowed' },
   updateLrp: { method: 'PATCH', path: '/v1/lrps/:guid', right: 'change' },
   startUpdate: { method: 'POST', path: '/v1/lrps/:guid/update', right: 'change' },
   planUndo: { method: 'GET', path: '/v1/lrps/:guid/undo', right: 'read' },
   startUndo: { method: 'POST', path: '/v1/lrps/:guid/undo', right: 'change' },
   steerUpdate: { method: 'POST', path: '/v1/lrps/:guid/update/:order', right: 'change' },
-  listDefinitions: { method: 'GET', path: '/v1/lrps/:guid/definitions', right: 'read' },
+  listDefinitions: { method: 'GET', path: '/v1/lrps/:guid/definitions', right: 'read', limit: 'narrowed' },
   removeLrp: { method: 'DELETE', path: '/v1/lrps/:guid', right: 'change' },
-  listInstances: { method: 'GET', path: '/v1/instances', right: 'read' },
+  listInstances: { method: 'GET', path: '/v1/instances', right: 'read', limit: 'narrowed' },
   retireInstance: { method: 'POST', path: '/v1/lrps/:guid/instances/:index/retire', right: 'change' },
   restart: { method: 'POST', path: '/v1/restarts', right: 'change' },
   stopRestart: { method: 'DELETE', path: '/v1/restarts/:guid', right: 'change' },
-  why: { method: 'GET', path: '/v1/why/:guid', right: 'read' },
+  why: { method: 'GET', path: '/v1/why/:guid', right: 'read', limit: 'narrowed' },
   story: { method: 'GET', path: '/v1/story/:name', right: 'read' },
   plan: { method: 'POST', path: '/v1/plan', right: 'read' },
   rebalance: { method: 'POST', path: '/v1/rebalance', right: 'change' },
   stopRebalance: { method: 'DELETE', path: '/v1/rebalance', right: 'change' },
-  setVolumeBackup: { method: 'PATCH', path: '/v1/volumes/:domain/:name/backup', right: 'change' },
+  setVolumeBackup: {
+    method: 'PATCH',
+    path: '/v1/volumes/:domain/:name/backup',
+    right: 'change',
+    limit: 'checked',
+  },
   removeVolumeBackup: { method: 'DELETE', path: '/v1/volumes/:domain/:name/backup', right: 'change' },
   startVolumeBackup: { method: 'POST', path: '/v1/volumes/:domain/:name/backups', right: 'change' },
   listVolumeBackups: { method: 'POST', path: '/v1/volumes/:domain/:name/backups/list', right: 'change' },
   restoreVolume: { method: 'POST', path: '/v1/volumes/:domain/:name/restore', right: 'change' },
-  listApplications: { method: 'GET', path: '/v1/applications', right: 'read' },
-  getApplication: { method: 'GET', path: '/v1/applications/:name', right: 'read' },
+  listApplications: { method: 'GET', path: '/v1/applications', right: 'read', limit: 'narrowed' },
+  getApplication: { method: 'GET', path: '/v1/applications/:name', right: 'read', limit: 'narrowed' },
   // It holds the values of variables and the hashes of passwords.
-  getApplicationSpec: { method: 'GET', path: '/v1/applications/:name/spec', right: 'change' },
+  getApplicationSpec: {
+    method: 'GET',
+    path: '/v1/applications/:name/spec',
+    right: 'change',
+    limit: 'narrowed',
+  },
   // A plan tells whether a guessed value of a secret is right.
-  planApplication: { method: 'POST', path: '/v1/applications/:name/plan', right: 'change' },
-  applyApplication: { method: 'POST', path: '/v1/applications/:name/apply', right: 'change' },
+  planApplication: { method: 'POST', path: '/v1/applications/:name/plan', right: 'change', limit: 'checked' },
+  applyApplication: {
+    method: 'POST',
+    path: '/v1/applications/:name/apply',
+    right: 'change',
+    limit: 'checked',
+  },
   removeApplication: { method: 'DELETE', path: '/v1/applications/:name', right: 'change' },
   listRehearsals: { method: 'GET', path: '/v1/rehearsals', right: 'read' },
   planRehearsal: { method: 'POST', path: '/v1/applications/:name/rehearsal-plan', right: 'change' },
@@ -53,14 +79,14 @@ export const paths = {
   planDrill: { method: 'POST', path: '/v1/volumes/:domain/:name/drill-plan', right: 'change' },
   startDrill: { method: 'POST', path: '/v1/volumes/:domain/:name/drills', right: 'change' },
   setDrill: { method: 'PUT', path: '/v1/volumes/:domain/:name/drill-schedule', right: 'change' },
-  listTasks: { method: 'GET', path: '/v1/tasks', right: 'read' },
+  listTasks: { method: 'GET', path: '/v1/tasks', right: 'read', limit: 'narrowed' },
   desireTask: { method: 'POST', path: '/v1/tasks', right: 'change' },
   desireTaskLike: { method: 'POST', path: '/v1/lrps/:guid/tasks', right: 'change' },
-  getTask: { method: 'GET', path: '/v1/tasks/:guid', right: 'read' },
+  getTask: { method: 'GET', path: '/v1/tasks/:guid', right: 'read', limit: 'narrowed' },
   cancelTask: { method: 'POST', path: '/v1/tasks/:guid/cancel', right: 'change' },
   deleteTask: { method: 'DELETE', path: '/v1/tasks/:guid', right: 'change' },
-  listSchedules: { method: 'GET', path: '/v1/schedules', right: 'read' },
-  getSchedule: { method: 'GET', path: '/v1/schedules/:name', right: 'read' },
+  listSchedules: { method: 'GET', path: '/v1/schedules', right: 'read', limit: 'narrowed' },
+  getSchedule: { method: 'GET', path: '/v1/schedules/:name', right: 'read', limit: 'narrowed' },
   setSchedule: { method: 'PUT', path: '/v1/schedules/:name', right: 'change' },
   pauseSchedule: { method: 'POST', path: '/v1/schedules/:name/pause', right: 'change' },
   resumeSchedule: { method: 'POST', path: '/v1/schedules/:name/resume', right: 'change' },
@@ -69,16 +95,16 @@ export const paths = {
   surveyEngines: { method: 'POST', path: '/v1/engine-survey', right: 'change' },
   // It reaches into a container. The handler asks for `change` too.
   importSecret: { method: 'POST', path: '/v1/secrets/:name/import', right: 'console' },
-  listSecrets: { method: 'GET', path: '/v1/secrets', right: 'read' },
+  listSecrets: { method: 'GET', path: '/v1/secrets', right: 'read', limit: 'narrowed' },
   getSecret: { method: 'GET', path: '/v1/secrets/:name', right: 'read' },
   setSecret: { method: 'PUT', path: '/v1/secrets/:name', right: 'change' },
   removeSecret: { method: 'DELETE', path: '/v1/secrets/:name', right: 'change' },
   // People write passwords into files of settings, too.
   readFile: { method: 'GET', path: '/v1/files/:name', right: 'change' },
-  listVolumes: { method: 'GET', path: '/v1/volumes', right: 'read' },
+  listVolumes: { method: 'GET', path: '/v1/volumes', right: 'read', limit: 'narrowed' },
   listVolumeSets: { method: 'GET', path: '/v1/volumes/:domain/:name/sets', right: 'read' },
   useVolumeSet: { method: 'POST', path: '/v1/volumes/:domain/:name/use', right: 'change' },
-  getVolume: { method: 'GET', path: '/v1/volumes/:domain/:name', right: 'read' },
+  getVolume: { method: 'GET', path: '/v1/volumes/:domain/:name', right: 'read', limit: 'narrowed' },
   createVolume: { method: 'PUT', path: '/v1/volumes/:domain/:name', right: 'change' },
   removeVolume: { method: 'DELETE', path: '/v1/volumes/:domain/:name', right: 'change' },
   renameVolume: { method: 'POST', path: '/v1/volumes/:domain/:name/rename', right: 'change' },
@@ -92,8 +118,8 @@ export const paths = {
   listKeptData: { method: 'GET', path: '/v1/kept-data', right: 'read' },
   recoverKeptData: { method: 'POST', path: '/v1/kept-data/:cell/:id/volume', right: 'change' },
   removeKeptData: { method: 'DELETE', path: '/v1/kept-data/:cell/:id', right: 'change' },
-  listCells: { method: 'GET', path: '/v1/cells', right: 'read' },
-  getCell: { method: 'GET', path: '/v1/cells/:id', right: 'read' },
+  listCells: { method: 'GET', path: '/v1/cells', right: 'read', limit: 'narrowed' },
+  getCell: { method: 'GET', path: '/v1/cells/:id', right: 'read', limit: 'narrowed' },
   forgetCell: { method: 'DELETE', path: '/v1/cells/:id', right: 'change' },
   cordonCell: { method: 'POST', path: '/v1/cells/:id/cordon', right: 'change' },
   labelCell: { method: 'POST', path: '/v1/cells/:id/labels', right: 'change' },
@@ -108,7 +134,7 @@ export const paths = {
   drainForRemoval: { method: 'POST', path: '/v1/hosts/:id/removal', right: 'admin' },
   getSettings: { method: 'GET', path: '/v1/brain/settings', right: 'read' },
   updateSettings: { method: 'PATCH', path: '/v1/brain/settings', right: 'change' },
-  listRoutes: { method: 'GET', path: '/v1/routes', right: 'read' },
+  listRoutes: { method: 'GET', path: '/v1/routes', right: 'read', limit: 'narrowed' },
   addRoute: { method: 'POST', path: '/v1/routes', right: 'change' },
   changeRoute: { method: 'PATCH', path: '/v1/routes', right: 'change' },
   removeRoute: { method: 'DELETE', path: '/v1/routes', right: 'change' },
@@ -123,7 +149,7 @@ export const paths = {
   removeAddress: { method: 'DELETE', path: '/v1/addresses/:address', right: 'change' },
   listImages: { method: 'GET', path: '/v1/images', right: 'read' },
   listWatchedImages: { method: 'GET', path: '/v1/images/watched', right: 'read' },
-  getPushedImage: { method: 'GET', path: '/v1/images/pushed', right: 'read' },
+  getPushedImage: { method: 'GET', path: '/v1/images/pushed', right: 'read', limit: 'checked' },
   removeImage: { method: 'POST', path: '/v1/images/remove', right: 'change' },
   listRouteCertificates: { method: 'GET', path: '/v1/https/certificates', right: 'read' },
   addRouteCertificate: { method: 'POST', path: '/v1/https/certificates', right: 'change' },
@@ -146,9 +172,9 @@ export const paths = {
   listRegistries: { method: 'GET', path: '/v1/registries', right: 'read' },
   setRegistry: { method: 'PATCH', path: '/v1/registries/:host', right: 'change' },
   logoutRegistry: { method: 'DELETE', path: '/v1/registries/:host/login', right: 'change' },
-  listServices: { method: 'GET', path: '/v1/services', right: 'read' },
+  listServices: { method: 'GET', path: '/v1/services', right: 'read', limit: 'narrowed' },
   traceConnection: { method: 'GET', path: '/v1/services/trace', right: 'read' },
-  listEvents: { method: 'GET', path: '/v1/events', right: 'read' },
+  listEvents: { method: 'GET', path: '/v1/events', right: 'read', limit: 'narrowed' },
   view: { method: 'GET', path: '/v1/view', right: 'read' },
   getUsage: { method: 'GET', path: '/v1/usage', right: 'read' },
   getMetricHistory: { method: 'GET', path: '/v1/metric-history', right: 'read' },
@@ -168,7 +194,7 @@ export const paths = {
   setAutoServers: { method: 'PATCH', path: '/v1/servers', right: 'admin' },
   promoteServer: { method: 'POST', path: '/v1/servers/:server/promote', right: 'server' },
   challenge: { method: 'POST', path: '/v1/auth/challenge', right: 'none' },
-  whoAmI: { method: 'GET', path: '/v1/auth/me', right: 'read' },
+  whoAmI: { method: 'GET', path: '/v1/auth/me', right: 'read', limit: 'caller' },
   join: { method: 'POST', path: '/v1/auth/join', right: 'none' },
   renewCertificate: { method: 'POST', path: '/v1/auth/renew', right: 'host' },
   createToken: { method: 'POST', path: '/v1/auth/tokens', right: 'admin' },
@@ -178,8 +204,10 @@ export const paths = {
   addUser: { method: 'POST', path: '/v1/auth/users', right: 'admin' },
   listUsers: { method: 'GET', path: '/v1/auth/users', right: 'admin' },
   revokeUser: { method: 'DELETE', path: '/v1/auth/users/:name', right: 'admin' },
+  getGrants: { method: 'GET', path: '/v1/applications/:name/grants', right: 'read', limit: 'narrowed' },
+  changeGrants: { method: 'PATCH', path: '/v1/applications/:name/grants', right: 'admin' },
   listCertificates: { method: 'GET', path: '/v1/auth/certificates', right: 'admin' },
-  renewUser: { method: 'POST', path: '/v1/auth/users/renew', right: 'read' },
+  renewUser: { method: 'POST', path: '/v1/auth/users/renew', right: 'read', limit: 'caller' },
   confirmTrust: { method: 'POST', path: '/v1/auth/trust', right: 'host' },
   getRotation: { method: 'GET', path: '/v1/auth/rotation', right: 'admin' },
   startRotation: { method: 'POST', path: '/v1/auth/rotation', right: 'admin' },
@@ -187,6 +215,8 @@ export const paths = {
   abortRotation: { method: 'DELETE', path: '/v1/auth/rotation', right: 'admin' },
   revokeCertificates: { method: 'DELETE', path: '/v1/auth/certificates/:which', right: 'admin' },
 } as const satisfies Record<string, Path>;
+
+export const limitOf = (name: keyof typeof paths): Limit | undefined => (paths[name] as Path).limit;
 
 /**
  * The paths of WebSockets for clients.
