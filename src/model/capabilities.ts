@@ -126,7 +126,13 @@ export const capabilities = {
     fields: { event: ['type=alert.changed', 'type=alert.sent'] },
   },
   // An older server refuses their certificates, and would let a name that they have pushed mean another image.
-  applicationUsers: { servers: 'application-users', what: 'users for one application', format: 1 },
+  // The certificate decides the rights, so an older release that drops these fields widens none.
+  applicationUsers: {
+    servers: 'application-users',
+    what: 'users for one application',
+    format: 1,
+    fields: { certificate: ['limit', 'roles=deployer', 'roles=observer'], user: ['application'] },
+  },
   // An older cell sends no lines.
   sinks: {
     servers: 'sinks',

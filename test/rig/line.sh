@@ -5,6 +5,7 @@
 #
 # The file "line" in the host's folder says public, nat or random-nat. Behind NAT the router has the host's address,
 # and the host has 192.168.N.2. The router loses its power with the host, and so forgets its mappings.
+# shellcheck disable=SC2154 # rig.sh sets the variables
 
 line_of() { cat "$(dir_of "$1")/line" 2>/dev/null; }
 router_of() { echo "$RIG-$1-line"; }

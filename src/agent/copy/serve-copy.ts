@@ -30,14 +30,13 @@ export interface Copy {
 /** The kernel fills these in every container. */
 const kernelMounts = ['/dev', '/proc', '/sys'];
 const writeChunkBytes = 2 ** 20;
-const mountedHint = 'change the source of a mounted file, and run skep up or skep file set';
 
 export async function serveCopy(copy: Copy, request: CopyRequest): Promise<void> {
   const follows = request.kind === 'copyIn' || request.followLink;
   const { found, stat, isMount } = await find(copy, request.path, follows);
   if (request.kind === 'copyIn' && isMount && found.kind === 'file')
     throw new SkepError('InvalidRequest', `${found.path} is a mounted file, which a copy cannot replace`, {
-      hint: mountedHint,
+      hint: 'change its source, and run skep up or skep file set',
     });
   await (request.kind === 'copyIn' ? copyIn(copy, found) : copyOut(copy, request.path, found, stat));
 }
@@ -124,10 +123,7 @@ async function copyIn(copy: Copy, found: FoundPath): Promise<void> {
     // What has come whole is written whole, also when the client leaves now.
     await files.write(directory, spool.read(writeChunkBytes), copy.agentSignal).catch((error: unknown) => {
       const code = error instanceof SkepError && error.code !== 'Internal' ? error.code : 'ResourceConflict';
-      const mounted = /resource busy/.test(messageOf(error)) ? `; ${mountedHint}` : '';
-      throw new SkepError(code, messageOf(error), {
-        hint: `${directory} may hold a part of the copy${mounted}`,
-      });
+      throw new SkepError(code, messageOf(error), { hint: `${directory} may hold a part of the copy` });
     });
   } finally {
     await spool.close();

@@ -17,7 +17,7 @@ Examples:
 
 const optionOf = (kind: keyof GrantLists): Option => {
   const { flag, value, help } = grantFlags[kind];
-  return new Option(`--${flag} <${value}>`, help).argParser((text, all: string[] = []) => [...all, text]);
+  return new Option(`--${flag} <${value}>`, help).argParser((text, all?: string[]) => [...(all ?? []), text]);
 };
 
 export function grantCommand(host: Host): Command {

@@ -114,7 +114,11 @@ export async function neighbours() {
   await push('zebra-web:1');
   await push('zebra-ci:1', 'zebra');
   return {
-    ...{ must, up, push, renew, leaks },
+    must,
+    up,
+    push,
+    renew,
+    leaks,
     ask: (user: User, name: RouteName, input: object) => outcome(must(user, name, input)),
     /** The first message of a WebSocket, or its refusal. */
     open: (user: User, path: string) =>
