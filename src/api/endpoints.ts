@@ -30,6 +30,8 @@ import { imageListRoutes } from './images/image-list-routes.ts';
 import { registryRoutes } from './images/registry-routes.ts';
 import { cellViewSchema, instanceViewSchema, lrpViewSchema, taskViewSchema } from './lrps/row-shapes.ts';
 import { taskRoutes } from './lrps/task-routes.ts';
+import { meshRoutes } from './mesh/mesh-routes.ts';
+import { pathRoutes } from './mesh/path-routes.ts';
 import { historyQuerySchema, historySchema } from './metrics/history-shapes.ts';
 import { paths } from './paths.ts';
 import { addressRoutes } from './routes/address-routes.ts';
@@ -301,7 +303,9 @@ export const routes = {
   ...imageListRoutes,
   ...httpsRoutes,
   ...alertRoutes,
+  ...pathRoutes,
   ...sinkRoutes,
+  ...meshRoutes,
   ...upkeepRoutes,
   ...registryRoutes,
   ...addressRoutes,

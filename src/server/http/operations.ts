@@ -23,6 +23,8 @@ import { domainHandlers } from '../lrps/domains.ts';
 import { instanceHandlers } from '../lrps/instances.ts';
 import { lrpHandlers } from '../lrps/lrps.ts';
 import { taskHandlers } from '../lrps/tasks.ts';
+import { meshHandlers } from '../mesh/handlers.ts';
+import { pathHandlers } from '../mesh/path-handlers.ts';
 import { metricHandlers } from '../metrics/history.ts';
 import { newerRecordHandlers } from '../quorum/newer-records.ts';
 import { serverHandlers } from '../quorum/servers.ts';
@@ -56,6 +58,7 @@ import { undoHandlers } from '../volumes/undo-handlers.ts';
 export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...alertHandlers,
   ...sinkHandlers,
+  ...meshHandlers,
   ...foreignHandlers,
   ...applicationHandlers,
   ...enterHandlers,
@@ -66,6 +69,7 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...userHandlers,
   ...brainHandlers,
   ...cellHandlers,
+  ...pathHandlers,
   ...drainHandlers,
   ...rebootHandlers,
   ...removalHandlers,

@@ -18,6 +18,7 @@ import {
   placementProblems,
   taskProblems,
 } from '../lrps/problems.ts';
+import { meshProblems } from '../mesh/path-handlers.ts';
 import { storeBackupProblems, storeFullProblems } from '../quorum/problems.ts';
 import { followedLeader, isLeaderless, type ServerHealth } from '../quorum/server-health.ts';
 import { addressProblems, certificateProblems, loginProblems } from '../routes/problems.ts';
@@ -30,7 +31,7 @@ import { allVolumeProblems } from '../volumes/problems.ts';
 
 /** Causes come before their effects. It asks nobody, so it also works without a majority. */
 export function findProblems(
-  { server, replica, figures, dispatcher, troubledHosts, monitor }: ApiContext,
+  { server, replica, figures, dispatcher, troubledHosts, monitor, mesh }: ApiContext,
   state: ClusterState,
   { servers, statuses, reason }: ServerHealth,
   now: Millis,
@@ -48,6 +49,7 @@ export function findProblems(
       followed: followedLeader(statuses, servers),
       silentSince: state.quorum?.value.silentSince,
     }),
+    ...meshProblems(state, mesh),
     ...zoneProblems(state, now),
     ...loopbackProblems(state),
     ...addressProblems(state),

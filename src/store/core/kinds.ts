@@ -12,6 +12,7 @@ import { type DesiredLrp, desiredLrpSchema } from '../../model/desired-lrp.ts';
 import { journalEventSchema } from '../../model/event.ts';
 import { imageWatchSchema } from '../../model/image-watch.ts';
 import { laterOptionOf } from '../../model/later-options.ts';
+import { meshHostSchema } from '../../model/mesh.ts';
 import { publicAddressesSchema } from '../../model/public-address.ts';
 import { quorumSchema } from '../../model/quorum.ts';
 import { rebalanceSchema } from '../../model/rebalance.ts';
@@ -135,6 +136,7 @@ export const recordKinds = {
   /** What fires, and which channel has got which message. */
   alertState: { path: 'alert/state', schema: alertStateSchema, state: 'alertState' },
   sink: { path: 'sink/:name', schema: sinkSchema, state: 'sinks', touches: 'sinks' },
+  meshHost: { path: 'mesh/:name', schema: meshHostSchema, state: 'meshHosts', touches: 'mesh' },
   leader: { path: 'brain/leader', schema: leaderSchema, state: 'leader', touches: 'leader' },
   server: { path: 'server/:server', schema: serverSchema, state: 'servers', touches: 'servers' },
   /** A certificate that was revoked. */
