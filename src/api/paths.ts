@@ -8,7 +8,18 @@ interface Path {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
   readonly path: string;
   readonly right: Right;
+  /** Absent: the route is closed to users for one application. */
+  readonly limit?: Limit;
 }
+
+/**
+ * How a route keeps a user for one application to that application. Below `/v1/applications/` and `/v1/volumes/`, the
+ * path must name it.
+ *
+ * `caller`: the route is only about who asks. `narrowed`: the handler gets a state that has nothing of others.
+ * `checked`: the handler gets the whole state, and itself keeps to `call.caller.application`.
+ */
+export type Limit = 'caller' | 'narrowed' | 'checked';
 
 export const paths = {
   version: { method: 'GET', path: '/v1/version', right: 'none' },

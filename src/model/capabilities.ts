@@ -125,6 +125,8 @@ export const capabilities = {
     format: newestFormat,
     fields: { event: ['type=alert.changed', 'type=alert.sent'] },
   },
+  // An older server refuses their certificates, and would let a name that they have pushed mean another image.
+  applicationUsers: { servers: 'application-users', what: 'users for one application', format: 1 },
   // An older cell sends no lines.
   sinks: {
     servers: 'sinks',

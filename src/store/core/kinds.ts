@@ -10,6 +10,7 @@ import { type BrainSettings, brainSettingsSchema, cellSpecSchema } from '../../m
 import { definitionSchema } from '../../model/definition.ts';
 import { type DesiredLrp, desiredLrpSchema } from '../../model/desired-lrp.ts';
 import { journalEventSchema } from '../../model/event.ts';
+import { grantsSchema } from '../../model/grants.ts';
 import { imageWatchSchema } from '../../model/image-watch.ts';
 import { laterOptionOf } from '../../model/later-options.ts';
 import { publicAddressesSchema } from '../../model/public-address.ts';
@@ -125,6 +126,8 @@ export const recordKinds = {
     state: 'applications',
     touches: 'applications',
   },
+  /** What the users of one application may use beyond its own things. */
+  grants: { path: 'grants/:application', schema: grantsSchema, state: 'grants' },
   alertChannel: {
     path: 'alert/channel/:name',
     schema: alertChannelSchema,
