@@ -19,6 +19,7 @@ import { rebootHandlers } from '../hosts/reboot.ts';
 import { removalHandlers } from '../hosts/removal.ts';
 import { imageHandlers } from '../images/handlers.ts';
 import { registryHandlers } from '../images/registries.ts';
+import { grantHandlers } from '../limits/grant-handlers.ts';
 import { domainHandlers } from '../lrps/domains.ts';
 import { instanceHandlers } from '../lrps/instances.ts';
 import { lrpHandlers } from '../lrps/lrps.ts';
@@ -64,6 +65,7 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...rotationHandlers,
   ...tokenHandlers,
   ...userHandlers,
+  ...grantHandlers,
   ...brainHandlers,
   ...cellHandlers,
   ...drainHandlers,
