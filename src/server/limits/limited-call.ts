@@ -8,6 +8,8 @@ import { narrowed } from './narrow.ts';
 
 /** The application that the path names, if it names one. */
 function applicationIn(name: RouteName, input: unknown): string | undefined {
+  // Commands ask this to find out what a name means. Its narrowed state says that there is no such application.
+  if (name === 'getApplication') return undefined;
   const [, param] = /^\/v1\/(?:applications|volumes)\/:(\w+)/.exec(paths[name].path) ?? [];
   return param && (input as { params: Record<string, string> }).params[param];
 }

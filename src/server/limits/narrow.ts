@@ -1,4 +1,5 @@
 /** The cluster as a user for one application sees it. It begins empty, so what has no row here is hidden. */
+import type { EdgeGap } from '../../api/routes/edge-shapes.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { imagesToRun } from '../../model/image-name.ts';
 import { MutableState } from '../../store/core/fold.ts';
@@ -113,6 +114,15 @@ function narrowState(state: ClusterState, application: string): ClusterState {
 /** For handlers that only read. The state is that of this moment. */
 export function narrowed(context: ApiContext, application: string): ApiContext {
   const state = narrowState(context.replica.state, application);
-  // It would count the room of others as free.
-  return { ...context, replica: withParts(context.replica, { state }), explainer: undefined };
+  const { edge } = context.dispatcher;
+  const isOwn = ({ route, certificate }: EdgeGap): boolean =>
+    (route === undefined || state.edge.routes.has(route)) &&
+    (certificate === undefined || state.edge.certificates.has(certificate));
+  const reports = () =>
+    new Map([...(edge?.reports() ?? [])].map(([id, one]) => [id, { ...one, gaps: one.gaps?.filter(isOwn) }]));
+  const dispatcher = edge
+    ? withParts(context.dispatcher, { edge: withParts(edge, { reports }) })
+    : context.dispatcher;
+  // The explainer would count the room of others as free.
+  return { ...context, dispatcher, replica: withParts(context.replica, { state }), explainer: undefined };
 }

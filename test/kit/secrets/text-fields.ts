@@ -3,6 +3,7 @@
  * it. A new field must be added to one of the two lists.
  */
 import type { z } from 'zod';
+import { grantKinds } from '../../../src/api/auth/grant-flags.ts';
 import { applicationNameSchema } from '../../../src/model/application.ts';
 import { cellIdSchema, domainNameSchema, processGuidSchema, taskGuidSchema } from '../../../src/model/ids.ts';
 import { secretNameSchema } from '../../../src/model/secret.ts';
@@ -33,6 +34,8 @@ export const hiddenFields = words({
 
 /** Names, addresses, public keys, and what docs/security.md says that viewers see. */
 export const shownFields = words({
+  rebootHost: 'hostBoot',
+  changeGrants: grantKinds.flatMap((kind) => [`add.${kind}`, `remove.${kind}`]).join(' '),
   work: `image action.dir action.user env.name secrets.path secrets.mode
     secrets.env secrets.ref files.path files.mode files.env files.ref mounts.subpath mounts.path
     mounts.source capAdd capDrop dockerDefaults.unsetEnv stopSignal ulimits.name sysctls.name sysctls.value hostname tmpfs.path
