@@ -42,6 +42,14 @@ export const clusterVerbs: readonly Verb[] = [
     load: async () => (await import('./applications/apps.ts')).appsCommand,
   },
   {
+    name: 'app',
+    summary: 'let an application follow a git repository',
+    group: applications,
+    commands: ['follow', 'status', 'approve', 'sync', 'resume', 'pause', 'unfollow'],
+    reads: ['status'],
+    load: async () => (await import('./app/command.ts')).appCommand,
+  },
+  {
     name: 'export',
     summary: 'write the Compose file of an application',
     group: applications,

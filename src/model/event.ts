@@ -38,6 +38,7 @@ export const eventTypes = [
   'alert.changed',
   'alert.sent',
   'sink.changed',
+  'follow.changed',
   'secret.set',
   'secret.imported',
   'secret.removed',

@@ -23,6 +23,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { releaseFactory } from '../kit/install/release.ts';
 import { engineRows, playEngine } from './engines/rows.ts';
+import { followRow, playFollow } from './follow/rows.ts';
 import { gettingStartedRow, playGettingStarted } from './getting-started/rows.ts';
 import { hosts, openCluster, prepareHost, servers } from './hosts/cluster.ts';
 import { followEngines } from './hosts/engines.ts';
@@ -215,6 +216,16 @@ async function onSystemdHosts(): Promise<number> {
   }
 }
 
+async function withGitServer(): Promise<number> {
+  const factory = releaseFactory();
+  try {
+    const played = await playFollow(factory.whole(manifest.version));
+    return reportMore([played], 'hosts with systemd in namespaces of this machine');
+  } finally {
+    factory.remove();
+  }
+}
+
 /** Each kind of row gets its hosts in turn. Row 0 is the installation of the five. */
 async function everything(): Promise<number> {
   if (flags.out !== undefined) writeFileSync(flags.out, '');
@@ -229,6 +240,7 @@ async function everything(): Promise<number> {
     ...(isWanted(longRunRow) ? [async () => reportMore([playLongRun()], 'this machine')] : []),
     ...(isWanted(gettingStartedRow) ? [onThreeHosts] : []),
     ...(upkeepRows.some(isWanted) ? [onSystemdHosts] : []),
+    ...(isWanted(followRow) ? [withGitServer] : []),
     ...(isWanted(watchedImagesRow)
       ? [async () => reportMore([await playWatchedImages()], 'this machine')]
       : []),
@@ -250,6 +262,7 @@ if (flags.list) {
     gettingStartedRow,
     watchedImagesRow,
     ...upkeepRows,
+    followRow,
   ])
     process.stdout.write(`${String(id).padStart(2)}  ${fault}\n`);
 } else {

@@ -2,6 +2,7 @@
  * Operators who give work to the leader's loops. They apply and change the application `shop` with its routes, set the
  * secret of the LRP `reader`, move the CPU target of the LRP `busy`, and let Skep update the image of `feed`.
  */
+
 import { routes } from '../../src/api/endpoints.ts';
 import { pause } from '../../src/base/clock.ts';
 import { intBetween } from '../../src/base/core/rng.ts';
@@ -13,6 +14,7 @@ import { desiredKey } from '../../src/store/core/keys.ts';
 import { hasFailedApply, hasFailedSecret } from './application-liveness.ts';
 import type { Client } from './client.ts';
 import { checkedPort, tcpCheck } from './images.ts';
+import { siteUrl } from './site-repository.ts';
 
 const hosts = ['a', 'b', 'c', 'd'].map((name) => `${name}.shop.internal`);
 const size = { memoryMb: 64, diskMb: 100, stopGraceMs: 1_000 };
@@ -41,6 +43,7 @@ export class ApplicationWorkload {
     while (await pause(cluster.world.clock, 1_000 + Math.floor(rng.next() * 2 * meanMs), signal)) {
       const chance = rng.next();
       if (chance < 0.2 && !this.#has('feed')) this.#run('feed', { image: 'feed:1.1', watchImage });
+      if (chance > 0.3 && chance < 0.5) this.#follow();
       if (chance > 0.6 && chance < 0.7) this.#callBack();
       if (chance < 0.4) this.#up(this.#nextShop());
       else if (chance < 0.65) this.#setToken();
@@ -103,6 +106,17 @@ export class ApplicationWorkload {
       const body = routes.applyApplication.body.parse({ spec, basis });
       this.#client.call('apply', (next, again) => operations.applyApplication(next, { params, body }, again));
     });
+  }
+
+  #follow(): void {
+    const body = routes.setFollow.body.parse({ url: siteUrl, everyMs: 10_000 });
+    const grants = routes.changeGrants.body.parse({ add: { images: ['web'] } });
+    this.#client.call('user grant site', (context, call) =>
+      operations.changeGrants(context, { params: { name: 'site' }, body: grants }, call),
+    );
+    this.#client.call('app follow site', (context, call) =>
+      operations.setFollow(context, { params: { name: 'site' }, body }, call),
+    );
   }
 
   #down(): void {
