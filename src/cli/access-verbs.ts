@@ -15,7 +15,7 @@ export const accessVerbs = [
     name: 'user',
     summary: 'add, list and revoke users',
     group: access,
-    commands: ['add', 'grant', 'ls', 'revoke'],
+    commands: ['add', 'ls', 'revoke'],
     reads: ['ls'],
     load: async () => (await import('./auth/user.ts')).userCommand,
   },

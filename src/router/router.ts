@@ -380,11 +380,11 @@ class HostRouter implements Router {
 }
 
 const asHostContainer = (
-  { instanceGuid, mac, exposed, egress, isSealed, mayReach }: Newcomer,
+  { instanceGuid, mac, exposed, egress, mayReach }: Newcomer,
   address: string,
   bridge: string | undefined,
   namePort: number | undefined,
-): HostContainer => ({ instanceGuid, bridge, address, mac, namePort, exposed, egress, isSealed, mayReach });
+): HostContainer => ({ instanceGuid, bridge, address, mac, namePort, exposed, egress, mayReach });
 
 const tooLate = (): SkepError =>
   new SkepError(

@@ -57,7 +57,6 @@ const owners: Readonly<Record<string, readonly string[]>> = {
     'src/agent/docker/',
     'src/agent/steps/archive.ts',
     'src/cli/copy/',
-    'src/cli/hosts/archives.ts',
   ],
   yauzl: ['src/agent/steps/archive.ts'],
   systeminformation: ['src/agent/host/'],

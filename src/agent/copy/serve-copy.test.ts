@@ -18,19 +18,18 @@ const pieces = Array.from({ length: 12 }, () => randomBytes(300_000));
 const whole = Buffer.concat(pieces);
 const directory: PathStat = { kind: 'directory', size: 0, modifiedAt: '' };
 
-function copy(request: Partial<CopyRequest>, { freeBytes = 2 ** 40, growsBy = 0, inMemory = '/run' } = {}) {
+function copy(request: Partial<CopyRequest>, { freeBytes = 2 ** 40, growsBy = 0 } = {}) {
   const engine = { written: [] as Buffer[], hasRead: false };
   const stats: Record<string, PathStat> = {
     '/var': directory,
     '/var/run': { ...directory, kind: 'file', linkTarget: '/run' },
     '/run': directory,
     '/run/data': directory,
-    '/site.conf': { kind: 'file', size: 1, modifiedAt: '' },
     '/var/log': { kind: 'file', size: whole.length, modifiedAt: '' },
   };
   const files: ContainerFiles = {
     stat: async (path) => stats[path],
-    mounts: async () => ({ tmpfs: [inMemory, '/var/cache/'], others: ['/run/data', '/site.conf'] }),
+    mounts: async () => ({ tmpfs: ['/run', '/var/cache/'], others: ['/run/data'] }),
     async *read() {
       yield* pieces;
       stats['/var/log'] = { kind: 'file', size: whole.length + growsBy, modifiedAt: '' };
@@ -113,17 +112,6 @@ test.each(['/run/a', '/var/run', '/var/run/a', '/var/cache/a', '/dev/shm/a'])(
 
 test('a volume inside a tmpfs is no tmpfs', async () => {
   expect(await copy({ kind: 'copyOut', path: '/var/run/data' }).received()).toMatchObject({ isWhole: true });
-});
-
-test('when the root is in memory, only volumes can be copied', async () => {
-  const out = (path: string) => copy({ kind: 'copyOut', path }, { inMemory: '/' });
-  await expect(out('/var/log').served).rejects.toThrow('/ is in the memory of the container');
-  expect(await out('/run/data').received()).toMatchObject({ isWhole: true });
-});
-
-test('a mounted file can be read, and not replaced', async () => {
-  await expect(copy({ path: '/site.conf' }).served).rejects.toThrow('/site.conf is a mounted file');
-  expect(await copy({ kind: 'copyOut', path: '/site.conf' }).received()).toMatchObject({ isWhole: true });
 });
 
 test('a missing path is named', async () => {

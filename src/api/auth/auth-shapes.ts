@@ -1,6 +1,5 @@
 /** Input and output of the routes about access. */
 import { z } from 'zod';
-import { applicationNameSchema } from '../../model/application.ts';
 import { certificateSchema, tokenRoles, tokenSchema, trustPhases, userSchema } from '../../model/auth.ts';
 import { roleSchema, userRoles } from '../../model/identity.ts';
 import { cellIdSchema } from '../../model/ids.ts';
@@ -57,8 +56,6 @@ export const userRequestSchema = z.strictObject({
   name: cellIdSchema,
   role: z.enum(userRoles),
   console: z.boolean(),
-  /** Limits a viewer or an operator to this application. */
-  application: applicationNameSchema.optional(),
   ttlMs: z
     .number()
     .int()
@@ -122,7 +119,5 @@ export type Rotation = z.infer<typeof rotationSchema>;
 export const whoSchema = z.object({
   name: z.string(),
   roles: z.array(roleSchema),
-  /** Of a user for one application. */
-  application: z.string().optional(),
   how: z.enum(['certificate', 'socket', 'open', 'nothing']),
 });

@@ -13,7 +13,6 @@ const reloadable = [
   'allowReadOnlyFolders',
   'allowDockerSocket',
   'allowAdopting',
-  'allowReboot',
   'devices',
   'logDays',
   'logDiskPercent',

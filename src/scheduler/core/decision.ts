@@ -89,11 +89,8 @@ export type TaskDecision = Because & { readonly task: Versioned<Task> } & (
     | { readonly kind: 'deleteTask' }
   );
 
-/** `finishDrain`: nothing is left on a drained cell. `undrain`: it was drained for a reboot, and is back. */
-export type CellDecision = Because & { readonly spec: Versioned<CellSpec> } & (
-    | { readonly kind: 'finishDrain' }
-    | { readonly kind: 'undrain' }
-  );
+/** Nothing is left on a drained cell. */
+export type CellDecision = Because & { readonly kind: 'finishDrain'; readonly spec: Versioned<CellSpec> };
 
 /** Some moves of the rebalance have ended. `moves` are left. */
 export type RebalanceDecision = Because & {

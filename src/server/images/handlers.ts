@@ -29,13 +29,9 @@ const namedMax = 8;
 const listImages: Handler<'listImages'> = (context, { query }, { signal }) =>
   imagesOfCells(context, query.cell, signal);
 
-const getPushedImage: Handler<'getPushedImage'> = async (
-  context,
-  { query: { image } },
-  { signal, caller },
-) => {
+const getPushedImage: Handler<'getPushedImage'> = async (context, { query: { image } }, { signal }) => {
   const state = await currentState(context, signal);
-  const [pushed] = await readPushed(context.bbs, [image], signal, caller?.application);
+  const [pushed] = await readPushed(context.bbs, [image], signal);
   if (pushed === undefined) return { isOnCells: false };
   const { id } = pushed;
   const exact = `${splitImage(image).name}@${id}`;

@@ -55,7 +55,8 @@ rootless() {
   local user=$1 directory
   unpack
   allow_user_namespaces
-  chmod 666 /dev/net/tun
+  mkdir /dev/net
+  mknod -m 666 /dev/net/tun c 10 200
   # The root of a host is an overlay, on which Podman cannot put another.
   chmod 755 /var/lib/docker
   useradd --create-home --home-dir "/var/lib/docker/$user" "$user"
